@@ -9,6 +9,13 @@ add_project_arguments(meson.get_compiler('c').get_supported_arguments(
     '-Wformat=2', '-Wvla', '-Wundef', '-Wwrite-strings', '-Wno-gnu-zero-variadic-macro-arguments',
     '-fstack-protector-strong', '-fno-strict-aliasing'), language: 'c')
 
+# The C library checks the sizes of buffers. That needs the optimiser, and would hide calls from the sanitizers.
+# A level in CPPFLAGS or CFLAGS stays.
+if (get_option('optimization') != '0' and get_option('b_sanitize') == 'none'
+        and not ' '.join(get_option('c_args')).contains('_FORTIFY_SOURCE'))
+    add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=3', language: 'c')
+endif
+
 # Before every file: calls no one should make become compile errors that say what to use instead.
 add_project_arguments('-include', meson.project_source_root() / 'broker/base/banned.h', language: 'c')
 

@@ -118,7 +118,7 @@ void background_ready(struct background *background)
 {
     if (background->descriptor < 0)
         return;
-    (void)chdir("/");
+    (void)!chdir("/");
     const char ready = READY;
     write_all(background->descriptor, &ready, 1);
     (void)close(background->descriptor);

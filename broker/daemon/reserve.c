@@ -56,6 +56,6 @@ void reserve_keep(const char *directory)
         return;
     /* Half a reserve would be taken for a whole one. */
     if (posix_fallocate(file, 0, RESERVE_BYTES) != 0)
-        (void)ftruncate(file, 0);
+        (void)!ftruncate(file, 0);
     (void)close(file);
 }

@@ -22,7 +22,7 @@ static _Noreturn void companion_run(int socket, const char *name,
     for (size_t i = 0; i < sizeof ignored / sizeof *ignored; i++)
         (void)signal(ignored[i], SIG_IGN);
     (void)prctl(PR_SET_NAME, name);
-    (void)chdir("/");
+    (void)!chdir("/");
     if (socket != COMPANION_SOCKET)
         (void)dup2(socket, COMPANION_SOCKET);
     (void)close_range(COMPANION_SOCKET + 1, ~0U, 0); /* The lock of the data directory, for one. */
