@@ -75,6 +75,7 @@ int main(int argc, char **argv)
     struct settings settings = {0};
     int status = EXIT_SUCCESS;
     enum error error = settings_load(&options, &settings, &failure);
+    settings_hide_secrets(&options);
     if (error == ERROR_NONE)
         error = options.diagnosis_file != NULL
                     ? diagnose(&settings, options.diagnosis_file, &failure)

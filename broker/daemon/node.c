@@ -35,10 +35,27 @@ static void files_allow(void)
     (void)setrlimit(RLIMIT_NOFILE, &files);
 }
 
+/* The node's memory holds keys, passwords and records. The kernel ignores the limit when it pipes
+ * dumps to a program; the filter keeps the memory out of those. Child processes inherit both. */
+static void core_dumps_forbid(void)
+{
+    struct rlimit size;
+    if (getrlimit(RLIMIT_CORE, &size) == 0) {
+        size.rlim_cur = 0;
+        (void)setrlimit(RLIMIT_CORE, &size);
+    }
+    FILE *filter = fopen("/proc/self/coredump_filter", "we");
+    if (filter != NULL) {
+        (void)fputs("0", filter);
+        (void)fclose(filter);
+    }
+}
+
 /* What every part of the process relies on. */
 static void process_prepare(void)
 {
     files_allow();
+    core_dumps_forbid();
     (void)signal(SIGPIPE, SIG_IGN);
     /* Few arenas and early trimming keep an idle node small; large frame buffers stay on the heap,
      * where they are warm when used again. */

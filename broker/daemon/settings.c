@@ -129,6 +129,28 @@ static enum error load_config(const struct options *options, struct config_set *
     return error;
 }
 
+/* A key without a row is one of Apache Kafka's or of a plugin: it may hold anything. */
+static bool is_secret(const char *key)
+{
+    const struct config_row *row = config_find(CONFIG_NODE, key);
+    if (row == NULL)
+        row = config_find_for_listener(key);
+    return row == NULL || row->sensitive;
+}
+
+void settings_hide_secrets(const struct options *options)
+{
+    for (size_t i = 0; i < options->override_count; i++) {
+        char *equals = strchr(options->overrides[i], '=');
+        if (equals == NULL)
+            continue;
+        *equals = '\0';
+        if (is_secret(options->overrides[i]))
+            memset(equals + 1, '*', strlen(equals + 1));
+        *equals = '=';
+    }
+}
+
 /* ---- paths ---- */
 
 static char *format_path(const char *first, const char *second)

@@ -35,6 +35,10 @@ enum error settings_load(const struct options *options, struct settings *ret_set
                          struct failure *failure);
 void settings_done(struct settings *settings);
 
+/* Overwrites the secret values of --override in the command line, which every user of the machine
+ * can read. Call it after settings_load. */
+void settings_hide_secrets(const struct options *options);
+
 /* The part of settings_load that fills listeners, advertised and node_listener; paths and cluster
  * are chosen before. */
 enum error settings_choose_listeners(struct settings *settings, struct failure *failure);
