@@ -44,7 +44,8 @@ NODE_NUMBER(INT, "quota.window.size.seconds", "1", 1, 86400, FIXED,
 NODE_TEXT(LIST, "authorizer.class.name", "",
           "org.apache.kafka.metadata.authorizer.StandardAuthorizer", FIXED,
           "Has access rules enforced (kafka-acls), for clients and for files; empty: everybody may "
-          "do everything."),
+          "do everything. Not set: they are enforced in a cluster that was founded with a listener "
+          "for clients of other machines."),
 NODE_TEXT(STRING, "super.users", NULL, NULL, FIXED,
           "Who may do everything whatever the access rules say: User:ann;User:bob."),
 NODE_TEXT(BOOLEAN, "allow.everyone.if.no.acl.found", "false", BOOLEANS, FIXED,

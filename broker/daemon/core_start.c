@@ -10,6 +10,7 @@
 #include "daemon/adoption.h"
 #include "daemon/core.h"
 #include "handle/cluster/cluster_view.h"
+#include "handle/security/access.h"
 #include "handle/topics/catch_up.h"
 
 #include <stdio.h>
@@ -320,10 +321,30 @@ static void register_first(struct core *core)
 
 /* ---- the cluster ---- */
 
-static void defaults_set(struct core *core)
+static void denial_set(struct core *core)
 {
     if (!proposal_failed(core))
         register_first(core);
+}
+
+/* A cluster is new until its first node registers. So a crash cannot lose the mark, and founders
+ * that are configured alike all see it before they serve. */
+static void set_denial(struct core *core)
+{
+    if (!core->options.founds_denying || catalog_node_count(core->options.catalog) > 0) {
+        register_first(core);
+        return;
+    }
+    struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
+                                      .feature = slice_of(ACCESS_DEFAULT_FEATURE),
+                                      .feature_level = 1};
+    propose(core, &command, "deny by default", denial_set);
+}
+
+static void defaults_set(struct core *core)
+{
+    if (!proposal_failed(core))
+        set_denial(core);
 }
 
 /* Three that found together want three replicas from the first topic on. */
@@ -343,7 +364,7 @@ static void set_defaults(struct core *core)
     const struct founding *founding = core->options.founding;
     if (founding == NULL || founding->member_count < FOUNDERS_FOR_REPLICAS || count == 0 ||
         catalog_node_config(core->options.catalog, -1) != NULL) {
-        register_first(core);
+        set_denial(core);
         return;
     }
     struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
@@ -371,7 +392,7 @@ static void name_cluster(struct core *core)
     } else if (!uuid_equals(&cluster_id, &identity->cluster_id)) {
         tell_started(core, ERROR_INCONSISTENT_CLUSTER_ID, "compare raft and meta.properties");
     } else {
-        register_first(core);
+        set_denial(core);
     }
 }
 

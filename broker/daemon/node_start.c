@@ -10,6 +10,7 @@
 #include "daemon/http_port.h"
 #include "daemon/notify.h"
 #include "daemon/reserve.h"
+#include "handle/security/access.h"
 #include "net/address.h"
 
 #include <limits.h>
@@ -109,6 +110,43 @@ static enum error port_check(struct node *node)
                 settings->listeners[i].port);
     }
     return ERROR_NONE;
+}
+
+/* Whether a listener lets in clients of other machines. */
+static bool serves_other_machines(const struct node *node)
+{
+    const struct settings *settings = node->settings;
+    for (uint32_t i = 0; i < settings->listener_count; i++) {
+        if (!net_is_loopback(node->net, i) &&
+            (settings->insecure || settings_know_clients(settings, &settings->listeners[i])))
+            return true;
+    }
+    return false;
+}
+
+/* The data of an Apache Kafka is an existing cluster: its clients keep what they had. */
+static bool founds_denying(const struct node *node)
+{
+    bool founds = in_cluster(node) ? node->cluster.founding.founder : node->data.adoption == NULL;
+    return founds && serves_other_machines(node) && !node->settings->insecure &&
+           !access_is_configured(node->settings->config);
+}
+
+/* One line for an operator who has not chosen. */
+static void report_access(const struct node *node)
+{
+    if (access_is_configured(node->settings->config))
+        return;
+    if (node->core.broker.access != NULL)
+        report(REPORT_NOTICE, "access_denied_by_default", "",
+               "reason=\"this cluster was founded for clients of other machines\" do=\"write rules "
+               "to .acls in the mount, or set super.users\"");
+    else if (serves_other_machines(node))
+        report(REPORT_WARNING, "access_open", "",
+               "reason=\"clients of other machines may do everything\" lost=nothing do=\"%sset "
+               "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer on "
+               "every node and write rules to .acls: man topicfs\"",
+               node->settings->insecure ? "replace topicfs.insecure by a SASL_SSL listener, " : "");
 }
 
 int32_t node_advertised_port(const struct node *node)
@@ -343,6 +381,7 @@ static void serve(struct node *node)
         report(REPORT_WARNING, "listener_local", "",
                "reason=\"a listener without a host serves this machine only\" lost=nothing "
                "do=\"set topicfs.insecure=true to let every machine in\"");
+    report_access(node);
     notify_service_manager("READY=1");
     service_status_begin(&node->service_status, &node->control.loop, node->control.monitor,
                          &node->core.broker);
@@ -445,6 +484,7 @@ static void core_begin(struct node *node)
         .version = TOPICFS_VERSION,
         .reporter = &node->reporter,
         .fresh = node->data.fresh,
+        .founds_denying = founds_denying(node),
         .adoption = node->data.adoption,
         .fetch_early_bytes_max = FETCH_EARLY_BYTES_MAX,
         .caller = cluster ? peers_caller(node->cluster.peers) : NULL,

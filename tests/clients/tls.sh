@@ -47,7 +47,7 @@ choose_port
 start_node "listeners=PLAINTEXT://$BOOTSTRAP,SSL://$secure,MUTUAL://:${mutual#*:}" \
     "advertised.listeners=PLAINTEXT://$BOOTSTRAP,SSL://$secure,MUTUAL://$mutual" \
     listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,MUTUAL:SSL \
-    ssl.keystore.type=PEM ssl.keystore.location=stores/keystore.pem \
+    authorizer.class.name= ssl.keystore.type=PEM ssl.keystore.location=stores/keystore.pem \
     listener.name.mutual.ssl.keystore.type=PKCS12 listener.name.mutual.ssl.keystore.location=stores/node.p12 \
     listener.name.mutual.ssl.keystore.password=secret listener.name.mutual.ssl.client.auth=required \
     listener.name.mutual.ssl.truststore.location=stores/trust.p12 listener.name.mutual.ssl.truststore.password=secret

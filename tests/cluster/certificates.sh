@@ -40,6 +40,12 @@ as_client() {
 }
 known=(-X "ssl.certificate.location=$TEST_DIR/client.pem" -X "ssl.key.location=$TEST_DIR/client.key")
 writes() { echo 'from a client' | as_client "${known[@]}" -P -t orders -p 0 -X acks=all -X message.timeout.ms=10000; }
+for number in "${NODES[@]}"; do
+    check "node $number denies by default" wait_for 10 grep -q access_denied_by_default "$TEST_DIR/$number/node.log"
+done
+check_error 'a client without a rule is refused' 'authorization failed' writes
+allow() { echo 'TOPIC LITERAL orders ALLOW ALL * User:CN=client' > "$(mount_of 1)/.acls"; }
+check 'it gets a rule' wait_for 20 allow
 check 'a client with a certificate writes' wait_for 20 writes
 check 'every node has the record' wait_for 10 grep -q 'from a client' "$(mount_of 3)/orders/0"
 check_not 'one without is refused' timeout 20 bash -c "$(declare -f as_client address_of); cluster_net=$cluster_net \

@@ -77,12 +77,23 @@ static void rules_changed(struct catalog_watcher *watcher, enum catalog_resource
     atomic_fetch_add(&access->generation, 1);
 }
 
+bool access_is_configured(const struct config_set *config)
+{
+    return config_set_get(config, "authorizer.class.name") != NULL;
+}
+
+static bool is_enforced(const struct broker *broker)
+{
+    if (access_is_configured(broker->static_config))
+        return config_node_value(broker->static_config, "authorizer.class.name", NULL)[0] != '\0';
+    return catalog_feature_level(broker->catalog, slice_of(ACCESS_DEFAULT_FEATURE)) > 0;
+}
+
 enum error access_new(struct broker *broker, struct access **ret_access)
 {
     const struct config_set *config = broker->static_config;
-    const char *class_name = config_node_value(config, "authorizer.class.name", NULL);
     *ret_access = NULL;
-    if (class_name == NULL || class_name[0] == '\0')
+    if (!is_enforced(broker))
         return ERROR_NONE;
     struct access *access = memory_allocate(sizeof *access);
     if (access == NULL)

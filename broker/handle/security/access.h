@@ -3,7 +3,7 @@
  * on which kind of resource. Where a whole request stands or falls with it access_gate refuses it
  * before its handler; for topics, groups and the like in a list the handler asks here for each.
  *
- * Without authorizer.class.name everything is allowed. Nodes of the cluster may do everything by
+ * Without an authorizer everything is allowed. Nodes of the cluster may do everything by
  * their proof, and so may the mount and its owner. What they ask for other users of the mount these
  * users must be allowed (requester.asks_for_user). */
 #ifndef BROKER_HANDLE_ACCESS_H
@@ -11,6 +11,13 @@
 
 #include "handle/request.h"
 #include "secure/acl.h"
+
+/* A feature that marks a cluster founded for clients of other machines. Its nodes enforce the rules
+ * unless their configuration sets authorizer.class.name to nothing. */
+#define ACCESS_DEFAULT_FEATURE "topicfs.denies"
+
+/* Whether the configuration sets authorizer.class.name, be it to nothing. */
+bool access_is_configured(const struct config_set *config);
 
 /* NULL in *ret_access: no authorizer is set. OUT_OF_MEMORY. */
 struct access;
