@@ -36,7 +36,6 @@ static const struct foreign foreigners[] = {
     {"principal.builder.class", NULL, NULL},
     {"delegation.token.*", NULL, NULL},
     {"connection*", NULL, NULL},
-    {"max.connection.creation.rate", NULL, NULL},
     {"max.connections.per.ip.overrides", NULL, NULL},
     /* Features that are not here. */
     {"group.consumer.*", NULL, NULL},

@@ -20,7 +20,11 @@ NODE_NUMBER(INT, "max.connections", INT_MAX_TEXT, 0, INT32_MAX, LIVE,
             "Client connections the node holds at most; never more than three quarters of the "
             "files it may open."),
 NODE_NUMBER(INT, "max.connections.per.ip", INT_MAX_TEXT, 0, INT32_MAX, LIVE,
-            "Client connections from one address at most."),
+            "Client connections from one address at most. The default leaves another machine "
+            "10000, or half of what the open files allow if that is less."),
+NODE_NUMBER(INT, "max.connection.creation.rate", "5000", 1, INT32_MAX, FIXED,
+            "New client connections a second; ten seconds' worth may come at once. Further ones "
+            "are closed."),
 NODE_NUMBER(LONG, "connections.max.idle.ms", "600000", -1, INT64_MAX, FIXED,
             "Milliseconds after which a connection that asks for nothing is closed; -1: never."),
 NODE_NUMBER(INT, "queued.max.requests", "500", 1, INT32_MAX, FIXED, NO_EFFECT),

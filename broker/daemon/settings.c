@@ -324,6 +324,7 @@ static void choose_limits(struct settings *settings)
         .request_bytes_max = (int32_t)config_node_number(config, "socket.request.max.bytes"),
         .connections_max = (uint32_t)config_node_number(config, "max.connections"),
         .connections_per_ip_max = (uint32_t)config_node_number(config, "max.connections.per.ip"),
+        .connection_rate_max = (uint32_t)config_node_number(config, "max.connection.creation.rate"),
         .connection_requests_max =
             (uint32_t)config_node_number(config, "topicfs.connection.requests.max"),
         .connection_bytes_max = (size_t)config_node_number(config, "topicfs.connection.bytes.max"),

@@ -29,6 +29,14 @@ uint32_t accept_clients_max(uint32_t wanted)
     return wanted < most ? wanted : most;
 }
 
+uint32_t accept_address_max(const struct net *net, const uint8_t key[16])
+{
+    uint32_t most = atomic_load(&net->connections_per_ip_max);
+    if (most != INT32_MAX || address_key_is_loopback(key))
+        return most;
+    return accept_clients_max(2 * NET_REMOTE_CONNECTIONS_MAX) / 2;
+}
+
 enum error listener_open(struct net *net, struct net_listener *listener,
                          const struct net_listener_options *options, struct failure *failure)
 {
@@ -108,8 +116,7 @@ bool accept_as_client(struct net *net, const uint8_t key[16], bool *counted_by_i
         report_full(net);
         return false;
     }
-    if (!*counted_by_ip &&
-        peers_add(&net->peers, key, atomic_load(&net->connections_per_ip_max)) != ERROR_NONE)
+    if (!*counted_by_ip && peers_add(&net->peers, key, accept_address_max(net, key)) != ERROR_NONE)
         return false;
     *counted_by_ip = true;
     return true;
@@ -124,7 +131,7 @@ void accept_client_gone(struct net *net, const uint8_t key[16], bool counted_by_
         loop_post_accept(&net->loops[0]);
 }
 
-static void report_refused(const struct accepted *accepted, enum error error)
+static void report_refused(const struct accepted *accepted, const uint8_t key[16], enum error error)
 {
     char text[ADDRESS_TEXT_BYTES];
     char subject[ADDRESS_TEXT_BYTES + 8];
@@ -134,26 +141,40 @@ static void report_refused(const struct accepted *accepted, enum error error)
         report(REPORT_WARNING, "connection_refused", subject,
                "reason=\"%u connections from this address\" do=\"close some, or raise "
                "max.connections.per.ip\"",
-               atomic_load(&accepted->listener->net->connections_per_ip_max));
+               accept_address_max(accepted->listener->net, key));
     else if (error == ERROR_THROTTLING_QUOTA_EXCEEDED)
         report(REPORT_WARNING, "connection_refused", subject,
-               "reason=\"connections from this address come too fast\" do=\"let its clients keep "
-               "them open, or raise connection_creation_rate\"");
+               "reason=\"connections come too fast\" do=\"let clients keep them open, or raise "
+               "connection_creation_rate of the address or max.connection.creation.rate\"");
     else
         report(REPORT_WARNING, "connection_refused", subject, "reason=\"%s\"", error_text(error));
 }
 
 /* Whether the quota of its address, connection_creation_rate, lets it in now. */
-static bool rate_admits(const struct net *net, const struct accepted *accepted)
+static bool address_rate_admits(const struct net *net, const struct accepted *accepted)
 {
     char text[ADDRESS_TEXT_BYTES];
-    if (!quotas_limit_connections(net->broker))
+    bool is_remote = !address_is_loopback(&accepted->peer);
+    if (!is_remote && !quotas_limit_connections(net->broker))
         return true;
     address_text(&accepted->peer, text);
     monitor_enter(net->monitor);
-    bool admits = quotas_admit_connection(net->broker, slice_of(text));
+    bool admits = quotas_admit_connection(net->broker, slice_of(text), is_remote);
     monitor_leave(net->monitor);
     return admits;
+}
+
+/* Whether max.connection.creation.rate lets one more in now. */
+static bool total_rate_admits(struct net *net)
+{
+    const int64_t second_ns = 1000000000;
+    int64_t now_ns = (int64_t)uv_hrtime();
+    if (net->rate_paid_ns > now_ns)
+        return false;
+    if (net->rate_paid_ns < now_ns - NET_RATE_BURST_SECONDS * second_ns)
+        net->rate_paid_ns = now_ns - NET_RATE_BURST_SECONDS * second_ns;
+    net->rate_paid_ns += second_ns / net->limits.connection_rate_max;
+    return true;
 }
 
 /* The system takes megabytes of answers for a client that does not read, out of the memory that all
@@ -168,15 +189,16 @@ static void deal_out(struct net *net, struct accepted *accepted)
 {
     uint8_t key[16];
     address_key(&accepted->peer, key);
-    accepted->over_rate = !rate_admits(net, accepted);
+    /* In this order: one address's flood does not use up the rate of all. */
+    accepted->over_rate = !address_rate_admits(net, accepted) || !total_rate_admits(net);
     enum error error = accepted->over_rate
                            ? ERROR_THROTTLING_QUOTA_EXCEEDED
-                           : peers_add(&net->peers, key, atomic_load(&net->connections_per_ip_max));
+                           : peers_add(&net->peers, key, accept_address_max(net, key));
     accepted->counted_by_ip = error == ERROR_NONE;
     accepted->on_trial =
         (error == ERROR_POLICY_VIOLATION || accepted->over_rate) && has_trials(net);
     if (error != ERROR_NONE)
-        report_refused(accepted, error);
+        report_refused(accepted, key, error);
     if (error != ERROR_NONE && !accepted->on_trial) {
         accepted_drop(accepted);
         return;

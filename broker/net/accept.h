@@ -24,6 +24,10 @@ void accept_resume(struct net *net);
  * thread. */
 uint32_t accept_clients_max(uint32_t wanted);
 
+/* How many connections the address may have. Unless the operator says otherwise, no other machine
+ * can take all of them. */
+uint32_t accept_address_max(const struct net *net, const uint8_t key[16]);
+
 /* For good. */
 void accept_stop(struct net *net);
 

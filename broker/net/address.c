@@ -86,8 +86,15 @@ void address_key(const struct address *address, uint8_t ret_key[16])
 
 bool address_is_loopback(const struct address *address)
 {
+    uint8_t key[16];
+    address_key(address, key);
+    return address_key_is_loopback(key);
+}
+
+bool address_key_is_loopback(const uint8_t bytes[16])
+{
     struct in6_addr key;
-    address_key(address, key.s6_addr);
+    memcpy(key.s6_addr, bytes, sizeof key.s6_addr);
     if (IN6_IS_ADDR_V4MAPPED(&key))
         return key.s6_addr[12] == 127;
     return IN6_IS_ADDR_LOOPBACK(&key);

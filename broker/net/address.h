@@ -22,6 +22,7 @@ enum error address_resolve(const char *host, uint16_t port, struct address *ret_
 
 /* 127.0.0.0/8 and ::1, also as an IPv4 address mapped into IPv6. */
 bool address_is_loopback(const struct address *address);
+bool address_key_is_loopback(const uint8_t bytes[16]);
 
 /* An address of this machine: one can be bound to it. */
 bool address_is_local(const struct address *address);

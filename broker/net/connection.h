@@ -39,7 +39,7 @@ struct connection {
     uint8_t peer_key[16];
     bool is_client; /* In net.client_count: has not proved to be a node's. */
     bool counted_by_ip;
-    bool over_rate; /* Came faster than a quota of its address allows: it has to be a node. */
+    bool over_rate; /* Came faster than the rates allow: it has to be a node. */
     char client_host[ADDRESS_TEXT_BYTES + 1]; /* "/127.0.0.1", as Kafka prints it. */
     struct peer_door *door;                   /* From the first PeerHello on; owned. */
     int64_t door_ms;                          /* When that came. */

@@ -17,6 +17,7 @@ struct net_limits net_limits_default(void)
         .request_bytes_max = 100 << 20,
         .connections_max = INT32_MAX,
         .connections_per_ip_max = INT32_MAX,
+        .connection_rate_max = 5000,
         .connection_requests_max = 64,
         .connection_bytes_max = 16 << 20,
         .idle_ms = 600000,
@@ -29,6 +30,7 @@ static void limits_check(const struct net_limits *limits)
 {
     ASSERT(limits->io_threads > 0);
     ASSERT(limits->request_bytes_max > 0);
+    ASSERT(limits->connection_rate_max > 0);
     ASSERT(limits->connection_requests_max > 0);
     ASSERT(limits->receive_timeout_ms > 0);
     ASSERT(limits->send_timeout_ms > 0);
@@ -78,6 +80,7 @@ enum error net_open(const struct net_options *options, struct net **ret_net,
     atomic_init(&net->connections_max, accept_clients_max(options->limits.connections_max));
     atomic_init(&net->connections_per_ip_max, options->limits.connections_per_ip_max);
     net->raft_accepted = options->raft_accepted;
+    net->rate_paid_ns = INT64_MIN;
     net->raft_context = options->raft_context;
     enum error error = net_fill(net, options, failure);
     if (error != ERROR_NONE) {

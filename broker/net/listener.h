@@ -66,6 +66,7 @@ struct net_limits {
                                          Three quarters of the process's open files at most. */
     uint32_t connections_per_ip_max;  /* max.connections.per.ip: closed at once; in a cluster the
                                          same. */
+    uint32_t connection_rate_max;     /* max.connection.creation.rate: the same. */
     uint32_t connection_requests_max; /* topicfs.connection.requests.max: then reading stops. */
     size_t connection_bytes_max;      /* topicfs.connection.bytes.max, of requests under way, and
                                          of answers not sent: then reading stops. */
@@ -80,6 +81,8 @@ enum {
      * connections are on trial. A PeerHello has to be their first request, unless there is room for
      * a client by then; the oldest makes room for the next. */
     NET_TRIALS_MAX = 64,
+    NET_REMOTE_CONNECTIONS_MAX = 10000, /* Of one address, without max.connections.per.ip. */
+    NET_RATE_BURST_SECONDS = 10, /* So many seconds' worth of connections may come at once. */
     NET_PROGRESS_BYTES = 1024,
     NET_PEER_REQUESTS_MAX = 4096,     /* Of a node's connection, instead of
                                          connection_requests_max. */

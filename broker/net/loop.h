@@ -121,7 +121,8 @@ struct net {
     atomic_uint_fast64_t connection_ids;
     atomic_bool accept_paused; /* max.connections was reached. */
     atomic_uint loops_running;
-    uint32_t next_loop; /* Loop 0's: where the next connection goes. */
+    uint32_t next_loop;   /* Loop 0's: where the next connection goes. */
+    int64_t rate_paid_ns; /* Loop 0's: connections so far have used the rate up to this time. */
     int64_t grace_ms;
     void (*closed)(void *context);
     void *closed_context;

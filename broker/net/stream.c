@@ -13,7 +13,7 @@
 
 static bool refuse(struct connection *connection, const char *reason)
 {
-    if (reason != NULL) { /* Else it came and left without a byte, as probes do. */
+    if (reason != NULL) { /* Else it was reported before, or left without a byte. */
         char subject[ADDRESS_TEXT_BYTES + 8];
         (void)snprintf(subject, sizeof subject, "peer=%s", connection->client_host + 1);
         report(REPORT_WARNING, "connection_closed", subject, "reason=\"%s\" lost=nothing", reason);
@@ -57,6 +57,8 @@ bool stream_greet(struct connection *connection)
         connection->is_node = true;
         return true;
     }
+    if (connection->over_rate && connection->door == NULL)
+        return refuse(connection, NULL); /* Before it costs a handshake. */
     enum tls_handshake state = tls_session_handshake(connection->tls, &reason);
     if (state == TLS_REFUSED)
         return refuse(connection, reason);

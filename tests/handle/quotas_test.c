@@ -290,20 +290,25 @@ static void addresses_connect_at_a_rate(void **state)
 {
     struct broker_fixture *f = *state;
     const struct slice near = slice_of("10.0.0.7");
-    assert_true(quotas_admit_connection(&f->broker, near));
+    int without_quota = 0;
+    for (int i = 0; i < 20 * QUOTA_REMOTE_CONNECTION_RATE; i++) {
+        without_quota += quotas_admit_connection(&f->broker, near, true);
+        assert_true(quotas_admit_connection(&f->broker, slice_of("127.0.0.1"), false));
+    }
+    assert_int_equal(without_quota, 10 * QUOTA_REMOTE_CONNECTION_RATE + 1);
     assert_false(quotas_limit_connections(&f->broker));
     assert_int_equal(alter(f, absent, absent, NULL, "connection_creation_rate", 1), 0);
     assert_true(quotas_limit_connections(&f->broker));
     int admitted = 0;
     for (int i = 0; i < 100; i++)
-        admitted += quotas_admit_connection(&f->broker, near);
+        admitted += quotas_admit_connection(&f->broker, near, true);
     assert_int_equal(admitted, 11);
-    assert_true(quotas_admit_connection(&f->broker, slice_of("10.0.0.8")));
+    assert_true(quotas_admit_connection(&f->broker, slice_of("10.0.0.8"), true));
     simulated_executor_run_for(f->executor, 1000);
-    assert_true(quotas_admit_connection(&f->broker, near));
-    assert_false(quotas_admit_connection(&f->broker, near));
+    assert_true(quotas_admit_connection(&f->broker, near, true));
+    assert_false(quotas_admit_connection(&f->broker, near, true));
     assert_int_equal(alter(f, absent, absent, "10.0.0.7", "connection_creation_rate", 1000), 0);
-    assert_true(quotas_admit_connection(&f->broker, near));
+    assert_true(quotas_admit_connection(&f->broker, near, true));
 }
 
 /* ---- without memory ---- */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Opening the port, and the limits on connections. */
+#include "net/accept.h"
+
 #include "node.h"
 
 #include <arpa/inet.h>
@@ -205,6 +207,45 @@ static void clients_that_come_before_the_start_are_served(void **state)
     (void)close(client);
 }
 
+static void connections_come_at_a_rate(void **state)
+{
+    (void)state;
+    enum { TRIES = 100 };
+    struct node node;
+    struct net_limits limits = node_limits();
+    limits.connection_rate_max = 1;
+    node_start(&node, &limits);
+    int first = client_connect(&node);
+    int served = 1;
+    for (int i = 1; i < TRIES; i++) {
+        uint8_t frame[64];
+        int client = client_connect(&node);
+        (void)send(client, frame, frame_heartbeat(1, 1, frame, sizeof frame), MSG_NOSIGNAL);
+        served += client_read(client, frame, 4);
+        (void)close(client);
+    }
+    assert_in_range(served, NET_RATE_BURST_SECONDS, TRIES / 2);
+    expect_served(first);
+    (void)close(first);
+    node_stop(&node);
+}
+
+static void another_machine_cannot_take_all_connections(void **state)
+{
+    (void)state;
+    static const uint8_t remote[16] = {[10] = 0xff, 0xff, 192, 0, 2, 7};
+    static const uint8_t local[16] = {[10] = 0xff, 0xff, 127, 0, 0, 1};
+    struct node node;
+    struct net_limits limits = node_limits();
+    node_start(&node, &limits);
+    assert_in_range(accept_address_max(node.net, remote), 1, NET_REMOTE_CONNECTIONS_MAX);
+    assert_true(accept_address_max(node.net, remote) <= accept_clients_max(INT32_MAX) / 2);
+    assert_int_equal(accept_address_max(node.net, local), INT32_MAX);
+    net_limit_connections(node.net, INT32_MAX, 50000);
+    assert_int_equal(accept_address_max(node.net, remote), 50000);
+    node_stop(&node);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -216,6 +257,8 @@ int main(void)
         cmocka_unit_test(a_port_in_use_is_refused),
         cmocka_unit_test(foreign_addresses_are_refused),
         cmocka_unit_test(clients_that_come_before_the_start_are_served),
+        cmocka_unit_test(connections_come_at_a_rate),
+        cmocka_unit_test(another_machine_cannot_take_all_connections),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

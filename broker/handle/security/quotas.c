@@ -352,17 +352,26 @@ bool quotas_limit_connections(const struct broker *broker)
     return broker->quotas != NULL && atomic_load(&broker->quotas->counts_peers);
 }
 
-bool quotas_admit_connection(struct broker *broker, struct slice address)
+/* The quota of the address, else the default one of all addresses. */
+static bool address_rate(struct quotas *quotas, struct slice address, double *ret_rate)
+{
+    struct quota_entity own = {.has = {[QUOTA_IP] = true}, .names = {[QUOTA_IP] = address}};
+    struct quota_entity any = {.has = {[QUOTA_IP] = true}, .names = {[QUOTA_IP] = SLICE_NULL}};
+    return is_limited(quotas, QUOTA_CONNECTIONS) &&
+           (rate_of(quotas, &own, QUOTA_CONNECTIONS, ret_rate) ||
+            rate_of(quotas, &any, QUOTA_CONNECTIONS, ret_rate));
+}
+
+bool quotas_admit_connection(struct broker *broker, struct slice address, bool is_remote)
 {
     struct quotas *quotas = broker->quotas;
-    if (quotas == NULL || !is_limited(quotas, QUOTA_CONNECTIONS))
+    if (quotas == NULL)
         return true;
     struct limit limit;
-    struct quota_entity entity = {.has = {[QUOTA_IP] = true}, .names = {[QUOTA_IP] = address}};
-    if (!rate_of(quotas, &entity, QUOTA_CONNECTIONS, &limit.rate)) {
-        entity.names[QUOTA_IP] = SLICE_NULL;
-        if (!rate_of(quotas, &entity, QUOTA_CONNECTIONS, &limit.rate))
+    if (!address_rate(quotas, address, &limit.rate)) {
+        if (!is_remote)
             return true;
+        limit.rate = QUOTA_REMOTE_CONNECTION_RATE;
     }
     limit.id = limit_id(QUOTA_CONNECTIONS, limit.rate, address, SLICE_NULL);
     struct meter *meter = meter_of(quotas, &limit);

@@ -32,10 +32,13 @@ int64_t quotas_fetch_bytes(const struct request *request, int64_t most);
  * clients that ask by version `strict_since` or newer know that; others are made to wait. */
 bool quotas_admit_partitions(struct request *request, uint32_t count, int16_t strict_since);
 
-/* Whether another connection from this address ("10.0.0.7") may be made now. */
-bool quotas_admit_connection(struct broker *broker, struct slice address);
+/* Connections a second from another machine whose address has no connection_creation_rate. */
+enum { QUOTA_REMOTE_CONNECTION_RATE = 500 };
 
-/* Whether quotas_admit_connection would look at anything. Any thread. */
+/* Whether another connection from this address ("10.0.0.7") may be made now. */
+bool quotas_admit_connection(struct broker *broker, struct slice address, bool is_remote);
+
+/* Whether quotas_admit_connection may refuse an address that is not remote. Any thread. */
 bool quotas_limit_connections(const struct broker *broker);
 
 #endif
