@@ -312,6 +312,14 @@ int settings_io_threads(long wanted, long cores)
     return threads > IO_THREADS_MAX ? IO_THREADS_MAX : (int)threads;
 }
 
+/* The largest request has to fit beside others. */
+static size_t clients_bytes(const struct config_set *config)
+{
+    int64_t wanted = config_node_number(config, "topicfs.clients.bytes.max");
+    int64_t least = 2 * config_node_number(config, "socket.request.max.bytes");
+    return (size_t)(wanted > least ? wanted : least);
+}
+
 static void choose_limits(struct settings *settings)
 {
     const struct config_set *config = settings->config;
@@ -328,6 +336,7 @@ static void choose_limits(struct settings *settings)
         .connection_requests_max =
             (uint32_t)config_node_number(config, "topicfs.connection.requests.max"),
         .connection_bytes_max = (size_t)config_node_number(config, "topicfs.connection.bytes.max"),
+        .clients_bytes_max = clients_bytes(config),
         .idle_ms = config_node_number(config, "connections.max.idle.ms"),
         .receive_timeout_ms = config_node_number(config, "topicfs.connection.receive.timeout.ms"),
         .send_timeout_ms = config_node_number(config, "topicfs.connection.send.timeout.ms"),

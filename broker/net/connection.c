@@ -7,6 +7,7 @@
 #include "base/report.h"
 #include "handle/security/login.h"
 #include "net/accept.h"
+#include "net/budget.h"
 #include "net/frames.h"
 #include "net/mute.h"
 #include "net/outbox.h"
@@ -45,6 +46,7 @@ bool connection_may_read(const struct connection *connection)
            connection->open_bytes < limits->connection_bytes_max &&
            connection->unsent_bytes < limits->connection_bytes_max &&
            connection->exchange_count < connection->requests_max + NET_UNSENT_ANSWERS_MAX &&
+           !(connection->is_rationed && connection->exchange_count > 0) &&
            !becomes_raft(connection) && !becomes_encrypted(connection) &&
            !connection->login_under_way && connection->muted_until_ms == 0;
 }
@@ -71,6 +73,7 @@ static void connection_poll(struct connection *connection)
 {
     if (connection->state == CONNECTION_CLOSED)
         return;
+    budget_count(connection);
     int wanted = events_wanted(connection);
     if (wanted == connection->polled)
         return;
@@ -151,6 +154,7 @@ static void client_end(struct connection *connection)
     if (!connection->is_client)
         return;
     connection->is_client = false;
+    budget_count(connection);
     accept_client_gone(connection->loop->net, connection->peer_key, connection->counted_by_ip);
     connection->counted_by_ip = false;
 }
@@ -230,6 +234,7 @@ void connection_drop(struct connection *connection, struct exchange *exchange)
 {
     ASSERT(connection->exchange_count > 0);
     connection->exchange_count--;
+    connection->answer_bytes -= exchange->answer_bytes;
     list_remove(&exchange->link);
     exchange_free(exchange);
 }
@@ -252,6 +257,7 @@ void connection_answered(struct connection *connection, struct exchange *exchang
     ASSERT(connection->open_requests > 0);
     connection->open_requests--;
     connection->open_bytes -= exchange->frame_bytes;
+    connection->answer_bytes += exchange->answer_bytes;
     if (connection->state == CONNECTION_CLOSED) {
         connection_drop(connection, exchange);
         return;
@@ -392,6 +398,8 @@ void connection_flush(struct connection *connection)
         raft_hand_over(connection);
         return;
     }
+    /* Only here may rationing end: the frames that waited are taken before more is read. */
+    connection->is_rationed = budget_rations(connection);
     if (connection->partial != NULL && connection_may_read(connection))
         frames_settle(connection, frames_resume(connection));
     connection_poll(connection);
@@ -442,6 +450,7 @@ static void connection_event(uv_poll_t *poll, int status, int events)
         connection_flush_later(connection);
         loop_settle(loop);
     }
+    connection->is_rationed |= budget_rations(connection);
     if (((events & UV_READABLE) != 0 || stream_has_more(connection)) &&
         connection_may_read(connection)) {
         enum frames_result result = frames_read(connection);
@@ -452,6 +461,7 @@ static void connection_event(uv_poll_t *poll, int status, int events)
         connection->peer_hung_up = true;
         connection_cancel(connection, false);
     }
+    budget_enforce(loop);
     loop_settle(loop);
     connection_poll(connection);
 }

@@ -60,6 +60,9 @@ struct connection {
     size_t open_bytes;       /* Their frames. */
     uint64_t unsent_bytes;   /* Of the ANSWERED ones. */
     uint32_t exchange_count; /* All of them: a small answer costs more memory than its bytes. */
+    size_t answer_bytes;     /* The memory of the ANSWERED ones. */
+    size_t held_bytes;       /* As last counted: net/budget.h */
+    bool is_rationed;        /* The budget was tight at its last read or flush. */
     bool send_blocked;       /* The socket takes no more at the moment. */
     int64_t active_ms;       /* Last byte either way. */
     int64_t sent_ms;         /* Last byte taken by the peer, or start of the wait for that. */

@@ -265,6 +265,8 @@ enum error exchange_answer(struct exchange *exchange)
                                                 &exchange->outgoing);
         }
     }
+    for (const struct chunk *chunk = exchange->outgoing.first; chunk != NULL; chunk = chunk->next)
+        exchange->answer_bytes += chunk->data != NULL ? chunk->size : 0;
     exchange->state = EXCHANGE_ANSWERED;
     request_drop(exchange);
     return error;

@@ -31,6 +31,7 @@ struct exchange {
     int32_t throttle_ms; /* ANSWERED: for so long no more is read. */
     int32_t correlation_id;
     size_t frame_bytes;       /* Counted against the connection's limit until answered. */
+    size_t answer_bytes;      /* ANSWERED: the part of the answer that is in memory. */
     struct outgoing outgoing; /* ANSWERED: what is left to send. */
     struct request request;
 };

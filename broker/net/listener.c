@@ -20,6 +20,7 @@ struct net_limits net_limits_default(void)
         .connection_rate_max = 5000,
         .connection_requests_max = 64,
         .connection_bytes_max = 16 << 20,
+        .clients_bytes_max = 1 << 30,
         .idle_ms = 600000,
         .receive_timeout_ms = 30000,
         .send_timeout_ms = 300000,

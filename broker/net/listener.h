@@ -70,6 +70,7 @@ struct net_limits {
     uint32_t connection_requests_max; /* topicfs.connection.requests.max: then reading stops. */
     size_t connection_bytes_max;      /* topicfs.connection.bytes.max, of requests under way, and
                                          of answers not sent: then reading stops. */
+    size_t clients_bytes_max;         /* topicfs.clients.bytes.max: see net/budget.h. */
     int64_t idle_ms;                  /* connections.max.idle.ms; -1: for ever. */
     int64_t receive_timeout_ms;       /* topicfs.connection.receive.timeout.ms: a begun request must
                                          grow by NET_PROGRESS_BYTES in this time. */

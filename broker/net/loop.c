@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "net/accept.h"
+#include "net/budget.h"
 #include "net/connection.h"
 #include "net/mute.h"
 
@@ -138,6 +139,13 @@ void loop_post_accept(struct io_loop *loop)
     (void)pthread_mutex_unlock(&loop->mutex);
 }
 
+void loop_post_wake(struct io_loop *loop)
+{
+    (void)pthread_mutex_lock(&loop->mutex);
+    mailbox_signal(loop);
+    (void)pthread_mutex_unlock(&loop->mutex);
+}
+
 void loop_exchange_done(struct io_loop *loop, struct exchange *exchange)
 {
     if (pthread_equal(pthread_self(), loop->self)) {
@@ -245,6 +253,7 @@ void loop_connection_added(struct io_loop *loop, struct connection *connection)
 {
     list_push(&loop->connections, &connection->link);
     loop->connection_count++;
+    budget_connections_changed(loop);
     if (!uv_is_active((uv_handle_t *)&loop->sweep)) {
         uint64_t interval_ms = sweep_interval_ms(&loop->net->limits);
         (void)uv_timer_start(&loop->sweep, sweep_fired, interval_ms, interval_ms);
@@ -264,6 +273,7 @@ static void handles_close(struct io_loop *loop)
     uv_close((uv_handle_t *)&loop->sweep, NULL);
     uv_close((uv_handle_t *)&loop->drain, NULL);
     uv_close((uv_handle_t *)&loop->accept_retry, NULL);
+    uv_close((uv_handle_t *)&loop->trim, NULL);
     uv_close((uv_handle_t *)&loop->unmute, NULL);
 }
 
@@ -271,6 +281,7 @@ void loop_connection_gone(struct io_loop *loop)
 {
     ASSERT(loop->connection_count > 0);
     loop->connection_count--;
+    budget_connections_changed(loop);
     (void)atomic_fetch_sub(&loop->net->connection_count, 1);
     if (loop->connection_count > 0)
         return;
@@ -337,6 +348,7 @@ static void mailbox_arrived(uv_async_t *wake)
         else
             connection_open(loop, one);
     }
+    budget_enforce(loop);
     loop_settle(loop);
     if (accept && !closing)
         accept_resume(loop->net);
@@ -368,7 +380,8 @@ enum error loop_init(struct io_loop *loop, struct net *net, uint32_t index)
     if (uv_async_init(&loop->uv, &loop->wake, mailbox_arrived) != 0)
         goto failed_async;
     loop->wake.data = loop;
-    uv_timer_t *timers[] = {&loop->sweep, &loop->drain, &loop->accept_retry, &loop->unmute};
+    uv_timer_t *timers[] = {&loop->sweep, &loop->drain, &loop->accept_retry, &loop->trim,
+                            &loop->unmute};
     for (size_t i = 0; i < sizeof timers / sizeof timers[0]; i++) {
         (void)uv_timer_init(&loop->uv, timers[i]);
         timers[i]->data = loop;

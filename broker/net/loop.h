@@ -71,6 +71,7 @@ struct io_loop {
     uv_timer_t sweep;        /* Deadlines; runs while there are connections. */
     uv_timer_t drain;        /* The end of the grace of net_close. */
     uv_timer_t accept_retry; /* Loop 0: descriptors ran out. */
+    uv_timer_t trim;         /* Many connections have gone: net/budget.h */
     uv_timer_t unmute;       /* While there are muted connections. */
     int64_t unmute_ms;       /* When it fires. */
     pthread_t thread;
@@ -93,6 +94,8 @@ struct io_loop {
     struct list flushing; /* struct connection.flush */
     size_t starting_bytes;
     uint32_t connection_count; /* Also those whose requests have not all come back. */
+    uint32_t connection_peak;  /* Since memory was last given back. */
+    size_t held_bytes;         /* By its connections: net/budget.h */
     bool settling;
     bool closing;
     bool handles_closed;
@@ -118,6 +121,7 @@ struct net {
     struct peers peers;
     atomic_uint connection_count;
     atomic_uint client_count; /* Of them, those that have not proved to be another node's. */
+    atomic_size_t held_bytes; /* Of all loops. */
     atomic_uint_fast64_t connection_ids;
     atomic_bool accept_paused; /* max.connections was reached. */
     atomic_uint loops_running;
@@ -143,6 +147,7 @@ void loop_done(struct io_loop *loop);
 void loop_post_accepted(struct io_loop *loop, struct accepted *accepted);
 void loop_post_closing(struct io_loop *loop);
 void loop_post_accept(struct io_loop *loop);
+void loop_post_wake(struct io_loop *loop);
 
 /* A request ended; inside the monitor. On the loop's own thread it is settled after the monitor is
  * left, from others it comes by the mailbox. */

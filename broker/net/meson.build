@@ -1,6 +1,7 @@
 net_library = static_library('net', files(
     'accept.c',
     'address.c',
+    'budget.c',
     'connection.c',
     'exchange.c',
     'frames.c',

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* All clients together hold no more memory than their budget. */
+#include "net/budget.h"
+
+#include "base/memory.h"
+#include "node.h"
+
+#include <cmocka.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { BUDGET = 1 << 20, LARGE = 600 << 10 };
+
+static void start(struct node *node)
+{
+    struct net_limits limits = node_limits();
+    limits.clients_bytes_max = BUDGET;
+    node_start(node, &limits);
+}
+
+static int held(struct node *node)
+{
+    return (int)atomic_load(&node->net->held_bytes);
+}
+
+static int large_held(struct node *node)
+{
+    return held(node) / LARGE;
+}
+
+/* A client that sends all of a large request but its last byte. It may be closed meanwhile. */
+static int hoard(const struct node *node)
+{
+    uint8_t *frame = memory_allocate(BUDGET);
+    size_t size = frame_produce(1, 1, 1, LARGE, frame, BUDGET);
+    int client = client_connect(node);
+    (void)send(client, frame, size - 1, MSG_NOSIGNAL);
+    memory_free(frame);
+    return client;
+}
+
+static int few_are_left(struct node *node)
+{
+    return node_connections(node) <= 3 && held(node) <= BUDGET;
+}
+
+static void the_largest_are_closed(void **state)
+{
+    (void)state;
+    enum { HOARDERS = 8 };
+    struct node node;
+    start(&node);
+    int modest = client_connect(&node);
+    client_heartbeat(modest, 1, -1);
+    node_wait(&node, node_parked, 1);
+    int hoarders[HOARDERS];
+    for (int i = 0; i < HOARDERS; i++)
+        hoarders[i] = hoard(&node);
+    int last = client_connect(&node); /* When it is served all the others were accepted. */
+    client_heartbeat(last, 1, 1);
+    client_expect_heartbeat(last, 1, 1);
+    node_wait(&node, few_are_left, 1);
+    assert_int_equal(node_cancelled(&node), 0);
+    for (int i = 0; i < HOARDERS; i++)
+        (void)close(hoarders[i]);
+    (void)close(modest);
+    (void)close(last);
+    node_wait(&node, node_connections, 0);
+    assert_int_equal(held(&node), 0);
+    node_stop(&node);
+}
+
+static void a_tight_budget_takes_one_request_at_a_time(void **state)
+{
+    (void)state;
+    enum { REQUESTS = 5 };
+    struct node node;
+    start(&node);
+    int hoarder = hoard(&node);
+    node_wait(&node, large_held, 1);
+    uint8_t frames[REQUESTS * 64];
+    size_t used = 0;
+    for (int32_t i = 0; i < REQUESTS; i++)
+        used += frame_heartbeat(i, -1, frames + used, sizeof frames - used);
+    int client = client_connect(&node);
+    client_send(client, frames, used);
+    node_wait(&node, node_parked, 1);
+    node_answer_parked(&node);
+    node_wait(&node, node_parked, 1);
+    (void)close(hoarder);
+    node_wait(&node, large_held, 0);
+    node_answer_parked(&node);
+    node_wait(&node, node_parked, REQUESTS - 2);
+    node_answer_parked(&node);
+    node_wait(&node, held, 0);
+    (void)close(client);
+    node_stop(&node);
+}
+
+static void ranges_of_files_are_not_counted(void **state)
+{
+    (void)state;
+    enum { SIZE = 12 * BUDGET };
+    struct node node;
+    start(&node);
+    node_file_make(&node, SIZE);
+    uint8_t frame[256];
+    int client = client_connect(&node);
+    client_send(client, frame, frame_fetch(1, SIZE, 0, frame, sizeof frame));
+    client_expect_fetch(client, 1, SIZE, 0);
+    (void)close(client);
+    node_stop(&node);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_largest_are_closed),
+        cmocka_unit_test(a_tight_budget_takes_one_request_at_a_time),
+        cmocka_unit_test(ranges_of_files_are_not_counted),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
