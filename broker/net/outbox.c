@@ -10,6 +10,8 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -187,7 +189,7 @@ static enum error send_file(struct connection *connection, const struct chunk *c
 static size_t copy_chunk(struct connection *connection, const struct chunk *chunk, size_t used)
 {
     uint8_t *to = connection->loop->scratch + used;
-    size_t wanted = TLS_RECORD_BYTES - used;
+    size_t wanted = LOOP_SCRATCH_BYTES - used;
     if (chunk->size < wanted)
         wanted = chunk->size;
     if (chunk->data != NULL) {
@@ -201,9 +203,9 @@ static size_t copy_chunk(struct connection *connection, const struct chunk *chun
     return storage_read(chunk->file, chunk->position, to, wanted, &got) == ERROR_NONE ? got : 0;
 }
 
-/* The beginning of what is owed, a record's worth: after a refusal it is the same again, as TLS
- * wants it. */
-static size_t copy_record(struct connection *connection)
+/* The beginning of what is owed, several records' worth: after a refusal it is the same again, as
+ * TLS wants it. */
+static size_t copy_records(struct connection *connection)
 {
     size_t used = 0;
     list_for_each(link, &connection->exchanges)
@@ -224,27 +226,41 @@ static size_t copy_record(struct connection *connection)
 
 static enum error send_encrypted(struct connection *connection, const struct chunk *first)
 {
-    size_t size = copy_record(connection);
+    size_t size = copy_records(connection);
     enum error error = ERROR_NONE;
-    ssize_t result;
-    if (size > 0) {
-        result = tls_session_send(connection->tls, connection->loop->scratch, size);
-    } else if (tls_session_sends_files(connection->tls)) {
-        size_t wanted = first->size < SHARE_BYTES ? first->size : SHARE_BYTES;
-        result = tls_session_send_file(connection->tls, storage_descriptor(first->file),
-                                       (off_t)first->position, wanted);
-        if (result == 0)
-            return file_failed(connection, "the file ends");
-    } else {
-        return file_failed(connection, "the file ends, or the disk refused a read");
+    for (size_t at = 0; at < size;) {
+        ssize_t result =
+            tls_session_send(connection->tls, connection->loop->scratch + at, size - at);
+        if (!took(connection, result, &error))
+            break;
+        at += (size_t)result;
     }
+    if (size > 0)
+        return error;
+    if (!tls_session_sends_files(connection->tls))
+        return file_failed(connection, "the file ends, or the disk refused a read");
+    size_t wanted = first->size < SHARE_BYTES ? first->size : SHARE_BYTES;
+    ssize_t result = tls_session_send_file(connection->tls, storage_descriptor(first->file),
+                                           (off_t)first->position, wanted);
+    if (result == 0)
+        return file_failed(connection, "the file ends");
     (void)took(connection, result, &error);
     return error;
+}
+
+/* OpenSSL writes each record by itself. Corked, the socket joins them to full packets. */
+static void cork(const struct connection *connection, int on)
+{
+    (void)setsockopt(connection->descriptor, IPPROTO_TCP, TCP_CORK, &on, sizeof on);
 }
 
 enum error outbox_send(struct connection *connection)
 {
     drop_sent(connection);
+    bool corks = connection->tls != NULL && connection->unsent_bytes > TLS_RECORD_BYTES &&
+                 !tls_session_sends_files(connection->tls);
+    if (corks)
+        cork(connection, 1);
     uint64_t before = connection->unsent_bytes;
     enum error error = ERROR_NONE;
     while (error == ERROR_NONE && !connection->send_blocked) {
@@ -269,5 +285,7 @@ enum error outbox_send(struct connection *connection)
         if (took(connection, result, &error) && (size_t)result < gathered.size)
             connection->send_blocked = true;
     }
+    if (corks)
+        cork(connection, 0);
     return error;
 }

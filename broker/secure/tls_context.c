@@ -15,8 +15,11 @@
 enum { SUITES_BYTES = 2048, SUITE_NAME_BYTES = 80 };
 
 /* Without a list of the operator's own: those whose recorded traffic stays closed when the key is
- * stolen later. */
-#define USUAL_SUITES "ECDHE+AESGCM:ECDHE+CHACHA20"
+ * stolen later. AES-128 comes first: it is the cheapest, and as strong as the usual key exchange.
+ */
+#define USUAL_SUITES "ECDHE+AESGCM+AES128:ECDHE+AESGCM:ECDHE+CHACHA20"
+#define USUAL_NEWEST_SUITES                                                                        \
+    "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
 
 struct tls_context {
     struct tls_settings settings;
@@ -62,7 +65,8 @@ static enum error choose_suites(const struct tls_settings *settings, SSL_CTX *ma
                                    settings->listener, name);
     }
     if (older[0] == '\0' && newest[0] == '\0')
-        return SSL_CTX_set_cipher_list(made, USUAL_SUITES) == 1
+        return SSL_CTX_set_cipher_list(made, USUAL_SUITES) == 1 &&
+                       SSL_CTX_set_ciphersuites(made, USUAL_NEWEST_SUITES) == 1
                    ? ERROR_NONE
                    : refuse(settings, failure, "cipher suites");
     int least = older[0] == '\0' ? TLS1_3_VERSION : settings->oldest_version;

@@ -224,13 +224,28 @@ static ssize_t explain(struct tls_session *session, int result)
     return -1;
 }
 
+/* SSL_get_error needs an empty queue. Looking costs far less than clearing. */
+static void errors_forget(void)
+{
+    if (ERR_peek_error() != 0)
+        ERR_clear_error();
+}
+
+/* A short record with nothing read ahead behind it is mostly the last one: another read would find
+ * the socket empty. If not, the socket tells. */
+static bool seems_last(const struct tls_session *session, size_t record_bytes)
+{
+    return record_bytes < TLS_RECORD_BYTES / 2 && SSL_get_read_ahead(session->ssl) != 0 &&
+           SSL_has_pending(session->ssl) == 0;
+}
+
 ssize_t tls_session_receive(struct tls_session *session, void *to, size_t size)
 {
     size_t got = 0;
     session->drained = false;
+    errors_forget();
     while (got < size) {
         size_t part = 0;
-        ERR_clear_error();
         int result = SSL_read_ex(session->ssl, (uint8_t *)to + got, size - got, &part);
         if (result != 1) {
             ssize_t meaning = explain(session, result);
@@ -238,6 +253,8 @@ ssize_t tls_session_receive(struct tls_session *session, void *to, size_t size)
             return got > 0 ? (ssize_t)got : meaning;
         }
         got += part;
+        if (seems_last(session, part))
+            break;
     }
     return (ssize_t)got;
 }
@@ -256,7 +273,7 @@ ssize_t tls_session_send(struct tls_session *session, const void *bytes, size_t 
     if (tls_session_sends_files(session))
         return send(session->descriptor, bytes, size, MSG_NOSIGNAL);
     size_t sent = 0;
-    ERR_clear_error();
+    errors_forget();
     int result = SSL_write_ex(session->ssl, bytes, size, &sent);
     if (result == 1)
         return (ssize_t)sent;

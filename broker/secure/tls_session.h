@@ -32,7 +32,7 @@ void tls_session_free(struct tls_session *session);
  * `ret_reason` is a clause for the operator; NULL when nothing ever came. */
 enum tls_handshake tls_session_handshake(struct tls_session *session, const char **ret_reason);
 
-/* As much of `size` as has come, whatever records it came in. */
+/* Up to `size` of what has come, whatever records it came in. */
 ssize_t tls_session_receive(struct tls_session *session, void *to, size_t size);
 
 /* There is more to receive that the socket does not tell of. */

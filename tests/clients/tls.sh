@@ -81,8 +81,8 @@ check 'and so is one with TLS on a port without' \
 handshake() {
     openssl s_client -connect "$secure" -CAfile stores/authority.pem -verify_return_error "$@" < /dev/null 2>&1
 }
-check 'TLS 1.3 is spoken' grep -q 'New, TLSv1.3, Cipher is TLS_AES' <(handshake -tls1_3)
-check 'TLS 1.2 is spoken' grep -q 'New, TLSv1.2, Cipher is ECDHE' <(handshake -tls1_2)
+check 'TLS 1.3 is spoken' grep -q 'New, TLSv1.3, Cipher is TLS_AES_128_GCM' <(handshake -tls1_3)
+check 'TLS 1.2 is spoken' grep -q 'New, TLSv1.2, Cipher is ECDHE-RSA-AES128-GCM' <(handshake -tls1_2)
 check 'TLS 1.1 is not' grep -q 'Cipher is (NONE)' <(handshake -tls1_1 -cipher ALL:@SECLEVEL=0)
 check 'nor is a cipher without forward secrecy' grep -q 'Cipher is (NONE)' <(handshake -tls1_2 -cipher AES128-GCM-SHA256)
 
