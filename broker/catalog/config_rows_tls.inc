@@ -11,6 +11,9 @@ LISTENER_SECRET("ssl.keystore.key", "The private key itself, in PEM, instead of 
 LISTENER_SECRET("ssl.keystore.certificate.chain",
                 "The certificate of ssl.keystore.key and its issuers, in PEM."),
 LISTENER_SECRET("ssl.key.password", "Opens a private key in PEM that is encrypted."),
+LISTENER_TEXT(LIST, "topicfs.sni.keystores", "", NULL,
+              "Absolute paths of up to 16 further keystores, with the passwords of the first. A "
+              "client gets the certificate that is valid for the host name it asks for (SNI)."),
 LISTENER_TEXT(STRING, "ssl.truststore.location", NULL, NULL,
               "File with the certificates of those who may issue certificates for clients, PEM or "
               "PKCS12. Read again when it changes."),

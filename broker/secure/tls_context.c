@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/watched_file.h"
+#include "secure/tls_names.h"
 #include "secure/tls_store.h"
 
 #include <openssl/err.h>
@@ -25,8 +26,10 @@ struct tls_context {
     struct tls_settings settings;
     struct principal_rules *rules;
     struct file_state keystore, truststore; /* As of the last attempt to read them. */
-    pthread_mutex_t mutex;                  /* Guards the rest. */
+    struct file_state sni_keystores[TLS_NAMES_MAX];
+    pthread_mutex_t mutex; /* Guards the rest. */
     SSL_CTX *current;
+    struct tls_names names;
     int64_t expires_ms;
 };
 
@@ -164,6 +167,58 @@ static enum error make(const struct tls_settings *settings, SSL_CTX **ret_made,
 
 /* ---- the context ---- */
 
+/* Called by OpenSSL when it has read a client's hello. */
+static int certificate_choose(SSL *ssl, void *argument)
+{
+    struct tls_context *context = argument;
+    (void)pthread_mutex_lock(&context->mutex);
+    bool chosen = tls_names_choose(&context->names, ssl);
+    (void)pthread_mutex_unlock(&context->mutex);
+    return chosen;
+}
+
+/* Since the last call. */
+static bool files_changed(struct tls_context *context)
+{
+    struct file_state keystore = file_state_of(context->settings.keystore.location);
+    struct file_state truststore = file_state_of(context->settings.truststore.location);
+    bool changed = tls_names_changed(&context->settings, context->sni_keystores) ||
+                   !file_state_equals(&keystore, &context->keystore) ||
+                   !file_state_equals(&truststore, &context->truststore);
+    context->keystore = keystore;
+    context->truststore = truststore;
+    return changed;
+}
+
+/* Puts all files in force, or none. */
+static enum error load(struct tls_context *context, struct failure *failure)
+{
+    SSL_CTX *made = NULL;
+    int64_t expires_ms = 0;
+    struct tls_names names;
+    enum error error = make(&context->settings, &made, &expires_ms, failure);
+    if (error == ERROR_NONE)
+        error = tls_names_read(&context->settings, &names, failure);
+    if (error != ERROR_NONE) {
+        SSL_CTX_free(made);
+        return error;
+    }
+    for (uint32_t i = 0; i < names.count; i++) {
+        int64_t other_ms = ends_ms(names.stores[i].certificate);
+        expires_ms = other_ms < expires_ms ? other_ms : expires_ms;
+    }
+    if (names.count > 0)
+        SSL_CTX_set_cert_cb(made, certificate_choose, context);
+    (void)pthread_mutex_lock(&context->mutex);
+    SSL_CTX_free(context->current); /* Its connections keep it while they last. */
+    tls_names_done(&context->names);
+    context->current = made;
+    context->names = names;
+    context->expires_ms = expires_ms;
+    (void)pthread_mutex_unlock(&context->mutex);
+    return ERROR_NONE;
+}
+
 enum error tls_context_new(const struct tls_settings *settings, struct tls_context **ret_context,
                            struct failure *failure)
 {
@@ -171,12 +226,11 @@ enum error tls_context_new(const struct tls_settings *settings, struct tls_conte
     if (context == NULL)
         return ERROR_OUT_OF_MEMORY;
     context->settings = *settings;
-    context->keystore = file_state_of(settings->keystore.location);
-    context->truststore = file_state_of(settings->truststore.location);
+    (void)files_changed(context);
     (void)pthread_mutex_init(&context->mutex, NULL);
     enum error error = principal_rules_parse(settings->principal_rules, &context->rules, failure);
     if (error == ERROR_NONE)
-        error = make(settings, &context->current, &context->expires_ms, failure);
+        error = load(context, failure);
     if (error != ERROR_NONE) {
         tls_context_free(context);
         return error;
@@ -190,6 +244,7 @@ void tls_context_free(struct tls_context *context)
     if (context == NULL)
         return;
     SSL_CTX_free(context->current);
+    tls_names_done(&context->names);
     principal_rules_free(context->rules);
     (void)pthread_mutex_destroy(&context->mutex);
     memory_free(context);
@@ -199,26 +254,11 @@ enum error tls_context_refresh(struct tls_context *context, bool *ret_renewed,
                                struct failure *failure)
 {
     *ret_renewed = false;
-    struct file_state keystore = file_state_of(context->settings.keystore.location);
-    struct file_state truststore = file_state_of(context->settings.truststore.location);
-    if (file_state_equals(&keystore, &context->keystore) &&
-        file_state_equals(&truststore, &context->truststore))
+    if (!files_changed(context))
         return ERROR_NONE;
-    context->keystore = keystore;
-    context->truststore = truststore;
-    SSL_CTX *made = NULL;
-    int64_t expires_ms = 0;
-    enum error error = make(&context->settings, &made, &expires_ms, failure);
-    if (error != ERROR_NONE)
-        return error;
-    (void)pthread_mutex_lock(&context->mutex);
-    SSL_CTX *before = context->current;
-    context->current = made;
-    context->expires_ms = expires_ms;
-    (void)pthread_mutex_unlock(&context->mutex);
-    SSL_CTX_free(before); /* Its connections keep it while they last. */
-    *ret_renewed = true;
-    return ERROR_NONE;
+    enum error error = load(context, failure);
+    *ret_renewed = error == ERROR_NONE;
+    return error;
 }
 
 int64_t tls_context_expires_ms(struct tls_context *context)

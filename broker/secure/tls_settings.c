@@ -73,6 +73,7 @@ enum error tls_settings_read(const struct config_set *config, const char *listen
                 .password = value_of(config, listener, "ssl.truststore.password"),
                 .certificates = value_of(config, listener, "ssl.truststore.certificates"),
             },
+        .sni_keystores = config_listener_value(config, listener, "topicfs.sni.keystores"),
         .client_auth = client_auth_of(config_listener_value(config, listener, "ssl.client.auth")),
         .cipher_suites = config_listener_value(config, listener, "ssl.cipher.suites"),
         .principal_rules = config_listener_value(config, listener, "ssl.principal.mapping.rules"),

@@ -23,6 +23,7 @@ struct tls_settings {
     const char *listener;
     struct tls_store_settings keystore;
     struct tls_store_settings truststore;
+    const char *sni_keystores; /* Further keystores (tls_names.h); may be NULL. */
     enum tls_client_auth client_auth;
     int oldest_version, newest_version; /* TLS1_2_VERSION, TLS1_3_VERSION. */
     const char *cipher_suites;          /* By their IANA names; empty: the usual ones. */
