@@ -81,13 +81,16 @@ def rows_of(way: str, alone: list[Result], among: list[Result], seen: list[Resul
     lost = sum(result[key] for result in seen for key in ("idle_lost", "senders_lost", "readers_lost"))
     count = seen[0]["open"]
     name = f"{'in TLS' if way == 'tls' else 'in clear'}, {count} others"
-    # Memory once taken is kept for the next: only the first round began without.
+    # Only the first round began on a node that never had the others.
     fresh = alone[:1]
     rows = [compare(f"{kind} of 1 KiB {name}, {what}, alone", best(among, kind, what), best(alone, kind, what),
                     latency(f"{what}_ms"), "ms", target, True)
             for kind in ("produce", "fetch") for what, target in (("p50", None), ("p99", 2))]
     rows.append(compare(f"memory {name}, alone", among, fresh, latency("memory_mib"), "MiB", None, True))
     rows.append(compare(f"memory of sockets {name}, alone", among, fresh, latency("sockets_mib"), "MiB", None, True))
+    if len(alone) > 1:
+        rows.append(compare(f"memory after them {name}, before", alone[1:], fresh, latency("memory_mib"), "MiB", None,
+                            True))
     each = (median(among, latency("memory_mib")) - fresh[0]["memory_mib"]) * 1024 / count
     rows.append(Row(f"memory a connection {name}", f"{each:.3g} KiB", "", 0, None, True))
     rows.append(Row(f"closed by the node {name}", str(lost), "0", lost, 0, True))

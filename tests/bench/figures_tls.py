@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What TLS costs: beside the same work in clear, beside Apache Kafka's, and to begin it."""
+"""What TLS costs: beside the same work in clear, beside Apache Kafka's, and to begin it. What access rules cost."""
 
 import json
 import os
@@ -32,6 +32,11 @@ def certificate_make(folder: typing.Any, key: str = "rsa") -> str:
     return str(path)
 
 
+def result_of(bench: typing.Any, program: str, *words: object) -> Result:
+    command = [str(word) for word in (bench.program(program), *words)]
+    return json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)
+
+
 def tls_settings(port: int, store: str) -> tuple[str, ...]:
     """Two listeners, one with TLS."""
     return (f"listeners=PLAINTEXT://127.0.0.1:{port},SSL://127.0.0.1:{TLS_PORT}", f"ssl.keystore.location={store}")
@@ -45,6 +50,16 @@ def kcat(bench: typing.Any, lines: typing.Any, *words: str) -> Result:
         subprocess.run(["kcat", *words], stdin=given, stdout=taken, stderr=subprocess.DEVNULL, check=True)
     return {"bytes": lines.stat().st_size, "seconds": time.monotonic() - begin,
             "cpu_seconds": cpu_seconds(pid) - cpu}
+
+
+def clear_rows(client: str, produced: Results, fetched: Results) -> list[Row]:
+    rows = []
+    for name, results, target in (("produce", produced, 0.5), ("fetch", fetched, 0.35)):
+        rows += [compare(f"{name} by {client} in TLS, rate, in clear", results["tls"], results["clear"], mib_rate,
+                         "MiB/s", target, False),
+                 compare(f"{name} by {client} in TLS, CPU, in clear", results["tls"], results["clear"], cpu_per_gib,
+                         "s/GiB", None, True)]
+    return rows
 
 
 def figure_tls(bench: typing.Any) -> list[Row]:
@@ -68,13 +83,27 @@ def figure_tls(bench: typing.Any) -> list[Row]:
             produced[way].append(kcat(bench, lines, "-P", *ways[way], *topic, "-X", "linger.ms=5"))
             fetched[way].append(kcat(bench, lines, "-C", "-q", "-e", "-o", "beginning", *ways[way], *topic))
     node.stop()
-    rows = []
-    for name, results, target in (("produce", produced, 0.5), ("fetch", fetched, 0.35)):
-        rows += [compare(f"{name} by kcat in TLS, rate, in clear", results["tls"], results["clear"], mib_rate,
-                         "MiB/s", target, False),
-                 compare(f"{name} by kcat in TLS, CPU, in clear", results["tls"], results["clear"], cpu_per_gib,
-                         "s/GiB", None, True)]
-    return rows
+    return clear_rows("kcat", produced, fetched)
+
+
+def figure_tls_port(bench: typing.Any) -> list[Row]:
+    """The same by ready-made requests, where no client library sets the pace."""
+    node, store = bench.topicfs_port, certificate_make(bench.folder)
+    ways = {"clear": [], "tls": ["--port", TLS_PORT, "--tls"]}
+    produced: Results = {way: [] for way in ways}
+    fetched: Results = {way: [] for way in ways}
+    for number in range(bench.rounds):
+        for way in sorted(ways, reverse=number % 2 == 1):
+            node.clear()
+            node.start(extra=tls_settings(node.port, store))
+            node.create("large", 2)
+            words = [*ways[way], "--topic", "large", "--partitions", 2, "--connections", 2]
+            produced[way].append(node.drive("produce", *words, "--in-flight", 5, "--batch-bytes", 65536,
+                                            "--requests", int(24000 * bench.scale)))
+            fetched[way].append(node.drive("fetch", *words, "--requests", int(3000 * bench.scale)))
+            node.stop()
+    node.clear()
+    return clear_rows("drive_port", produced, fetched)
 
 
 # ---- beside Apache Kafka ----
@@ -124,6 +153,8 @@ def figure_tls_kafka(bench: typing.Any) -> list[Row]:
         results = tls_load(bench, contender, f"tls-{number}-{bench.run_id}")
         if contender is ours:
             ours.stop()
+            segment = max(ours.folder.glob("data/*/*.log"), key=lambda path: path.stat().st_size)
+            results["bare"] = result_of(bench, "bare_encrypt", store, segment)
         return results
 
     try:
@@ -136,14 +167,16 @@ def figure_tls_kafka(bench: typing.Any) -> list[Row]:
                        ("1k", "produce 1 KiB at 2 MiB/s")):
         mine, theirs = ([result[load] for result in results[who.name]] for who in (ours, kafka))
         rows.append(compare(f"{name} in TLS, CPU, Kafka", mine, theirs, cpu_per_gib, "s/GiB", 0.4, True))
-    return rows
+    bare = [result["bare"] for result in results[ours.name]]
+    mine, theirs = ([result["fetch"] for result in results[who.name]] for who in (ours, kafka))
+    return rows + [compare("fetch in TLS, CPU", mine, bare, cpu_per_gib, "s/GiB", None, True),
+                   compare("bare_encrypt itself, CPU, Kafka's fetch", bare, theirs, cpu_per_gib, "s/GiB", None, True)]
 
 
 # ---- handshakes ----
 
 def handshakes(bench: typing.Any, port: int, pid: int) -> Result:
-    words = [bench.program("drive_handshakes"), port, int(4000 * bench.scale), pid]
-    return json.loads(subprocess.run(list(map(str, words)), stdout=subprocess.PIPE, check=True).stdout)
+    return result_of(bench, "drive_handshakes", port, int(4000 * bench.scale), pid)
 
 
 def cpu_each_us(result: Result) -> float:
@@ -172,3 +205,11 @@ def figure_handshakes(bench: typing.Any) -> list[Row]:
                      False),
                  compare(f"TLS handshake, {name}, CPU", ours, results[bare.name], cpu_each_us, "us", None, True)]
     return rows
+
+
+# ---- access rules ----
+
+def figure_rules(bench: typing.Any) -> list[Row]:
+    results = [result_of(bench, "drive_rules", 10_000, int(2_000_000 * bench.scale)) for _ in range(bench.rounds)]
+    each_us = median(results, lambda result: result["seconds"] / result["requests"] * 1e6)
+    return [Row("access decision among 10,000 rules", f"{each_us:.3g} us", "1 us", each_us, 1, True)]

@@ -8,6 +8,8 @@ bench_programs = [
     executable('bare_copy', 'bare_copy.c', link_with: bench_measure),
     executable('bare_sync', 'bare_sync.c', link_with: bench_measure),
     executable('bare_handshakes', 'bare_handshakes.c', link_with: bench_measure, dependencies: openssl),
+    executable('bare_encrypt', 'bare_encrypt.c', link_with: bench_measure, dependencies: openssl),
+    executable('drive_rules', 'drive_rules.c', link_with: bench_measure, dependencies: secure_dep),
     executable('drive_port', 'drive_port.c', link_with: [bench_load, bench_measure], dependencies: bench_load_uses),
     executable('drive_transactions', 'drive_transactions.c', link_with: [bench_load, bench_measure],
         dependencies: bench_load_uses),

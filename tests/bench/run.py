@@ -22,6 +22,7 @@ FIGURES = {**figures.FIGURES, "hold": figures_wait.figure_hold, "busy": figures_
            "echo": figures_wait.figure_echo, "killed": figures_wait.figure_killed,
            "tls": figures_tls.figure_tls, "tls-kafka": figures_tls.figure_tls_kafka,
            "handshakes": figures_tls.figure_handshakes,
+           "tls-port": figures_tls.figure_tls_port, "rules": figures_tls.figure_rules,
            "connections": figures_connections.figure_connections,
            "connections-tls": figures_connections.figure_connections_tls, "watch": figures_watch.figure_watch,
            "transactions": figures_transactions.figure_transactions,

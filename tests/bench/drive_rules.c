@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The time of an access decision: `drive_rules RULES DECISIONS` prints a line of JSON.
+ *
+ * Each topic has RULES_EACH rules for users of its own. A quarter of the patterns are prefixes, a
+ * tenth of the rules deny, and one rule is on "*". Topics are asked for in a scattered order, half
+ * of the time by a user without a rule. */
+#include "measure.h"
+#include "secure/authorizer.h"
+
+enum { RULES_EACH = 4, QUESTIONS = 8192, SCATTER = 7919, TEXT_BYTES = 48 };
+
+struct question {
+    char topic[TEXT_BYTES];
+    char user[TEXT_BYTES];
+};
+
+static struct question question_of(long topic, long user)
+{
+    struct question question;
+    (void)snprintf(question.topic, TEXT_BYTES, "team-%ld.orders", topic);
+    (void)snprintf(question.user, TEXT_BYTES, "User:service-%ld", user);
+    return question;
+}
+
+static struct authorizer *rules_make(long count)
+{
+    struct authorizer *authorizer;
+    if (authorizer_new(&authorizer) != ERROR_NONE)
+        fail("make an authorizer");
+    for (long i = 0; i < count; i++) {
+        struct question about = question_of(i / RULES_EACH, i);
+        struct acl_pattern pattern = {ACL_TOPIC, ACL_LITERAL, slice_of(i == 0 ? "*" : about.topic)};
+        struct acl_rule rule = {i % 10 == 0 ? ACL_DENY : ACL_ALLOW, ACL_READ, slice_of("*"),
+                                slice_of(about.user)};
+        if (i / RULES_EACH % 4 == 1) {
+            pattern.type = ACL_PREFIXED;
+            pattern.name.size -= strlen("orders");
+        }
+        if (authorizer_add(authorizer, &pattern, &rule) != ERROR_NONE)
+            fail("add a rule");
+    }
+    if (authorizer_sort(authorizer) != ERROR_NONE)
+        fail("sort the rules");
+    return authorizer;
+}
+
+int main(int argc, char **argv)
+{
+    static struct question questions[QUESTIONS];
+    if (argc != 3 || measure_number(argv[1]) == 0)
+        fail("RULES DECISIONS is wanted");
+    long rules = measure_number(argv[1]), decisions = measure_number(argv[2]), allowed = 0;
+    struct authorizer *authorizer = rules_make(rules);
+    for (long i = 0; i < QUESTIONS; i++) {
+        long rule = i * SCATTER % rules;
+        questions[i] = question_of(rule / RULES_EACH, i % 4 < 2 ? rule : rules + rule);
+    }
+    struct authorizer_subject subject = {.host = slice_of("10.0.0.7"), .super_users = "User:admin"};
+    uint64_t begun_ns = measure_now_ns();
+    for (long i = 0; i < decisions; i++) {
+        const struct question *question = &questions[i % QUESTIONS];
+        subject.principal = slice_of(question->user);
+        allowed +=
+            authorizer_allows(authorizer, &subject, ACL_READ, ACL_TOPIC, slice_of(question->topic));
+    }
+    printf("{\"requests\": %ld, \"allowed\": %ld, \"seconds\": %.6f}\n", decisions, allowed,
+           (double)(measure_now_ns() - begun_ns) / 1e9);
+    authorizer_free(authorizer);
+    return 0;
+}
