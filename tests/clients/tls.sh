@@ -4,14 +4,10 @@
 limit_seconds=300
 . "$(dirname "$0")/connect.sh"
 . "$suite_dir/java/prepare.sh"
-. "$suite_dir/python/prepare.sh"
-. "$suite_dir/kafkajs/prepare.sh"
 
 [ -z "${TOPICFS_PEER:-}" ] || skip_all 'a node of our own has the certificates'
 needs kcat openssl
 prepare_java
-prepare_python
-prepare_kafkajs
 
 cd "$TEST_DIR" || exit 1
 mkdir stores && chmod 700 stores
@@ -109,7 +105,7 @@ kill $staying
 wait $staying
 check_equal 'on the connection it had' '' "$(cat staying.err)"
 
-# ---- Java, kafka-python, kafkajs ----
+# ---- Java; logins.sh has the other clients ----
 
 settings() {
     printf '%s\n' "bootstrap.servers=$1" security.protocol=SSL "${@:2}"
@@ -122,8 +118,6 @@ settings "$mutual" ssl.enabled.protocols=TLSv1.3 ssl.truststore.type=PKCS12 ssl.
 check 'the Java program builds' javac -nowarn -d classes -cp "$jars/*" "$suite_dir/tls/Secure.java"
 java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx256M -Dlog4j2.level=ERROR -cp "classes:$jars/*" Secure \
     tls-1.2-pem.properties tls-1.3-pkcs12.properties 2> java.err || fail_quietly $?
-"$environment/bin/python" "$suite_dir/tls/secure.py" "$mutual" stores || fail_quietly $?
-node "$suite_dir/tls/secure.js" "$mutual" stores || fail_quietly $?
 
 check_not 'no secret is reported' grep -q 'secret\|PRIVATE' "$NODE_LOG"
 stop_node
