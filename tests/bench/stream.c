@@ -17,7 +17,8 @@ static pthread_once_t context_once = PTHREAD_ONCE_INIT;
 static void context_make(void)
 {
     context = SSL_CTX_new(TLS_client_method());
-    if (context == NULL)
+    /* The key exchange is most of a handshake: the same one, whichever this machine prefers. */
+    if (context == NULL || SSL_CTX_set1_groups_list(context, "X25519") != 1)
         fail("begin TLS");
     (void)SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
                                         SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
