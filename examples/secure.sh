@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A node that other machines may use: encrypted, with passwords and access rules. Makes an authority and a certificate, starts
-# the node, makes users and rules, writes their clients' configuration, and shows who is let in and who is not.
+# A node or a cluster that other machines may use: encrypted, with passwords and access rules. Makes an authority and a
+# certificate, starts the nodes, makes users and rules, writes their clients' configuration, and shows who is let in and who is not.
 # Needs what examples/quickstart.sh installs and builds. TOPICFS names another program than build's, HOST the name or address
-# by which clients reach this machine. It goes on running in ~/topicfs-secure (or the directory given); a second run begins
-# with an empty one.
+# by which clients reach this machine; NODES=3 makes a cluster on this machine. It goes on running in ~/topicfs-secure (or the
+# directory given); a second run begins with an empty one.
 set -euo pipefail
+home=$(realpath -m "${1:-$HOME/topicfs-secure}")
 cd "$(dirname "$0")/.."
 
-home=${1:-$HOME/topicfs-secure}
+nodes=${NODES:-1}
 program=${TOPICFS:-$PWD/build/broker/daemon/topicfs}
 host=${HOST:-$(hostname -I 2> /dev/null | cut -d ' ' -f 1)}
 host=${host:-127.0.0.1}
@@ -39,10 +40,12 @@ is_gone() {
     ! kill -0 "$1" 2> /dev/null
 }
 
-stop_node() {
-    local pid
-    pid=$(cat "$home/data/topicfs.pid" 2> /dev/null) || return 0
-    ! kill "$pid" 2> /dev/null || wait_for 30 is_gone "$pid" || kill -9 "$pid"
+stop_nodes() {
+    local file pid
+    for file in "$home"/data*/topicfs.pid; do
+        pid=$(cat "$file" 2> /dev/null) || continue
+        ! kill "$pid" 2> /dev/null || wait_for 30 is_gone "$pid" || kill -9 "$pid"
+    done
 }
 
 # An authority that signs one certificate, for the host and for this machine.
@@ -59,16 +62,37 @@ make_certificates() {
     rm node.request node.key node.crt
 }
 
-write_configuration() {
-    cat > server.properties <<CONFIGURATION
-log.dirs=$home/data
-listeners=PLAINTEXT://127.0.0.1:$local_port,SASL_SSL://:$port
-advertised.listeners=PLAINTEXT://127.0.0.1:$local_port,SASL_SSL://$host:$port
+# Starts node $1. The first has server.properties, data and mount; the second server-2.properties, and so on. Each takes the
+# next two ports. Access rules need no setting: a new cluster with such a listener denies by default.
+start_node() {
+    local suffix=-$1 step=$((2 * ($1 - 1)))
+    [ "$1" -gt 1 ] || suffix=
+    mkdir "data$suffix" "mount$suffix"
+    cat > "server$suffix.properties" <<CONFIGURATION
+log.dirs=$home/data$suffix
+listeners=PLAINTEXT://127.0.0.1:$((local_port + step)),SASL_SSL://:$((port + step))
+advertised.listeners=PLAINTEXT://127.0.0.1:$((local_port + step)),SASL_SSL://$host:$((port + step))
 ssl.keystore.location=$home/node.pem
-authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:admin
 topicfs.http.listener=none
 CONFIGURATION
+    [ "$nodes" -eq 1 ] || cat >> "server$suffix.properties" <<CONFIGURATION
+topicfs.nodes=$(seq -s , -f '127.0.0.1:%g' "$local_port" 2 $((local_port + 2 * (nodes - 1))))
+topicfs.token.file=$home/token
+CONFIGURATION
+    "$program" --config "server$suffix.properties" "$mount$suffix"
+}
+
+# All at once: a cluster is founded when every node answers.
+start_nodes() {
+    local number
+    [ "$nodes" -eq 1 ] || openssl rand -base64 32 > token
+    for number in $(seq "$nodes"); do
+        start_node "$number" &
+    done
+    for number in $(seq "$nodes"); do
+        wait -n || { stop_nodes; refuse "a node did not start"; }
+    done
 }
 
 # Makes user $1 and the files with which his programs log in: for librdkafka and kcat, and for Java.
@@ -90,7 +114,7 @@ security.protocol=SASL_SSL
 sasl.mechanism=SCRAM-SHA-512
 sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="$1" password="$password";
 ssl.truststore.type=PEM
-ssl.truststore.location=$home/authority.pem
+ssl.truststore.certificates=$(tr '\n' ' ' < authority.pem)
 CLIENT
 }
 
@@ -99,23 +123,27 @@ is_written() {
 }
 
 [ -x "$program" ] || refuse "there is no $program: run examples/quickstart.sh first"
-command -v kcat openssl > /dev/null || refuse "kcat and openssl are needed"
-stop_node
+hash kcat openssl 2> /dev/null || refuse "kcat and openssl are needed"
+[[ $nodes =~ ^[1-5]$ ]] || refuse "NODES is a number from 1 to 5"
+[ -e "$home/openssl.log" ] || [ -z "$(ls -A "$home" 2> /dev/null)" ] || refuse "$home holds other files: name an empty directory"
+stop_nodes
 rm -rf "$home"
 umask 077
-mkdir -p "$home/data" "$mount" "$home/clients"
+mkdir -p "$home/clients"
 cd "$home"
 
 say "certificates, and a node at $host:$port"
 make_certificates
-write_configuration
-"$program" --config server.properties "$mount" || refuse "the node did not start"
+start_nodes
 
 say "users and rules"
 for user in admin ann eve; do make_user $user; done
 mkdir "$mount/orders-new"
 echo 'TOPIC PREFIXED orders- ALLOW ALL * User:ann' > "$mount/.acls"
 echo 'GROUP LITERAL * ALLOW READ * User:ann' > "$mount/.acls"
+for each in "$mount"*; do
+    wait_for 10 grep -q ^GROUP "$each/.acls" || refuse "$each does not have the rules"
+done
 cat "$mount/.acls"
 
 say "ann writes and reads"
@@ -138,8 +166,9 @@ grep SaslAuthenticate "$mount/__audit/0" | tail -n 1
 
 cat <<END
 
-Copy authority.pem and clients/ann.* from $home to the machine of ann's programs:
+Copy authority.pem and clients/ann.* from $home to the machine of ann's programs. There:
+    sed -i "s|^ssl.ca.location=.*|ssl.ca.location=\$PWD/authority.pem|" ann.librdkafka
     kcat -F ann.librdkafka -C -t orders-new
     kafka-console-consumer.sh --command-config ann.java --bootstrap-server $host:$port --topic orders-new
-It runs until: kill \$(cat $home/data/topicfs.pid)
+It runs until: kill \$(cat $home/data*/topicfs.pid)
 END

@@ -8,8 +8,10 @@ choose_port
 first=$PORT first_reservation=$PORT_RESERVATION
 choose_port
 home=$TEST_DIR/secure
-trap 'kill "$(cat "$home/data/topicfs.pid")" 2> /dev/null; rmdir "$first_reservation"; clean_up' EXIT
-HOME=$TEST_DIR LOCAL_PORT=$first PORT=$PORT check 'the example runs' "$source_root/examples/secure.sh" "$home"
+trap 'kill "$(cat "$home/data/topicfs.pid" 2> /dev/null)" 2> /dev/null; rmdir "$first_reservation"; clean_up' EXIT
+mkdir "$TEST_DIR/papers" && touch "$TEST_DIR/papers/letter"
+check_error "a directory of the user's own is not emptied" 'holds other files' "$source_root/examples/secure.sh" "$TEST_DIR/papers"
+HOST=127.0.0.1 HOME=$TEST_DIR LOCAL_PORT=$first PORT=$PORT check 'the example runs' "$source_root/examples/secure.sh" "$home"
 acls=$home/mount/.acls
 check_equal 'its rules' 2 "$(wc -l < "$acls")"
 ann_reads() { kcat -F "$home/clients/ann.librdkafka" -C -q -e -t orders-new 2> /dev/null | grep -qx 'first order'; }
