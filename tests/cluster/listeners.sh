@@ -59,6 +59,14 @@ for number in "${NODES[@]}"; do
     echo 'nobody may read this' >> "$(mount_of "$number")/orders/$number"
     check "node $number has the line" grep -q 'nobody may' "$(mount_of "$number")/orders/$number"
 done
+load() {
+    seq -f "nobody may read %0200g" 60000 | outside kcat -P -b "$BOOTSTRAP" -t orders -X acks=all -X sticky.partitioning.linger.ms=0
+}
+check '13 MB of records are replicated' load
+heard_load() {
+    [ "$(wc -c < "$TEST_DIR/heard")" -gt 12000000 ]
+}
+check 'and heard' wait_for 20 heard_load
 kill $listener && wait $listener 2> /dev/null
 check_not 'but there is neither a record nor a name in it' grep -aq 'nobody may\|orders\|billing' "$TEST_DIR/heard"
 ip netns del "$cluster_name-9"
