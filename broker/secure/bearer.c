@@ -144,6 +144,8 @@ static enum error times_check(const struct bearer_rules *rules, const struct jso
         return refuse(failure, "the token does not say when it ends (exp)");
     if (ends <= now_ms / 1000 - rules->skew_seconds)
         return refuse(failure, "the token has expired");
+    if (rules->life_seconds_max > 0 && ends > latest + rules->life_seconds_max)
+        return refuse(failure, "the token ends beyond topicfs.oauthbearer.lifetime.max.seconds");
     if (!json_member(claims, "iat", &value) || !json_integer(&value, &issued))
         return refuse(failure, "the token does not say when it was issued (iat)");
     if (json_member(claims, "nbf", &value) && (!json_integer(&value, &begins) || begins > latest))

@@ -25,6 +25,7 @@ struct bearer_rules {
     const char *audiences;     /* A list of which it names one; NULL or "": it may name none. */
     const char *subject_claim; /* Who the user is: "sub". */
     const char *scope_claim;   /* "scope": may be missing, but not empty. */
+    int64_t life_seconds_max;  /* How far ahead a token may end; 0: any time. */
     int64_t skew_seconds;      /* How far the provider's clock may be from ours. */
 };
 

@@ -270,6 +270,8 @@ static enum error settings_read(struct oauth *oauth, const struct config_set *co
         .audiences = value_of(config, listener, "sasl.oauthbearer.expected.audience"),
         .subject_claim = value_of(config, listener, "sasl.oauthbearer.sub.claim.name"),
         .scope_claim = value_of(config, listener, "sasl.oauthbearer.scope.claim.name"),
+        .life_seconds_max =
+            number_of(config, listener, "topicfs.oauthbearer.lifetime.max.seconds", 0),
         .skew_seconds = number_of(config, listener, "sasl.oauthbearer.clock.skew.seconds", 0),
     };
     oauth->backoff_ms = number_of(

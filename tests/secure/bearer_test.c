@@ -163,6 +163,10 @@ static void rules_may_be_fewer_or_have_other_names(void **state)
         judge(&rules, "{\"iat\":1,\"exp\":9223372036854775807,\"client_id\":\"ann\"}", &user),
         ERROR_NONE);
     assert_int_equal(user.ends_ms, INT64_MAX);
+    rules.life_seconds_max = 60;
+    assert_int_equal(judge(&rules, "{" TIMES ",\"client_id\":\"ann\"}", &user), ERROR_NONE);
+    assert_int_equal(judge(&rules, "{\"iat\":1,\"exp\":1000091,\"client_id\":\"ann\"}", &user),
+                     ERROR_SASL_AUTHENTICATION_FAILED);
 }
 
 int main(void)

@@ -126,6 +126,31 @@ static void what_is_no_token_is_refused(void **state)
     token_key_done(&key);
 }
 
+static void a_token_cannot_name_its_own_keys(void **state)
+{
+    (void)state;
+    struct token_key ours = token_key_make("ES256", "k");
+    struct token_key forged = token_key_make("ES256", "forged");
+    struct jwks *keys = published(&ours, 1);
+    char *set = token_keys_publish(&forged, 1);
+    FILE *file = tmpfile();
+    assert_non_null(file);
+    assert_true(fputs(set, file) >= 0 && fflush(file) == 0);
+    const char *key = strchr(set, '[') + 1;
+    char header[1024];
+    (void)snprintf(
+        header, sizeof header,
+        "{\"alg\":\"ES256\",\"kid\":\"forged\",\"jku\":\"file:///dev/fd/%d\",\"jwk\":%.*s}",
+        fileno(file), (int)(strrchr(set, ']') - key), key);
+    const char *why;
+    assert_int_equal(check(token_make(&forged, header, claims), keys, &why), ERROR_NOT_FOUND);
+    (void)fclose(file);
+    free(set);
+    jwks_unref(keys);
+    token_key_done(&forged);
+    token_key_done(&ours);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -133,6 +158,7 @@ int main(void)
         cmocka_unit_test(a_key_is_found_by_its_id_or_tried),
         cmocka_unit_test(the_header_does_not_choose_freely),
         cmocka_unit_test(what_is_no_token_is_refused),
+        cmocka_unit_test(a_token_cannot_name_its_own_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
