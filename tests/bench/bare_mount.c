@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The limit of the mount: a low-level FUSE loop with a topic `t` and a partition file `t/0`,
  * answered from memory by N threads: what is written goes over what was written before, and reads
- * see a file of the size wanted, or the bytes of FILE. `bare_mount DIR THREADS SIZE_MIB|FILE`,
- * until it is unmounted. */
+ * see a file of the size wanted, or the bytes of FILE. With STORE, each write is appended to that
+ * file and synced. `bare_mount DIR THREADS SIZE_MIB|FILE [STORE]`, until it is unmounted. */
 #define FUSE_USE_VERSION 314
 #include "measure.h"
 
@@ -24,6 +24,7 @@ struct memory_file {
     off_t size;
     off_t span; /* After which the bytes repeat. */
     atomic_ullong written;
+    int store; /* -1: writes stay in memory. */
 };
 
 static struct memory_file *file_of(fuse_req_t request)
@@ -70,6 +71,7 @@ static void bare_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_in
         return;
     }
     info->direct_io = 1;
+    info->noflush = file_of(request)->store >= 0;
     (void)fuse_reply_open(request, info);
 }
 
@@ -97,7 +99,10 @@ static void bare_write(fuse_req_t request, fuse_ino_t number, const char *bytes,
     if (size > BLOCK_BYTES)
         size = BLOCK_BYTES;
     unsigned long long at = atomic_fetch_add(&file->written, size);
-    memcpy(file->bytes + at % MEMORY_BYTES, bytes, size);
+    if (file->store < 0)
+        memcpy(file->bytes + at % MEMORY_BYTES, bytes, size);
+    else if (write(file->store, bytes, size) != (ssize_t)size || fdatasync(file->store) != 0)
+        fail("store a write");
     (void)fuse_reply_write(request, size);
 }
 
@@ -151,8 +156,8 @@ static void make_bytes(struct memory_file *file, const char *size_mib)
 
 int main(int argc, char **argv)
 {
-    if (argc != 4)
-        fail("usage: bare_mount DIR THREADS SIZE_MIB|FILE");
+    if (argc != 4 && argc != 5)
+        fail("usage: bare_mount DIR THREADS SIZE_MIB|FILE [STORE]");
     const struct fuse_lowlevel_ops ops = {
         .lookup = bare_lookup,
         .getattr = bare_getattr,
@@ -162,7 +167,7 @@ int main(int argc, char **argv)
         .flush = bare_close,
         .release = bare_close,
     };
-    struct memory_file file = {0};
+    struct memory_file file = {.store = -1};
     unsigned long threads = strtoul(argv[2], NULL, 10);
     pthread_t workers[THREADS_MAX];
     if (threads < 1 || threads > THREADS_MAX)
@@ -171,6 +176,9 @@ int main(int argc, char **argv)
         take_file(&file, argv[3]);
     else
         make_bytes(&file, argv[3]);
+    if (argc == 5 &&
+        (file.store = open(argv[4], O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)) < 0)
+        fail("open %s", argv[4]);
     struct fuse_args args = FUSE_ARGS_INIT(1, argv);
     struct fuse_session *session = fuse_session_new(&args, &ops, sizeof ops, &file);
     if (session == NULL || fuse_session_mount(session, argv[1]) != 0)

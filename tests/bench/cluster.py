@@ -6,13 +6,17 @@ catches up beside a bare loop: a table of ratios, each with the one it should re
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import time
+import typing
 
 import contenders
 import figures
 import run
-from figures import compare, cpu_per_gib, interleave, latency, mib_rate
+from figures import Row, compare, cpu_per_gib, interleave, latency, mib_rate
+from figures_wait import busy_command
+from three_nodes import controller_epoch, leader_epochs
 
 PARTITIONS = 3
 
@@ -111,6 +115,60 @@ def figure_small(bench):
         ("1 KiB a request at 1 MiB/s, p50", latency("p50_ms"), "ms", None, True)))
 
 
+# ---- another program keeps the disk busy ----
+
+def produce_while_busy(bench: Bench, contender: typing.Any, topic: str) -> dict[str, float]:
+    """From the start of `dd` until its bytes are on the disk. The first error ends the load."""
+    ballast = bench.folder / "ballast"
+    words = contender.driver("produce", "--topic", topic, "--partitions", PARTITIONS, "--connections",
+                             PARTITIONS, "--leaders", "--in-flight", 5, "--acks", -1,
+                             "--batch-bytes", 16384, "--rate", 20, "--requests", 1 << 30)
+    with subprocess.Popen(list(map(str, words)), stdout=subprocess.PIPE) as driver:
+        try:
+            subprocess.run([*busy_command(ballast, bench.scale), "conv=fsync"], check=True)
+        finally:
+            driver.send_signal(signal.SIGUSR1)
+            output = driver.communicate()[0]
+            ballast.unlink(missing_ok=True)
+    if driver.returncode != 0:
+        return {"errors": 1, "p99_ms": float("inf")}
+    return {"errors": 0, **json.loads(output)}
+
+
+def figure_busy(bench: Bench) -> list[Row]:
+    def body(contender: typing.Any, number: int) -> dict[str, float]:
+        topic = f"busy-{number}-{bench.run_id}"
+        if contender is bench.kafka:
+            contender.warm(warm_load)
+        else:
+            contender.clear()
+            contender.start()
+        contender.create(topic, PARTITIONS, 3, min_insync_replicas=2)
+        os.sync()
+        # Epochs also count a move that was undone before the end.
+        leaders, controller = leader_epochs(contender.port, topic), controller_epoch(contender.port)
+        result = produce_while_busy(bench, contender, topic)
+        result["leader moves"] = leader_epochs(contender.port, topic) - leaders
+        result["elections"] = controller_epoch(contender.port) - controller
+        if contender is not bench.kafka:
+            contender.stop()
+            contender.clear()
+        return result
+
+    results = interleave(bench, bench.contenders(), body)
+    beside = results.get("kafka") or results[bench.fsync.name]
+    rows = []
+    for contender in (bench.replicated, bench.fsync):
+        ours = results[contender.name]
+        for name in ("leader moves", "elections", "errors"):
+            count, theirs = (sum(result[name] for result in each) for each in (ours, beside))
+            rows.append(Row(f"disk busy, {name}, {contender.durability}", str(count), str(theirs),
+                            count, 0, True))
+        rows.append(compare(f"disk busy, p99, {contender.durability}", ours, beside, latency("p99_ms"),
+                            "ms", 1 if bench.kafka else None, True))
+    return rows
+
+
 # ---- a follower catches up ----
 
 def log_bytes(folder, topic):
@@ -176,7 +234,7 @@ def figure_catch_up(bench):
 
 
 FIGURES = {"large": figure_large, "middle": figure_middle, "small": figure_small,
-           "catch-up": figure_catch_up}
+           "busy": figure_busy, "catch-up": figure_catch_up}
 
 
 def main():

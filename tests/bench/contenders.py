@@ -138,11 +138,13 @@ class BareMount(Contender):
         super().__init__(bench, "bare_mount")
         self.threads = threads
 
-    def start(self, size_mib=1024, of_file=None):
-        """With `of_file` it serves the bytes of that file."""
+    def start(self, size_mib: int = 1024, of_file: pathlib.Path | None = None,
+              store: pathlib.Path | None = None) -> None:
+        """With `of_file` it serves the bytes of that file. With `store` it appends each write to
+        that file and syncs it."""
         self.folder.mkdir(parents=True, exist_ok=True)
         self.launch([self.bench.program("bare_mount"), str(self.folder), str(self.threads),
-                     str(of_file or size_mib)])
+                     str(of_file or size_mib), *([store] if store else [])])
         wait_for("the bare mount", lambda: self.alive() and (self.folder / "t/0").exists())
 
     def file(self):

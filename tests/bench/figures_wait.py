@@ -65,6 +65,11 @@ def longest_listings(folders: tuple[str, ...], busy: subprocess.Popen) -> list[f
     return longest
 
 
+def busy_command(ballast: pathlib.Path, scale: float) -> list[str]:
+    return ["dd", "if=/dev/zero", f"of={ballast}", "bs=1M", "status=none",
+            f"count={int(BUSY_GIB * 1024 * scale)}"]
+
+
 def figure_busy(bench: typing.Any) -> list[Row]:
     """Another program fills the page cache with 12 GB for the same disk, while records come in."""
     node, path, ballast = bench.topicfs_mount, watched(bench), bench.folder / "ballast"
@@ -76,8 +81,7 @@ def figure_busy(bench: typing.Any) -> list[Row]:
         writer = node.drive_beside("produce", "--topic", "written", "--partitions", 2, "--rate", 20,
                                    "--batch-bytes", 16384, "--requests", 1 << 30)
         holds.longest_ms(path)
-        with subprocess.Popen(["dd", "if=/dev/zero", f"of={ballast}", "bs=1M", "status=none",
-                               f"count={int(BUSY_GIB * 1024 * bench.scale)}"]) as busy:
+        with subprocess.Popen(busy_command(ballast, bench.scale)) as busy:
             # The other one needs no disk and no node: what it waits for is the machine.
             listing_ms, memory_ms = longest_listings((str(node.mount / "listed"), "/dev/shm"), busy)
         held_ms = holds.monitor(path)[1] * 1e3
@@ -103,24 +107,33 @@ ECHO = 'for ((i = 0; i < $1; i++)); do echo "a line of a shell" >> "$0"; done'
 def figure_echo(bench: typing.Any) -> list[Row]:
     """A line is on stable storage when `echo` returns; a local program has to ask for that."""
     node, count = bench.topicfs_mount, int(1000 * bench.scale)
-    local = bench.folder / "local"
+    local, store = bench.folder / "local", bench.folder / "store"
+
+    def echo(path: pathlib.Path) -> dict[str, float]:
+        before = time.monotonic()
+        subprocess.run(["bash", "-c", ECHO, str(path), str(count)], check=True)
+        return {"ms": (time.monotonic() - before) / count * 1e3}
+
     node.clear()
     node.start(durability="fsync", mount=True)
-    ours, bare = [], []
+    ours, bare, plain = [], [], []
     try:
+        bench.bare_mount.start(store=store)
         node.create("t")
         for _ in range(bench.rounds):
-            before = time.monotonic()
-            subprocess.run(["bash", "-c", ECHO, str(node.file()), str(count)], check=True)
-            ours.append({"ms": (time.monotonic() - before) / count * 1e3})
-            result = drive_file(bench, "store", local, count)
-            bare.append({"ms": result["seconds"] / count * 1e3})
+            ours.append(echo(node.file()))
+            bare.append(echo(bench.bare_mount.file()))
+            plain.append({"ms": drive_file(bench, "store", local, count)["seconds"] / count * 1e3})
     finally:
+        bench.bare_mount.stop()
         local.unlink(missing_ok=True)
+        store.unlink(missing_ok=True)
         node.stop()
         node.clear()
-    return [compare("`echo >>`, open + write + fdatasync", ours, bare, latency("ms"), "ms", 1.25,
-                    True)]
+    took = latency("ms")
+    return [compare("`echo >>`, open + write + fdatasync", ours, plain, took, "ms", 1.25, True),
+            compare("`echo >>`, a bare mount that syncs", ours, bare, took, "ms", None, True),
+            compare("that bare mount, open + write + fdatasync", bare, plain, took, "ms", None, True)]
 
 
 # ---- after kill -9 ----

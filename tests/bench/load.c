@@ -10,6 +10,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
@@ -288,6 +289,22 @@ static void close_connections(struct load *load)
     (void)close(load->epoll);
 }
 
+static volatile sig_atomic_t is_enough;
+
+static void on_enough(int number)
+{
+    (void)number;
+    is_enough = 1;
+}
+
+/* Requests that are overdue are still sent: leaving them out would hide the longest waits. */
+static void end_schedule(struct load *load)
+{
+    double seconds = (double)(measure_now_ns() - load->start_ns) / 1e9;
+    uint64_t due = (uint64_t)(seconds * load->wish->requests_per_second);
+    load->wanted = due > load->begun ? due : load->begun;
+}
+
 void load_run(const struct load_wish *wish, struct load_result *ret_result)
 {
     struct load load = {.wish = wish, .result = ret_result};
@@ -296,6 +313,7 @@ void load_run(const struct load_wish *wish, struct load_result *ret_result)
     *ret_result = (struct load_result){0};
     arena_init(&load.arena, 1 << 20);
     (void)prctl(PR_SET_TIMERSLACK, 1UL); /* Due times are to the microsecond. */
+    (void)sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_enough}, NULL);
     open_connections(&load);
     load.start_ns = measure_now_ns();
     if (wish->requests_before == 0) {
@@ -306,6 +324,10 @@ void load_run(const struct load_wish *wish, struct load_result *ret_result)
         send_what_may_go(&load, &load.connections[i]);
     while (load.ended < load.wanted) {
         int count = wait_for_events(&load, events, sizeof events / sizeof *events);
+        if (is_enough) {
+            is_enough = 0;
+            end_schedule(&load);
+        }
         for (int i = 0; i < count; i++) {
             struct connection *connection = events[i].data.ptr;
             if (events[i].events & (EPOLLIN | EPOLLHUP | EPOLLERR))

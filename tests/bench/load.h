@@ -45,7 +45,7 @@ struct load_result {
     struct histogram latencies; /* ns */
 };
 
-/* Ends the program when the broker refuses anything. */
+/* Ends the program when the broker refuses anything. SIGUSR1 ends the load early. */
 void load_run(const struct load_wish *wish, struct load_result *ret_result);
 
 /* A connection without delay. */

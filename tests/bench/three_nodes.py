@@ -177,6 +177,38 @@ def metadata(connection, topics):
     return brokers, controller, dict(reader.items(read_topic))
 
 
+def leader_epochs(port: int, topic: str) -> int:
+    """The sum over the topic's partitions: each change of a leader raises it."""
+    with kafka.Connection(port, timeout=60) as connection:
+        reader = connection.ask(kafka.METADATA, 7, kafka.array([kafka.string(topic)]) + kafka.int8(0))
+    reader.int32()
+    reader.items(lambda node: (node.int32(), node.string(), node.int32(), node.string()))
+    reader.string(), reader.int32()  # Cluster id, controller.
+    reader.int32(), reader.int16(), reader.string(), reader.int8()  # The one topic.
+    total = 0
+    for _ in range(reader.int32()):
+        reader.int16(), reader.int32(), reader.int32()  # Error, index, leader.
+        total += reader.int32()
+        for _nodes in ("replicas", "in sync", "offline"):
+            reader.items(kafka.Reader.int32)
+    return total
+
+
+def controller_epoch(port: int) -> int:
+    """Each election of a controller raises it."""
+    partitions = kafka.compact_array([kafka.int32(0) + kafka.NO_TAGS])
+    topics = kafka.compact_array([kafka.compact("__cluster_metadata") + partitions + kafka.NO_TAGS])
+    with kafka.Connection(port, timeout=60) as connection:
+        reader = connection.ask(kafka.DESCRIBE_QUORUM, 0, topics + kafka.NO_TAGS)
+    if error := reader.int16():
+        raise RuntimeError(f"DescribeQuorum: error {error}")
+    reader.uvarint(), reader.compact(), reader.uvarint(), reader.int32()  # The one partition.
+    if error := reader.int16():
+        raise RuntimeError(f"DescribeQuorum: error {error}")
+    reader.int32()  # The leader.
+    return reader.int32()
+
+
 def produce_body(topics, acks, timeout_ms=30000):
     """topics: {name: [(partition, batch)]}. Version 7."""
     body = [kafka.string(None), kafka.int16(acks), kafka.int32(timeout_ms), kafka.int32(len(topics))]
