@@ -3,16 +3,22 @@
 # Installs, builds and runs every test, or only those named: run.sh [SUITE|SUITE/TEST]...
 #   unit asan tsan        the programs of `meson test`: gcc; clang with address and undefined-behaviour
 #                         sanitizers; clang with the thread sanitizer
-#   tidy fuzz             the house rules; each fuzz target for a short run with a fixed seed
+#   tidy fuzz             the house rules, lint and types of Python; each fuzz target for a short run with a fixed seed
 #   node mount programs hostile crash readme sim clients cluster package   the scripts tests/SUITE/*.sh (see tests/harness.sh)
 # How often the crash tests do it: ROUNDS (kill -9, 25), CUTS (power cuts, 8), STOPS (8); a release does 100 of each.
 # The cluster's: CYCLES (kill -9, 60), PARTITIONS (of the network, 30), PAUSES (8), DELAYS (3), JUMPS (8), CUTS; a release does 300 CYCLES, 50 CUTS.
 # The last line is "N passed, N failed, N skipped" over all of it. With CI=true what is skipped counts as failed.
 # Each run builds afresh in build-gcc, build-asan and build-tsan; logs are in build-logs.
+# Each test is printed with its seconds on the clock and on the processors.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
-script_suites=(package node mount programs hostile crash readme sim clients cluster) # The longest test first.
+script_suites=(package node mount programs hostile crash readme sim clients cluster)
+# These take minutes: begun last, one of them would run alone at the end. planted_cluster reuses the objects of planted.
+first_scripts=(package/package sim/planted node/quickstart)
+# These only compute and have no deadline: they run on the processor time that the other scripts leave.
+spare_scripts=(sim/cluster_seeds sim/run_seeds)
+sanitized_scripts=(mount/append mount/groups mount/topics cluster/forming cluster/groups cluster/remote_files)
 all_suites=(tidy unit asan tsan fuzz "${script_suites[@]}")
 logs=$PWD/build-logs
 results=$logs/results
@@ -77,40 +83,100 @@ count_output() {
     [ "$status" -eq 0 ] || tail -n 30 "$output" | sed 's/^/    /'
 }
 
+# Runs the command after $1 and adds its output to file $1; sets $took.
+timed() {
+    local output=$1 status clock user system TIMEFORMAT='%0R %0U %0S'
+    shift
+    { time "$@" >> "$output" 2>&1 < /dev/null; } 2> "$output.time"
+    status=$?
+    read -r clock user system < <(tail -n 1 "$output.time")
+    rm "$output.time"
+    took="$clock s, CPU $((user + system)) s"
+    return $status
+}
+
 # Runs test $1, the command after it, and keeps its output as a log.
 run_test() {
-    local name=$1 output=$logs/${1//\//-}.log status started=$SECONDS
+    local name=$1 output=$logs/${1//\//-}.log status
     shift
-    "$@" > "$output" 2>&1 < /dev/null
+    timed "$output" "$@"
     status=$?
     (
         flock 9
-        echo "$name ($((SECONDS - started)) s)"
+        echo "$name ($took)"
         count_output "$name" "$output" $status
     ) 9> "$logs/lock"
 }
 
-# A fresh build in directory $1 with the meson options after it; the run ends where it does not build.
-build() {
-    local dir=$1 started=$SECONDS
+# Compiles afresh in directory $1, with the meson options after it. Linking is left to finish_build: it writes
+# gigabytes, and tests that sync would wait for them.
+compile() {
+    local dir=$1
     shift
     rm -rf "$dir"
-    if ! { meson setup "$dir" --werror "$@" && ninja -C "$dir"; } > "$logs/$dir.log" 2>&1; then
+    # A report names only lines and functions. Full debug information takes much longer to build.
+    meson setup "$dir" --werror -Ddebug=false -Dc_args=-g1 "$@" > "$logs/$dir.log" 2>&1 || return
+    # shellcheck disable=SC2046 # A word each object.
+    timed "$logs/$dir.log" ninja -C "$dir" $(ninja -C "$dir" -t targets rule c_COMPILER)
+    echo "$dir: compiling ($took)"
+}
+
+# Builds what compile has left of directory $1; the run ends where it does not build.
+finish_build() {
+    local dir=$1
+    if ! timed "$logs/$dir.log" ninja -C "$dir"; then
         tail -n 40 "$logs/$dir.log"
         note failed "$dir" "does not build; see $logs/$dir.log"
         conclude
     fi
     note passed "$dir" "builds"
-    echo "$dir ($((SECONDS - started)) s)"
+    echo "$dir: linking ($took)"
+}
+
+# Waits a second. True where tests used less than half of the processors meanwhile; spare work does not count.
+wait_and_see_idle() {
+    local before after used unused
+    read -ra before < /proc/stat # cpu user nice system idle iowait ...
+    sleep 1
+    read -ra after < /proc/stat
+    used=$((after[1] + after[3] - before[1] - before[3]))
+    unused=$((after[2] + after[4] + after[5] - before[2] - before[4] - before[5]))
+    [ $used -lt $unused ]
+}
+
+# Waits until one more test may begin: two run at any time, up to $1 while the processors are idle.
+wait_for_turn() {
+    local index
+    while :; do
+        for index in "${!running[@]}"; do
+            kill -0 "${running[index]}" 2> /dev/null || unset 'running[index]'
+        done
+        [ ${#running[@]} -ge 2 ] || return 0
+        if [ ${#running[@]} -ge "$1" ]; then
+            sleep 0.2
+        elif wait_and_see_idle; then
+            return 0
+        fi
+    done
+}
+
+# As run_test, beside other tests: each has a node, a port and a directory of its own.
+start_test() {
+    case $1 in
+    clients/* | fuzz/*) wait_for_turn 2 ;; # They need a processor each, also those that begin with a download.
+    *) wait_for_turn 3 ;;
+    esac
+    run_test "$@" &
+    running+=($!)
 }
 
 # Runs the meson tests of build directory $2 as suite $1; the rest are options of `meson test`.
 run_meson_tests() {
-    local suite=$1 dir=$2 started=$SECONDS
+    local suite=$1 dir=$2
     shift 2
-    "${runner[@]}" meson test -C "$dir" --no-rebuild --no-suite tidy --no-suite bench \
-        --timeout-multiplier "$PATIENCE" "$@" > "$logs/$suite.log" 2>&1 < /dev/null
-    echo "$suite ($((SECONDS - started)) s)"
+    timed "$logs/$suite.log" "${runner[@]}" meson test -C "$dir" --no-rebuild --no-suite tidy --no-suite bench \
+        --timeout-multiplier "$PATIENCE" "$@"
+    echo "$suite ($took)"
     python3 tests/read_meson_log.py "$suite" "$dir/meson-logs/testlog.json" > "$logs/$suite.outcomes"
     while IFS=$'\t' read -r outcome name words; do note "$outcome" "$name" "$words"; done \
         < "$logs/$suite.outcomes"
@@ -123,7 +189,7 @@ fixed_addresses() {
     ! setarch "$(uname -m)" -R true 2> /dev/null || runner=(setarch "$(uname -m)" -R)
 }
 
-run_fuzz_targets() {
+start_fuzz_targets() {
     local target name corpora seeds
     while read -r target; do
         name=$(basename "$target")
@@ -133,41 +199,50 @@ run_fuzz_targets() {
         seeds=${target%_fuzz}_seeds
         [ ! -x "$seeds" ] || "$seeds" "$logs/$name"
         [ ! -d "tests/fuzz/corpus/${name%_fuzz}" ] || corpora+=("tests/fuzz/corpus/${name%_fuzz}")
-        run_test "fuzz/$name" timeout 300 "$target" -runs=20000 -seed=1 -max_total_time=60 \
+        start_test "fuzz/$name" timeout 300 "$target" -runs=20000 -seed=1 -max_total_time=60 \
             -artifact_prefix="$logs/$name/" "${corpora[@]}"
     done < <(find build-asan -type f -name '*_fuzz' -perm -u+x | sort)
 }
 
-# The scripts wanted of all suites, two at a time: each has a node, a port and a directory of its own.
-run_scripts() {
-    local suite script running=0
-    for suite in "${script_suites[@]}"; do
-        for script in tests/"$suite"/*.sh; do
-            [ -x "$script" ] || continue
-            is_wanted "$suite/$(basename "$script" .sh)" || continue
-            if [ $running -ge 2 ]; then
-                wait -n
-                running=$((running - 1))
-            fi
-            run_test "$suite/$(basename "$script" .sh)" "$script" &
-            running=$((running + 1))
-        done
-    done
-    wait
+start_script() {
+    local settings=()
+    [ -x "tests/$1.sh" ] && is_wanted "$1" || return 0
+    # Each builds a copy of the tree below $logs: with relative paths the compiler's cache serves both.
+    [[ $1 != sim/planted* ]] || settings=(CCACHE_BASEDIR="$logs" CCACHE_NOHASHDIR=1 CFLAGS=-g1)
+    start_test "$1" env "${settings[@]}" "tests/$1.sh"
 }
 
-# Whole nodes under the address sanitizer: what only their threads, mounts and peers come to.
-run_sanitized_scripts() {
-    local script running=0
-    for script in mount/append mount/groups mount/topics cluster/forming cluster/groups cluster/remote_files; do
-        if [ $running -ge 2 ]; then
-            wait -n
-            running=$((running - 1))
-        fi
-        run_test "asan/$script" env TOPICFS="$PWD/build-asan/broker/daemon/topicfs" "tests/$script.sh" &
-        running=$((running + 1))
+start_scripts() {
+    local suite script name
+    for name in "${first_scripts[@]}"; do start_script "$name"; done
+    for suite in "${script_suites[@]}"; do
+        for script in tests/"$suite"/*.sh; do
+            name=$suite/$(basename "$script" .sh)
+            [[ " ${first_scripts[*]} ${spare_scripts[*]} " == *" $name "* ]] || start_script "$name"
+        done
     done
-    wait
+}
+
+# Whole nodes under the address sanitizer: their threads, mounts and peers reach code that no unit test does.
+start_sanitized_scripts() {
+    local name
+    for name in "${sanitized_scripts[@]}"; do
+        start_test "asan/$name" env TOPICFS="$PWD/build-asan/broker/daemon/topicfs" "tests/$name.sh"
+    done
+}
+
+# Work without deadlines, for the background. Beside scripts it gets a processor only while they wait.
+run_spare_work() {
+    local name self=$BASHPID
+    if wants_any "${script_suites[@]}"; then
+        renice -n 19 -p $self > /dev/null
+        chrt --idle -p 0 $self
+    fi
+    ! wants_any asan fuzz || CC=clang compile build-asan -Db_lundef=false -Db_sanitize=address,undefined
+    ! is_wanted tsan || CC=clang compile build-tsan -Db_lundef=false -Db_sanitize=thread
+    for name in "${spare_scripts[@]}"; do
+        ! is_wanted "$name" || run_test "$name" "tests/$name.sh"
+    done
 }
 
 wants_any() {
@@ -182,30 +257,40 @@ mkdir -p "$logs"
 export TOPICFS=$PWD/build-gcc/broker/daemon/topicfs TEST_LOGS=$logs
 # A report of any sanitizer fails its test. Tests of crashes fork, which the thread sanitizer must bear.
 export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 TSAN_OPTIONS=die_after_fork=0
-export PATIENCE=3 # Two tests run at a time, and the machine may have other work.
+export PATIENCE=3 # Several tests run at a time, and the machine may have other work.
 export CC_LD=mold # Hundreds of programs are linked, thrice: this one takes a tenth of the time.
-# Lines and functions are all that a report names; the whole of debug information takes a third of the time to build.
-sanitized=(-Db_lundef=false -Ddebug=false -Dc_args=-g1)
+export CCACHE_DEPEND=1 # A file that is not in the cache is preprocessed once, not twice.
 runner=()
+running=()
 trap 'kill $(jobs -p) 2> /dev/null; exit 130' INT TERM
 
 examples/install_packages.sh test || { note failed packages "not installed"; conclude; }
-! is_wanted tidy || [ ! -e tests/tidy.py ] || run_test tidy python3 tests/tidy.py
-! wants_any unit "${script_suites[@]}" || build build-gcc --buildtype=debugoptimized
-! is_wanted unit || run_meson_tests unit build-gcc
-if wants_any asan fuzz; then
-    CC=clang build build-asan "${sanitized[@]}" -Db_sanitize=address,undefined
+# A version manager's python3 is a script that takes longer than most of the programs that it starts.
+python=$(python3 -c 'import sys; print(sys.executable)')
+[ "$python" -ef "$(command -v python3)" ] || [[ $python == /usr/bin/* ]] || PATH=${python%/*}:$PATH
+if is_wanted tidy; then
+    start_test tidy python3 tests/tidy.py
+    start_test tidy/python tests/check_python.sh
 fi
+! wants_any unit "${script_suites[@]}" || compile build-gcc -Doptimization=2
+wait
+! wants_any unit "${script_suites[@]}" || finish_build build-gcc
+! is_wanted unit || run_meson_tests unit build-gcc
+running=()
+run_spare_work &
+start_scripts
+wait
+running=()
+! wants_any asan fuzz || finish_build build-asan
 if is_wanted asan; then
     run_meson_tests asan build-asan --suite unit
-    run_sanitized_scripts
+    start_sanitized_scripts
 fi
+! is_wanted fuzz || start_fuzz_targets
+wait
 if is_wanted tsan; then
-    CC=clang build build-tsan "${sanitized[@]}" -Db_sanitize=thread
+    finish_build build-tsan
     fixed_addresses
     run_meson_tests tsan build-tsan --suite unit
-    runner=()
 fi
-! is_wanted fuzz || run_fuzz_targets
-! wants_any "${script_suites[@]}" || run_scripts
 conclude
