@@ -18,8 +18,8 @@ package_packages=(build-essential debhelper go-md2man)
 # Tests start these by themselves: they are installed without being started, now or at boot.
 service_packages=(logrotate logtail nginx postgresql prometheus rsyslog)
 test_packages=(attr bc bsdutils bubblewrap busybox ca-certificates ccache chromium clang clang-tidy curl e2fsprogs git
-    inotify-tools iproute2 jq less lintian libcmocka-dev libfaketime llvm lsof make mold nftables patch procps
-    python3-venv rsync rust-coreutils strace tar util-linux vde-switch vde-wirefilter vim zsh zstd
+    inotify-tools iproute2 jq less lintian libcmocka-dev libfaketime llvm lsof make mold mypy nftables patch procps
+    pyflakes3 python3-venv rsync rust-coreutils strace tar util-linux vde-switch vde-wirefilter vim zsh zstd
     "${service_packages[@]}")
 
 refuse() {

@@ -5,14 +5,12 @@ catches up beside a bare loop: a table of ratios, each with the one it should re
 
 import json
 import os
-import pathlib
 import signal
 import subprocess
 import time
 import typing
 
 import contenders
-import figures
 import run
 from figures import Row, compare, cpu_per_gib, interleave, latency, mib_rate
 from figures_wait import busy_command

@@ -113,12 +113,15 @@ def produce_load(bench, shape, contender, round_number):
     return result
 
 
-LARGE = {"name": "64k", "partitions": 2, "connections": 2, "batch_bytes": 65536, "rate": 0,
-         "requests": 24000, "before": 6000, "fetch": True}
-MIDDLE = {"name": "16k", "partitions": 1, "connections": 1, "batch_bytes": 16384, "rate": 20,
-          "requests": 12800, "before": 1280, "fetch": False}
-SMALL = {"name": "1k", "partitions": 1, "connections": 1, "batch_bytes": 1024, "rate": 2,
-         "requests": 20480, "before": 2048, "fetch": False}
+LARGE: dict[str, typing.Any] = {
+    "name": "64k", "partitions": 2, "connections": 2, "batch_bytes": 65536, "rate": 0,
+    "requests": 24000, "before": 6000, "fetch": True}
+MIDDLE: dict[str, typing.Any] = {
+    "name": "16k", "partitions": 1, "connections": 1, "batch_bytes": 16384, "rate": 20,
+    "requests": 12800, "before": 1280, "fetch": False}
+SMALL: dict[str, typing.Any] = {
+    "name": "1k", "partitions": 1, "connections": 1, "batch_bytes": 1024, "rate": 2,
+    "requests": 20480, "before": 2048, "fetch": False}
 
 
 def produce_rows(bench, shape):

@@ -43,7 +43,8 @@ def figure_transactions(bench: typing.Any) -> list[Row]:
         return results
 
     results = interleave(bench, [bench.topicfs_port, bench.kafka], body)
-    single, full = ([[result[name] for result in results[who]] for who in ("topicfs", "kafka")]
+    single, full = (([ours[name] for ours in results["topicfs"]],
+                     [theirs[name] for theirs in results["kafka"]])
                     for name in ("single", "full"))
     return [compare("transaction of one 1 KiB record, p50, Kafka", *single, latency("p50_ms"), "ms",
                     0.5, True),

@@ -9,7 +9,7 @@ import kafka
 from kafka import (ALTER_CONFIGS, CREATE_TOPICS, DELETE_RECORDS, DESCRIBE_CONFIGS, FETCH, FIND_COORDINATOR, HEARTBEAT,
                    INCREMENTAL_ALTER_CONFIGS, INIT_PRODUCER_ID, JOIN_GROUP, METADATA, NO_TAGS, OFFSET_COMMIT,
                    OFFSET_FETCH, SYNC_GROUP, WRITE_TXN_MARKERS, array, batch, blob, compact, compact_array, int8,
-                   int16, int32, int64, request, string, uvarint)
+                   int16, int32, int64, request, string)
 from suite import Suite, expect
 
 HUGE = 2**31 - 1

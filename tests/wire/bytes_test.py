@@ -19,7 +19,7 @@ from facts_test import MESSAGES, OWN_KEYS, clip, load_fact, load_schemas, parse_
 
 INTEGERS = {'int8': 'b', 'int16': 'h', 'uint16': 'H', 'int32': 'i', 'uint32': 'I', 'int64': 'q'}
 SEEDS = 8
-ECHO = []   # The command line of the program under test.
+ECHO: list[str] = []  # The command line of the program under test.
 
 
 def uvarint(value):

@@ -86,7 +86,7 @@ def run() -> int:
         failed += not passed
         print(f"{'ok' if passed else 'not ok'} - {words}", flush=True)
     for name in SIDES:
-        check(wait_for(lambda name=name: sorted(mirrored(name)) == list(range(100))),
+        check(wait_for(lambda: sorted(mirrored(name)) == list(range(100))),
               f"records written to {name} before arrive at the other side, each once")
     for name, (address, _) in SIDES.items():
         admin = KafkaAdminClient(bootstrap_servers=address)
@@ -94,10 +94,10 @@ def run() -> int:
         admin.close()
         write(name, 100)
     for name in SIDES:
-        check(wait_for(lambda name=name: sorted(mirrored(name)) == list(range(200))),
+        check(wait_for(lambda: sorted(mirrored(name)) == list(range(200))),
               f"records written to {name} meanwhile arrive, each once")
     for name in SIDES:
-        check(wait_for(lambda name=name: setting(name) == "7654321000"),
+        check(wait_for(lambda: setting(name) == "7654321000"),
               f"a setting changed at {name} meanwhile arrives")
     return 1 if failed else 0
 

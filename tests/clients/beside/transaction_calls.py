@@ -533,7 +533,7 @@ def main() -> None:
         if sys.argv[4:] and story.__name__ not in sys.argv[4:]:
             continue
         answers = [tell(story, address, f"{prefix}.{story.__name__}") for address in (ours, theirs)]
-        failed += not check_same(str(story.__doc__), *answers, expected)
+        failed += not check_same(str(story.__doc__), answers[0], answers[1], expected)
     failed += 0 if sys.argv[4:] else expected.check_all_used()
     sys.exit(1 if failed else 0)
 

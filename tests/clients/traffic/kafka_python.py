@@ -38,4 +38,7 @@ def read(address: str, prefix: str, *topics: str) -> None:
               hashlib.md5(record.value).hexdigest(), flush=True)
 
 
-{"write": write, "read": read}[sys.argv[1]](*sys.argv[2:])
+if sys.argv[1] == "write":
+    write(*sys.argv[2:])
+else:
+    read(*sys.argv[2:])
