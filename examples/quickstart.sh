@@ -149,3 +149,5 @@ echo "Look around:  ls $mount; tail -n 3 $mount/*/0; cat $mount/.help; kcat -L -
 echo "Refused?      tail -n 1 $mount/.errors says why"
 echo "Stop it:      $stop"
 echo "Start again:  $program $mount    # after a crash too: programs that have its files open go on"
+command -v topicfs > /dev/null ||
+    printf 'Not in PATH:  export PATH=%q:"$PATH"    # or install the package of examples/package.sh\n' "$PWD/${program%/*}"

@@ -37,6 +37,8 @@ for run in first second third; do
     check "the $run run says how to start again" grep -q '^Start again:  [^ ]*topicfs /mnt/kafka ' "$TEST_DIR/$run"
     check "the $run run followed three lines" [ "$(grep -c '^hello from kcat' "$TEST_DIR/$run")" -eq 3 ]
 done
+check 'topicfs is in the PATH, or it says how to put it there' \
+    bash -c 'eval "$(sed -n "s/^Not in PATH://p" "$1")" && cd / && topicfs --version' - "$TEST_DIR/first"
 check_equal 'the way to stop it that it says stops it' 0 "$(cat "$TEST_DIR/stop.status")"
 check 'the second run used the node that ran' grep -q 'runs at /mnt/kafka already' "$TEST_DIR/second"
 check_equal 'the first run left three greetings' 3 "$(wc -l < "$TEST_DIR/greetings.first")"
