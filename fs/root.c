@@ -96,8 +96,8 @@ static void root_list(struct node_op *op)
 static bool topic_name_allowed(struct node_op *op, char name[FILE_NAME_BYTES_MAX + 1])
 {
     if (op->name[0] == '.') {
-        node_op_fail(op, ERROR_INVALID_TOPIC,
-                     "names that begin with '.' are the filesystem's; use %%2E%s", op->name + 1);
+        node_op_fail(op, ERROR_INVALID_TOPIC, "names that begin with '.' are reserved; use %%2E%s",
+                     op->name + 1);
         return false;
     }
     if (name_to_topic(op->name, name) && topic_name_valid(slice_of(name)))
@@ -204,7 +204,7 @@ static void emptiness_known(struct node_op *op)
         const struct leader_stat *stat = &op->stats.each[i];
         if (stat->answer == NULL) {
             node_op_fail(op, stat->error,
-                         "whether partition %d is empty is not known: its leader does not answer",
+                         "cannot tell whether partition %d is empty: its leader does not answer",
                          stat->index);
             return;
         }
@@ -236,7 +236,8 @@ static void root_remove_directory(struct node_op *op)
 {
     char *name = op->topic_name;
     if (op->name[0] == '.') {
-        node_op_fail(op, ERROR_NOT_PERMITTED, "this directory is the filesystem's own");
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "this directory is part of the mount and cannot be removed");
         return;
     }
     if (!name_to_topic(op->name, name)) {
@@ -247,7 +248,7 @@ static void root_remove_directory(struct node_op *op)
         catalog_topic_find(op->op.tree->broker->catalog, slice_of(name));
     if (topic != NULL && topic->internal) {
         node_op_fail(op, ERROR_NOT_PERMITTED,
-                     "internal topics are the node's: without them groups lose their offsets");
+                     "internal topics cannot be deleted: groups would lose their offsets");
         return;
     }
     if (topic != NULL && op->op.tree->options.removes_empty_only)

@@ -97,7 +97,7 @@ void partition_lookup(struct node_op *op, const struct inode_class *whole,
     if (is_selection && !view_name_valid(op->op.tree, op->name + size + 1)) {
         op->op.verb = "open"; /* A name that nobody makes by mistake: who uses it wants to know. */
         node_op_fail(op, ERROR_NOT_FOUND,
-                     "no place in a partition: %s@N, @-N from the end, @start, @end, @-1h, "
+                     "not a selector: use %s@N, @-N from the end, @start, @end, @-1h, "
                      "@2026-08-23T10:00:00Z, or from one to another: @N:M",
                      digits);
         return;
@@ -206,19 +206,21 @@ static void topic_make_directory(struct node_op *op)
         return;
     node_op_fail(op, ERROR_NOT_PERMITTED,
                  "a topic holds no directories: touch N adds partition N, mkdir in the root makes "
-                 "a topic, and in names '.' does for '/': mkdir %s.%s",
+                 "a topic, and topic names use '.' instead of '/': mkdir %s.%s",
                  op->op.inode->file_name, op->name);
 }
 
 static void topic_remove_directory(struct node_op *op)
 {
-    node_op_fail(op, ERROR_NOT_PERMITTED, "stays with its topic: rmdir deletes the topic");
+    node_op_fail(op, ERROR_NOT_PERMITTED,
+                 "this is part of the topic and cannot be removed: rmdir deletes the topic");
 }
 
 static void topic_remove_file(struct node_op *op)
 {
     node_op_fail(op, ERROR_NOT_PERMITTED,
-                 "partitions stay with their topic: rmdir deletes it, retention its records");
+                 "a partition cannot be removed: rmdir deletes the topic, and retention deletes "
+                 "old records");
 }
 
 const struct inode_class topic_class = {

@@ -119,12 +119,12 @@ static void trash_move(struct node_op *op)
     /* mv(1) moves into a directory that is there. */
     if (op->moves_into != op->op.tree->root) {
         node_op_fail(op, ERROR_TOPIC_ALREADY_EXISTS,
-                     "a topic comes back into the mount's own directory, under a name that no "
-                     "topic has: mv it to another name");
+                     "a topic is restored into the root of the mount, under an unused name: mv it "
+                     "to another name");
         return;
     }
     if (!new_name(op, name)) {
-        node_op_fail(op, ERROR_INVALID_TOPIC, "%s is no name for a topic", op->moves_to);
+        node_op_fail(op, ERROR_INVALID_TOPIC, "%s is not a valid topic name", op->moves_to);
         return;
     }
     if (!node_op_request(op, API_RESTORE_TOPIC, 0))

@@ -66,7 +66,7 @@ static void add_disk(struct text *text, const char *node, enum disk_level level,
     text_add(text, "%s: %s has %s of %s free: %s\n",
              level == DISK_FULL ? "disk full" : "disk almost full", node,
              cluster_bytes_text(free, free_text), cluster_bytes_text(total, total_text),
-             level == DISK_FULL ? "free space; writing goes on by itself"
+             level == DISK_FULL ? "free space; writes resume automatically"
                                 : "delete topics, also in .trash, lower retention.ms or "
                                   "retention.bytes, or enlarge the disk before it is full");
 }
@@ -274,7 +274,7 @@ void health_write(struct text *text, struct broker *broker, uint32_t partitions_
                  "has\n",
                  cause);
     else if (self != NULL && self->fenced)
-        text_add(text, "fenced: the controller does not hear from this node: it leads no "
+        text_add(text, "fenced: the controller gets no heartbeats from this node, so it leads no "
                        "partition; check its network and its disk\n");
     if (broker_controller_id(broker) >= 0) /* Else nobody knows who is down. */
         catalog_node_each(broker->catalog, add_node_health, &health);

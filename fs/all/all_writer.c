@@ -293,7 +293,7 @@ static enum error lines_spread(struct part_write *write, struct slice bytes, int
                        format->measure == NULL ? "line" : "record",
                        (unsigned long long)atomic_load(&file->line_count) + 1,
                        error == ERROR_MESSAGE_TOO_LARGE
-                           ? "its record is larger than max.message.bytes"
+                           ? "the record is larger than max.message.bytes"
                            : file->input.reason);
         if (error != ERROR_OUT_OF_MEMORY)
             lines_cut_refuse(&cut, error);

@@ -34,7 +34,7 @@ bool range_name_check(struct node_op *op, const char *text)
     op->op.verb = "open"; /* Nobody makes such a name by mistake: its user wants to know. */
     if (!selector_parse_range(text, now_ms, &from, &to, &has_end))
         node_op_fail(op, ERROR_NOT_FOUND,
-                     "no place in all partitions: @-N from the end, @start, @end, @-1h, "
+                     "not a selector for all partitions: use @-N from the end, @start, @end, @-1h, "
                      "@2026-08-23T10:00:00Z, or from one time to another: @-2h:-1h");
     else if (from.kind == SELECTOR_OFFSET || (has_end && to.kind == SELECTOR_OFFSET))
         node_op_fail(op, ERROR_NOT_FOUND,
@@ -44,7 +44,8 @@ bool range_name_check(struct node_op *op, const char *text)
     else if (has_end && (to.kind == SELECTOR_BACKWARD ||
                          (from.kind == SELECTOR_BACKWARD && to.kind != SELECTOR_END)))
         node_op_fail(op, ERROR_NOT_FOUND,
-                     "a number of records counts from the end of the topic and has no other end");
+                     "@-N counts from the end of the topic and cannot be part of a range: use two "
+                     "times, such as @-2h:-1h");
     else
         return true;
     return false;

@@ -114,9 +114,8 @@ static void groups_gathered(struct node_op *op)
     }
     if (!all_answered(op) && broker_controller_id(op->op.tree->broker) < 0) {
         /* Nor is it sure of its own: whoever looks at one next would wait again. */
-        node_op_fail(
-            op, ERROR_REQUEST_TIMED_OUT,
-            "this node is cut off from the controller and from those that know the groups");
+        node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
+                     "this node is cut off from the controller and from the group coordinators");
         return;
     }
     note_missing(op, leaderless);

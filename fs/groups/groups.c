@@ -159,8 +159,7 @@ static void group_make_directory(struct node_op *op)
         catalog_topic_find(op->op.tree->broker->catalog, slice_of(name)) != NULL)
         group_lookup(op); /* Only who made the group comes so far. */
     else
-        node_op_fail(op, ERROR_NOT_PERMITTED,
-                     "a group holds offsets for the topics that there are: make the topic first");
+        node_op_fail(op, ERROR_NOT_PERMITTED, "there is no such topic: make the topic first");
 }
 
 static void list_topic(struct node_op *op, struct slice topic)

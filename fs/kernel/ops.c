@@ -95,7 +95,7 @@ void ops_run_for(struct node_op *op, enum need need, void (*start)(struct node_o
         op_complete(&op->op, refused, reason);
     else if (start == NULL)
         node_op_fail(op, ERROR_NOT_PERMITTED,
-                     "the node keeps what is in this directory: nothing is made or removed here");
+                     "the node generates this directory: nothing can be made or removed here");
     else
         start(op);
     monitor_leave(tree->monitor);

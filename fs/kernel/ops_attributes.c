@@ -241,11 +241,11 @@ static const char *attributes_refused(const struct inode *inode, const struct tr
         return "append only: records are removed by retention or by deleting the topic";
     if ((to_set & FUSE_SET_ATTR_MODE) &&
         !mode_is_accepted(inode, tree, wanted->st_mode, is_owner, is_copier))
-        return "modes are computed: this one would keep nobody out; mount with -o noallow_other "
-               "to keep other users out";
+        return "modes are not stored, so this one would not restrict access: mount with -o "
+               "noallow_other to keep other users out";
     if (!is_copier && (((to_set & FUSE_SET_ATTR_UID) && wanted->st_uid != tree->uid) ||
                        ((to_set & FUSE_SET_ATTR_GID) && wanted->st_gid != tree->gid)))
-        return "owners are computed; they cannot be set";
+        return "the owner cannot be changed: all files belong to the node's user";
     return NULL;
 }
 

@@ -82,7 +82,8 @@ static enum error open_check(struct node_op *op, const struct inode *inode)
         return ERROR_INVALID_REQUEST;
     if (class->is_blob && !writes) {
         (void)snprintf(op->reason, sizeof op->reason,
-                       "this file is only written: each open file is a record. Read them in .bin");
+                       "this file is write-only: each open and close stores one record. Read the "
+                       "records in .bin");
         return ERROR_NOT_PERMITTED;
     }
     if (!writes && !(op->flags & O_TRUNC))
@@ -92,8 +93,9 @@ static enum error open_check(struct node_op *op, const struct inode *inode)
     /* Leaders are to know the call that takes its batches. */
     if (format_is_stored(class->format) && catalog_node_count(tree->broker->catalog) > 1 &&
         catalog_level(tree->broker->catalog) < CATALOG_LEVEL_SECURITY) {
-        (void)snprintf(op->reason, sizeof op->reason,
-                       "not before every node of the cluster has been upgraded");
+        (void)snprintf(
+            op->reason, sizeof op->reason,
+            ".raw can be written only after every node of the cluster has been upgraded");
         return ERROR_NOT_PERMITTED;
     }
     if (inode_is_whole(inode) || class->is_blob || (class->is_all && !class->is_selection)) {
@@ -493,7 +495,8 @@ static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, 
         tx_write(tree, request, file->tx, slice_from(bytes, size));
     else if (file->rewrites)
         ops_refuse(request, number, "write", NULL, ERROR_NOT_PERMITTED,
-                   "append only: it could not be emptied, and this would repeat what is in it");
+                   "append only: the partition cannot be truncated, so this write would repeat its "
+                   "records; write with >>");
     else if (file->inode->class->is_partition)
         write_lines(request, file, slice_from(bytes, size), (uint64_t)position, info->flags);
     else

@@ -10,8 +10,9 @@
 static const char *reason_of(enum error error)
 {
     if (error == ERROR_INVALID_REQUEST)
-        return "a value is written from its beginning: this is the end of one";
-    return error == ERROR_MESSAGE_TOO_LARGE ? "no value is that long" : NULL;
+        return "a value is written from its beginning: this write starts in the middle; use echo "
+               "VALUE > FILE";
+    return error == ERROR_MESSAGE_TOO_LARGE ? "the value is too long" : NULL;
 }
 
 /* Runs the class's store on the value, which is in op->input. */
@@ -22,7 +23,7 @@ static void store_value(struct node_op *op)
     else if (!op->op.inode->class->has_lines && op->input.size > 0 &&
              memchr(op->input.data, '\n', op->input.size) != NULL)
         node_op_fail(op, ERROR_INVALID_REQUEST,
-                     "a value is one line, and one is written between open and close");
+                     "a value is one line: open the file again to write another");
     else
         op->op.inode->class->store(op);
 }

@@ -91,8 +91,8 @@ static void append_finish(struct append_op *op)
         reason = "interrupted before its records were durable: they may be there";
     } else if (taken > 0 && is_unsure) {
         (void)snprintf(op->reason, sizeof op->reason,
-                       "%zu bytes are stored, and what was written behind them may be: look before "
-                       "you write it again",
+                       "%zu bytes are stored, and the rest may be: read the partition before you "
+                       "write the rest again",
                        taken);
         reason = op->reason;
     } else if (taken > 0 && error != ERROR_NONE && op->watch == NULL) {

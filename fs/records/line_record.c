@@ -17,9 +17,9 @@ void line_reason(const struct open_file *file, enum error error, char *out, size
 {
     const struct inode_class *class = file->inode->class;
     const char *kind = has_lines(file->inode) ? "line" : "record";
-    const char *reason = error == ERROR_MESSAGE_TOO_LARGE ? "its record is larger than "
-                                                            "max.message.bytes"
-                                                          : file->input.reason;
+    const char *reason = error == ERROR_MESSAGE_TOO_LARGE
+                             ? "the record is larger than max.message.bytes"
+                             : file->input.reason;
     if (format_is_stored(class->format))
         kind = "batch";
     if (class->format != NULL)
@@ -84,7 +84,8 @@ enum error line_to_batch(struct open_file *file, struct slice bytes, struct buff
     }
     if (keeps_offsets && facts.header.base_offset < file->restored_to) {
         buffer_unref(batch);
-        return record_input_refuse(&file->input, "its offsets are below those of the one before");
+        return record_input_refuse(&file->input,
+                                   "its offsets are below those of the previous batch");
     }
     *ret_batch = batch;
     *ret_append = (struct partition_append){.facts = facts,

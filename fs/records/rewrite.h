@@ -39,7 +39,7 @@ enum error rewrite_compare(struct open_file *file, const struct rewrite *rewrite
                            const uint8_t *bytes, struct slice there);
 
 #define REWRITE_REASON                                                                             \
-    "append only: other bytes stand there, and records do not change; write with >> (O_APPEND) "   \
+    "append only: this write would change stored records; write with >> (O_APPEND) "               \
     "to add records"
 
 #endif

@@ -320,7 +320,8 @@ static void topic_config_make_file(struct node_op *op)
 static void topic_config_remove_file(struct node_op *op)
 {
     if (config_find(CONFIG_TOPIC, op->name) == NULL)
-        node_op_fail(op, ERROR_NOT_PERMITTED, "stays with its topic: rmdir deletes the topic");
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "this is part of the topic and cannot be removed: rmdir deletes the topic");
     else
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "rm resets nothing: echo default > %s puts the default back", op->name);

@@ -52,7 +52,7 @@ static const char *reason_of_partition(struct tree *tree, const struct inode *in
     else if (partition.leader < 0)
         (void)snprintf(
             out, REASON_BYTES,
-            "no node leads the partition: the replicas that may are away (%s): start one",
+            "no node leads the partition: all eligible replicas are down (%s): start one",
             away_count > 0 ? away : "or damaged, see .health");
     else if (partition.leader == tree->broker->node_id)
         (void)snprintf(out, REASON_BYTES,
@@ -63,7 +63,7 @@ static const char *reason_of_partition(struct tree *tree, const struct inode *in
     else
         (void)snprintf(out, REASON_BYTES,
                        "its leader, node %d at %s, did not answer within %lld s (mount option "
-                       "timeo): look whether it runs; see .health",
+                       "timeo): check that it runs; see .health",
                        partition.leader, leader == NULL ? "?" : leader->host,
                        (long long)tree->options.write_timeout_ms / 1000);
     return out;

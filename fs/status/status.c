@@ -217,7 +217,7 @@ static void control_store(struct node_op *op)
     } else if (slice_equals_text(op->input, "remove")) {
         command.kind = CATALOG_NODE_UNREGISTER;
     } else if (!slice_equals_text(op->input, "undrain")) {
-        node_op_fail(op, ERROR_INVALID_REQUEST, "a node is told drain, undrain or remove");
+        node_op_fail(op, ERROR_INVALID_REQUEST, "unknown command: write drain, undrain or remove");
         return;
     }
     if (op->only_checks) {

@@ -149,7 +149,8 @@ static void reader_open(struct tx *tx, const struct step *step)
     struct tree *tree = tx->tree;
     const struct catalog_topic *topic = catalog_topic_find(tree->broker->catalog, step->topic);
     if (tx->reader != NULL)
-        fail(tx, ERROR_INVALID_REQUEST, "it reads a group's topic already, and no second one");
+        fail(tx, ERROR_INVALID_REQUEST,
+             "this open file already reads a topic: open .tx again to read another");
     else if (topic == NULL)
         fail(tx, ERROR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
     else if (worker_open_tx(tree, tx->inode, tx->producer.caller, step->group, topic,

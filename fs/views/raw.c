@@ -62,7 +62,7 @@ enum error raw_take(struct slice bytes, bool needs_keys, struct codec_context *c
     if (error == ERROR_OUT_OF_MEMORY)
         return error;
     if (error != ERROR_NONE)
-        return record_input_refuse(input, "it is no batch of records, or damaged");
+        return record_input_refuse(input, "it is not a record batch, or it is damaged");
     if (batch_is_control(&ret_facts->header))
         return record_input_refuse(input,
                                    "it is the marker of a transaction, which no one may write");

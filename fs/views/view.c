@@ -47,7 +47,8 @@ static void view_make_directory(struct node_op *op)
 static void view_remove_file(struct node_op *op)
 {
     node_op_fail(op, ERROR_NOT_PERMITTED,
-                 "partitions stay with their topic: rmdir deletes it, retention its records");
+                 "a partition cannot be removed: rmdir deletes the topic, and retention deletes "
+                 "old records");
 }
 
 #define VIEW(text, its_format)                                                                     \

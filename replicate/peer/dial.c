@@ -294,7 +294,8 @@ static void dial_receive(struct dial *dial)
 {
     for (size_t wanted; (wanted = dial_wants(dial)) != 0;) {
         if (wanted == SIZE_MAX) {
-            dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "what listens there is no node");
+            dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE,
+                      "the program at that address is not a topicfs node");
             return;
         }
         ssize_t got = recv(dial->descriptor, dial->in + dial->in_size, wanted, 0);

@@ -131,7 +131,8 @@ static enum error no_node(char *ret_why, size_t why_size, enum error error)
 {
     if (error == ERROR_OUT_OF_MEMORY)
         return why(ret_why, why_size, error, error_text(error));
-    return why(ret_why, why_size, ERROR_LEADER_NOT_AVAILABLE, "what listens there is no node");
+    return why(ret_why, why_size, ERROR_LEADER_NOT_AVAILABLE,
+               "the program at that address is not a topicfs node");
 }
 
 /* Whether it is the node that was meant; said->answering is what it says. */
@@ -153,7 +154,7 @@ static enum error hello_fits(const struct peer_transcript *said, char *ret_why, 
     if (said->target_node_id >= 0 && other->node_id != said->target_node_id) {
         if (other->node_id < 0)
             return why(ret_why, why_size, ERROR_LEADER_NOT_AVAILABLE,
-                       "what listens there is a node that has not joined yet");
+                       "the node at that address has not joined yet");
         (void)snprintf(ret_why, why_size, "node %d listens there", other->node_id);
         return ERROR_LEADER_NOT_AVAILABLE;
     }

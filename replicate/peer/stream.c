@@ -228,7 +228,7 @@ static enum received answer_give(struct stream *stream, struct buffer *buffer, s
     size_t before = stream->expected_bytes;
     stream->expected_bytes = total > before - before / 4 ? total : before - before / 4;
     enum error error = link_answered(stream->owner, buffer, frame);
-    return error == ERROR_NONE ? RECEIVED_SOME : fail(stream, "it answers what was not asked");
+    return error == ERROR_NONE ? RECEIVED_SOME : fail(stream, "it sent a response to no request");
 }
 
 /* What an answer of `total` may take now, with `have` bytes of it here. A stream that has brought
@@ -249,7 +249,7 @@ static enum received partial_keep(struct stream *stream, const uint8_t *bytes, s
         return RECEIVED_SOME;
     size_t total;
     if (!answer_total(bytes, size, &total))
-        return fail(stream, "it answers with something of no possible size");
+        return fail(stream, "it sent a response with an invalid size");
     size_t capacity = total == 0 ? FIRST_BYTES : answer_capacity(stream, total, size);
     stream->partial = buffer_take(stream, capacity < size ? size : capacity);
     if (stream->partial == NULL)
@@ -265,7 +265,7 @@ static enum received answers_copy(struct stream *stream, const uint8_t *bytes, s
     for (;;) {
         size_t total;
         if (!answer_total(bytes, size, &total))
-            return fail(stream, "it answers with something of no possible size");
+            return fail(stream, "it sent a response with an invalid size");
         if (total == 0 || total > size)
             return partial_keep(stream, bytes, size);
         struct buffer *buffer = buffer_new(total - SIZE_BYTES);
@@ -288,7 +288,7 @@ static enum received partial_give(struct stream *stream)
     struct buffer *buffer = stream->partial;
     size_t total;
     if (!answer_total(buffer->data, buffer->size, &total))
-        return fail(stream, "it answers with something of no possible size");
+        return fail(stream, "it sent a response with an invalid size");
     if (total == 0 || total > buffer->size)
         return RECEIVED_SOME;
     stream->partial = NULL;

@@ -35,7 +35,7 @@ handler = logging.handlers.RotatingFileHandler("orders/0", maxBytes=1, backupCou
 handler.handleError = lambda record: exit(1)
 handler.emit(logging.makeLogRecord({"msg": "two"}))'
 says 'a file that can only be read' 'open..health.EPERM.*can only be read.*cp -r BACKUP/\*' bash -c 'echo ok > .health'
-says 'a directory of the node' 'mkdir..cluster/x.EPERM.*node keeps' mkdir .cluster/x
+says 'a directory of the node' 'mkdir..cluster/x.EPERM.*node generates' mkdir .cluster/x
 
 # What the way out promises: a copy of the whole mount brings its topics back, whatever else is refused.
 mkdir "$TEST_DIR/backup"
