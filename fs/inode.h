@@ -94,9 +94,10 @@ struct inode {
     struct uuid topic_id;          /* Of topics and what is inside them, else zero. */
     /* Of topics and groups: the thread whose mkdir(2) made it, else 0. Any thread. */
     atomic_int maker;
-    atomic_int writer; /* The thread that last opened it for writing, else 0. Any thread. */
-    int32_t index;     /* Of partitions, else -1. */
-    char *name;        /* What it stands for: topic, group id, configuration key; NUL behind. */
+    /* The thread that last opened it for writing, or set a directory's time; else 0. Any thread. */
+    atomic_int writer;
+    int32_t index; /* Of partitions, else -1. */
+    char *name;    /* What it stands for: topic, group id, configuration key; NUL behind. */
     size_t name_size;
     char *file_name; /* As its directory lists it. */
     /* Of partition files: counted; NULL: this node has no replica, or none to go by yet. Looked up

@@ -208,13 +208,17 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     (void)fuse_reply_attr(request, &stat, attribute_seconds(tree, &stat));
 }
 
+static bool is_writer(const struct inode *inode, pid_t thread)
+{
+    return thread != 0 && atomic_load(&inode->writer) == thread;
+}
+
 /* Whether the thread copies something here: it made the topic, or opened this file to write it.
  * Such tools (cp -p, install, shutil.copy, rsync -a) set what the original had, and fail when they
  * may not, though everything is stored. */
 static bool is_by_copier(const struct inode *inode, pid_t thread)
 {
-    return (thread != 0 && atomic_load(&inode->writer) == thread) ||
-           restore_is_by_maker(inode, thread);
+    return is_writer(inode, thread) || restore_is_by_maker(inode, thread);
 }
 
 /* Modes are computed. One is refused when it would lock out those who may read, or the owner, since
@@ -239,7 +243,7 @@ static const char *attributes_refused(const struct inode *inode, const struct tr
     bool is_copier = is_by_copier(inode, caller->pid);
     if ((to_set & FUSE_SET_ATTR_SIZE) && inode->class->store == NULL)
         return "append only: records are removed by retention or by deleting the topic";
-    if ((to_set & FUSE_SET_ATTR_MODE) &&
+    if ((to_set & FUSE_SET_ATTR_MODE) && !is_writer(inode, caller->pid) &&
         !mode_is_accepted(inode, tree, wanted->st_mode, is_owner, is_copier))
         return "modes are not stored, so this one would not restrict access: mount with -o "
                "noallow_other to keep other users out";
@@ -299,6 +303,10 @@ static void ops_setattr(fuse_req_t request, fuse_ino_t number, struct stat *want
     bool empties = (to_set & FUSE_SET_ATTR_SIZE) && inode_is_whole(inode) && wanted->st_size == 0;
     if (empties)
         to_set &= ~FUSE_SET_ATTR_SIZE;
+    /* A tool that copies a directory sets its time before its mode. chmod and mkdir -m do not. */
+    if (S_ISDIR(inode->class->mode) && (to_set & FUSE_SET_ATTR_MTIME) &&
+        !(to_set & FUSE_SET_ATTR_MTIME_NOW))
+        atomic_store(&inode->writer, fuse_req_ctx(request)->pid);
     const char *refused = attributes_refused(inode, tree, wanted, to_set, fuse_req_ctx(request));
     if ((empties || (refused != NULL && (to_set & FUSE_SET_ATTR_SIZE))) && info != NULL)
         file_of(tree, info)->rewrites = holds_text(tree, inode);

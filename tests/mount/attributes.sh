@@ -36,6 +36,18 @@ echo 5000 > "$TEST_DIR/retention.ms"
 check 'onto another' cp -p "$TEST_DIR/retention.ms" .config/retention.ms
 check_equal 'sets it' 5000 "$(cat .config/retention.ms)"
 
+private=$TEST_DIR/private
+(umask 077 && mkdir -p "$private/.config" && echo record > "$private/0" && echo 86400000 > "$private/.config/retention.ms")
+check 'cp -a of a directory of mode 700' cp -a "$private" ../by-cp
+mkdir ../by-contents
+check 'and of its contents' cp -a "$private/." ../by-contents
+check 'tar x of it' tar xp -C .. < <(tar c -C "$TEST_DIR" private)
+check 'shutil.copytree of it' python3 -c 'import shutil, sys; shutil.copytree(*sys.argv[1:])' "$private" ../by-python
+for topic in by-cp by-contents private by-python; do check "topic $topic has the record" is_stored ../$topic/0; done
+check_error 'chmod 700 of such a topic is still refused' 'Operation not permitted' chmod 700 ../by-cp
+check 'install as the next partition' install -m 600 "$source" 7
+check 'stores the record' is_stored 7
+
 check 'by hand: a mode that all who read may go on with' chmod 644 0
 check_error 'a mode that would keep nobody out' 'Operation not permitted' chmod 600 0
 check 'the reason names the option that does' grep -q 'setattr.orders/0.EPERM.*noallow_other' "$MOUNT/.errors"
