@@ -24,7 +24,7 @@ says_full() {
 }
 
 others_say_full() {
-    grep -q "^disk full: node $1 " "$(mount_of $(($1 % 3 + 1)))/.health"
+    grep -q "^disk full: node $1 .* free, since 20[-0-9]*T" "$(mount_of $(($1 % 3 + 1)))/.health"
 }
 
 fill_and_free() {

@@ -197,6 +197,7 @@ bool cluster_view_node(struct cluster_view *view, int32_t node_id,
                                      : uptime_ms,
         .fenced_since_ms = known != NULL ? known->fenced_since_ms : -1,
         .disk = known != NULL ? known->disk : DISK_HAS_ROOM,
+        .disk_since_ms = known != NULL ? known->disk_since_ms : 0,
         .leaders = known != NULL ? known->leaders : 0,
         .replicas = known != NULL ? known->replicas : 0,
         .report = {.disk_total_bytes = -1,
@@ -221,6 +222,7 @@ static void compare_disk(struct cluster_view *view, struct known_node *node)
     node->disk = disk_level_of(total, free, before);
     if (node->disk == before)
         return;
+    node->disk_since_ms = executor_wall_clock_ms(view->executor);
     char name[CLUSTER_NODE_NAME_BYTES];
     char free_text[16];
     char total_text[16];

@@ -43,6 +43,7 @@ struct cluster_node_view {
     int64_t uptime_ms;       /* Since it registered; -1 while it is fenced. */
     int64_t fenced_since_ms; /* This node's wall clock, at the earliest since the view was made. */
     enum disk_level disk;
+    int64_t disk_since_ms; /* Wall clock of the last change of `disk`; 0: none. */
     uint32_t leaders;
     uint32_t replicas; /* Those it is being given included. A draining node with none is drained. */
     struct cluster_node_report report; /* Host, port and rack are the catalog's. */

@@ -14,6 +14,7 @@ struct known_node {
     bool reported;
     struct cluster_node_report report;
     enum disk_level disk;
+    int64_t disk_since_ms;   /* Wall clock of the last change of `disk`; 0: none. */
     int64_t fenced_since_ms; /* Wall clock; -1: it is not. */
     uint32_t leaders, replicas;
     UT_hash_handle hh;
