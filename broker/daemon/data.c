@@ -13,7 +13,8 @@
 #include <unistd.h>
 
 /* ".lock" is Kafka's name: its broker and ours keep out of each other's directories. Kafka locks by
- * fcntl(2), so both kinds are taken. */
+ * fcntl(2), so both kinds are taken. Both belong to the open file: NFS turns flock(2) into a lock
+ * of the other kind, which would conflict with one that belongs to the process. */
 static enum error lock_file(const char *directory, int *ret_lock, struct failure *failure)
 {
     char path[PATH_MAX];
@@ -24,7 +25,7 @@ static enum error lock_file(const char *directory, int *ret_lock, struct failure
     if (lock < 0)
         return failure_because(failure, error_from_errno(errno), "%s: %s", path, strerror(errno));
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    if (flock(lock, LOCK_EX | LOCK_NB) != 0 || fcntl(lock, F_SETLK, &whole) != 0) {
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0 || fcntl(lock, F_OFD_SETLK, &whole) != 0) {
         int refused = errno;
         (void)close(lock);
         if (refused == EWOULDBLOCK || refused == EAGAIN || refused == EACCES)

@@ -26,6 +26,11 @@ check 'the node reports to its own file' grep -q event=node_started "$data/topic
 said=$("$TOPICFS" "${daemon[@]}" 2>&1)
 check_equal 'a second node on the same data is refused' 1 $?
 check_equal 'in one line' "topicfs: cannot start: $data is in use by another node" "$said"
+check "Apache Kafka's lock meets one of the open file, as NFS needs it beside flock" python3 -c '
+import fcntl, struct, sys
+with open(sys.argv[1], "r+") as file:
+    held = fcntl.fcntl(file, fcntl.F_GETLK, struct.pack("hhqqi4x", fcntl.F_WRLCK, 0, 0, 0, 0))
+assert struct.unpack("hhqqi4x", held) == (fcntl.F_WRLCK, 0, 0, 0, -1)' "$data/.lock"
 said=$("$TOPICFS" --no-mount --override "log.dirs=$TEST_DIR/other" \
     --override "listeners=PLAINTEXT://127.0.0.1:$PORT" 2>&1)
 check_equal 'a second node on the same port is refused' 1 $?
