@@ -273,6 +273,40 @@ static void a_key_without_effect_is_told_of(void **state)
     assert_string_equal(told, "orders:flush.ms 1:log.flush.interval.ms ");
 }
 
+static void kafkas_dynamic_keys_are_accepted_and_kept(void **state)
+{
+    static const char *const settings[][2] = {
+        {"background.threads", "12"},
+        {"group.coordinator.cached.buffer.max.bytes", "2000000"},
+        {"log.cleaner.backoff.ms", "1000"},
+        {"log.cleaner.dedupe.buffer.size", "67108864"},
+        {"log.cleaner.delete.retention.ms", "1000"},
+        {"log.cleaner.io.buffer.load.factor", "0.8"},
+        {"log.cleaner.io.buffer.size", "1048576"},
+        {"log.cleaner.io.max.bytes.per.second", "1000000"},
+        {"log.cleaner.max.compaction.lag.ms", "100000"},
+        {"log.cleaner.min.cleanable.ratio", "0.4"},
+        {"log.cleaner.min.compaction.lag.ms", "1000"},
+        {"log.cleaner.threads", "2"},
+        {"max.connections", "500"},
+        {"max.connections.per.ip", "100"},
+        {"num.io.threads", "9"},
+        {"num.network.threads", "4"},
+        {"num.recovery.threads.per.data.dir", "3"},
+        {"num.replica.fetchers", "2"},
+        {"producer.id.expiration.ms", "3600000"},
+    };
+    struct broker_fixture *f = *state;
+    for (size_t i = 0; i < sizeof settings / sizeof *settings; i++) {
+        struct exchange exchange;
+        add(&exchange, begin(f, &exchange, RESOURCE_NODE, "1"), CONFIG_SET_KEY, settings[i][0],
+            settings[i][1]);
+        finish(f, &exchange, ERROR_NONE);
+        assert_string_equal(config_node_value(f->broker.config, settings[i][0], NULL),
+                            settings[i][1]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,6 +319,7 @@ int main(void)
         WITH_BROKER(validation_changes_nothing),
         WITH_BROKER(a_resource_twice_is_refused),
         WITH_BROKER(the_older_api_replaces_everything),
+        WITH_BROKER(kafkas_dynamic_keys_are_accepted_and_kept),
         WITH_BROKER(a_key_without_effect_is_told_of),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -141,6 +141,14 @@ check 'a file of short lines goes in' dd if="$TEST_DIR/folded" of=6 bs=4M conv=n
 check_same 'and comes out' "$TEST_DIR/folded" 6
 check_same 'to a consumer too' "$TEST_DIR/folded" <(consume orders 6)
 
+# A request of the kernel has at most 256 pieces. Here each line has three, so requests end inside lines.
+mkdir "$MOUNT/pieces"
+check 'writev of 1,023 pieces takes all of them' python3 -c '
+import os, sys
+pieces = [piece for number in range(1, 342) for piece in (b"line ", b"%d" % number, b"\n")]
+assert os.writev(os.open(sys.argv[1], os.O_WRONLY | os.O_APPEND), pieces) == sum(map(len, pieces))' "$MOUNT/pieces/0"
+check_same 'and each line is one record' <(seq -f 'line %g' 341) <(consume pieces 0)
+
 cd / || exit 1
 stop_node
 finish

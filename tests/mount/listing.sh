@@ -49,5 +49,15 @@ assert os.stat(mount + "/topic007/0").st_size == 7
 PYTHON
 check_equal 'numbers and attributes of names are those of the files' 0 $?
 check_equal 'find sees every size' 7 "$(find "$MOUNT" -path '*/topic*/0' -size +0 -printf '%s\n')"
+
+(cd "$MOUNT" && seq -f 'topic%03g' 301 1000 | xargs mkdir)
+walk_is_quick() {
+    local begun=${EPOCHREALTIME/[.,]/} found
+    found=$(find "$MOUNT"/topic* -name retention.ms | wc -l)
+    took=$((${EPOCHREALTIME/[.,]/} - begun))
+    echo "  the walk took $took us"
+    [ "$found" -eq 1000 ] && [ $took -lt $((2000000 * ${PATIENCE:-1})) ]
+}
+check 'find walks 1,000 topics and their settings within 2 s' wait_for 20 walk_is_quick
 stop_node
 finish
