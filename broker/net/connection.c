@@ -323,8 +323,11 @@ void connection_door_moved(struct connection *connection)
 bool connection_is_known(const struct connection *connection)
 {
     const struct login *login = connection->login;
-    return login == NULL || door_open(connection) ||
-           (!connection->login_under_way && login->state == LOGIN_DONE);
+    if (door_open(connection))
+        return true;
+    if (connection->listener->nodes_only || connection->is_node)
+        return false;
+    return login == NULL || (!connection->login_under_way && login->state == LOGIN_DONE);
 }
 
 void connection_login_moved(struct connection *connection)

@@ -58,22 +58,27 @@ import ssl
 import struct
 import sys
 
-host, port, directory, encrypted = sys.argv[1:]
+host, port, directory, way = sys.argv[1:]
 text = b"\x02x"
 body = struct.pack(">hhb16si16si", 1, 1, 0, bytes(16), -1, b"n" * 16, -1) + text + b"\x21" + b"r" * 32 + b"\0"
 frame = struct.pack(">hhih", 10000, 0, 1, 1) + b"t\0" + body
 stream = socket.create_connection((host, int(port)), timeout=30)
-if encrypted == "yes":
+if way == "encrypted":
     context = ssl.create_default_context(cafile=f"{directory}/ours.pem")
     context.check_hostname = False
     context.load_cert_chain(f"{directory}/client.pem")
     stream = context.wrap_socket(stream)
 stream.sendall(struct.pack(">i", len(frame)) + frame)
+if way == "large":  # Only the size of a request: without a bound the node waits for the rest.
+    stream.recv(struct.unpack(">i", stream.recv(4, socket.MSG_WAITALL))[0], socket.MSG_WAITALL)
+    stream.sendall(struct.pack(">i", 600_000))
+    stream.settimeout(15)
 print("answered" if stream.recv(4) else "closed")
 PYTHON
 hello() { python3 "$TEST_DIR/hello.py" "$cluster_net.1" "$cluster_port" "$TEST_DIR" "$1"; }
-check_equal 'a hello is answered in clear' answered "$(hello no)"
-check_equal "and not by a client's TLS" closed "$(hello yes)"
+check_equal 'a hello is answered in clear' answered "$(hello clear)"
+check_equal "and not by a client's TLS" closed "$(hello encrypted)"
+check_equal 'no large request is taken before the proof' closed "$(hello large)"
 
 # A node beside them has the token, and a certificate of somebody else's.
 member_open 4
