@@ -303,8 +303,10 @@ static void peer_report(const struct connection *connection, const char *reason)
 void connection_door_moved(struct connection *connection)
 {
     struct peer_door *door = connection->door;
-    if (door->refusal[0] != '\0')
+    if (door->refusal[0] != '\0') {
         peer_report(connection, door->refusal);
+        stream_audit_refusal(connection, "NodeHandshake");
+    }
     if (door->state != PEER_DOOR_OPEN || connection->state == CONNECTION_CLOSED)
         return;
     trial_end(connection);

@@ -5,11 +5,34 @@
 #include "base/byteorder.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "handle/security/audit.h"
 #include "wire/api.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+
+void stream_audit_refusal(const struct connection *connection, const char *operation)
+{
+    const struct net *net = connection->loop->net;
+    struct audit_event event = {
+        .principal = slice_of("User:ANONYMOUS"),
+        .host = slice_of(connection->client_host + 1),
+        .operation = operation,
+        .resource_type = "LISTENER",
+        .resource = slice_of(connection->listener->name),
+        .change = SLICE_NULL,
+        .outcome = ERROR_CLUSTER_AUTHORIZATION_FAILED,
+    };
+    monitor_enter(net->monitor);
+    audit_tell(net->broker, &event);
+    monitor_leave(net->monitor);
+}
+
+static bool asks_for_certificates(const struct net_listener *listener)
+{
+    return listener->tls != NULL && tls_context_client_auth(listener->tls) != TLS_CLIENTS_UNKNOWN;
+}
 
 static bool refuse(struct connection *connection, const char *reason)
 {
@@ -17,6 +40,8 @@ static bool refuse(struct connection *connection, const char *reason)
         char subject[ADDRESS_TEXT_BYTES + 8];
         (void)snprintf(subject, sizeof subject, "peer=%s", connection->client_host + 1);
         report(REPORT_WARNING, "connection_closed", subject, "reason=\"%s\" lost=nothing", reason);
+        if (asks_for_certificates(connection->listener))
+            stream_audit_refusal(connection, "TlsHandshake");
     }
     connection_close(connection);
     return false;

@@ -22,6 +22,9 @@ static inline bool stream_has_more(const struct connection *connection)
            tls_session_has_more(connection->tls);
 }
 
+/* Tells the audit that the peer failed to prove who it is. Outside the monitor. */
+void stream_audit_refusal(const struct connection *connection, const char *operation);
+
 /* Goes on with the TLS handshake of a connection whose socket is ready. True: it is over, and the
  * principal known. False: the connection waits, or is closed. */
 bool stream_greet(struct connection *connection);

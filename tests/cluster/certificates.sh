@@ -50,6 +50,7 @@ check 'a client with a certificate writes' wait_for 20 writes
 check 'every node has the record' wait_for 10 grep -q 'from a client' "$(mount_of 3)/orders/0"
 check_not 'one without is refused' timeout 20 bash -c "$(declare -f as_client address_of); cluster_net=$cluster_net \
     cluster_port=$cluster_port TEST_DIR=$TEST_DIR; as_client -L -m 3 2> /dev/null"
+check 'and is in the audit' wait_for 20 grep -qs '"operation":"TlsHandshake"' "$(mount_of 1)/__audit/0"
 
 # A hello of a node is answered in clear. By a client's TLS it may be passed on by somebody between two nodes.
 cat > "$TEST_DIR/hello.py" <<'PYTHON'
@@ -60,7 +61,8 @@ import sys
 
 host, port, directory, way = sys.argv[1:]
 text = b"\x02x"
-body = struct.pack(">hhb16si16si", 1, 1, 0, bytes(16), -1, b"n" * 16, -1) + text + b"\x21" + b"r" * 32 + b"\0"
+nonce = b"r" * (3 if way == "wrong" else 32)
+body = struct.pack(">hhb16si16si", 1, 1, 0, bytes(16), -1, b"n" * 16, -1) + text + bytes([len(nonce) + 1]) + nonce + b"\0"
 frame = struct.pack(">hhih", 10000, 0, 1, 1) + b"t\0" + body
 stream = socket.create_connection((host, int(port)), timeout=30)
 if way == "encrypted":
@@ -79,6 +81,8 @@ hello() { python3 "$TEST_DIR/hello.py" "$cluster_net.1" "$cluster_port" "$TEST_D
 check_equal 'a hello is answered in clear' answered "$(hello clear)"
 check_equal "and not by a client's TLS" closed "$(hello encrypted)"
 check_equal 'no large request is taken before the proof' closed "$(hello large)"
+hello wrong > /dev/null
+check 'a refused hello is in the audit' wait_for 20 grep -qs '"operation":"NodeHandshake"' "$(mount_of 1)/__audit/0"
 
 # A node beside them has the token, and a certificate of somebody else's.
 member_open 4
@@ -91,5 +95,6 @@ member_kill 4
 member_launch 4 "$(address_of 1)" $(with 4 client)
 has_joined() { test -e "$(mount_of 1)/.brokers/4"; }
 check 'with a certificate of the authority it joins' wait_for 30 has_joined
+check 'and denies by default as the founders do' wait_for 30 grep -q access_denied_by_default "$TEST_DIR/4/node.log"
 for number in 4 1 2 3; do member_stop "$number"; done
 finish
