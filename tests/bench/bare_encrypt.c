@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The limit of a fetch through TLS without the kernel's: read a file, encrypt, send full packets.
+/* The limit of a fetch through OpenSSL: read a file, encrypt, send 256 KiB a call.
  * `bare_encrypt PEM FILE` sends the file to a child process over loopback, and prints a line of
  * JSON with the sender's processor time. */
 #include "measure.h"
@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { PIECE_BYTES = 64 << 10 };
+enum { PIECE_BYTES = 128 << 10, GATHERED_BYTES = 256 << 10 };
 
 static SSL *session_of(const char *pem, int descriptor)
 {
@@ -45,12 +45,17 @@ static void send_all(const char *pem, int client, int file)
     SSL *tls = session_of(pem, client);
     if (SSL_accept(tls) != 1 || setsockopt(client, IPPROTO_TCP, TCP_CORK, &on, sizeof on) != 0)
         fail("accept");
+    BIO *gathered = BIO_new(BIO_f_buffer());
+    if (gathered == NULL || BIO_set_write_buffer_size(gathered, GATHERED_BYTES) != 1)
+        fail("make a buffer");
+    SSL_set0_wbio(tls, BIO_push(gathered, BIO_new_socket(client, BIO_NOCLOSE)));
     double before = measure_cpu_seconds(&self, 1);
     long long bytes = 0;
     for (ssize_t got; (got = read(file, piece, sizeof piece)) > 0; bytes += got) {
         if (SSL_write(tls, piece, (int)got) != got)
             fail("send");
     }
+    (void)BIO_flush(gathered);
     printf("{\"bytes\": %lld, \"cpu_seconds\": %.3f}\n", bytes,
            measure_cpu_seconds(&self, 1) - before);
     (void)close(client);
