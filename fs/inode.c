@@ -64,10 +64,19 @@ enum error inode_table_init(struct inode_table *table)
     return ERROR_NONE;
 }
 
+void inode_measuring_end(struct inode *inode)
+{
+    if (inode->measuring != NULL)
+        log_lookup_end(&inode->measuring->lookup);
+    memory_free(inode->measuring);
+    inode->measuring = NULL;
+}
+
 static void inode_free(struct inode *inode)
 {
     lane_free(inode->lane);
     marks_free(inode->marks);
+    inode_measuring_end(inode);
     partition_unref(inode->partition);
     memory_free(inode->counted_range);
     memory_free(inode->told_ends);
@@ -83,6 +92,7 @@ void inode_table_release_partitions(struct inode_table *table)
         list_for_each(link, &table->buckets[i])
         {
             struct inode *inode = container_of(link, struct inode, bucket);
+            inode_measuring_end(inode);
             partition_unref(inode->partition);
             inode->partition = NULL;
         }

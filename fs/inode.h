@@ -14,6 +14,7 @@
 
 #include "base/list.h"
 #include "base/slice.h"
+#include "log/lookup.h"
 #include "partition/partition.h"
 
 #include <stdatomic.h>
@@ -75,6 +76,12 @@ struct view_edge {
 };
 #define VIEW_OPEN ((struct view_edge){UINT64_MAX, INT64_MAX}) /* It follows the partition. */
 
+struct measuring {
+    struct log_lookup lookup;
+    struct tree *tree;
+    struct inode *inode;
+};
+
 struct inode {
     struct list bucket;
     const struct inode_class *class;
@@ -104,10 +111,11 @@ struct inode {
      * with inode_replica (fs/tree.h) whenever it is used: replicas come and go. */
     struct partition *partition;
     int64_t local_shift; /* The replica's text positions less the file's; 0 unless it came late. */
+    struct measuring *measuring; /* Owned; NULL unless that shift waits for the disk. */
     /* A place the replica had when it was last looked at: where the file goes on elsewhere. */
     int64_t anchor_offset;
     uint64_t anchor_text;
-    struct view_edge view_from; /* Of views without a replica, as last found. */
+    struct view_edge view_from; /* Of views, as node_op_look found them last. */
     struct view_edge view_to;
     /* Partition files: the text position that is position 0 of the file, fixed when the inode
      * became known, so that sizes never shrink (filesystem.md 0.5). */
@@ -162,6 +170,8 @@ void inode_table_release_partitions(struct inode_table *table);
 struct inode *inode_get(struct inode_table *table, const struct inode_key *key);
 
 struct inode *inode_ref(struct inode *inode);
+/* Accepts an inode that has none. */
+void inode_measuring_end(struct inode *inode);
 
 /* Another inode for the same thing, with the same number, which is found from now on; one reference
  * for the caller. NULL when out of memory: then all is as before. */

@@ -32,6 +32,7 @@ fs_sources = files(
     'kernel/mounter.c',
     'kernel/notifier.c',
     'kernel/op.c',
+    'kernel/op_look.c',
     'kernel/ops.c',
     'kernel/ops_attributes.c',
     'kernel/ops_file.c',

@@ -61,6 +61,19 @@ int64_t topic_modified_ms(struct tree *tree, const struct catalog_topic *topic)
     return newest_ms;
 }
 
+bool topic_logs_await(struct tree *tree, const struct catalog_topic *topic,
+                      struct log_lookup *lookup)
+{
+    bool are_here = true;
+    for (int32_t i = 0; topic != NULL && i < (int32_t)topic->partition_count; i++) {
+        struct partition *replica =
+            partition_table_find_id(tree->broker->partitions, &topic->id, i);
+        if (replica != NULL && partition_await_stored(replica, lookup) == ERROR_PENDING)
+            are_here = false;
+    }
+    return are_here;
+}
+
 uint32_t topic_partitions_elsewhere(struct tree *tree, const struct catalog_topic *topic)
 {
     uint32_t count = 0;

@@ -7,6 +7,7 @@
 #include "fs/schemas/registry.h"
 #include "handle/broker.h"
 
+#include <semaphore.h>
 #include <unistd.h>
 
 enum {
@@ -147,17 +148,14 @@ static void replica_leave(struct tree *tree, struct inode *inode)
 
 /* How the replica's text positions differ from those the file had while it was read elsewhere.
  * False: the replica does not reach so far yet. */
-static bool replica_measure(struct tree *tree, const struct inode *inode,
-                            struct partition *partition, int64_t *ret_shift)
+static bool shift_find(struct tree *tree, const struct remote_partition *known,
+                       struct partition *partition, struct log_lookup *lookup, int64_t *ret_shift)
 {
     struct log *log;
     uint64_t text;
     struct partition_offsets offsets;
-    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
-    *ret_shift = 0;
-    if (known == NULL)
-        return true;
-    if (partition_log(partition, &log) != ERROR_NONE ||
+    if (partition_await(partition, lookup) != ERROR_NONE ||
+        partition_log(partition, &log) != ERROR_NONE ||
         partition_offsets(partition, &offsets) != ERROR_NONE ||
         tree_end_offset(tree, offsets.high_watermark, offsets.last_stable_offset) <
             known->anchor_offset)
@@ -165,10 +163,38 @@ static bool replica_measure(struct tree *tree, const struct inode *inode,
     enum log_view view = tree_view(tree);
     if (known->anchor_offset < offsets.log_start_offset)
         text = log_view_start(log, view);
-    else if (log_view_of_offset(log, view, known->anchor_offset, &text) != ERROR_NONE)
+    else if (log_view_of_offset(log, view, known->anchor_offset, lookup, &text) != ERROR_NONE)
         return false;
     *ret_shift = (int64_t)(text - known->anchor_text);
     return true;
+}
+
+static void measuring_resumed(struct log_lookup *lookup)
+{
+    struct measuring *measuring = container_of(lookup, struct measuring, lookup);
+    struct inode *inode = measuring->inode;
+    (void)inode_replica(measuring->tree, inode);
+    if (inode->measuring != NULL && !log_lookup_is_waiting(lookup))
+        inode_measuring_end(inode);
+}
+
+/* Sets local_shift. False also while the disk is asked for it. */
+static bool replica_measure(struct tree *tree, struct inode *inode, struct partition *partition)
+{
+    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    if (known == NULL)
+        return true;
+    if (inode->measuring == NULL)
+        inode->measuring = memory_allocate(sizeof *inode->measuring);
+    struct measuring *measuring = inode->measuring;
+    if (measuring == NULL || log_lookup_is_waiting(&measuring->lookup))
+        return false;
+    measuring->tree = tree;
+    measuring->inode = inode;
+    bool found = shift_find(tree, known, partition, &measuring->lookup, &inode->local_shift);
+    if (!log_lookup_wait(&measuring->lookup, tree_executor(tree), measuring_resumed))
+        inode_measuring_end(inode);
+    return found;
 }
 
 struct partition *inode_replica(struct tree *tree, struct inode *inode)
@@ -178,10 +204,36 @@ struct partition *inode_replica(struct tree *tree, struct inode *inode)
     if (inode->partition == NULL && !is_being_added(tree, inode)) {
         struct partition *partition =
             partition_table_find_id(tree->broker->partitions, &inode->topic_id, inode->index);
-        if (partition != NULL && replica_measure(tree, inode, partition, &inode->local_shift))
+        if (partition != NULL && replica_measure(tree, inode, partition))
             inode->partition = partition_ref(partition);
     }
     return inode->partition;
+}
+
+struct blocked_thread {
+    struct log_lookup lookup;
+    sem_t resumed;
+};
+
+static void thread_resume(struct log_lookup *lookup)
+{
+    (void)sem_post(&container_of(lookup, struct blocked_thread, lookup)->resumed);
+}
+
+void tree_block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t index)
+{
+    struct blocked_thread blocked = {0};
+    struct partition *replica;
+    (void)sem_init(&blocked.resumed, 0, 0);
+    while ((replica = partition_table_find_id(tree->broker->partitions, topic_id, index)) != NULL &&
+           partition_await_stored(replica, &blocked.lookup) == ERROR_PENDING) {
+        (void)log_lookup_wait(&blocked.lookup, tree_executor(tree), thread_resume);
+        monitor_leave(tree->monitor);
+        while (sem_wait(&blocked.resumed) != 0)
+            continue; /* A signal. */
+        monitor_enter(tree->monitor);
+    }
+    (void)sem_destroy(&blocked.resumed);
 }
 
 bool inode_is_led_here(struct tree *tree, const struct inode *inode)

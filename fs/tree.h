@@ -129,6 +129,10 @@ void topic_delete(struct node_op *op);
 /* When the topic was last written to: the time of its newest record, or of its creation. */
 int64_t topic_modified_ms(struct tree *tree, const struct catalog_topic *topic);
 
+/* False while one of its logs here is being opened or is lent; `lookup` may be NULL. */
+bool topic_logs_await(struct tree *tree, const struct catalog_topic *topic,
+                      struct log_lookup *lookup);
+
 /* How many of its partitions this node has no replica of. */
 uint32_t topic_partitions_elsewhere(struct tree *tree, const struct catalog_topic *topic);
 
@@ -142,6 +146,10 @@ const struct inode *topic_around(const struct inode *inode);
 /* This node's replica behind a partition's inode; NULL: it has none, or none to go by yet (it is
  * being given one). Held by the inode: valid until the monitor is left. */
 struct partition *inode_replica(struct tree *tree, struct inode *inode);
+
+/* For the few operations that are no ops and need a replica's log: while it is being opened or is
+ * lent, the thread leaves the monitor and waits. Never on a pool thread. */
+void tree_block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t index);
 
 /* This node leads the partition: where it has no replica to go by, that is a matter of moments. */
 bool inode_is_led_here(struct tree *tree, const struct inode *inode);

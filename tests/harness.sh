@@ -89,6 +89,8 @@ skip_all() {
 }
 
 finish() {
+    # Whatever the test had its nodes do, none of them waited for the disk inside its monitor.
+    ! grep -s event=disk_call_in_monitor "$NODE_LOG" "$TEST_DIR"/[0-9]*/node.log || fail 'the monitor never waits for the disk'
     finished=yes
     [ "$checks_failed" -eq 0 ]
     exit

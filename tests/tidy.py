@@ -93,6 +93,11 @@ TESTED_ELSEWHERE = {
     "broker/handle/security/user_password.c": "through the mount: tests/clients/access.sh",
     "fs/access/guard_rows.c": "its table: tests/fs/guard_test.c",
     "broker/log/committed_text.c": "through the log: tests/log/log_committed_test.c",
+    "broker/log/question.c": "every kind is asked in tests/log/lookup_test.c",
+    "broker/base/tree_removal.c": "through the storage: tests/base/storage_directory_test.c",
+    "broker/partition/deletion.c": "tests/partition/partition_test.c",
+    "broker/handle/records/fetch_response.c": "through its handler: tests/handle/fetch_test.c",
+    "fs/kernel/op_look.c": "through the mount: tests/mount/unopened.sh",
     "broker/catalog/apply_config.c": IMAGE,
     "broker/catalog/fields.c": IMAGE,
     "broker/catalog/hash.c": IMAGE,
@@ -262,6 +267,7 @@ TESTS_LANDING = ("broker/handle/nodes/peer_",)
 MUTABLE_GLOBALS = {
     "broker/base/memory.c": "the refusals that tests arm reach every allocation",
     "broker/base/report.c": "anyone may report, before anything else is set up",
+    "broker/base/report_output.c": "a process has one standard error",
     "fs/foreign/operations.c": "one cluster a process, for libfuse's operations",
     "fs/kernel/op.c": "libfuse gives no room for a request's number: the thread that carries it out has it",
 }

@@ -126,6 +126,7 @@
     X(TOO_MANY_OPEN_FILES, 56, ENFILE, "too many open files")                                      \
     X(NOT_PERMITTED, 44, EPERM, "not permitted")                                                   \
     X(READ_ONLY, 44, EROFS, "mounted read-only")                                                   \
+    X(PENDING, 6, EAGAIN, "the disk has not answered yet")                                         \
     X(STALE, 3, ESTALE, "deleted while open")
 
 enum error {

@@ -84,7 +84,7 @@ static uintptr_t this_thread(void)
     return (uintptr_t)&mark;
 }
 
-static bool is_inside(struct monitor *monitor)
+bool monitor_is_inside(struct monitor *monitor)
 {
     return atomic_load_explicit(&monitor->owner, memory_order_relaxed) == this_thread();
 }
@@ -103,7 +103,7 @@ static void unlock(pthread_mutex_t *mutex)
 
 void monitor_enter(struct monitor *monitor)
 {
-    ASSERT(!is_inside(monitor));
+    ASSERT(!monitor_is_inside(monitor));
     lock(&monitor->inside);
     atomic_store_explicit(&monitor->owner, this_thread(), memory_order_relaxed);
 }
@@ -179,7 +179,7 @@ static void writes_run(struct monitor *monitor, int64_t now_ns)
 
 static void leave(struct monitor *monitor, int takers)
 {
-    ASSERT(is_inside(monitor));
+    ASSERT(monitor_is_inside(monitor));
     run_tasks(monitor);
     for (int rounds = 0; !list_empty(&monitor->writes); rounds++) {
         int64_t now_ns = monitor_monotonic_ns(&monitor->base);
@@ -202,7 +202,7 @@ void monitor_leave(struct monitor *monitor)
 static void monitor_post(struct executor *executor, struct task *task)
 {
     struct monitor *monitor = monitor_of(executor);
-    ASSERT(is_inside(monitor));
+    ASSERT(monitor_is_inside(monitor));
     ASSERT(task->run != NULL);
     list_push(&monitor->tasks, &task->link);
 }
@@ -235,7 +235,7 @@ static int64_t monitor_wall_clock_ms(struct executor *executor)
 static void monitor_timer_start(struct executor *executor, struct timer *timer, int64_t delay_ms)
 {
     struct monitor *monitor = monitor_of(executor);
-    ASSERT(is_inside(monitor));
+    ASSERT(monitor_is_inside(monitor));
     int64_t now_ms = monitor_monotonic_ms(executor);
     int64_t due_ms = now_ms;
     if (delay_ms > 0)
@@ -251,7 +251,7 @@ static void monitor_timer_start(struct executor *executor, struct timer *timer, 
 static void monitor_timer_stop(struct executor *executor, struct timer *timer)
 {
     struct monitor *monitor = monitor_of(executor);
-    ASSERT(is_inside(monitor));
+    ASSERT(monitor_is_inside(monitor));
     timer_heap_stop(&monitor->timers, timer);
 }
 
@@ -359,7 +359,7 @@ static int start_thread(struct monitor *monitor)
 static void monitor_work_submit(struct executor *executor, struct work *work)
 {
     struct monitor *monitor = monitor_of(executor);
-    ASSERT(is_inside(monitor));
+    ASSERT(monitor_is_inside(monitor));
     ASSERT(work->run != NULL);
     ASSERT(work->done != NULL);
 
@@ -378,7 +378,7 @@ static void monitor_work_submit(struct executor *executor, struct work *work)
 static void monitor_write_submit(struct executor *executor, struct work *work)
 {
     struct monitor *monitor = monitor_of(executor);
-    ASSERT(is_inside(monitor));
+    ASSERT(monitor_is_inside(monitor));
     ASSERT(work->run != NULL);
     ASSERT(work->done != NULL);
     work->is_write = true;

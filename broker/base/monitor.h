@@ -30,6 +30,9 @@ struct executor *monitor_executor(struct monitor *monitor);
 void monitor_enter(struct monitor *monitor);
 void monitor_leave(struct monitor *monitor);
 
+/* Whether this thread is. */
+bool monitor_is_inside(struct monitor *monitor);
+
 /* Milliseconds until the earliest timer; 0 when due, -1 when there is none. Enters by itself. */
 int64_t monitor_timeout_ms(struct monitor *monitor);
 

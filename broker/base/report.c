@@ -6,8 +6,8 @@
 #include "base/report.h"
 
 #include "base/assertion.h"
+#include "base/report_output.h"
 
-#include <errno.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -34,7 +34,7 @@ struct limit {
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct limit limits[LIMIT_ROWS];
-static unsigned long suppressed_forgotten; /* Counts of rows that had to make room. */
+static unsigned long suppressed_forgotten; /* Of rows that made room, and lines not written. */
 static char kept[REPORT_KEPT][REPORT_LINE_BYTES];
 static int64_t kept_at_ms[REPORT_KEPT]; /* CLOCK_REALTIME. */
 static uint64_t kept_count;             /* Ever; the line n is kept[n % REPORT_KEPT]. */
@@ -196,9 +196,7 @@ static const char *time_text(char out[TIME_BYTES])
     return out;
 }
 
-/* One write, so that lines of two processes do not mix. A stderr that refuses is nobody's to tell.
- */
-static void line_print(const struct line *line, enum report_level level)
+static bool line_print(const struct line *line, enum report_level level)
 {
     char out[REPORT_LINE_BYTES + TIME_BYTES + 8];
     char time[TIME_BYTES];
@@ -209,14 +207,7 @@ static void line_print(const struct line *line, enum report_level level)
                         : level == REPORT_NOTICE  ? "<5>"
                                                   : "<6>",
                         (int)line->used, line->text);
-    for (size_t used = 0; used < (size_t)size;) {
-        ssize_t put = write(STDERR_FILENO, out + used, (size_t)size - used);
-        if (put < 0 && errno == EINTR)
-            continue;
-        if (put <= 0)
-            return;
-        used += (size_t)put;
-    }
+    return report_output_put(out, (size_t)size);
 }
 
 void report(enum report_level level, const char *event, const char *subject, const char *format,
@@ -233,10 +224,8 @@ void report(enum report_level level, const char *event, const char *subject, con
     line_add(&line, "level=%s event=%s", level_name(level), event);
     if (suppressed > 0)
         line_add(&line, " suppressed=%lu", suppressed);
-    if (suppressed_forgotten > 0) {
+    if (suppressed_forgotten > 0)
         line_add(&line, " suppressed_others=%lu", suppressed_forgotten);
-        suppressed_forgotten = 0;
-    }
     if (subject[0] != '\0')
         line_add(&line, " %s", subject);
     if (format[0] != '\0') {
@@ -252,7 +241,7 @@ void report(enum report_level level, const char *event, const char *subject, con
         kept_at_ms[kept_count % REPORT_KEPT] = clock_ms(CLOCK_REALTIME);
         memcpy(kept[kept_count++ % REPORT_KEPT], line.text, line.used + 1);
     }
-    line_print(&line, level);
+    suppressed_forgotten = line_print(&line, level) ? 0 : suppressed_forgotten + suppressed + 1;
     (void)pthread_mutex_unlock(&lock);
 }
 

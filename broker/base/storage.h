@@ -4,8 +4,8 @@
  *
  * Paths are relative to the storage's root, '/' between names, no "..". All calls are synchronous
  * and may be made from any thread as long as one file is not written by two threads at once; reads
- * and syncs may run beside a write. storage_sync blocks for the disk: core code calls it only from
- * executor_work (see executor.h).
+ * and syncs may run beside a write. Any of them may wait for the disk: core code calls them from
+ * a work (executor.h). Inside the monitor it calls storage_close and storage_space only.
  *
  * Errors: NOT_FOUND, EXISTS, a shortage (error_is_shortage), otherwise STORAGE. A failed sync is
  * never retried: the kernel may have dropped the pages and report success the second time
@@ -21,6 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct monitor;
 struct storage;
 struct storage_file;
 
@@ -254,5 +255,10 @@ enum error storage_write_over(struct storage *storage, const char *path, const v
 /* The real one, rooted at `path` (made with its parents when absent; mode 0700). */
 enum error storage_directory_open(const char *path, struct storage **ret_storage);
 void storage_directory_close(struct storage *storage);
+
+/* While a node serves; NULL ends it. A file that is closed inside this monitor is then closed
+ * outside: the last close of a deleted file frees its blocks. Any other call from inside that may
+ * wait for the disk is a bug, and is reported as `disk_call_in_monitor`. */
+void storage_directory_guard(struct storage *storage, struct monitor *monitor);
 
 #endif

@@ -4,7 +4,10 @@
 #include "base/assertion.h"
 #include "base/list.h"
 #include "base/memory.h"
+#include "base/monitor.h"
+#include "base/report.h"
 #include "base/storage.h"
+#include "base/tree_removal.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -26,10 +29,9 @@
 enum {
     DIRECTORY_MODE = 0700,
     FILE_MODE = 0600,
-    REMOVE_DEPTH_MAX = 32,  /* Our own trees are three deep. */
-    REMOVE_PASSES_MAX = 16, /* Somebody else may be filling what we empty. */
-    WRITE_PARTS_MAX = 64,   /* In one call. */
-    SCARCE_PART = 4,        /* Of the descriptors that files may use: the last quarter. */
+
+    WRITE_PARTS_MAX = 64, /* In one call. */
+    SCARCE_PART = 4,      /* Of the descriptors that files may use: the last quarter. */
     SYNC_ALL_FILES_MIN = 64,
     /* Milliseconds of writing for a disk, and no more than many files one by one would take. */
     FOREIGN_BYTES = 8 << 20,
@@ -39,24 +41,45 @@ enum {
 struct storage_directory {
     struct storage base;
     int root;
-    int descriptor_limit;     /* See descriptor_limit_of. */
-    bool syncs_all;           /* See syncs_all_of. */
-    int memory_facts;         /* /proc/meminfo; -1: cannot be asked. */
-    atomic_bool errors_taken; /* Those of before the first sync_all. */
+    int descriptor_limit;              /* See descriptor_limit_of. */
+    bool syncs_all;                    /* See syncs_all_of. */
+    int memory_facts;                  /* /proc/meminfo; -1: cannot be asked. */
+    atomic_bool errors_taken;          /* Those of before the first sync_all. */
+    _Atomic(struct monitor *) monitor; /* Of storage_directory_guard. */
 };
 
 struct directory_file {
     struct storage_file base;
     int descriptor;
+    struct work closing;
 };
 
+/* The guarding monitor if this thread is inside it, otherwise NULL. */
+static struct monitor *monitor_held(struct storage *storage)
+{
+    struct monitor *monitor =
+        atomic_load(&container_of(storage, struct storage_directory, base)->monitor);
+    return monitor != NULL && monitor_is_inside(monitor) ? monitor : NULL;
+}
+
+static void guard_check(struct storage *storage)
+{
+    if (monitor_held(storage) != NULL)
+        report(REPORT_WARNING, "disk_call_in_monitor", "",
+               "reason=\"all requests waited for one call to the disk\" lost=nothing "
+               "do=\"report this as a bug\"");
+}
+
+/* Every call that may wait for the disk gets its descriptor from one of these two. */
 static int root_of(struct storage *storage)
 {
+    guard_check(storage);
     return container_of(storage, struct storage_directory, base)->root;
 }
 
 static int descriptor_of(struct storage_file *file)
 {
+    guard_check(file->storage);
     return container_of(file, struct directory_file, base)->descriptor;
 }
 
@@ -163,12 +186,28 @@ static enum error directory_open(struct storage *storage, const char *path, unsi
     return ERROR_NONE;
 }
 
+static void close_run(struct work *work)
+{
+    /* What had to reach the disk was synced before; close reports nothing more. */
+    (void)close(container_of(work, struct directory_file, closing)->descriptor);
+}
+
+static void close_done(struct work *work)
+{
+    memory_free(container_of(work, struct directory_file, closing));
+}
+
 static void directory_close(struct storage_file *base)
 {
-    struct directory_file *file = container_of(base, struct directory_file, base);
-    /* What had to reach the disk was synced before; close reports nothing more. */
-    (void)close(file->descriptor);
-    memory_free(file);
+    struct work *closing = &container_of(base, struct directory_file, base)->closing;
+    struct monitor *monitor = monitor_held(base->storage);
+    *closing = (struct work){.run = close_run, .done = close_done};
+    if (monitor != NULL) {
+        executor_write(monitor_executor(monitor), closing);
+        return;
+    }
+    close_run(closing);
+    close_done(closing);
 }
 
 static enum error directory_read(struct storage_file *file, uint64_t at, void *bytes, size_t size,
@@ -274,65 +313,12 @@ static enum error directory_rename(struct storage *storage, const char *from, co
     return renameat(root, from, root, to) == 0 ? ERROR_NONE : last_error();
 }
 
-static enum error remove_at(int parent, const char *name, int depth);
-
-/* Takes over `descriptor`. */
-static enum error remove_entries(int descriptor, int depth)
-{
-    DIR *stream = fdopendir(descriptor);
-    if (stream == NULL) {
-        enum error error = last_error();
-        (void)close(descriptor);
-        return error;
-    }
-
-    enum error error = ERROR_NONE;
-    while (error == ERROR_NONE) {
-        errno = 0;
-        struct dirent *entry = readdir(stream);
-        if (entry == NULL) {
-            error = errno == 0 ? ERROR_NONE : last_error();
-            break;
-        }
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
-            continue;
-        error = remove_at(dirfd(stream), entry->d_name, depth + 1);
-        if (error == ERROR_NOT_FOUND) /* Gone already, which is what we wanted. */
-            error = ERROR_NONE;
-    }
-    (void)closedir(stream);
-    return error;
-}
-
-static enum error remove_at(int parent, const char *name, int depth)
-{
-    if (unlinkat(parent, name, 0) == 0)
-        return ERROR_NONE;
-    if (errno != EISDIR && errno != EPERM) /* POSIX says EPERM for a directory, Linux EISDIR. */
-        return last_error();
-    if (depth >= REMOVE_DEPTH_MAX)
-        return ERROR_STORAGE;
-
-    for (int pass = 0; pass < REMOVE_PASSES_MAX; pass++) {
-        if (unlinkat(parent, name, AT_REMOVEDIR) == 0)
-            return ERROR_NONE;
-        if (errno != ENOTEMPTY && errno != EEXIST)
-            return last_error();
-        int descriptor = open_retrying(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
-        if (descriptor < 0)
-            return last_error();
-        enum error error = remove_entries(descriptor, depth);
-        if (error != ERROR_NONE)
-            return error;
-    }
-    return ERROR_STORAGE;
-}
-
 static enum error directory_remove(struct storage *storage, const char *path)
 {
     path_check(path);
     ASSERT(path[0] != '\0');
-    return remove_at(root_of(storage), path, 0);
+    enum error error = tree_remove(root_of(storage), path);
+    return error == ERROR_INTERRUPTED ? ERROR_STORAGE : error;
 }
 
 static enum error directory_make_directory(struct storage *storage, const char *path)
@@ -466,7 +452,7 @@ static enum error directory_space(struct storage *storage, struct storage_space 
     struct statvfs status;
     int result;
     do
-        result = fstatvfs(root_of(storage), &status);
+        result = fstatvfs(container_of(storage, struct storage_directory, base)->root, &status);
     while (result != 0 && errno == EINTR);
     if (result != 0)
         return last_error();
@@ -574,4 +560,9 @@ void storage_directory_close(struct storage *storage)
         (void)close(directory->memory_facts);
     (void)close(directory->root);
     memory_free(directory);
+}
+
+void storage_directory_guard(struct storage *storage, struct monitor *monitor)
+{
+    atomic_store(&container_of(storage, struct storage_directory, base)->monitor, monitor);
 }

@@ -122,10 +122,9 @@ enum error core_open(struct core *core)
 {
     struct log_directory *directory = core->options.directory;
     enum error error = parts_make(core);
-    if (error != ERROR_NONE)
-        return error;
-    return log_directory_was_clean(directory) ? partition_table_sort(core->broker.partitions)
-                                              : ERROR_NONE;
+    if (error == ERROR_NONE && log_directory_was_clean(directory))
+        partition_table_sort(core->broker.partitions);
+    return error;
 }
 
 /* ---- replication ---- */

@@ -74,6 +74,7 @@ struct node {
     int64_t stop_started_ms;
     int64_t quiet_asked_ms;
     bool stop_timer_opened;
+    struct work reserve_work; /* Its run is NULL unless it is under way. */
     uv_timer_t reserve_timer; /* While running: looks after the reserve. */
     bool reserve_timer_opened;
     struct service_status service_status;

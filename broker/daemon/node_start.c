@@ -7,6 +7,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "base/report_output.h"
 #include "daemon/http_port.h"
 #include "daemon/notify.h"
 #include "daemon/reserve.h"
@@ -329,10 +330,26 @@ static void mount_put_off(struct node *node, const struct failure *failure)
         (void)uv_timer_start(&node->mount_timer, mount_due, MOUNT_RETRY_MS, MOUNT_RETRY_MS);
 }
 
+static void reserve_run(struct work *work)
+{
+    reserve_keep(container_of(work, struct node, reserve_work)->settings->data_directory);
+}
+
+static void reserve_done(struct work *work)
+{
+    work->run = NULL;
+}
+
+/* On the pool: this thread sends the quorum's heartbeats. */
 static void reserve_due(uv_timer_t *timer)
 {
-    const struct node *node = timer->data;
-    reserve_keep(node->settings->data_directory);
+    struct node *node = timer->data;
+    monitor_enter(node->control.monitor);
+    if (node->reserve_work.run == NULL) {
+        node->reserve_work = (struct work){.run = reserve_run, .done = reserve_done};
+        executor_work(monitor_executor(node->control.monitor), &node->reserve_work);
+    }
+    monitor_leave(node->control.monitor);
 }
 
 static void reserve_begin(struct node *node)
@@ -386,6 +403,7 @@ static void serve(struct node *node)
     service_status_begin(&node->service_status, &node->control.loop, node->control.monitor,
                          &node->core.broker);
     background_ready(node->background);
+    report_output_start();
 }
 
 /* ---- the core ---- */
@@ -494,6 +512,7 @@ static void core_begin(struct node *node)
         .removed = core_removed,
         .context = node,
     };
+    storage_directory_guard(node->data.storage, node->control.monitor);
     monitor_enter(node->control.monitor);
     enum error error = core_start(&node->core, &options);
     monitor_leave(node->control.monitor);

@@ -8,6 +8,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "base/report_output.h"
 #include "daemon/notify.h"
 #include "handle/records/fetch_session.h"
 #include "page/server.h"
@@ -80,6 +81,7 @@ static void partitions_wait(uv_timer_t *timer)
             REPORT_ERROR, "stop_unclean", "",
             "reason=\"the disk did not finish in time\" lost=nothing do=\"check the disk; the next "
             "start recovers the logs\"");
+        report_output_flush();
         _exit(EXIT_FAILURE);
     }
 }
@@ -95,6 +97,8 @@ static bool core_is_quiet(struct node *node)
 static void partitions_stop(struct node *node)
 {
     node_cluster_free_transport(node);
+    if (node->data.storage != NULL) /* Port, mount and quorum are closed: nobody waits any more. */
+        storage_directory_guard(node->data.storage, NULL);
     monitor_enter(node->control.monitor);
     core_stop(&node->core);
     monitor_leave(node->control.monitor);
@@ -293,6 +297,7 @@ void node_done(struct node *node)
     if (node->state == NODE_STOPPED && node->net_started && node->failure.code == ERROR_NONE)
         report(REPORT_INFO, "node_stopped", "", "node=%d took_ms=%lld", node->core.broker.node_id,
                (long long)(now_ms(node) - node->stop_started_ms));
+    report_output_flush();
     if (node->pid_file_written)
         (void)unlink(node->settings->pid_file);
     if (node->control_opened)

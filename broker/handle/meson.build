@@ -49,6 +49,7 @@ handle_library = static_library('handle', files(
     'records/describe_producers.c',
     'records/duplicates.c',
     'records/fetch.c',
+    'records/fetch_response.c',
     'records/fetch_session.c',
     'records/init_producer_id.c',
     'records/leader_hint.c',

@@ -17,6 +17,7 @@
 #include "base/executor.h"
 #include "handle/broker.h"
 #include "handle/nodes/peer_door.h"
+#include "log/lookup.h"
 #include "record/codec.h"
 #include "wire/api.h"
 
@@ -66,7 +67,10 @@ struct request {
      * can end it early; called inside the monitor, at most once, not after completion. The handler
      * then completes soon. May be NULL. */
     void (*cancel)(struct request *request);
-    void *handler_state; /* The parked handler's own. */
+    void *handler_state;                    /* The parked handler's own. */
+    struct log_lookup lookup;               /* For the logs that it reads; ends with the request. */
+    void (*again)(struct request *request); /* See request_wait_for_disk. */
+    bool is_cancelled;
     /* The door sets it once it has encoded the response (also when that failed): the writer then
      * owns what its records hold. Otherwise request_done lets go of it through drop_response, set
      * by the handler. */
@@ -88,6 +92,14 @@ void request_complete(struct request *request);
 
 /* Completes it when all of its answer could be made, otherwise fails it. */
 void request_end(struct request *request, bool answered);
+
+/* True: the handler's attempt met PENDING, and `again` comes when the disk has answered. A request
+ * that was cancelled does not wait: PENDING is then the answer, which clients try again. */
+bool request_wait_for_disk(struct request *request, void (*again)(struct request *request));
+/* request_end for a handler that changes nothing: after PENDING it begins anew, without a response.
+ */
+void request_end_attempt(struct request *request, bool answered,
+                         void (*handler)(struct request *request));
 
 /* For answers put together from parts that end on their own: one hold for each, and one of the
  * handler's own while it starts them. The last one let go of completes the request. */

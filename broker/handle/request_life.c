@@ -59,6 +59,7 @@ void request_complete(struct request *request)
     if (request->started_ns != 0)
         request_measure(request);
     quotas_charge(request);
+    log_lookup_end(&request->lookup);
     request->completed = true;
     request->cancel = NULL;
     request->task.run = run_done;
@@ -93,6 +94,39 @@ void request_end(struct request *request, bool answered)
         request_fail(request);
 }
 
+static void disk_answered(struct log_lookup *lookup)
+{
+    struct request *request = container_of(lookup, struct request, lookup);
+    request->cancel = NULL;
+    request->again(request);
+}
+
+static void disk_given_up(struct request *request)
+{
+    log_lookup_end(&request->lookup);
+    request->again(request);
+}
+
+bool request_wait_for_disk(struct request *request, void (*again)(struct request *request))
+{
+    if (request->is_cancelled)
+        log_lookup_end(&request->lookup);
+    if (!log_lookup_wait(&request->lookup, request->broker->executor, disk_answered))
+        return false;
+    request->again = again;
+    request->cancel = disk_given_up;
+    return true;
+}
+
+void request_end_attempt(struct request *request, bool answered,
+                         void (*handler)(struct request *request))
+{
+    if (answered && request_wait_for_disk(request, handler))
+        request->response = NULL;
+    else
+        request_end(request, answered);
+}
+
 void request_hold(struct request *request)
 {
     ASSERT(!request->completed);
@@ -109,6 +143,7 @@ void request_release(struct request *request)
 void request_cancel(struct request *request)
 {
     void (*cancel)(struct request *) = request->cancel;
+    request->is_cancelled = true;
     request->cancel = NULL;
     if (!request->completed && cancel != NULL)
         cancel(request);

@@ -118,7 +118,7 @@ enum error checkpoint_table_set(struct checkpoint_table *table, const char *topi
         if (offsets[kind] < 0 || offsets[kind] == row->offsets[kind])
             continue;
         row->offsets[kind] = offsets[kind];
-        table->changed[kind] = table->untold[kind] = true;
+        table->changed[kind] = true;
     }
     return ERROR_NONE;
 }
@@ -135,7 +135,7 @@ void checkpoint_table_forget(struct checkpoint_table *table, const char *topic, 
     for (int kind = 0; kind < CHECKPOINT_KINDS; kind++) {
         if (row->offsets[kind] < 0)
             continue;
-        table->changed[kind] = table->untold[kind] = true;
+        table->changed[kind] = true;
         table->forgot[kind] = true;
     }
     memory_free(row);
@@ -146,6 +146,16 @@ void checkpoint_table_forget(struct checkpoint_table *table, const char *topic, 
         struct checkpoint_row *moved = table->rows[next];
         table->rows[next] = NULL;
         table->rows[place_find(table, moved->topic, moved->partition)] = moved;
+    }
+}
+
+void checkpoint_table_each(const struct checkpoint_table *table,
+                           void (*each)(void *context, const char *topic, int32_t partition),
+                           void *context)
+{
+    for (uint32_t i = 0; i < table->capacity; i++) {
+        if (table->rows[i] != NULL)
+            each(context, table->rows[i]->topic, table->rows[i]->partition);
     }
 }
 
@@ -224,27 +234,9 @@ enum error checkpoint_table_text(struct checkpoint_table *table, enum checkpoint
                                  row->topic, row->partition, row->offsets[kind]);
         ASSERT(size < capacity);
     }
-    table->untold[kind] = false;
+    table->changed[kind] = false;
+    table->forgot[kind] = false;
     *ret_text = text;
     *ret_size = size;
     return ERROR_NONE;
-}
-
-enum error checkpoint_table_store(struct checkpoint_table *table, enum checkpoint_kind kind,
-                                  struct storage *storage, const char *path)
-{
-    char *text;
-    size_t size;
-    if (!table->changed[kind])
-        return ERROR_NONE;
-    enum error error = checkpoint_table_text(table, kind, &text, &size);
-    if (error != ERROR_NONE)
-        return error;
-    error = storage_write_whole(storage, path, text, size);
-    memory_free(text);
-    if (error == ERROR_NONE) {
-        table->changed[kind] = false;
-        table->forgot[kind] = false;
-    }
-    return error;
 }

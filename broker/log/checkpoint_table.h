@@ -21,8 +21,7 @@ struct checkpoint_table {
     struct checkpoint_row **rows; /* Open addressing by topic and partition. */
     uint32_t count;
     uint32_t capacity;              /* A power of two. */
-    bool changed[CHECKPOINT_KINDS]; /* Since the last checkpoint_table_store. */
-    bool untold[CHECKPOINT_KINDS];  /* Since that, or the last checkpoint_table_text. */
+    bool changed[CHECKPOINT_KINDS]; /* Since the last checkpoint_table_text. */
     bool forgot[CHECKPOINT_KINDS];  /* A file still has a row that is not here any more. */
 };
 
@@ -38,6 +37,9 @@ enum error checkpoint_table_set(struct checkpoint_table *table, const char *topi
                                 int32_t partition, const int64_t offsets[CHECKPOINT_KINDS]);
 void checkpoint_table_forget(struct checkpoint_table *table, const char *topic, int32_t partition);
 
+void checkpoint_table_each(const struct checkpoint_table *table,
+                           void (*each)(void *context, const char *topic, int32_t partition),
+                           void *context);
 /* Forgets every partition for which `keep` says false. */
 void checkpoint_table_retain(struct checkpoint_table *table,
                              bool (*keep)(void *context, const char *topic, int32_t partition),
@@ -50,9 +52,5 @@ enum error checkpoint_table_load(struct checkpoint_table *table, enum checkpoint
 /* What the file is to say, to be freed by the caller. OUT_OF_MEMORY. */
 enum error checkpoint_table_text(struct checkpoint_table *table, enum checkpoint_kind kind,
                                  char **ret_text, size_t *ret_size);
-
-/* Replaces the file if an offset of this kind changed since. Blocks for the disk. */
-enum error checkpoint_table_store(struct checkpoint_table *table, enum checkpoint_kind kind,
-                                  struct storage *storage, const char *path);
 
 #endif

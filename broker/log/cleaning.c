@@ -20,20 +20,23 @@ static int64_t settled_end(const struct log *log)
 }
 
 /* When the first record of the segment came, as far as it says. */
-static enum error first_timestamp(struct segment *segment, int64_t *ret_timestamp)
+static enum error first_timestamp_learn(struct log *log, struct segment *segment,
+                                        struct log_lookup *lookup)
 {
-    struct segment_scan scan;
-    struct batch_header header;
-    uint64_t position;
-    segment_scan_init(&scan, segment, 0, segment->size_bytes, segment->place.base_offset);
-    enum error error = segment_scan_next(&scan, &header, &position);
-    *ret_timestamp = error == ERROR_NONE ? header.max_timestamp : TIMESTAMP_NONE;
+    struct answer first;
+    struct question question = {.kind = QUESTION_BATCH, .limit = segment->size_bytes};
+    if (segment->first_timestamp != TIMESTAMP_NONE)
+        return ERROR_NONE;
+    enum error error = log_ask(log, segment, question, lookup, &first);
+    if (error == ERROR_NONE)
+        segment->first_timestamp = first.header.max_timestamp;
     return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
 }
 
 /* Takes a segment with dirty records in; *ret_old is false when it is too young. */
 static enum error dirty_add(struct log *log, struct segment *segment, int64_t now_ms,
-                            struct log_cleanable *cleanable, bool *ret_old)
+                            struct log_lookup *lookup, struct log_cleanable *cleanable,
+                            bool *ret_old)
 {
     int64_t largest;
     int64_t offset;
@@ -44,8 +47,8 @@ static enum error dirty_add(struct log *log, struct segment *segment, int64_t no
         return error;
     if (cleanable->dirty_bytes == 0 && log->config.max_compaction_lag_ms > 0 &&
         log->config.max_compaction_lag_ms < INT64_MAX) {
-        int64_t first;
-        error = first_timestamp(segment, &first);
+        error = first_timestamp_learn(log, segment, lookup);
+        int64_t first = segment->first_timestamp;
         cleanable->overdue = first >= 0 && first < now_ms - log->config.max_compaction_lag_ms;
     }
     cleanable->dirty_bytes += (int64_t)segment->size_bytes;
@@ -53,7 +56,7 @@ static enum error dirty_add(struct log *log, struct segment *segment, int64_t no
 }
 
 enum error log_cleanable(struct log *log, int64_t cleaned_offset, int64_t now_ms,
-                         struct log_cleanable *ret_cleanable)
+                         struct log_lookup *lookup, struct log_cleanable *ret_cleanable)
 {
     int64_t first = log->segments[0]->place.base_offset;
     /* Kafka: LogCleanerManager.cleanableOffsets; a log that begins or ends elsewhere by now. */
@@ -73,7 +76,7 @@ enum error log_cleanable(struct log *log, int64_t cleaned_offset, int64_t now_ms
         if (segment->next_offset <= first)
             cleanable.clean_bytes += (int64_t)segment->size_bytes;
         else
-            error = dirty_add(log, segment, now_ms, &cleanable, &is_old);
+            error = dirty_add(log, segment, now_ms, lookup, &cleanable, &is_old);
         if (!is_old)
             break;
         if (segment->next_offset > first)
@@ -112,9 +115,12 @@ static bool segments_copy(struct log_cleaning *cleaning, const struct log *log)
 }
 
 enum error log_cleaning_new(struct log *log, const struct log_cleanable *cleanable,
-                            const struct log_cleaning_options *options,
+                            const struct log_cleaning_options *options, struct log_lookup *lookup,
                             struct log_cleaning **ret_cleaning)
 {
+    enum error error = log_aborted_wake(log, 0, INT64_MAX, lookup);
+    if (error != ERROR_NONE)
+        return error;
     struct log_cleaning *cleaning = memory_allocate(sizeof *cleaning);
     if (cleaning == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -219,7 +225,7 @@ void log_cleaning_cancel(struct log_cleaning *cleaning)
     atomic_store_explicit(&cleaning->cancelled, true, memory_order_relaxed);
 }
 
-/* ---- inside it ---- */
+/* ---- between two runs ---- */
 
 /* Nothing that was read before means anything after a truncation, nor to another log. */
 static bool is_same(const struct log_cleaning *cleaning, const struct log *log)
@@ -242,6 +248,11 @@ static bool group_find(const struct log_cleaning *cleaning, const struct log *lo
     }
     *ret_first = first;
     return true;
+}
+
+bool log_cleaning_replaces(const struct log_cleaning *cleaning)
+{
+    return cleaning->phase == CLEANING_REPLACE;
 }
 
 bool log_cleaning_step(struct log_cleaning *cleaning, struct log *log)

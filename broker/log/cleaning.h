@@ -36,7 +36,7 @@ struct log_cleanable {
  * above the visible offset or not on stable storage, nothing of the active segment or of an open
  * transaction, nothing younger than min.compaction.lag.ms. */
 enum error log_cleanable(struct log *log, int64_t cleaned_offset, int64_t now_ms,
-                         struct log_cleanable *ret_cleanable);
+                         struct log_lookup *lookup, struct log_cleanable *ret_cleanable);
 
 /* Dirty enough, by min.cleanable.dirty.ratio, or overdue. */
 bool log_cleanable_due(const struct log *log, const struct log_cleanable *cleanable);
@@ -50,13 +50,16 @@ struct log_cleaning_options {
 
 struct log_cleaning;
 
-/* OUT_OF_MEMORY. */
+/* OUT_OF_MEMORY, or an error of the look-up. */
 enum error log_cleaning_new(struct log *log, const struct log_cleanable *cleanable,
-                            const struct log_cleaning_options *options,
+                            const struct log_cleaning_options *options, struct log_lookup *lookup,
                             struct log_cleaning **ret_cleaning);
 
 /* Outside the monitor; uses nothing of the log but its files. */
 void log_cleaning_run(struct log_cleaning *cleaning);
+
+/* Whether the next step renames files: it blocks then. */
+bool log_cleaning_replaces(const struct log_cleaning *cleaning);
 
 /* After each run. True: to be run again. NULL: the log is gone. */
 bool log_cleaning_step(struct log_cleaning *cleaning, struct log *log);

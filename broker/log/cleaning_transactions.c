@@ -55,9 +55,7 @@ static bool aborted_copy(struct log_cleaning *cleaning, const struct log *log)
     if (cleaning->aborted == NULL)
         return false;
     for (uint32_t i = 0; i < log->segment_count; i++) {
-        struct transaction_index *index = &log->segments[i]->aborted;
-        if (transaction_index_wake(index, &log->segments[i]->place) != ERROR_NONE)
-            return false;
+        const struct transaction_index *index = &log->segments[i]->aborted;
         for (uint32_t j = 0; j < index->count; j++) {
             if (index->entries[j].first_offset < cleaning->end_offset)
                 cleaning->aborted[cleaning->aborted_count++] = index->entries[j];

@@ -27,7 +27,9 @@ struct log_directory {
     struct executor *executor;
     struct log_identity identity;
     struct checkpoint_table table;
-    uint64_t checkpoints_stored;
+    struct checkpoint_table present;      /* A row for each partition directory. */
+    const struct log_checkpoint *writing; /* NULL: none is under way. */
+    bool has_deleted;
     bool was_clean;
 };
 
@@ -142,6 +144,8 @@ static enum error clean_mark_take(struct log_directory *directory)
     return error;
 }
 
+static enum error present_load(struct log_directory *directory);
+
 static enum error directory_load(struct log_directory *directory, struct failure *failure)
 {
     enum error error = identity_load(directory, failure);
@@ -155,6 +159,9 @@ static enum error directory_load(struct log_directory *directory, struct failure
             error != ERROR_TOO_LARGE)
             return failure_at(failure, error, "%s", checkpoint_names[kind]);
     }
+    error = present_load(directory);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "list the partitions");
     error = clean_mark_take(directory);
     return error == ERROR_NONE ? ERROR_NONE : failure_at(failure, error, "%s", CLEAN_NAME);
 }
@@ -168,6 +175,7 @@ enum error log_directory_open(struct storage *storage, struct executor *executor
     directory->storage = storage;
     directory->executor = executor;
     checkpoint_table_init(&directory->table);
+    checkpoint_table_init(&directory->present);
     enum error error = directory_load(directory, failure);
     if (error != ERROR_NONE) {
         log_directory_close(directory);
@@ -182,6 +190,7 @@ void log_directory_close(struct log_directory *directory)
     if (directory == NULL)
         return;
     checkpoint_table_done(&directory->table);
+    checkpoint_table_done(&directory->present);
     memory_free(directory);
 }
 
@@ -250,7 +259,8 @@ void log_directory_retain(struct log_directory *directory,
 bool log_directory_owes(const struct log_directory *directory)
 {
     for (int kind = 0; kind < CHECKPOINT_KINDS; kind++) {
-        if (directory->table.forgot[kind])
+        if (directory->table.forgot[kind] ||
+            (directory->writing != NULL && directory->writing->forgets[kind]))
             return true;
     }
     return false;
@@ -258,80 +268,52 @@ bool log_directory_owes(const struct log_directory *directory)
 
 enum error log_directory_checkpoint(struct log_directory *directory)
 {
-    directory->checkpoints_stored++;
-    for (int kind = 0; kind < CHECKPOINT_KINDS; kind++) {
-        enum error error = checkpoint_table_store(&directory->table, kind, directory->storage,
-                                                  checkpoint_names[kind]);
-        if (error != ERROR_NONE)
-            return error;
-    }
-    return ERROR_NONE;
+    struct log_checkpoint checkpoint;
+    (void)log_checkpoint_begin(directory, &checkpoint);
+    log_checkpoint_run(directory, &checkpoint);
+    log_checkpoint_end(directory, &checkpoint);
+    return checkpoint.error;
 }
 
 _Static_assert(CHECKPOINT_KINDS == 4, "log_checkpoint has one text for each");
 
 bool log_checkpoint_begin(struct log_directory *directory, struct log_checkpoint *ret_checkpoint)
 {
-    struct log_checkpoint checkpoint = {.stored = directory->checkpoints_stored};
+    ASSERT(directory->writing == NULL);
+    struct log_checkpoint checkpoint = {0};
     bool any = false;
-    for (int kind = 0; kind < CHECKPOINT_KINDS; kind++) {
-        if (directory->table.untold[kind] &&
-            checkpoint_table_text(&directory->table, kind, &checkpoint.texts[kind],
-                                  &checkpoint.sizes[kind]) == ERROR_NONE)
-            any = true;
+    for (int kind = 0; checkpoint.error == ERROR_NONE && kind < CHECKPOINT_KINDS; kind++) {
+        if (!directory->table.changed[kind])
+            continue;
+        any = true;
+        checkpoint.forgets[kind] = directory->table.forgot[kind];
+        checkpoint.error = checkpoint_table_text(&directory->table, kind, &checkpoint.texts[kind],
+                                                 &checkpoint.sizes[kind]);
     }
     *ret_checkpoint = checkpoint;
+    directory->writing = any ? ret_checkpoint : NULL;
     return any;
-}
-
-/* Beside the file, until it is known to be the newest. */
-static void checkpoint_next_path(int kind, char ret_path[64])
-{
-    (void)snprintf(ret_path, 64, "%s.next", checkpoint_names[kind]);
-}
-
-static enum error checkpoint_next_write(struct storage *storage, int kind, const char *text,
-                                        size_t size)
-{
-    char path[64];
-    struct storage_file *file;
-    checkpoint_next_path(kind, path);
-    enum error error =
-        storage_open(storage, path, STORAGE_WRITE | STORAGE_CREATE | STORAGE_TRUNCATE, &file);
-    if (error != ERROR_NONE)
-        return error;
-    error = storage_write(file, 0, text, size);
-    if (error == ERROR_NONE)
-        error = storage_sync(file);
-    storage_close(file);
-    return error;
 }
 
 void log_checkpoint_run(struct log_directory *directory, struct log_checkpoint *checkpoint)
 {
     for (int kind = 0; checkpoint->error == ERROR_NONE && kind < CHECKPOINT_KINDS; kind++) {
         if (checkpoint->texts[kind] != NULL)
-            checkpoint->error = checkpoint_next_write(
-                directory->storage, kind, checkpoint->texts[kind], checkpoint->sizes[kind]);
+            checkpoint->error =
+                storage_write_whole(directory->storage, checkpoint_names[kind],
+                                    checkpoint->texts[kind], checkpoint->sizes[kind]);
     }
 }
 
 void log_checkpoint_end(struct log_directory *directory, struct log_checkpoint *checkpoint)
 {
-    bool newest = checkpoint->stored == directory->checkpoints_stored;
+    directory->writing = NULL;
     for (int kind = 0; kind < CHECKPOINT_KINDS; kind++) {
-        char path[64];
-        if (checkpoint->texts[kind] == NULL)
-            continue;
+        if (checkpoint->texts[kind] != NULL && checkpoint->error != ERROR_NONE) {
+            directory->table.changed[kind] = true;
+            directory->table.forgot[kind] |= checkpoint->forgets[kind];
+        }
         memory_free(checkpoint->texts[kind]);
-        checkpoint_next_path(kind, path);
-        enum error error = checkpoint->error;
-        if (error == ERROR_NONE && newest)
-            error = storage_rename(directory->storage, path, checkpoint_names[kind]);
-        if (error != ERROR_NONE || !newest)
-            (void)storage_remove(directory->storage, path);
-        if (error != ERROR_NONE)
-            directory->table.untold[kind] = true;
     }
 }
 
@@ -417,15 +399,20 @@ static bool is_deleted_name(const char *name)
     return length > sizeof end - 1 && strcmp(name + length - (sizeof end - 1), end) == 0;
 }
 
+/* list->text is to be freed, also after an error. */
+static enum error names_list(struct storage *storage, struct name_list *list)
+{
+    enum error error = storage_list(storage, "", name_collect, list);
+    return error == ERROR_NONE ? list->error : error;
+}
+
 enum error log_directory_each(struct log_directory *directory,
                               void (*each)(void *context, const char *topic, int32_t partition,
                                            const char *name),
                               void (*stray)(void *context, const char *name), void *context)
 {
     struct name_list list = {0};
-    enum error error = storage_list(directory->storage, "", name_collect, &list);
-    if (error == ERROR_NONE)
-        error = list.error;
+    enum error error = names_list(directory->storage, &list);
     for (size_t at = 0; error == ERROR_NONE && at < list.size; at += strlen(list.text + at) + 1) {
         const char *name = list.text + at;
         char topic[TOPIC_BYTES_MAX + 1];
@@ -439,4 +426,72 @@ enum error log_directory_each(struct log_directory *directory,
     }
     memory_free(list.text);
     return error;
+}
+
+enum error log_directory_sweep(struct storage *storage)
+{
+    struct name_list list = {0};
+    enum error error = names_list(storage, &list);
+    /* The new names first: a power cut could bring an old one back with some of its files gone, and
+     * the replica may have been given back to this node by then. */
+    if (error == ERROR_NONE)
+        error = storage_sync_directory(storage, "");
+    size_t size = error == ERROR_NONE ? list.size : 0;
+    for (size_t at = 0; at < size; at += strlen(list.text + at) + 1) {
+        enum error got =
+            is_deleted_name(list.text + at) ? storage_remove(storage, list.text + at) : ERROR_NONE;
+        error = error == ERROR_NONE ? got : error;
+    }
+    memory_free(list.text);
+    return error;
+}
+
+/* ---- which of them are there ---- */
+
+static enum error present_load(struct log_directory *directory)
+{
+    struct name_list list = {0};
+    enum error error = names_list(directory->storage, &list);
+    for (size_t at = 0; error == ERROR_NONE && at < list.size; at += strlen(list.text + at) + 1) {
+        char topic[TOPIC_BYTES_MAX + 1];
+        int32_t partition;
+        if (is_deleted_name(list.text + at))
+            directory->has_deleted = true;
+        else if (name_parse(list.text + at, topic, &partition))
+            error = log_directory_note_present(directory, topic, partition);
+    }
+    memory_free(list.text);
+    return error;
+}
+
+bool log_directory_had_deleted(const struct log_directory *directory)
+{
+    return directory->has_deleted;
+}
+
+bool log_directory_is_present(const struct log_directory *directory, const char *topic,
+                              int32_t partition)
+{
+    return checkpoint_table_get(&directory->present, topic, partition, CHECKPOINT_RECOVERY_POINT) ==
+           0;
+}
+
+enum error log_directory_note_present(struct log_directory *directory, const char *topic,
+                                      int32_t partition)
+{
+    static const int64_t zeros[CHECKPOINT_KINDS];
+    return checkpoint_table_set(&directory->present, topic, partition, zeros);
+}
+
+void log_directory_note_absent(struct log_directory *directory, const char *topic,
+                               int32_t partition)
+{
+    checkpoint_table_forget(&directory->present, topic, partition);
+}
+
+void log_directory_each_present(const struct log_directory *directory,
+                                void (*each)(void *context, const char *topic, int32_t partition),
+                                void *context)
+{
+    checkpoint_table_each(&directory->present, each, context);
 }

@@ -62,16 +62,15 @@ void log_directory_retain(struct log_directory *directory,
  * changed. */
 enum error log_directory_checkpoint(struct log_directory *directory);
 
-/* The same for now and then, when nothing waits for it: written outside the monitor, in three
- * steps. What the files say may be older after a power cut, and is then as true as before. */
+/* The same in three steps, of which only the second blocks. One at a time. */
 struct log_checkpoint {
     char *texts[4]; /* One a file; NULL: nothing new. */
     size_t sizes[4];
-    uint64_t stored; /* Checkpoints that were written at once before it: a later one wins. */
+    bool forgets[4]; /* The file loses a row: log_directory_owes. */
     enum error error;
 };
 
-/* False when there is nothing to write, or no memory for it. */
+/* False when there is nothing to write: the other steps may be left out then. */
 bool log_checkpoint_begin(struct log_directory *directory, struct log_checkpoint *ret_checkpoint);
 /* Any thread. Blocks for the disk. */
 void log_checkpoint_run(struct log_directory *directory, struct log_checkpoint *checkpoint);
@@ -88,6 +87,23 @@ enum error log_directory_each(struct log_directory *directory,
                               void (*each)(void *context, const char *topic, int32_t partition,
                                            const char *name),
                               void (*stray)(void *context, const char *name), void *context);
+
+/* Removes the directories that end in -delete (blocks; any thread). */
+enum error log_directory_sweep(struct storage *storage);
+/* Whether log_directory_open found any. */
+bool log_directory_had_deleted(const struct log_directory *directory);
+
+/* Which partitions have a directory, from memory: as log_directory_open found them, and as noted
+ * since. OUT_OF_MEMORY. */
+bool log_directory_is_present(const struct log_directory *directory, const char *topic,
+                              int32_t partition);
+enum error log_directory_note_present(struct log_directory *directory, const char *topic,
+                                      int32_t partition);
+void log_directory_note_absent(struct log_directory *directory, const char *topic,
+                               int32_t partition);
+void log_directory_each_present(const struct log_directory *directory,
+                                void (*each)(void *context, const char *topic, int32_t partition),
+                                void *context);
 
 /* What a partition directory says of itself, without opening the log (blocks). */
 struct log_origin {

@@ -301,7 +301,7 @@ static enum error text_settle(struct log *log, int64_t text_start)
 {
     struct log_point start;
     struct batch_header header;
-    enum error error = log_locate(log, log->start_offset, &start, &header);
+    enum error error = log_locate(log, log->start_offset, NULL, &start, &header);
     if (error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE) {
         start.segment = log->segments[0];
         start.text = start.segment->text_position;
@@ -316,7 +316,7 @@ static enum error text_settle(struct log *log, int64_t text_start)
     for (uint32_t i = 0; i < log->segment_count; i++)
         log->segments[i]->text_position += text_start - start.text;
     uint64_t text;
-    error = log_text_of_offset(log, log->start_offset, &text);
+    error = log_text_of_offset(log, log->start_offset, NULL, &text);
     log->start_text = error == ERROR_NONE ? (int64_t)text : text_start;
     return error == ERROR_CORRUPT_MESSAGE ? ERROR_NONE : error;
 }
@@ -401,6 +401,7 @@ static void log_free(struct log *log)
     producer_state_done(&log->producers);
     committed_text_done(&log->committed);
     memory_free(log->ring.points);
+    memory_free(log->recent);
     memory_free(log->ended);
     memory_free(log->segments);
     memory_free(log->snapshots);

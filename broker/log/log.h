@@ -9,8 +9,9 @@
  *                                 ^ readers stop here (the high watermark)
  *
  * The log knows no role and no replication: `visible` is what its owner (partition) last declared
- * committed. All calls are made inside the monitor (base/executor.h) except those on a slice or a
- * log_sync, which any thread may make.
+ * committed. Calls are made inside the monitor (base/executor.h), with three exceptions. Any thread
+ * may use a slice, and run a write or a sync. A call that blocks is made outside, by a thread that
+ * has the log to itself. A call that takes a lookup blocks only without one (lookup.h).
  *
  * Damage: a torn tail, as crashes leave it, is cut off at open. What no crash explains (sound
  * batches behind it, a batch that was written whole, anything missing or unsound below the recovery
@@ -25,6 +26,7 @@
 #include "base/executor.h"
 #include "base/storage.h"
 #include "base/uuid.h"
+#include "log/lookup.h"
 #include "record/validate.h"
 
 /* Topic configuration the log obeys; the names are Kafka's topic configs. -1: no limit. */
@@ -78,8 +80,8 @@ struct log_open_options {
     uint64_t text_left_out;   /* How much further it is than among committed records. */
 };
 
-/* Opens or makes the log. Missing or damaged index files are rebuilt from the segment; producer
- * state is loaded from the newest valid snapshot and the batches behind it. */
+/* Opens or makes the log (blocks). Missing or damaged index files are rebuilt from the segment;
+ * producer state is loaded from the newest valid snapshot and the batches behind it. */
 enum error log_open(const struct log_open_options *options, struct log **ret_log,
                     struct failure *failure);
 
@@ -162,11 +164,11 @@ enum error log_roll(struct log *log);
 enum error log_truncate(struct log *log, int64_t offset);
 
 /* Where log_truncate to `offset` would end the log: what lies below stays. */
-int64_t log_truncates_to(struct log *log, int64_t offset);
+int64_t log_truncates_to(struct log *log, int64_t offset, struct log_lookup *lookup);
 
-/* Drops all records; the next offset is `offset` (Kafka: truncateFullyAndStartAt). As above: a
- * recovery point above `offset` must have been checkpointed away before, or the next open takes the
- * log for damaged. */
+/* Drops all records; the next offset is `offset` (Kafka: truncateFullyAndStartAt; blocks). As
+ * above: a recovery point above `offset` must have been checkpointed away before, or the next open
+ * takes the log for damaged. */
 enum error log_reset(struct log *log, int64_t offset);
 
 /* ---- sync: group commit is the caller's ---- */
@@ -209,6 +211,8 @@ enum error log_sync_end(struct log *log, struct log_sync *sync);
 /* Declares everything below `offset` committed; never goes back except by log_truncate and
  * log_reset. */
 void log_visible_advance(struct log *log, int64_t offset);
+/* False: that blocks, because the batch there was written before the log was opened. */
+bool log_visible_is_near(const struct log *log, int64_t offset);
 
 /* A run of whole bytes of one segment file, safe to read from any thread until released: bytes
  * below the end offset never change, and a deleted segment's file stays until its last reference
@@ -230,7 +234,12 @@ enum log_read_limit { LOG_READ_VISIBLE, LOG_READ_END, LOG_READ_STABLE };
  * cut short, with LOG_READ_END only where no index entry is near. Empty slice at the limit.
  * OFFSET_OUT_OF_RANGE below log start or above end; CORRUPT_MESSAGE at damage. */
 enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_least_one,
-                    enum log_read_limit limit, struct log_slice *ret_slice);
+                    enum log_read_limit limit, struct log_lookup *lookup,
+                    struct log_slice *ret_slice);
+
+/* The bytes of a slice that is not empty, or its first ones; valid until the lookup ends. */
+enum error log_slice_bytes(struct log *log, const struct log_slice *slice,
+                           struct log_lookup *lookup, struct slice *ret_bytes);
 
 void log_slice_release(struct log_slice *slice);
 struct segment *segment_ref(struct segment *segment);
@@ -238,7 +247,8 @@ void segment_unref(struct segment *segment);
 
 /* The bytes from `offset` on up to the limit, visible or stable: for min_bytes, without reading.
  * Counts whole segments by size. */
-int64_t log_visible_bytes_after(struct log *log, int64_t offset, enum log_read_limit limit);
+int64_t log_visible_bytes_after(struct log *log, int64_t offset, enum log_read_limit limit,
+                                struct log_lookup *lookup);
 
 /* ---- transactions ---- */
 
@@ -283,11 +293,12 @@ struct log_text_location {
 
 /* Finds where `text_position` is (between start and end; below start is taken as start). Released
  * with log_slice_release(&location.slice). Empty at the end. O(log n) by the line index. */
-enum error log_text_locate(struct log *log, uint64_t text_position,
+enum error log_text_locate(struct log *log, uint64_t text_position, struct log_lookup *lookup,
                            struct log_text_location *ret_location);
 
 /* The text position where the record `offset` begins (for 0@OFFSET views and tail). */
-enum error log_text_of_offset(struct log *log, int64_t offset, uint64_t *ret_text_position);
+enum error log_text_of_offset(struct log *log, int64_t offset, struct log_lookup *lookup,
+                              uint64_t *ret_text_position);
 
 /* The same as programs see it that read files. With LOG_VIEW_COMMITTED the text ends where the
  * first transaction begins that is not over (log_stable_offset), and has nothing of aborted ones: a
@@ -296,9 +307,9 @@ enum log_view { LOG_VIEW_COMMITTED, LOG_VIEW_ALL };
 uint64_t log_view_start(const struct log *log, enum log_view view);
 uint64_t log_view_end(const struct log *log, enum log_view view);
 enum error log_view_locate(struct log *log, enum log_view view, uint64_t position,
-                           struct log_text_location *ret_location);
+                           struct log_lookup *lookup, struct log_text_location *ret_location);
 enum error log_view_of_offset(struct log *log, enum log_view view, int64_t offset,
-                              uint64_t *ret_position);
+                              struct log_lookup *lookup, uint64_t *ret_position);
 
 /* ---- lookups ---- */
 
@@ -310,13 +321,17 @@ struct log_found {
 
 /* The first visible record with timestamp >= `timestamp` (exact record, by the time index and a
  * walk). */
-enum error log_find_timestamp(struct log *log, int64_t timestamp, struct log_found *ret_found);
+enum error log_find_timestamp(struct log *log, int64_t timestamp, struct log_lookup *lookup,
+                              struct log_found *ret_found);
 /* The visible record with the largest timestamp, the earliest of them. */
-enum error log_find_max_timestamp(struct log *log, struct log_found *ret_found);
+enum error log_find_max_timestamp(struct log *log, struct log_lookup *lookup,
+                                  struct log_found *ret_found);
 
 /* The largest timestamp of the newest segment that has one; -1: there is no record. Cheap: what
  * stat(2) of a topic asks of every partition. */
 int64_t log_newest_timestamp(struct log *log);
+/* The same over all segments. Records that are not visible yet count, if any record is. */
+int64_t log_largest_timestamp(struct log *log);
 
 /* Leader epochs (KIP-101, KIP-279): the epoch of `offset`, the current epoch, and the answer of
  * OffsetForLeaderEpoch: the largest epoch <= `epoch` and its end offset; (-1, -1) when unknown. */
@@ -372,8 +387,8 @@ void log_producer_expire(struct log *log, int64_t wall_clock_ms);
 
 /* ---- retention ---- */
 
-/* Moves the log start (DeleteRecords); offset <= visible. Segments wholly below go with the next
- * retention. */
+/* Moves the log start (DeleteRecords; blocks); offset <= visible. Segments wholly below go with the
+ * next retention. */
 enum error log_start_advance(struct log *log, int64_t offset);
 
 /* Closes the files that were not used since the last call; the next use opens them. */
@@ -394,7 +409,7 @@ enum error log_retention_begin(struct log *log, int64_t wall_clock_ms,
                                struct log_write **ret_write);
 enum error log_retention_end(struct log *log, struct log_write *write,
                              struct log_retained *ret_retained);
-/* All at once. */
+/* All at once (blocks). A damaged log needs this: its visible point may have to be looked for. */
 enum error log_retention(struct log *log, int64_t wall_clock_ms, uint32_t *ret_deleted_segments);
 
 /* Deleted segments whose files are to be removed now. Removing gigabytes takes long, so:

@@ -133,8 +133,7 @@ static enum error steps_begin(struct log *log, struct log_write *write, int64_t 
         write->rolls = error == ERROR_NONE;
         return error;
     }
-    if (error == ERROR_NONE)
-        error = segment_wake(active);
+
     if (error == ERROR_NONE)
         error = segment_prepare(active, write);
     if (error != ERROR_NONE)
@@ -232,7 +231,7 @@ static enum error batches_write(struct log_write *write)
                 break;
             size += header->size;
         }
-        error = storage_write_parts(write->segment->file, at, parts, parts_count);
+        error = storage_write_parts(write->tail.file, at, parts, parts_count);
         at += size;
     }
     return error;
@@ -253,6 +252,8 @@ void log_write_run(struct log_write *write)
             error = segment_prepare(write->segment, write);
         }
     }
+    if (error == ERROR_NONE && write->segment != NULL && write->tail.file == NULL)
+        error = segment_file_open(&write->segment->place, &write->tail.file);
     if (error == ERROR_NONE && write->segment != NULL)
         error = segment_tail_cut(&write->tail);
     if (error == ERROR_NONE)
@@ -273,6 +274,7 @@ static void batch_join(struct log *log, const struct batch_facts *facts)
     struct segment *active = log_active(log);
     const struct batch_header *header = &facts->header;
     log_committed_join(log, facts);
+    log_recent_add(log, header);
     segment_join(active, header, (int64_t)facts->text_bytes, log->config.index_interval_bytes);
     log->end_offset = active->next_offset;
     log_ring_push(log,
@@ -294,6 +296,8 @@ static void steps_end(struct log *log, struct log_write *write)
     log_epoch_join(log, &write->epoch);
     if (write->segment == NULL)
         return;
+    if (write->tail.file != NULL)
+        segment_file_adopt(write->segment, write->tail.file);
     segment_tail_end(write->segment, &write->tail);
     write->segment->unsynced = write->segment->unsynced || write->has_written;
     log->failed = log->failed || write->tail.sync_failed;

@@ -108,17 +108,17 @@ static void slice_end(const struct log *log, struct log_slice *slice)
 }
 
 enum error log_view_locate(struct log *log, enum log_view view, uint64_t position,
-                           struct log_text_location *ret_location)
+                           struct log_lookup *lookup, struct log_text_location *ret_location)
 {
     if (view == LOG_VIEW_ALL)
-        return log_text_locate(log, position, ret_location);
+        return log_text_locate(log, position, lookup, ret_location);
     uint64_t start = log_view_start(log, view);
     uint64_t end = log_view_end(log, view);
     *ret_location = (struct log_text_location){.text_position = end};
     if (position >= end)
         return ERROR_NONE;
     int64_t text = all_of_committed(log, (int64_t)(position < start ? start : position));
-    enum error error = log_text_locate(log, (uint64_t)text, ret_location);
+    enum error error = log_text_locate(log, (uint64_t)text, lookup, ret_location);
     if (error != ERROR_NONE)
         return error;
     ret_location->text_position =
@@ -128,10 +128,10 @@ enum error log_view_locate(struct log *log, enum log_view view, uint64_t positio
 }
 
 enum error log_view_of_offset(struct log *log, enum log_view view, int64_t offset,
-                              uint64_t *ret_position)
+                              struct log_lookup *lookup, uint64_t *ret_position)
 {
     uint64_t text;
-    enum error error = log_text_of_offset(log, offset, &text);
+    enum error error = log_text_of_offset(log, offset, lookup, &text);
     if (error != ERROR_NONE)
         return error;
     *ret_position = text;

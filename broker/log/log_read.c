@@ -3,6 +3,7 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
+#include "base/memory.h"
 
 uint64_t log_read_end(const struct log *log, const struct segment *segment,
                       enum log_read_limit limit)
@@ -19,21 +20,44 @@ uint64_t log_read_end(const struct log *log, const struct segment *segment,
     return base == last_base ? last->position : segment->size_bytes;
 }
 
-enum error log_locate(struct log *log, int64_t offset, struct log_point *ret_point,
-                      struct batch_header *ret_header)
+void log_recent_add(struct log *log, const struct batch_header *header)
+{
+    struct log_recent *recent = log->recent;
+    if (recent != NULL)
+        recent->batches[recent->count++ % LOG_RECENT_MAX] = (struct log_recent_batch){
+            header->base_offset, (uint32_t)log_active(log)->size_bytes, header->last_offset_delta};
+}
+
+static bool recent_find(const struct log *log, int64_t offset, struct answer *ret_answer)
+{
+    const struct log_recent *recent = log->recent;
+    uint64_t end = log_active(log)->size_bytes;
+    for (uint32_t i = 1; recent != NULL && i <= recent->count && i <= LOG_RECENT_MAX; i++) {
+        const struct log_recent_batch *batch =
+            &recent->batches[(recent->count - i) % LOG_RECENT_MAX];
+        if (batch->base_offset <= offset) {
+            ret_answer->position = batch->position;
+            ret_answer->header = (struct batch_header){.base_offset = batch->base_offset,
+                                                       .size = (size_t)(end - batch->position)};
+            return offset <= batch->base_offset + batch->last_offset_delta;
+        }
+        end = batch->position;
+    }
+    return false;
+}
+
+enum error log_ask_offset(struct log *log, enum question_kind kind, int64_t offset,
+                          struct log_lookup *lookup, struct segment **ret_segment,
+                          struct answer *ret_answer)
 {
     if (log_damaged(log) && offset >= log->damage.offset)
         return ERROR_CORRUPT_MESSAGE;
-    for (uint32_t i = log_segment_index(log, offset); i < log->segment_count; i++) {
+    for (uint32_t i = log_segment_index(log, offset);
+         i < log->segment_count && offset < log->end_offset; i++) {
         struct segment *segment = log->segments[i];
-        uint64_t position;
-        enum error error =
-            segment_find_offset(segment, offset, segment->size_bytes, ret_header, &position);
-        if (error == ERROR_NONE) {
-            *ret_point = (struct log_point){
-                .offset = ret_header->base_offset, .segment = segment, .position = position};
-            return ERROR_NONE;
-        }
+        struct question question = {.kind = kind, .value = offset, .limit = segment->size_bytes};
+        enum error error = log_ask(log, segment, question, lookup, ret_answer);
+        *ret_segment = segment;
         if (error != ERROR_NOT_FOUND)
             return error;
         if (log_damaged(log) && segment->place.base_offset == log->damage.segment_base_offset)
@@ -42,56 +66,61 @@ enum error log_locate(struct log *log, int64_t offset, struct log_point *ret_poi
     return ERROR_NOT_FOUND;
 }
 
-/* The batch above visible that a follower at `offset` gets, and the one at the place where the last
- * read ended, are what is asked for most. Of the header only base offset and size are set. */
-static enum error locate_next(struct log *log, int64_t offset, struct log_point *ret_point,
-                              struct batch_header *ret_header)
+enum error log_locate(struct log *log, int64_t offset, struct log_lookup *lookup,
+                      struct log_point *ret_point, struct batch_header *ret_header)
+{
+    struct segment *segment = log_active(log);
+    struct answer answer;
+    enum error error = recent_find(log, offset, &answer)
+                           ? ERROR_NONE
+                           : log_ask_offset(log, QUESTION_BATCH, offset, lookup, &segment, &answer);
+    if (error != ERROR_NONE)
+        return error;
+    *ret_header = answer.header;
+    *ret_point = (struct log_point){
+        .offset = answer.header.base_offset, .segment = segment, .position = answer.position};
+    return ERROR_NONE;
+}
+
+/* For readers. A follower's next batch is in the ring; a consumer's will be among the recent ones,
+ * if there is memory for them. */
+static enum error locate_next(struct log *log, int64_t offset, struct log_lookup *lookup,
+                              struct log_point *ret_point, struct batch_header *ret_header)
 {
     *ret_header = (struct batch_header){0};
     if (log_ring_find(log, offset, ret_point, &ret_header->size, &ret_header->base_offset))
         return ERROR_NONE;
-    if (log->last_read.segment == NULL || log->last_read.offset != offset)
-        return log_locate(log, offset, ret_point, ret_header);
-    log_point_normalise(log, &log->last_read);
-    struct segment *segment = log->last_read.segment;
-    struct segment_scan scan;
-    uint64_t position;
-    segment_scan_init(&scan, segment, log->last_read.position, segment->size_bytes, offset);
-    enum error error = segment_scan_next(&scan, ret_header, &position);
-    if (error == ERROR_NONE)
-        *ret_point = log->last_read;
-    return error;
-}
-
-/* Where a read that came to the end of what there is goes on. */
-static void last_read_note(struct log *log, struct segment *segment, uint64_t end,
-                           enum log_read_limit limit)
-{
-    int64_t offset = segment->next_offset;
-    const struct log_point *last = limit == LOG_READ_STABLE ? &log->stable : &log->visible;
-    if (limit != LOG_READ_END && segment == last->segment)
-        offset = last->offset;
-    log->last_read = (struct log_point){.offset = offset, .segment = segment, .position = end};
+    if (log->recent == NULL)
+        log->recent = memory_allocate(sizeof *log->recent);
+    return log_locate(log, offset, lookup, ret_point, ret_header);
 }
 
 /* A replica that catches up throws away the batch that is cut short: the read ends before it where
  * the index tells, which may be damaged, with the first batch at least. */
-static uint64_t cut_at_batch(struct segment *segment, uint64_t position, uint64_t size,
-                             uint64_t first_size)
+static enum error cut_at_batch(struct log *log, const struct log_point *point, uint64_t first_size,
+                               struct log_lookup *lookup, uint64_t *size)
 {
-    uint64_t beginning = segment_find_beginning(segment, position + size);
-    bool useful = beginning >= position + first_size && beginning < position + size;
-    return useful ? beginning - position : size;
+    struct answer answer;
+    uint64_t end = point->position + *size;
+    struct question question = {.kind = QUESTION_BEGINNING, .value = (int64_t)end};
+    if (*size == first_size || !log_lookup_is_patient(lookup))
+        return ERROR_NONE;
+    enum error error = log_ask(log, point->segment, question, lookup, &answer);
+    if (error == ERROR_NONE && answer.position >= point->position + first_size &&
+        answer.position < end)
+        *size = answer.position - point->position;
+    return error;
 }
 
 /* The offset at which a read with this limit ends. Most often nothing stands between the stable and
  * the visible point: then *limit becomes that. */
-static enum error limit_find(struct log *log, enum log_read_limit *limit, int64_t *ret_offset)
+static enum error limit_find(struct log *log, enum log_read_limit *limit, struct log_lookup *lookup,
+                             int64_t *ret_offset)
 {
     if (*limit == LOG_READ_STABLE && log_stable_offset(log) >= log->visible.offset)
         *limit = LOG_READ_VISIBLE;
     if (*limit == LOG_READ_STABLE) {
-        enum error error = log_stable_find(log);
+        enum error error = log_stable_find(log, lookup);
         *ret_offset = log->stable.offset;
         return error;
     }
@@ -110,24 +139,27 @@ static bool has_aborted(const struct log *log, const struct segment *from)
     return false;
 }
 
-/* The offset behind the batch in which a slice that ends at `position` ends. Only asked for where
- * the list of aborted transactions might be long without it. */
-static int64_t end_offset_at(struct segment *segment, uint64_t position, int64_t limit_offset)
+/* Lowers end_offset of a slice to the end of its last batch: the list of aborted transactions might
+ * be long otherwise. Reads of its segment stop at `end`. */
+static enum error end_offset_find(struct log *log, struct log_slice *slice, uint64_t end,
+                                  struct log_lookup *lookup)
 {
-    struct segment_scan scan;
-    struct batch_header header;
-    uint64_t at;
-    segment_scan_init(&scan, segment, segment_find_beginning(segment, position),
-                      segment->size_bytes, segment->place.base_offset);
-    while (segment_scan_next(&scan, &header, &at) == ERROR_NONE) {
-        if (at + header.size >= position)
-            return batch_last_offset(&header) + 1;
-    }
-    return limit_offset;
+    struct answer answer;
+    struct question question = {.kind = QUESTION_BATCH_AT,
+                                .value = (int64_t)(slice->position + slice->size)};
+    if (slice->segment->next_offset < slice->end_offset)
+        slice->end_offset = slice->segment->next_offset;
+    if (slice->position + slice->size == end || !log_lookup_is_patient(lookup))
+        return ERROR_NONE;
+    enum error error = log_ask(log, slice->segment, question, lookup, &answer);
+    if (error == ERROR_NONE)
+        slice->end_offset = batch_last_offset(&answer.header) + 1;
+    return error == ERROR_PENDING ? error : ERROR_NONE;
 }
 
 enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_least_one,
-                    enum log_read_limit limit, struct log_slice *ret_slice)
+                    enum log_read_limit limit, struct log_lookup *lookup,
+                    struct log_slice *ret_slice)
 {
     if (offset < log->start_offset || offset > log->end_offset)
         return ERROR_OFFSET_OUT_OF_RANGE;
@@ -136,12 +168,12 @@ enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_l
     *ret_slice = (struct log_slice){0};
     int64_t limit_offset;
     bool committed = limit == LOG_READ_STABLE;
-    enum error error = limit_find(log, &limit, &limit_offset);
-    if (error != ERROR_NONE || offset >= limit_offset)
+    enum error error = limit_find(log, &limit, lookup, &limit_offset);
+    if (error != ERROR_NONE || offset >= limit_offset || (max_bytes == 0 && !at_least_one))
         return error;
     struct log_point point;
     struct batch_header header;
-    error = locate_next(log, offset, &point, &header);
+    error = locate_next(log, offset, lookup, &point, &header);
     if (error == ERROR_NOT_FOUND)
         return ERROR_NONE;
     if (error != ERROR_NONE)
@@ -160,12 +192,12 @@ enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_l
     if (size > max_bytes)
         size = max_bytes;
     if (limit == LOG_READ_END && point.position + size < end)
-        size = cut_at_batch(point.segment, point.position, size, header.size);
-    error = segment_wake(point.segment);
+        error = cut_at_batch(log, &point, header.size, lookup, &size);
+    if (error == ERROR_NONE)
+        error = log_ask_file(log, point.segment, lookup);
     if (error != ERROR_NONE)
         return error;
-    if (point.position + size == end)
-        last_read_note(log, point.segment, end, limit);
+
     *ret_slice = (struct log_slice){.segment = segment_ref(point.segment),
                                     .file = point.segment->file,
                                     .position = point.position,
@@ -174,10 +206,25 @@ enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_l
                                     .end_offset = limit_offset};
     if (!committed || !has_aborted(log, point.segment))
         return ERROR_NONE;
-    ret_slice->end_offset = end_offset_at(point.segment, point.position + size, limit_offset);
-    error = log_aborted_wake(log, offset, ret_slice->end_offset); /* Asked for next. */
+    error = end_offset_find(log, ret_slice, end, lookup);
+    if (error == ERROR_NONE)
+        error = log_aborted_wake(log, offset, ret_slice->end_offset, lookup); /* Asked for next. */
     if (error != ERROR_NONE)
         log_slice_release(ret_slice);
+    return error;
+}
+
+enum error log_slice_bytes(struct log *log, const struct log_slice *slice,
+                           struct log_lookup *lookup, struct slice *ret_bytes)
+{
+    ASSERT(lookup != NULL);
+    struct answer answer;
+    struct question question = {.kind = QUESTION_BYTES,
+                                .value = (int64_t)slice->position,
+                                .limit = slice->position + slice->size};
+    enum error error = log_ask(log, slice->segment, question, lookup, &answer);
+    if (error == ERROR_NONE)
+        *ret_bytes = answer.bytes;
     return error;
 }
 
@@ -187,17 +234,18 @@ void log_slice_release(struct log_slice *slice)
     *slice = (struct log_slice){0};
 }
 
-int64_t log_visible_bytes_after(struct log *log, int64_t offset, enum log_read_limit limit)
+int64_t log_visible_bytes_after(struct log *log, int64_t offset, enum log_read_limit limit,
+                                struct log_lookup *lookup)
 {
     ASSERT(limit != LOG_READ_END);
     int64_t limit_offset;
-    if (limit_find(log, &limit, &limit_offset) != ERROR_NONE || offset >= limit_offset)
+    if (limit_find(log, &limit, lookup, &limit_offset) != ERROR_NONE || offset >= limit_offset)
         return 0; /* The read that follows tells why. */
     if (offset < log->start_offset)
         offset = log->start_offset;
     struct log_point point;
     struct batch_header header;
-    if (locate_next(log, offset, &point, &header) != ERROR_NONE)
+    if (locate_next(log, offset, lookup, &point, &header) != ERROR_NONE)
         return 0; /* The same. */
     const struct log_point *last = limit == LOG_READ_STABLE ? &log->stable : &log->visible;
     int64_t bytes = -(int64_t)point.position;

@@ -69,7 +69,7 @@ static void text_close_up(struct log *log, uint32_t index, int64_t text_end, int
     if (start_index < index)
         log->start_text += gone_bytes;
     else if (start_index == index &&
-             log_text_of_offset(log, log->start_offset, &text) == ERROR_NONE &&
+             log_text_of_offset(log, log->start_offset, NULL, &text) == ERROR_NONE &&
              (int64_t)text > log->start_text)
         log->start_text = (int64_t)text;
     else if (start_index == index && log->start_text < fresh->text_position)
@@ -103,6 +103,7 @@ enum error log_segments_replace(struct log *log, uint32_t first, uint32_t count,
     error = names_settle(log, first, count);
     if (error != ERROR_NONE) {
         log->failed = true;
+        log->cuts++; /* A look-up may have read the new files as the old ones. */
         segment_unref(fresh);
         return error;
     }

@@ -33,7 +33,7 @@ enum error log_start_advance(struct log *log, int64_t offset)
     if (offset > log->visible_offset)
         return ERROR_OFFSET_OUT_OF_RANGE;
     uint64_t text;
-    enum error error = log_text_of_offset(log, offset, &text);
+    enum error error = log_text_of_offset(log, offset, NULL, &text);
     if (error != ERROR_NONE)
         return error;
     return start_set(log, offset, (int64_t)text);

@@ -104,6 +104,8 @@ enum error log_roll_run(struct log_roll *roll)
         error = segment_create(&roll->place, roll->now_ms, &roll->fresh);
     if (error == ERROR_NONE)
         snapshots_run(roll);
+    if (error == ERROR_NONE && roll->tail.position == 0)
+        (void)segment_remove_files(&roll->old->place, ""); /* Empty: harmless if it stays. */
     return error;
 }
 
@@ -114,10 +116,9 @@ static void fresh_join(struct log *log, struct log_roll *roll)
     log_segment_join(log, roll->fresh);
     log_point_normalise(log, &log->visible);
     log_points_forget(log);
-    if (old->size_bytes == 0 && log->visible.segment != old) {
-        struct file_place place = old->place;
+    if (old->size_bytes == 0) {
+        ASSERT(log->visible.segment != old);
         log_segments_drop(log, log->segment_count - 2, 1);
-        (void)segment_remove_files(&place, ""); /* Empty: harmless if it stays. */
     }
     if (roll->snapshot_written)
         (void)log_snapshot_remember(log, roll->snapshot.offset);

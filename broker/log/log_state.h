@@ -12,6 +12,7 @@
 #include "log/epoch_cache.h"
 #include "log/log.h"
 #include "log/producer_state.h"
+#include "log/question.h"
 #include "log/segment.h"
 
 #define METADATA_FILE_NAME "partition.metadata"
@@ -37,6 +38,17 @@ struct log_ring {
     uint32_t first;
     uint32_t count;
     uint32_t capacity; /* A power of two. */
+};
+
+/* The newest batches of the active segment: readers that keep up find theirs without the disk. */
+enum { LOG_RECENT_MAX = 64 };
+struct log_recent {
+    uint32_t count; /* So far; the newest is at (count - 1) % LOG_RECENT_MAX. */
+    struct log_recent_batch {
+        int64_t base_offset;
+        uint32_t position;
+        int32_t last_offset_delta;
+    } batches[LOG_RECENT_MAX];
 };
 
 /* A transaction that has ended, and whose marker is not visible yet. */
@@ -69,9 +81,9 @@ struct log {
     int64_t visible_offset;   /* As declared; */
     struct log_point visible; /* the last batch boundary at or below it. */
     struct log_ring ring;
-    struct log_point last_read; /* Where the last read ended; segment NULL: unknown. */
-    struct log_point stable;    /* The batch at the stable offset; segment NULL: unknown. */
-    int64_t roll_jitter_ms;     /* Of the active segment. */
+    struct log_recent *recent; /* NULL until somebody reads. */
+    struct log_point stable;   /* The batch at the stable offset; segment NULL: unknown. */
+    int64_t roll_jitter_ms;    /* Of the active segment. */
     struct epoch_cache epochs;
     struct producer_state producers;
     struct log_ended *ended; /* Both offsets ascend: one that begins later and ends earlier than
@@ -111,7 +123,8 @@ static inline struct segment *log_active(const struct log *log)
 /* Segments changed: places in them are looked for anew. */
 static inline void log_points_forget(struct log *log)
 {
-    log->last_read.segment = NULL;
+    if (log->recent != NULL)
+        log->recent->count = 0;
     log->stable.segment = NULL;
 }
 
@@ -173,9 +186,19 @@ enum error log_segment_add(struct log *log, int64_t base_offset);
 uint64_t log_read_end(const struct log *log, const struct segment *segment,
                       enum log_read_limit limit);
 
-/* The first batch that ends behind `offset`, over all segments. NOT_FOUND at the end. */
-enum error log_locate(struct log *log, int64_t offset, struct log_point *ret_point,
-                      struct batch_header *ret_header);
+/* Takes note of a batch that goes behind the active segment's others. */
+void log_recent_add(struct log *log, const struct batch_header *header);
+
+/* Asks the segments from the one that holds `offset` on, until one has a batch that ends behind it.
+ * NOT_FOUND at the end. */
+enum error log_ask_offset(struct log *log, enum question_kind kind, int64_t offset,
+                          struct log_lookup *lookup, struct segment **ret_segment,
+                          struct answer *ret_answer);
+
+/* The first batch that ends behind `offset`, over all segments. Of its header only base offset and
+ * size are set. NOT_FOUND at the end. */
+enum error log_locate(struct log *log, int64_t offset, struct log_lookup *lookup,
+                      struct log_point *ret_point, struct batch_header *ret_header);
 
 /* The text position of a point (fills point->text). */
 enum error log_point_text(struct log_point *point);
@@ -220,9 +243,10 @@ void log_ended_add(struct log *log, const struct producer_end *end);
 void log_ended_settle(struct log *log);
 void log_ended_truncate(struct log *log, int64_t offset);
 /* Finds log->stable, which lies below visible. */
-enum error log_stable_find(struct log *log);
-/* Has those in memory that log_aborted_between looks at (blocks where they rest). */
-enum error log_aborted_wake(struct log *log, int64_t offset, int64_t end);
+enum error log_stable_find(struct log *log, struct log_lookup *lookup);
+/* Has those in memory that log_aborted_between looks at (they may rest). */
+enum error log_aborted_wake(struct log *log, int64_t offset, int64_t end,
+                            struct log_lookup *lookup);
 
 /* Takes note of a batch that goes behind the active segment's others; room is reserved
  * (committed_text_reserve). */

@@ -69,14 +69,23 @@ int64_t log_stable_offset(const struct log *log)
     return stable > log->start_offset ? stable : log->start_offset;
 }
 
-enum error log_stable_find(struct log *log)
+enum error log_stable_find(struct log *log, struct log_lookup *lookup)
 {
     int64_t offset = log_stable_offset(log);
     if (log->stable.segment != NULL && log->stable.offset == offset)
         return ERROR_NONE;
+    /* It moves with every transaction: asking the disk each time, a reader might never catch it. */
+    const struct text_run *run =
+        log->committed.undecided_count > 0 ? &log->committed.undecided[0].run : NULL;
+    if (run != NULL && run->offset == offset) {
+        log->stable = (struct log_point){.offset = offset,
+                                         .segment = log->segments[log_segment_index(log, offset)],
+                                         .position = run->position};
+        return ERROR_NONE;
+    }
     struct log_point point;
     struct batch_header header;
-    enum error error = log_locate(log, offset, &point, &header);
+    enum error error = log_locate(log, offset, lookup, &point, &header);
     if (error == ERROR_NOT_FOUND) /* Offsets may be missing before the visible point. */
         point = log->visible;
     else if (error != ERROR_NONE)
@@ -95,11 +104,11 @@ static int first_offset_compare(const void *left, const void *right)
     return a->first_offset < b->first_offset ? -1 : a->first_offset > b->first_offset;
 }
 
-enum error log_aborted_wake(struct log *log, int64_t offset, int64_t end)
+enum error log_aborted_wake(struct log *log, int64_t offset, int64_t end, struct log_lookup *lookup)
 {
     for (uint32_t i = log_segment_index(log, offset); i < log->segment_count; i++) {
         struct transaction_index *index = &log->segments[i]->aborted;
-        enum error error = transaction_index_wake(index, &log->segments[i]->place);
+        enum error error = log_ask_aborted(log, log->segments[i], lookup);
         if (error != ERROR_NONE)
             return error;
         if (index->count > 0 && index->entries[index->count - 1].last_offset >= offset &&
@@ -136,7 +145,7 @@ static uint32_t aborted_collect(const struct log *log, int64_t offset, int64_t e
 enum error log_aborted_between(struct log *log, int64_t offset, int64_t end, struct arena *arena,
                                struct log_aborted **ret_aborted, uint32_t *ret_count)
 {
-    enum error error = log_aborted_wake(log, offset, end);
+    enum error error = log_aborted_wake(log, offset, end, NULL);
     if (error != ERROR_NONE)
         return error;
     uint32_t count = aborted_collect(log, offset, end, NULL);

@@ -66,7 +66,7 @@ static bool holds_nothing_below(const struct log *log, int64_t offset)
     return log->segments[0]->place.base_offset > offset;
 }
 
-int64_t log_truncates_to(struct log *log, int64_t offset)
+int64_t log_truncates_to(struct log *log, int64_t offset, struct log_lookup *lookup)
 {
     struct log_point point;
     struct batch_header header;
@@ -74,7 +74,7 @@ int64_t log_truncates_to(struct log *log, int64_t offset)
         return log->end_offset;
     if (offset <= log->start_offset || holds_nothing_below(log, offset))
         return log->start_offset;
-    enum error error = log_locate(log, offset, &point, &header);
+    enum error error = log_locate(log, offset, lookup, &point, &header);
     if (error != ERROR_NONE && error != ERROR_NOT_FOUND)
         return log->start_offset; /* Cannot be told: at least that. */
     return error == ERROR_NONE && header.base_offset < offset ? header.base_offset : offset;
@@ -91,6 +91,7 @@ enum error log_truncate(struct log *log, int64_t offset)
         holds_nothing_below(log, offset))
         return log_reset(log, log->start_offset);
     log->cuts++;
+    log_points_forget(log);
     if (offset < log->visible_offset) {
         enum error error = log_visible_rewind(log, offset);
         if (error != ERROR_NONE)
@@ -149,6 +150,7 @@ enum error log_reset(struct log *log, int64_t offset)
     ASSERT(log->write == NULL);
     int64_t text = log->visible.text > log->start_text ? log->visible.text : log->start_text;
     log->cuts++;
+    log_points_forget(log);
     enum error error = log_left_overs_retire(log);
     if (error == ERROR_NONE)
         error = log_snapshots_drop_above(log, 0);

@@ -82,6 +82,7 @@ enum error log_damage_remember(struct log *log, const struct log_damage *damage)
     if (segment->place.base_offset != damage->segment_base_offset)
         return ERROR_NONE; /* Deleted. */
     segment->distrusted = true;
+    log->cuts++; /* A look-up may be reading the index. */
     enum error error = sparse_index_truncate(&segment->lines, &segment->place, LINE_KEY_POSITION,
                                              (int64_t)damage->position + 1);
     return error == ERROR_NONE ? sparse_index_sync(&segment->lines, &segment->place) : error;

@@ -122,7 +122,7 @@ static enum error point_find(struct log *log, int64_t offset, struct log_point *
 {
     struct log_point point;
     struct batch_header header;
-    enum error error = log_locate(log, offset, &point, &header);
+    enum error error = log_locate(log, offset, NULL, &point, &header);
     if (error == ERROR_NOT_FOUND || (error == ERROR_CORRUPT_MESSAGE && log_damaged(log))) {
         *ret_point = end_point(log);
         if (ret_point->offset > offset) /* Offsets may be missing before the end. */
@@ -138,6 +138,16 @@ static enum error point_find(struct log *log, int64_t offset, struct log_point *
     return ERROR_NONE;
 }
 
+bool log_visible_is_near(const struct log *log, int64_t offset)
+{
+    const struct log_ring *ring = &log->ring;
+    if (offset >= log->end_offset || offset <= log->visible_offset)
+        return true;
+    return offset >= ring->base_offset &&
+           (log->visible.offset >= ring->base_offset || ring->count == 0 ||
+            ring_at(ring, 0)->end.offset <= offset);
+}
+
 void log_visible_advance(struct log *log, int64_t offset)
 {
     if (offset > log->end_offset)
@@ -147,16 +157,16 @@ void log_visible_advance(struct log *log, int64_t offset)
     struct log_ring *ring = &log->ring;
     if (offset == log->end_offset) {
         log->visible = end_point(log);
-        log_ring_clear(log);
-    } else if (offset < ring->base_offset) {
+        ring->count = 0;
+        ring->base_offset = offset;
+        if (ring->capacity > RING_MIN) /* A small one serves the next batch. */
+            log_ring_clear(log);
+    } else if (!log_visible_is_near(log, offset)) {
         /* On a read error nothing moves, and the next call tries again. */
         if (point_find(log, offset, &log->visible) != ERROR_NONE)
             return;
     } else {
-        if (log->visible.offset < ring->base_offset && ring->count > 0 &&
-            ring_at(ring, 0)->end.offset > offset &&
-            point_find(log, offset, &log->visible) != ERROR_NONE)
-            return;
+
         while (ring->count > 0 && ring_at(ring, 0)->end.offset <= offset) {
             log->visible = ring_at(ring, 0)->end;
             ring->first = (ring->first + 1) & (ring->capacity - 1);

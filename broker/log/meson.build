@@ -30,6 +30,8 @@ log_sources = files(
     'log_truncate.c',
     'log_verify.c',
     'log_visible.c',
+    'lookup.c',
+    'question.c',
     'producer_snapshot.c',
     'producer_state.c',
     'segment.c',

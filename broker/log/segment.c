@@ -139,10 +139,27 @@ void segment_unref(struct segment *segment)
     memory_free(segment);
 }
 
+enum error segment_file_open(const struct file_place *place, struct storage_file **ret_file)
+{
+    char path[FILE_PATH_BYTES];
+    file_path(place, LOG_SUFFIX, path);
+    return storage_open(place->storage, path, STORAGE_WRITE | STORAGE_ONE_OF_MANY, ret_file);
+}
+
+void segment_file_adopt(struct segment *segment, struct storage_file *file)
+{
+    ASSERT(file != NULL);
+    segment->used = true;
+    if (segment->file == NULL)
+        segment->file = file;
+    else if (segment->file != file)
+        storage_close(file);
+}
+
 enum error segment_wake(struct segment *segment)
 {
     segment->used = true;
-    return segment->file != NULL ? ERROR_NONE : log_file_open(segment, LOG_SUFFIX, STORAGE_WRITE);
+    return segment->file != NULL ? ERROR_NONE : segment_file_open(&segment->place, &segment->file);
 }
 
 void segment_rest(struct segment *segment)

@@ -75,6 +75,10 @@ void segment_unref(struct segment *segment);
 
 /* Opens the .log file again if it rests. */
 enum error segment_wake(struct segment *segment);
+/* The same in two steps: the first in any thread, the second inside the monitor. That takes the
+ * file over, and closes it if the segment has one by now. */
+enum error segment_file_open(const struct file_place *place, struct storage_file **ret_file);
+void segment_file_adopt(struct segment *segment, struct storage_file *file);
 
 /* Closes index files, and the .log file when it is synced and nobody else holds the segment, if
  * they were not used since the last call. */

@@ -6,6 +6,9 @@
 #include "base/assertion.h"
 #include "base/report.h"
 
+/* A producer's timeout is meant for replication and may be 0: opening the log gets this long. */
+enum { HELD_MS_MIN = 1000 };
+
 /* A node without room hands its leaderships over: where another replica can take this one, the
  * producer is told to look for the next leader, and nothing fails. */
 static enum error answer_for(struct partition *partition, enum error error)
@@ -40,7 +43,11 @@ static void append_finished(struct task *task)
 static void append_timed_out(struct timer *timer)
 {
     struct partition_append *append = container_of(timer, struct partition_append, timer);
-    const struct partition *partition = append->partition;
+    struct partition *partition = append->partition;
+    if (append->is_held) { /* It is never stored, so nothing behind it may be. */
+        queue_refuse_held(partition, ERROR_REQUEST_TIMED_OUT);
+        return;
+    }
     bool too_few = partition->role == PARTITION_LEADER &&
                    partition_isr_size(partition) < partition_min_insync(partition);
     append_complete(append,
@@ -65,7 +72,7 @@ static enum error check_state(struct partition *partition, const struct partitio
         return ERROR_STORAGE;
     if (append->acks == -1 && partition_isr_size(partition) < partition_min_insync(partition))
         return ERROR_NOT_ENOUGH_REPLICAS;
-    return partition_open(partition, NULL);
+    return partition_open(partition);
 }
 
 /* True when the answer has to wait for the commit rule. */
@@ -154,20 +161,54 @@ void append_begin(struct partition *partition, struct partition_append *append)
     append->error = ERROR_NONE;
 }
 
+/* Into the queue, or among those that wait for the log. */
+static enum error admit(struct partition *partition, struct partition_append *append)
+{
+    enum error error = check_state(partition, append);
+    append->is_held =
+        error == ERROR_PENDING || (error == ERROR_NONE && !list_empty(&partition->queue.held));
+    append->log_start_offset = partition->log != NULL ? log_start_offset(partition->log) : -1;
+    if (!append->is_held)
+        return error == ERROR_NONE ? take(partition, append) : error;
+    if (append->marker != NULL) /* A guard may end before the marker is checked. */
+        guards_break(partition, append->marker->producer_id);
+    return queue_hold(partition, append);
+}
+
+static void timeout_start(struct partition_append *append)
+{
+    bool is_short = append->is_held && append->timeout_ms < HELD_MS_MIN;
+    if (append->timeout_ms >= 0 && append->acks != 0 && !list_empty(&append->link))
+        executor_timer_start(append->partition->table->options.executor, &append->timer,
+                             is_short ? HELD_MS_MIN : append->timeout_ms);
+}
+
+void appends_resume(struct partition *partition)
+{
+    struct list held;
+    enum error error = ERROR_NONE;
+    queue_take_held(partition, &held);
+    for (struct list *link; (link = list_take(&held)) != NULL;) {
+        struct partition_append *append = container_of(link, struct partition_append, link);
+        if (error != ERROR_STORAGE &&
+            !error_is_shortage(error)) /* Nothing is stored behind a gap. */
+            error = admit(partition, append);
+        if (error != ERROR_NONE)
+            append_complete(append, error);
+        else if (append->timeout_ms < HELD_MS_MIN)
+            timeout_start(append);
+    }
+}
+
 void partition_append(struct partition *partition, struct partition_append *append)
 {
     append_begin(partition, append);
-    enum error error = check_state(partition, append);
-    append->log_start_offset = partition->log != NULL ? log_start_offset(partition->log) : -1;
-    if (error == ERROR_NONE)
-        error = take(partition, append);
+    enum error error = admit(partition, append);
     if (error != ERROR_NONE) {
         append_complete(append, error);
         return;
     }
-    if (append->timeout_ms >= 0 && append->acks != 0 && !list_empty(&append->link))
-        executor_timer_start(partition->table->options.executor, &append->timer,
-                             append->timeout_ms);
+    timeout_start(append);
     queue_start(partition);
 }
 

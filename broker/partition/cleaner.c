@@ -40,8 +40,10 @@ static bool is_candidate(struct cleaner_choice *choice, struct partition *partit
         return false;
     if (partition->log != NULL)
         return true;
-    return choice->opened < OPENED_IN_A_LOOK && partition_has_log(partition) &&
-           ++choice->opened > 0 && partition_open(partition, NULL) == ERROR_NONE;
+    struct log_lookup *lookup = &choice->table->cleaner.lookup;
+    if (lookup->rounds == 0 && choice->opened < OPENED_IN_A_LOOK)
+        choice->opened += partition_await_stored(partition, lookup) == ERROR_PENDING;
+    return false;
 }
 
 static void choice_consider(void *context, struct partition *partition)
@@ -54,7 +56,8 @@ static void choice_consider(void *context, struct partition *partition)
     int64_t cleaned_offset = log_directory_cleaned_offset(
         table->options.directory, partition->topic->directory, partition->index);
     /* What cannot be read now is looked at again after the next backoff. */
-    if (log_cleanable(partition->log, cleaned_offset, choice->now_ms, &cleanable) != ERROR_NONE ||
+    if (log_cleanable(partition->log, cleaned_offset, choice->now_ms, &table->cleaner.lookup,
+                      &cleanable) != ERROR_NONE ||
         !log_cleanable_due(partition->log, &cleanable))
         return;
     double ratio =
@@ -134,15 +137,40 @@ static void cleaning_end(struct partition_table *table)
         executor_timer_start(executor, &cleaner->timer, 0);
 }
 
-static void piece_done(struct work *work)
+static void step_end(struct partition_table *table, bool goes_on)
 {
-    struct partition_table *table = container_of(work, struct partition_table, cleaner.work);
-    const struct partition *partition = table->cleaner.partition;
-    struct log *log = partition->deleted || partition->sync_failed ? NULL : partition->log;
-    if (log_cleaning_step(table->cleaner.cleaning, log))
+    if (goes_on)
         piece_next(table);
     else
         cleaning_end(table);
+}
+
+static enum error step_run(struct log_loan *loan, struct log *log)
+{
+    struct cleaner *cleaner = container_of(loan, struct cleaner, step);
+    cleaner->goes_on = log_cleaning_step(cleaner->cleaning, log);
+    return ERROR_NONE;
+}
+
+static void step_done(struct log_loan *loan, struct partition *partition, enum error error)
+{
+    struct cleaner *cleaner = container_of(loan, struct cleaner, step);
+    bool is_gone = error != ERROR_NONE || partition->deleted;
+    step_end(partition->table,
+             is_gone ? log_cleaning_step(cleaner->cleaning, NULL) : cleaner->goes_on);
+}
+
+static void piece_done(struct work *work)
+{
+    static const struct log_loan_kind step = {.run = step_run, .done = step_done};
+    struct cleaner *cleaner = container_of(work, struct cleaner, work);
+    struct partition *partition = cleaner->partition;
+    if (partition->deleted || partition->sync_failed)
+        step_end(partition->table, log_cleaning_step(cleaner->cleaning, NULL));
+    else if (partition->lent.log != NULL || log_cleaning_replaces(cleaner->cleaning))
+        loan_ask(partition, &cleaner->step, &step);
+    else
+        step_end(partition->table, log_cleaning_step(cleaner->cleaning, partition->log));
 }
 
 static bool cleaning_begin(struct partition_table *table, const struct cleaner_choice *choice)
@@ -155,7 +183,7 @@ static bool cleaning_begin(struct partition_table *table, const struct cleaner_c
         .now_ms = choice->now_ms,
     };
     if (log_cleaning_new(choice->partition->log, &choice->cleanable, &options,
-                         &cleaner->cleaning) != ERROR_NONE)
+                         &table->cleaner.lookup, &cleaner->cleaning) != ERROR_NONE)
         return false; /* Memory may be there the next time. */
     cleaner->partition = partition_ref(choice->partition);
     cleaner->bytes_read = 0;
@@ -174,6 +202,13 @@ static void backoff(struct partition_table *table)
                          wait_ms > BACKOFF_MS_MIN ? wait_ms : BACKOFF_MS_MIN);
 }
 
+static void cleaner_due(struct timer *timer);
+
+static void cleaner_looked_up(struct log_lookup *lookup)
+{
+    cleaner_due(&container_of(lookup, struct cleaner, lookup)->timer);
+}
+
 static void cleaner_due(struct timer *timer)
 {
     struct partition_table *table = container_of(timer, struct partition_table, cleaner.timer);
@@ -181,14 +216,22 @@ static void cleaner_due(struct timer *timer)
         piece_submit(table);
         return;
     }
-    if (!table->options.cleaner.enabled)
+    struct log_lookup *lookup = &table->cleaner.lookup;
+    if (!table->options.cleaner.enabled) {
+        log_lookup_end(lookup);
         return;
+    }
     struct executor *executor = table->options.executor;
     struct cleaner_choice choice = {.table = table,
                                     .now_ms = executor_wall_clock_ms(executor),
                                     .monotonic_ms = executor_monotonic_ms(executor)};
     partition_table_each(table, choice_consider, &choice);
-    if (choice.partition == NULL || !cleaning_begin(table, &choice))
+    bool begun = choice.partition != NULL && !log_lookup_is_pending(lookup) &&
+                 cleaning_begin(table, &choice);
+    if (log_lookup_wait(lookup, executor, cleaner_looked_up))
+        return;
+    log_lookup_end(lookup);
+    if (!begun)
         backoff(table);
 }
 
@@ -203,7 +246,8 @@ void partition_table_configure_cleaner(struct partition_table *table,
                                        const struct partition_cleaner_options *options)
 {
     table->options.cleaner = *options;
-    bool rests = table->cleaner.cleaning == NULL && !timer_running(&table->cleaner.timer);
+    bool rests = table->cleaner.cleaning == NULL && !timer_running(&table->cleaner.timer) &&
+                 !log_lookup_is_waiting(&table->cleaner.lookup);
     if (options->enabled && rests && !table->closing)
         backoff(table);
 }
@@ -212,6 +256,7 @@ void cleaner_stop(struct partition_table *table)
 {
     struct cleaner *cleaner = &table->cleaner;
     bool waits = timer_running(&cleaner->timer);
+    log_lookup_end(&cleaner->lookup);
     executor_timer_stop(table->options.executor, &cleaner->timer);
     if (cleaner->cleaning == NULL)
         return;

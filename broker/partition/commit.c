@@ -19,6 +19,46 @@ void partition_wake_waits(struct partition *partition)
     }
 }
 
+static enum error advance_begin(struct log_loan *loan)
+{
+    loan->partition->advance_start = loan->partition->leader_start;
+    return ERROR_NONE;
+}
+
+static enum error advance_run(struct log_loan *loan, struct log *log)
+{
+    log_visible_advance(log, loan->partition->lent.position.high_watermark);
+    return log_start_advance(log, loan->partition->advance_start);
+}
+
+/* After a read error the next high watermark tries again. */
+static void advance_done(struct log_loan *loan, struct partition *partition, enum error error)
+{
+    (void)loan;
+    partition->visible_lags = false;
+    if (partition->log == NULL || partition->deleted)
+        partition_resume(partition);
+    else if (error == ERROR_NONE &&
+             partition->advance_start > partition->lent.position.log_start_offset)
+        partition_tell(partition, PARTITION_NEWS_START);
+}
+
+void partition_advance(struct partition *partition)
+{
+    static const struct log_loan_kind kind = {
+        .begin = advance_begin, .run = advance_run, .done = advance_done};
+    struct log *log = partition->log;
+    if (log == NULL)
+        return; /* The end of the loan comes here again. */
+    if (log_visible_is_near(log, partition->high_watermark))
+        log_visible_advance(log, partition->high_watermark);
+    else
+        partition->visible_lags = true;
+    if (partition->advance.partition == NULL &&
+        (partition->visible_lags || partition->leader_start > log_start_offset(log)))
+        loan_ask(partition, &partition->advance, &kind);
+}
+
 /* Ends those of `waiting` that end at `offset` or below. */
 static void answer_up_to(struct list *waiting, int64_t offset)
 {
@@ -39,7 +79,7 @@ void partition_commit(struct partition *partition)
     ASSERT(votes <= log_end_offset(partition->log));
     if (votes > partition->high_watermark) {
         partition->high_watermark = votes;
-        log_visible_advance(partition->log, votes);
+        partition_advance(partition);
         partition_tell(partition, PARTITION_NEWS_HIGH_WATERMARK);
         partition_wake_waits(partition);
     }

@@ -24,7 +24,8 @@ int64_t partition_own_vote(const struct partition *partition)
 
 static int64_t own_end(const struct partition *partition)
 {
-    return partition->log == NULL ? 0 : log_end_offset(partition->log);
+    return partition->log == NULL ? loan_position(partition).end_offset
+                                  : log_end_offset(partition->log);
 }
 
 static int64_t vote_of(const struct partition *partition, const struct follower *follower)
@@ -209,7 +210,7 @@ int64_t partition_epoch_start(struct partition *partition)
     if (partition->epoch_start < 0 && !partition_has_log(partition))
         followers_epoch_begun(partition);
     else if (partition->epoch_start < 0)
-        (void)partition_open(partition, NULL); /* Which begins it. */
+        (void)partition_open(partition); /* Which begins it. */
     return partition->epoch_start;
 }
 
@@ -285,7 +286,7 @@ void partition_replica_each(struct partition *partition,
         .node_id = partition->table->options.node_id,
         .in_isr = true,
         .end_offset = end,
-        .log_start_offset = partition->log == NULL ? 0 : log_start_offset(partition->log),
+        .log_start_offset = loan_position(partition).log_start_offset,
         .caught_up_ms = now_ms,
     };
     if (partition->followers == NULL)
@@ -308,7 +309,7 @@ void partition_replica_each(struct partition *partition,
 int64_t partition_low_watermark(struct partition *partition)
 {
     struct partition_quorum *quorum = partition->table->options.quorum;
-    int64_t lowest = partition->log == NULL ? 0 : log_start_offset(partition->log);
+    int64_t lowest = loan_position(partition).log_start_offset;
     const struct followers *followers = partition->followers;
     for (uint32_t i = 0; followers != NULL && i < followers->count; i++) {
         const struct follower *follower = &followers->each[i];

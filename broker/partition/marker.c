@@ -66,7 +66,7 @@ bool partition_guard_begin(struct partition *partition, const struct batch_heade
     struct log_producer producer = {.current_transaction_start_offset = -1};
     guard->error = partition_check_leader(partition, -1);
     if (guard->error == ERROR_NONE)
-        guard->error = partition_open(partition, NULL);
+        guard->error = partition_open(partition);
     if (guard->error != ERROR_NONE ||
         queue_check_producer(partition, header, &duplicate, &error) != LOG_PRODUCER_APPEND)
         return false;

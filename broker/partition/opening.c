@@ -1,12 +1,37 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Opening a replica's log on first use, and what stands in the way: a directory of another topic of
- * that name, a directory that is gone, damage. */
+ * that name, a directory that is gone, damage.
+ *
+ *   first use --> the name is free --> old offsets are forgotten --> its turn --> log_open, outside
+ *                     ^                                                              |
+ *                     '------------------- set aside <--- another topic's directory -' */
 #include "partition/replica.h"
 
 #include "base/assertion.h"
+#include "base/memory.h"
 #include "base/report.h"
 
 #include <stdio.h>
+
+/* At a time: thousands of logs must not stand between the pool and its syncs. */
+enum { OPENINGS_MAX = 3 };
+
+struct opening {
+    struct list link;            /* In table->openings. */
+    struct partition *partition; /* Counted. */
+    struct checkpoint_wait wait;
+    struct directory_move move;
+    bool has_checkpointed;
+    bool met_stranger; /* The directory was another topic's. */
+    /* While `work` is under way the pool thread owns the rest. */
+    struct work work;
+    char directory[LOG_DIRECTORY_NAME_BYTES];
+    struct log_open_options options;
+    int64_t high_watermark;
+    struct log *log;
+    enum error error;
+    struct failure reason;
+};
 
 void partition_check(const struct partition *partition)
 {
@@ -18,18 +43,14 @@ void partition_check(const struct partition *partition)
 
 /* What was committed before is visible at once; the rest of what the log holds counts when the
  * commit rule says so, with durability fsync after a sync (belief 3). */
-static void take_up(struct partition *partition)
+static void take_up(struct partition *partition, const struct opening *opening)
 {
-    struct log *log = partition->log;
-    int64_t high_watermark = log_directory_high_watermark(
-        partition->table->options.directory, partition->topic->directory, partition->index);
-    if (high_watermark < log_start_offset(log))
-        high_watermark = log_start_offset(log);
-    if (high_watermark > log_end_offset(log))
-        high_watermark = log_end_offset(log);
-    partition->high_watermark = high_watermark;
+    struct log *log = opening->log;
+    partition->log = log;
+    partition->was_clean = false;
+    partition->nothing_stored = false;
+    partition->high_watermark = opening->high_watermark;
     partition->found_end = log_end_offset(log);
-    log_visible_advance(log, high_watermark);
 
     if (log_tail_cut_bytes(log) > 0)
         partition_report(partition, REPORT_WARNING, "tail_cut",
@@ -42,88 +63,11 @@ static void take_up(struct partition *partition)
         renewal_found(partition, &damage);
 }
 
-enum error directory_set_aside(struct partition_table *table, const char *directory,
-                               char ret_path[LOG_DIRECTORY_NAME_BYTES + 80])
-{
-    const struct partition_table_options *options = &table->options;
-    struct uuid unique = uuid_random(options->executor);
-    char unique_text[UUID_TEXT_BYTES];
-    uuid_to_text(&unique, unique_text);
-    (void)snprintf(ret_path, LOG_DIRECTORY_NAME_BYTES + 80, "%.200s.%s-stray", directory,
-                   unique_text);
-    return storage_rename(options->storage, directory, ret_path);
-}
-
-/* A deletion that a crash cut short, or a foreign directory: kept under another name, never mixed
- * (invariant 18). */
-static enum error set_aside(struct partition *partition, const char *directory)
-{
-    char path[LOG_DIRECTORY_NAME_BYTES + 80];
-    enum error error = directory_set_aside(partition->table, directory, path);
-    if (error == ERROR_NONE)
-        partition_report(
-            partition, REPORT_WARNING, "stray_directory",
-            "directory=%s renamed=%s reason=\"it belongs to a deleted topic of this name\" "
-            "lost=nothing do=\"remove the renamed directory when its records are not needed\"",
-            directory, path);
-    return error;
-}
-
-/* A partition of this name that is gone may have left offsets behind: of a deletion that a crash
- * cut short, or whose checkpoint failed. */
-static enum error forget_predecessor(struct partition *partition, struct failure *failure)
-{
-    struct log_directory *directory = partition->table->options.directory;
-    bool is_new =
-        log_directory_recovery_point(directory, partition->topic->directory, partition->index) < 0;
-    if (!is_new || !log_directory_owes(directory))
-        return ERROR_NONE;
-    enum error error = log_directory_checkpoint(directory);
-    return error == ERROR_NONE ? ERROR_NONE : failure_at(failure, error, "write the checkpoints");
-}
-
-static enum error open_log(struct partition *partition, const char *directory,
-                           struct failure *failure)
-{
-    const struct partition_table_options *options = &partition->table->options;
-    const char *topic = partition->topic->directory;
-    int64_t recovery_point =
-        log_directory_recovery_point(options->directory, topic, partition->index);
-    struct log_open_options open = {
-        .storage = options->storage,
-        .executor = options->executor,
-        .directory = directory,
-        .config = partition->topic->config.log,
-        .topic_id = partition->topic->id,
-        .create = recovery_point <= 0, /* One that held records must be there. */
-        .clean = partition->was_clean,
-        .recovery_point = recovery_point,
-        .leader_epoch = partition->leader_epoch,
-        .log_start_offset = log_directory_start_offset(options->directory, topic, partition->index),
-        .text_start = partition->text_start,
-        .text_left_out = partition->text_left_out,
-    };
-    enum error error = log_open(&open, &partition->log, failure);
-    if (error != ERROR_INCONSISTENT_TOPIC_ID)
-        return error;
-    *failure = (struct failure){0};
-    open.create = true;
-    open.clean = false;
-    open.recovery_point = -1;
-    open.log_start_offset = -1;
-    /* Before the directory moves: offsets without it are those of a log that was lost. */
-    log_directory_forget(options->directory, topic, partition->index);
-    error = forget_predecessor(partition, failure);
-    if (error == ERROR_NONE)
-        error = set_aside(partition, directory);
-    return error == ERROR_NONE ? log_open(&open, &partition->log, failure) : error;
-}
-
-static enum error go_offline(struct partition *partition, enum error error,
-                             const struct failure *reason, const char *directory)
+static void go_offline(struct partition *partition, enum error error, const struct failure *reason,
+                       const char *directory)
 {
     partition->role = PARTITION_OFFLINE;
-    partition->open_error = ERROR_STORAGE;
+
     if (error == ERROR_STORAGE) /* The records may be sound, or there is nowhere to copy them to. */
         partition->disk_failed = true;
     else
@@ -137,79 +81,265 @@ static enum error go_offline(struct partition *partition, enum error error,
                          ? error_advice(error)
                          : "nothing when another replica is in sync: it is copied from there; "
                            "otherwise restore the directory from a copy and restart the node");
-    isr_consider(partition);
-    return partition->open_error;
 }
 
-bool partition_is_open(struct partition *partition)
+static void opening_end(struct opening *opening, enum error error)
 {
-    return partition->log != NULL || partition->nothing_stored ||
-           partition->role == PARTITION_OFFLINE || partition->deleted;
+    struct partition *partition = opening->partition;
+    struct partition_table *table = partition->table;
+    memory_free(opening);
+    partition->opening = NULL;
+    partition->open_error = error;
+    partition->open_failure = error == ERROR_NONE ? 0 : ++table->open_failures;
+    table->openings_begun--;
+    table->works_under_way--;
+    if (error != ERROR_NONE)
+        queue_refuse(partition, error);
+    partition_resume(partition);
+    if (partition->role == PARTITION_OFFLINE || partition_is_damaged(partition))
+        isr_consider(partition);
+    partition_unref(partition);
 }
 
-bool partition_has_log(struct partition *partition)
+static enum error refusal_of(const struct partition *partition)
 {
-    const struct partition_table_options *options = &partition->table->options;
-    const char *topic = partition->topic->directory;
-    if (partition->log != NULL || partition->role == PARTITION_OFFLINE || partition->deleted)
-        return true;
-    if (partition->nothing_stored)
-        return false;
-    if (log_directory_recovery_point(options->directory, topic, partition->index) > 0)
-        return true;
-    char directory[LOG_DIRECTORY_NAME_BYTES];
-    log_directory_name(topic, partition->index, directory);
-    char path[LOG_DIRECTORY_NAME_BYTES + 32];
-    (void)snprintf(path, sizeof path, "%s/partition.metadata", directory);
-    struct storage_file *file;
-    enum error error = storage_open(options->storage, path, STORAGE_READ, &file);
-    if (error == ERROR_NONE)
-        storage_close(file);
-    partition->nothing_stored = error == ERROR_NOT_FOUND;
-    return !partition->nothing_stored;
-}
-
-enum error partition_open(struct partition *partition, struct failure *failure)
-{
-    if (storage_files_scarce(partition->table->options.storage))
-        upkeep_files_close(partition); /* Here, where nobody is in the middle of anything. */
-    if (partition->log != NULL)
-        return ERROR_NONE;
     if (partition->deleted)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     if (partition->role == PARTITION_OFFLINE)
-        return failure_at(failure, partition->open_error, "open %s-%d", partition->topic->name,
-                          (int)partition->index);
+        return ERROR_STORAGE;
+    return partition->table->closing ? ERROR_CLOSING : ERROR_NONE;
+}
 
-    if (queue_has_orphan(partition))
-        return failure_at(failure, ERROR_LEADER_NOT_AVAILABLE, "open %s-%d, whose predecessor ends",
-                          partition->topic->name, (int)partition->index);
+/* ---- on the pool ---- */
 
-    char directory[LOG_DIRECTORY_NAME_BYTES];
-    log_directory_name(partition->topic->directory, partition->index, directory);
-    struct failure reason = {0};
-    enum error error = forget_predecessor(partition, &reason);
-    bool transient = error != ERROR_NONE;
-    if (error == ERROR_NONE) {
-        error = open_log(partition, directory, &reason);
-        transient = error_is_shortage(error);
+static void opening_run(struct work *work)
+{
+    struct opening *opening = container_of(work, struct opening, work);
+    opening->reason = (struct failure){0};
+    if (opening->error == ERROR_NONE)
+        opening->error = log_open(&opening->options, &opening->log, &opening->reason);
+    if (opening->error != ERROR_NONE)
+        return;
+    if (opening->high_watermark < log_start_offset(opening->log))
+        opening->high_watermark = log_start_offset(opening->log);
+    if (opening->high_watermark > log_end_offset(opening->log))
+        opening->high_watermark = log_end_offset(opening->log);
+    log_visible_advance(opening->log, opening->high_watermark);
+}
+
+static void opening_prepare(struct opening *opening);
+static void openings_start(struct partition_table *table);
+
+static void opening_done(struct work *work)
+{
+    struct opening *opening = container_of(work, struct opening, work);
+    struct partition *partition = opening->partition;
+    struct partition_table *table = partition->table;
+    enum error error = opening->error;
+    table->openings_running--;
+    if (partition->deleted) {
+        log_discard(opening->log);
+        opening_end(opening, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    } else if (error == ERROR_INCONSISTENT_TOPIC_ID && !opening->met_stranger) {
+        opening->met_stranger = true;
+        opening_prepare(opening);
+    } else if (error == ERROR_NONE) {
+        take_up(partition, opening);
+        opening_end(opening, error);
+    } else if (error_is_shortage(error) || error == ERROR_CLOSING) {
+        opening_end(opening, error);
+    } else {
+        go_offline(partition, error, &opening->reason, opening->directory);
+        opening_end(opening, ERROR_STORAGE);
     }
-    if (error != ERROR_NONE && !transient)
-        error = go_offline(partition, error, &reason, directory);
-    if (error != ERROR_NONE) {
-        if (failure != NULL)
-            *failure = reason;
-        return error; /* A transient one is tried again on the next use. */
+    openings_start(table);
+}
+
+static void opening_submit(struct opening *opening)
+{
+    struct partition *partition = opening->partition;
+    const struct partition_table_options *options = &partition->table->options;
+    const char *topic = partition->topic->directory;
+    int64_t recovery_point =
+        log_directory_recovery_point(options->directory, topic, partition->index);
+    opening->options = (struct log_open_options){
+        .storage = options->storage,
+        .executor = options->executor,
+        .directory = opening->directory,
+        .config = partition->topic->config.log,
+        .topic_id = partition->topic->id,
+        .create = recovery_point <= 0, /* One that held records must be there. */
+        .clean = partition->was_clean,
+        .recovery_point = recovery_point,
+        .leader_epoch = partition->leader_epoch,
+        .log_start_offset = log_directory_start_offset(options->directory, topic, partition->index),
+        .text_start = partition->text_start,
+        .text_left_out = partition->text_left_out,
+    };
+    opening->high_watermark =
+        log_directory_high_watermark(options->directory, topic, partition->index);
+    /* A scan may take long on a sound disk; making a log does not. */
+    if (!partition_has_log(partition))
+        partition->queue.begun_ms = executor_monotonic_ms(options->executor);
+    opening->error = refusal_of(partition);
+    if (opening->error == ERROR_NONE)
+        opening->error = log_directory_note_present(options->directory, topic, partition->index);
+    if (storage_files_scarce(options->storage))
+        upkeep_files_close(partition);
+    opening->work = (struct work){.run = opening_run, .done = opening_done};
+    partition->table->openings_running++;
+    executor_work(options->executor, &opening->work);
+}
+
+static void openings_start(struct partition_table *table)
+{
+    while (table->openings_running < OPENINGS_MAX && !list_empty(&table->openings))
+        opening_submit(container_of(list_take(&table->openings), struct opening, link));
+}
+
+/* ---- before ---- */
+
+static void opening_waited(struct checkpoint_wait *wait, enum error error)
+{
+    struct opening *opening = container_of(wait, struct opening, wait);
+    if (error == ERROR_NONE)
+        opening_prepare(opening);
+    else
+        opening_end(opening, error);
+}
+
+static void aside_done(struct directory_move *move)
+{
+    struct opening *opening = container_of(move, struct opening, move);
+    struct partition *partition = opening->partition;
+    char from[MOVE_PATH_BYTES], to[MOVE_PATH_BYTES];
+    directory_move_paths(move, from, to);
+    if (move->error != ERROR_NONE && move->error != ERROR_NOT_FOUND) {
+        partition_report(partition, REPORT_ERROR, "set_aside_failed",
+                         "directory=%s error=\"%s\" lost=nothing do=\"%s\"", from,
+                         error_text(move->error), error_advice(move->error));
+        opening_end(opening, move->error);
+        return;
     }
+    if (move->error == ERROR_NONE && partition->aside_due) {
+        partition->aside = move->unique;
+        partition_report(
+            partition, REPORT_INFO, "begun_anew",
+            "leader=%d renamed=%s reason=\"its log was damaged; the old one is removed "
+            "once this one is in sync\"",
+            (int)partition->leader, to);
+    } else if (move->error == ERROR_NONE) {
+        partition_report(
+            partition, REPORT_WARNING, "stray_directory",
+            "directory=%s renamed=%s reason=\"it belongs to a deleted topic of this name\" "
+            "lost=nothing do=\"remove the renamed directory when its records are not needed\"",
+            from, to);
+    }
+    partition->aside_due = false;
+    opening_prepare(opening);
+}
+
+/* A damaged log, a deletion that a crash cut short, a foreign directory: kept under another name,
+ * never mixed with the new log (invariant 18). */
+static void aside_begin(struct opening *opening)
+{
+    struct partition *partition = opening->partition;
+    struct partition_table *table = partition->table;
     partition->was_clean = false;
-    partition->nothing_stored = false;
-    take_up(partition);
-    if (partition->role == PARTITION_LEADER && partition->epoch_start < 0)
-        followers_epoch_begun(partition);
-    partition_commit(partition);
-    partition_sync_vote(partition); /* Of a follower, too: nothing more may come for long. */
-    partition_check(partition);
-    if (partition_is_damaged(partition))
-        isr_consider(partition);
-    return ERROR_NONE;
+    log_directory_forget(table->options.directory, partition->topic->directory, partition->index);
+    opening->move = (struct directory_move){.kind = MOVE_ASIDE,
+                                            .topic = partition->topic->directory,
+                                            .index = partition->index,
+                                            .unique = uuid_random(table->options.executor),
+                                            .done = aside_done};
+    directory_move(table, &opening->move);
+}
+
+/* A partition of this name that is gone may have left offsets in the checkpoint files. */
+static bool predecessor_is_remembered(const struct partition *partition)
+{
+    const struct log_directory *directory = partition->table->options.directory;
+    return log_directory_owes(directory) &&
+           log_directory_recovery_point(directory, partition->topic->directory, partition->index) <
+               0;
+}
+
+static void opening_prepare(struct opening *opening)
+{
+    struct partition *partition = opening->partition;
+    struct partition_table *table = partition->table;
+    if (refusal_of(partition) != ERROR_NONE) {
+        opening_end(opening, refusal_of(partition));
+    } else if (directory_name_await(partition, &opening->wait, opening_waited)) {
+        return;
+    } else if (partition->aside_due || (opening->met_stranger && opening->move.done == NULL)) {
+        aside_begin(opening);
+    } else if (!opening->has_checkpointed && predecessor_is_remembered(partition)) {
+        opening->has_checkpointed = true;
+        checkpoint_await(table, &opening->wait, opening_waited);
+    } else {
+        list_push(&table->openings, &opening->link);
+        openings_start(table);
+    }
+}
+
+/* ---- first use ---- */
+
+bool partition_has_log(struct partition *partition)
+{
+    const struct log_directory *directory = partition->table->options.directory;
+    const char *topic = partition->topic->directory;
+    if (partition->log != NULL || partition->lent.log != NULL ||
+        partition->role == PARTITION_OFFLINE || partition->deleted)
+        return true;
+    if (!partition->nothing_stored)
+        partition->nothing_stored =
+            !log_directory_is_present(directory, topic, partition->index) &&
+            log_directory_recovery_point(directory, topic, partition->index) <= 0;
+    return !partition->nothing_stored;
+}
+
+enum error partition_open(struct partition *partition)
+{
+    struct partition_table *table = partition->table;
+    if (storage_files_scarce(table->options.storage))
+        upkeep_files_close(partition); /* Here, where nobody is in the middle of anything. */
+    if (partition->log != NULL && !partition->visible_lags)
+        return ERROR_NONE;
+    if (refusal_of(partition) != ERROR_NONE)
+        return refusal_of(partition);
+    if (partition->visible_lags || queue_is_busy(partition))
+        return ERROR_PENDING;
+
+    struct opening *opening = memory_allocate(sizeof *opening);
+    if (opening == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    opening->partition = partition_ref(partition);
+    log_directory_name(partition->topic->directory, partition->index, opening->directory);
+    partition->opening = opening;
+    partition->queue.begun_ms = INT64_MAX;
+    table->openings_begun++;
+    table->works_under_way++;
+    opening_prepare(opening);
+    return ERROR_PENDING;
+}
+
+enum error partition_await(struct partition *partition, struct log_lookup *lookup)
+{
+    /* A failure is told to all who waited for it. Only a new request tries again. */
+    if (lookup != NULL && lookup->since != 0 && partition->open_failure > lookup->since)
+        return partition->open_error;
+    enum error error = partition_open(partition);
+    if (error != ERROR_PENDING || lookup == NULL)
+        return error;
+    ASSERT(!log_lookup_is_waiting(lookup));
+    lookup->awaited = &partition->lookups;
+    if (lookup->since == 0)
+        lookup->since = partition->table->open_failures;
+    return error;
+}
+
+enum error partition_await_stored(struct partition *partition, struct log_lookup *lookup)
+{
+    return partition_has_log(partition) ? partition_await(partition, lookup) : ERROR_NONE;
 }

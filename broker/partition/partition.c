@@ -36,6 +36,8 @@ void partition_close_log(struct partition *partition, bool clean)
 void partition_discard_log(struct partition *partition)
 {
     ASSERT(partition->deleted);
+    if (!queue_is_busy(partition))
+        directory_move_release(partition->table, &partition->removal);
     if (partition->syncing || queue_is_busy(partition))
         return; /* Whichever ends last comes here again. */
     log_discard(partition->log);
@@ -54,14 +56,14 @@ void partition_finish_log(struct partition *partition)
 /* A follower may hear late of the high watermark while nobody reads or waits there. */
 static void await_high_watermark(struct partition *partition)
 {
-    if (partition->role == PARTITION_FOLLOWER && partition->log != NULL &&
-        partition->high_watermark < log_end_offset(partition->log))
+    if (partition->role == PARTITION_FOLLOWER &&
+        partition->high_watermark < loan_position(partition).end_offset)
         partition_tell(partition, PARTITION_NEWS_AWAITED);
 }
 
 enum error partition_log(struct partition *partition, struct log **ret_log)
 {
-    enum error error = partition_open(partition, NULL);
+    enum error error = partition_open(partition);
     if (error != ERROR_NONE)
         return error;
     *ret_log = partition->log;
@@ -72,8 +74,11 @@ enum error partition_log(struct partition *partition, struct log **ret_log)
 bool partition_is_settled(struct partition *partition)
 {
     struct log *log;
-    if (!partition_has_log(partition) || partition_log(partition, &log) != ERROR_NONE)
+    if (!partition_has_log(partition))
         return true;
+    enum error error = partition_log(partition, &log);
+    if (error != ERROR_NONE)
+        return error != ERROR_PENDING;
     int64_t found =
         partition->found_end < log_end_offset(log) ? partition->found_end : log_end_offset(log);
     if (partition->high_watermark >= found || partition_damage(partition) >= 0 ||
@@ -101,7 +106,7 @@ enum error partition_check_leader(const struct partition *partition, int32_t cur
 
 enum error partition_offsets(struct partition *partition, struct partition_offsets *ret_offsets)
 {
-    enum error error = partition_open(partition, NULL);
+    enum error error = partition_open(partition);
     if (error != ERROR_NONE)
         return error;
     *ret_offsets = (struct partition_offsets){
@@ -118,11 +123,12 @@ void partition_glance(const struct partition *partition, struct partition_glance
 {
     const struct log_directory *directory = partition->table->options.directory;
     const char *topic = partition->topic->directory;
-    if (partition->log != NULL) {
-        *ret_glance =
-            (struct partition_glance){.log_start_offset = log_start_offset(partition->log),
-                                      .high_watermark = partition->high_watermark,
-                                      .size_bytes = log_size_bytes(partition->log)};
+    if (partition->log != NULL || partition->lent.log != NULL) {
+        *ret_glance = (struct partition_glance){
+            .log_start_offset = loan_position(partition).log_start_offset,
+            .high_watermark = partition->high_watermark,
+            .size_bytes = partition->log != NULL ? log_size_bytes(partition->log)
+                                                 : partition->lent.size_bytes};
         return;
     }
     int64_t start = log_directory_start_offset(directory, topic, partition->index);
@@ -137,21 +143,23 @@ void partition_glance(const struct partition *partition, struct partition_glance
 
 enum error partition_is_durable(struct partition *partition, int64_t offset, bool *ret_durable)
 {
-    enum error error = partition_open(partition, NULL);
-    if (error == ERROR_NONE)
-        *ret_durable =
-            partition->high_watermark >= offset && log_synced_offset(partition->log) >= offset;
-    return error;
+    enum error error = partition_open(partition);
+    *ret_durable = error == ERROR_NONE && partition->high_watermark >= offset &&
+                   log_synced_offset(partition->log) >= offset;
+    return error == ERROR_PENDING ? ERROR_NONE : error;
 }
 
 enum error partition_read_local(struct partition *partition, int64_t offset, size_t max_bytes,
                                 bool at_least_one, enum partition_isolation isolation,
-                                struct log_slice *ret_slice, struct partition_offsets *ret_offsets)
+                                struct log_lookup *lookup, struct log_slice *ret_slice,
+                                struct partition_offsets *ret_offsets)
 {
     enum log_read_limit limit =
         isolation == PARTITION_READ_COMMITTED ? LOG_READ_STABLE : LOG_READ_VISIBLE;
     struct partition_offsets offsets;
-    enum error error = partition_offsets(partition, &offsets);
+    enum error error = partition_await(partition, lookup);
+    if (error == ERROR_NONE)
+        error = partition_offsets(partition, &offsets);
     if (error != ERROR_NONE)
         return error;
     if (offset < offsets.log_start_offset || offset > offsets.log_end_offset)
@@ -159,7 +167,7 @@ enum error partition_read_local(struct partition *partition, int64_t offset, siz
 
     struct log_slice slice = {0};
     if (offset < offsets.high_watermark)
-        error = log_read(partition->log, offset, max_bytes, at_least_one, limit, &slice);
+        error = log_read(partition->log, offset, max_bytes, at_least_one, limit, lookup, &slice);
     if (error == ERROR_CORRUPT_MESSAGE)
         partition_suspect(partition, offset, 1);
     if (error != ERROR_NONE)
@@ -171,13 +179,14 @@ enum error partition_read_local(struct partition *partition, int64_t offset, siz
 
 enum error partition_read(struct partition *partition, int32_t current_leader_epoch, int64_t offset,
                           size_t max_bytes, bool at_least_one, enum partition_isolation isolation,
-                          struct log_slice *ret_slice, struct partition_offsets *ret_offsets)
+                          struct log_lookup *lookup, struct log_slice *ret_slice,
+                          struct partition_offsets *ret_offsets)
 {
     enum error error = partition_check_leader(partition, current_leader_epoch);
     if (error != ERROR_NONE)
         return error;
-    return partition_read_local(partition, offset, max_bytes, at_least_one, isolation, ret_slice,
-                                ret_offsets);
+    return partition_read_local(partition, offset, max_bytes, at_least_one, isolation, lookup,
+                                ret_slice, ret_offsets);
 }
 
 void partition_wait_add(struct partition *partition, struct partition_wait *wait)
@@ -193,32 +202,6 @@ void partition_wait_remove(struct partition_wait *wait)
     if (wait->posted)
         list_remove(&wait->task.link);
     wait->posted = false;
-}
-
-enum error partition_delete_records(struct partition *partition, int64_t offset,
-                                    int64_t *ret_low_watermark)
-{
-    enum error error = partition_check_leader(partition, -1);
-    if (error == ERROR_NONE)
-        error = partition_open(partition, NULL);
-    if (error != ERROR_NONE)
-        return error;
-    if (offset == -1)
-        offset = partition->high_watermark;
-    if (offset < 0 || offset > partition->high_watermark)
-        return ERROR_OFFSET_OUT_OF_RANGE;
-    if (offset > log_start_offset(partition->log))
-        error = log_start_advance(partition->log, offset);
-    /* Also when the log starts there already: what should have kept that may have failed. */
-    if (error == ERROR_NONE)
-        error = partition_note_checkpoint(partition);
-    if (error == ERROR_NONE)
-        error = log_directory_checkpoint(partition->table->options.directory);
-    if (error != ERROR_NONE)
-        return error;
-    partition_tell(partition, PARTITION_NEWS_START);
-    *ret_low_watermark = log_start_offset(partition->log);
-    return ERROR_NONE;
 }
 
 enum partition_role partition_role(const struct partition *partition)

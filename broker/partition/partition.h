@@ -6,7 +6,9 @@
  * topic id)
  *
  * Inside the monitor. The log is opened on first use after a clean stop (LOADING costs nothing), so
- * 10,000 idle partitions cost a start nothing.
+ * 10,000 idle partitions cost a start nothing. A pool thread opens it, and borrows it again for
+ * work that blocks. Meanwhile appends wait, and calls that need the log answer PENDING:
+ * partition_await.
  *
  * Numbered beliefs (replication.md has the cluster's): 1. log start <= high watermark <= log
  * end. 2. The high watermark never goes back while this node leads one epoch. 3. With durability
@@ -20,6 +22,7 @@
 #include "base/buffer.h"
 #include "log/directory.h"
 #include "log/log.h"
+#include "partition/disk_work.h"
 #include "record/codec.h"
 
 struct partition;
@@ -91,7 +94,8 @@ struct partition_append {
     bool is_stored; /* Copied from a log: what Produce does not take. */
     bool keeps_offsets;
     int64_t end_expected;
-    int8_t acks; /* 0, 1, -1. */
+    bool is_held; /* The room's own: it waits for the log. */
+    int8_t acks;  /* 0, 1, -1. */
     int32_t
         timeout_ms; /* acks=-1: then REQUEST_TIMED_OUT; the record may still become committed. */
     struct timer timer;
@@ -106,10 +110,10 @@ struct partition_append {
 };
 
 /* Checks leadership, min.insync.replicas and producer state, and queues the batch for the log:
- * append->error says at once whether that was refused. A write that fails refuses all that wait
- * behind it too. Completes acks 0 and 1 when the batch is in the log, acks -1 (and, with durability
- * fsync, acks 1 too: the record counts once it is on stable storage here) when the commit rule
- * holds. */
+ * append->error says at once whether that was refused, if the log is there. A write that fails
+ * refuses all that wait behind it too. Completes acks 0 and 1 when the batch is in the log, acks -1
+ * (and, with durability fsync, acks 1 too: the record counts once it is on stable storage here)
+ * when the commit rule holds. */
 void partition_append(struct partition *partition, struct partition_append *append);
 
 /* Gives up waiting (an interrupted queue); done comes with INTERRUPTED unless it already
@@ -181,12 +185,14 @@ enum partition_isolation { PARTITION_READ_UNCOMMITTED = 0, PARTITION_READ_COMMIT
  * slice is released with log_slice_release. */
 enum error partition_read(struct partition *partition, int32_t current_leader_epoch, int64_t offset,
                           size_t max_bytes, bool at_least_one, enum partition_isolation isolation,
-                          struct log_slice *ret_slice, struct partition_offsets *ret_offsets);
+                          struct log_lookup *lookup, struct log_slice *ret_slice,
+                          struct partition_offsets *ret_offsets);
 
 /* The same in any role, for files: what this node knows to be committed. No epoch is compared. */
 enum error partition_read_local(struct partition *partition, int64_t offset, size_t max_bytes,
                                 bool at_least_one, enum partition_isolation isolation,
-                                struct log_slice *ret_slice, struct partition_offsets *ret_offsets);
+                                struct log_lookup *lookup, struct log_slice *ret_slice,
+                                struct partition_offsets *ret_offsets);
 
 enum error partition_offsets(struct partition *partition, struct partition_offsets *ret_offsets);
 
@@ -232,11 +238,14 @@ struct partition_glance {
 };
 void partition_glance(const struct partition *partition, struct partition_glance *ret_glance);
 
-/* False: the first use has to open it, which reads files. True where there is none to open. */
-bool partition_is_open(struct partition *partition);
+/* NONE: the log is there until the monitor is left, or the replica is told to append or truncate.
+ * PENDING: `lookup` can wait for it; waits (partition_wait) wake then too. */
+enum error partition_await(struct partition *partition, struct log_lookup *lookup);
+/* The same, but NONE where nothing was ever stored: no log is made. */
+enum error partition_await_stored(struct partition *partition, struct log_lookup *lookup);
 
 /* False while nothing was ever stored: looking at such a partition (stat, listings) need not make
- * its log, which costs several syncs. Costs an open(2) while the log is not open. */
+ * its log, which costs several syncs.  */
 bool partition_has_log(struct partition *partition);
 
 /* False after a start until it is known which of the records found in the log are committed: the
@@ -247,12 +256,8 @@ bool partition_is_settled(struct partition *partition);
  * leader for the high watermark then, if it has more records than it knows to be committed. */
 enum error partition_log(struct partition *partition, struct log **ret_log);
 
-/* Moves the log start to `offset` (-1: the high watermark) and checkpoints it. */
-enum error partition_delete_records(struct partition *partition, int64_t offset,
-                                    int64_t *ret_low_watermark);
-
 /* Somebody met a batch that is not sound at `offset` or within `bytes` behind it: whether that is
- * this node's disk is looked at (blocks). If so the replica gives its place to another that has the
+ * this node's disk is looked at soon. If so the replica gives its place to another that has the
  * records, and begins anew. */
 void partition_suspect(struct partition *partition, int64_t offset, size_t bytes);
 
@@ -329,7 +334,8 @@ bool partition_in_isr(const struct partition *partition, int32_t node_id);
  * logs part. */
 enum error partition_read_replica(struct partition *partition, int32_t leader_epoch,
                                   int32_t last_fetched_epoch, int64_t offset, size_t max_bytes,
-                                  bool at_least_one, struct log_slice *ret_slice,
+                                  bool at_least_one, struct log_lookup *lookup,
+                                  struct log_slice *ret_slice,
                                   struct partition_offsets *ret_offsets,
                                   struct partition_divergence *ret_divergence);
 
@@ -380,6 +386,7 @@ struct partition_replica_append {
     struct task task;
     struct partition *partition;
     int32_t leader_epoch;
+    struct log_lookup lookup;
     const struct partition_batches *batches;
     uint32_t next; /* Of the batches: those before it are in the log. */
     enum error error;
@@ -422,6 +429,11 @@ struct partition_truncation {
     enum error error;
     void (*done)(struct partition_truncation *truncation);
     void *context;
+    /* The room's own. */
+    const struct log_loan_kind *kind;
+    struct log_lookup lookup;
+    struct log_loan loan;
+    struct checkpoint_wait checkpoint;
 };
 
 /* As follower of `leader_epoch`: cuts what the leader's answer says is not in its log: nothing of
@@ -548,7 +560,7 @@ void partition_table_full(struct partition_table *table, bool full);
 /* By the flag and by the clock. */
 bool partition_table_is_leased(const struct partition_table *table);
 
-/* Deletes the replica and its files (renamed at once, removed soon). */
+/* Deletes the replica and its files (renamed and removed on the pool). */
 void partition_remove(struct partition *partition);
 /* The same by name; nothing happens when there is none. */
 void partition_table_remove(struct partition_table *table, const char *topic, int32_t index);
@@ -568,13 +580,12 @@ void partition_table_each(struct partition_table *table,
 
 /* After a clean stop, once all partitions there should be are assigned: ends deletions that were
  * begun, and names directories of no known topic, which stay as they are. */
-enum error partition_table_sort(struct partition_table *table);
+void partition_table_sort(struct partition_table *table);
 
 /* After an unclean stop, once all partitions there should be are assigned and before the port
  * answers: ends deletions that the stop cut short, sets aside directories of no known topic, and
  * opens every log there is. Reports failures; one bad partition does not stop the rest. False: that
- * is not all, and partition_table_recover_on goes on with it until it answers true, so that others
- * get into the monitor in between. */
+ * is under way, until partition_table_recover_on answers true. */
 bool partition_table_recover(struct partition_table *table);
 bool partition_table_recover_on(struct partition_table *table);
 

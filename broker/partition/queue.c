@@ -28,7 +28,8 @@ void queue_init(struct log_queue *queue)
     list_init(&queue->waiting);
     list_init(&queue->running);
     list_init(&queue->behind);
-    list_init(&queue->orphan_link);
+    list_init(&queue->held);
+    list_init(&queue->loans);
     producer_state_init(&queue->producers);
 }
 
@@ -44,7 +45,8 @@ static struct partition *partition_of(struct log_queue *queue)
 
 bool queue_is_busy(const struct partition *partition)
 {
-    return partition->queue.write != NULL;
+    return partition->queue.write != NULL || partition->lent.log != NULL ||
+           partition->opening != NULL;
 }
 
 /* ---- the queue ---- */
@@ -158,12 +160,43 @@ static enum error bytes_hold(const struct partition_append *append, struct queue
     return ERROR_NONE;
 }
 
+static bool has_room(const struct partition *partition, size_t size)
+{
+    size_t bytes = partition->queue.bytes + partition->queue.held_bytes;
+    return bytes == 0 || (bytes + size <= QUEUE_BYTES_MAX &&
+                          partition->table->queued_bytes + size <= QUEUES_BYTES_MAX);
+}
+
+enum error queue_hold(struct partition *partition, struct partition_append *append)
+{
+    if (!has_room(partition, append->size))
+        return ERROR_STORAGE;
+    list_push(&partition->queue.held, &append->link);
+    partition->queue.held_bytes += append->size;
+    partition->table->queued_bytes += append->size;
+    return ERROR_NONE;
+}
+
+void queue_take_held(struct partition *partition, struct list *ret_held)
+{
+    list_move(&partition->queue.held, ret_held);
+    partition->table->queued_bytes -= partition->queue.held_bytes;
+    partition->queue.held_bytes = 0;
+}
+
+void queue_refuse_held(struct partition *partition, enum error error)
+{
+    struct list held;
+    queue_take_held(partition, &held);
+    while (!list_empty(&held))
+        append_complete(container_of(held.next, struct partition_append, link), error);
+}
+
 enum error queue_add(struct partition *partition, struct partition_append *append)
 {
     struct log_queue *queue = &partition->queue;
-    uint64_t *total_bytes = &partition->table->queued_bytes;
-    if (queue->bytes > 0 && (queue->bytes + append->size > QUEUE_BYTES_MAX ||
-                             *total_bytes + append->size > QUEUES_BYTES_MAX))
+
+    if (!has_room(partition, append->size))
         return ERROR_STORAGE;
     struct queued_batch *batch = memory_allocate(sizeof *batch);
     if (batch == NULL)
@@ -186,7 +219,7 @@ enum error queue_add(struct partition *partition, struct partition_append *appen
     list_push(&batch->appends, &append->link);
     list_push(&queue->waiting, &batch->link);
     queue->bytes += append->size;
-    *total_bytes += append->size;
+    partition->table->queued_bytes += append->size;
     return ERROR_NONE;
 }
 
@@ -224,12 +257,6 @@ static void batches_joined(struct partition *partition)
     }
 }
 
-static void orphan_end(struct partition *partition)
-{
-    list_remove(&partition->queue.orphan_link);
-    partition_discard_log(partition);
-}
-
 static void write_done(struct work *work)
 {
     struct log_queue *queue = container_of(work, struct log_queue, work);
@@ -253,7 +280,7 @@ static void write_done(struct work *work)
     if (replica != NULL)
         replica_append_written(replica, queue->count, error);
     if (partition->deleted)
-        orphan_end(partition);
+        partition_discard_log(partition);
     queue_start(partition);
     partition_unref(partition);
 }
@@ -343,7 +370,7 @@ static void turn_end(struct partition *partition)
     partition->table->works_under_way--;
     behind_post(partition);
     if (partition->deleted)
-        orphan_end(partition);
+        partition_discard_log(partition);
     queue_start(partition);
     partition_unref(partition);
 }
@@ -378,7 +405,7 @@ static bool trim_begin(struct partition *partition)
 void queue_trim(struct partition *partition)
 {
     partition->queue.trim_due = true;
-    if (partition->queue.write == NULL)
+    if (!queue_is_busy(partition))
         (void)trim_begin(partition);
 }
 
@@ -387,7 +414,8 @@ void queue_trim(struct partition *partition)
 void queue_start(struct partition *partition)
 {
     struct log_queue *queue = &partition->queue;
-    if (queue->write != NULL || (queue->trim_due && trim_begin(partition)))
+    if (queue_is_busy(partition) || loan_next(partition) ||
+        (queue->trim_due && trim_begin(partition)))
         return;
     if (!list_empty(&queue->waiting)) {
         enum error error = write_waiting(partition);
@@ -405,6 +433,7 @@ void queue_start(struct partition *partition)
 void queue_refuse(struct partition *partition, enum error error)
 {
     batches_refuse(&partition->queue, &partition->queue.waiting, error);
+    queue_refuse_held(partition, error);
     if (partition->queue.write == NULL)
         producer_state_clear(&partition->queue.producers);
 }
@@ -420,22 +449,8 @@ void queue_revoke(struct partition *partition, enum error error)
 
 void queue_behind(struct partition *partition, struct task *task)
 {
-    if (partition->queue.write == NULL)
+    if (!queue_is_busy(partition))
         executor_post(partition->table->options.executor, task);
     else
         list_push(&partition->queue.behind, &task->link);
-}
-
-/* The files of a deleted partition are made and written by name: until that has ended none of the
- * same name is opened. */
-bool queue_has_orphan(const struct partition *partition)
-{
-    list_for_each(link, &partition->table->orphans)
-    {
-        const struct partition *orphan = container_of(link, struct partition, queue.orphan_link);
-        if (orphan->index == partition->index &&
-            strcmp(orphan->topic->directory, partition->topic->directory) == 0)
-            return true;
-    }
-    return false;
 }

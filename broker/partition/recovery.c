@@ -3,6 +3,7 @@
  * then every log. */
 #include "partition/replica.h"
 
+#include "base/memory.h"
 #include "base/report.h"
 
 #include <stdarg.h>
@@ -10,8 +11,7 @@
 
 enum {
     /* Leaves time for the first syncs of what was recovered. */
-    RECOVERED_CHECKPOINT_MS = 1000,
-    OPENED_IN_A_TURN = 64
+    RECOVERED_CHECKPOINT_MS = 1000
 };
 
 struct owner_search {
@@ -56,9 +56,11 @@ static void report_stray(struct partition_table *table, const char *topic, int32
     reporter->report(reporter, REPORT_WARNING, "stray_directory", topic, index, detail);
 }
 
-static void stray_found(void *context, const char *topic, int32_t index, const char *name)
+static void stray_found(void *context, const char *topic, int32_t index)
 {
     struct partition_table *table = context;
+    char name[LOG_DIRECTORY_NAME_BYTES];
+    log_directory_name(topic, index, name);
     if (!is_known(table, topic, index))
         report_stray(table, topic, index,
                      "directory=%s reason=\"no topic owns it\" lost=nothing do=\"remove it when "
@@ -66,48 +68,63 @@ static void stray_found(void *context, const char *topic, int32_t index, const c
                      name);
 }
 
-static void stray_set_aside(void *context, const char *topic, int32_t index, const char *name)
+struct stray {
+    struct directory_move move;
+    struct partition_table *table;
+    char topic[];
+};
+
+static void stray_moved(struct directory_move *move)
+{
+    struct stray *stray = container_of(move, struct stray, move);
+    char from[MOVE_PATH_BYTES], to[MOVE_PATH_BYTES];
+    directory_move_paths(move, from, to);
+    if (move->error != ERROR_NOT_FOUND)
+        report_stray(
+            stray->table, move->topic, move->index,
+            "directory=%s renamed=%s error=\"%s\" reason=\"its topic is deleted or unknown\" "
+            "lost=nothing do=\"remove it when nobody misses it\"",
+            from, to, error_text(move->error));
+    memory_free(stray);
+}
+
+static void stray_set_aside(void *context, const char *topic, int32_t index)
 {
     struct partition_table *table = context;
     if (is_known(table, topic, index))
         return;
-    char path[LOG_DIRECTORY_NAME_BYTES + 80];
-    enum error error = directory_set_aside(table, name, path);
-    report_stray(table, topic, index,
-                 "directory=%s renamed=%s error=\"%s\" reason=\"its topic is deleted or unknown\" "
-                 "lost=nothing do=\"remove it when nobody misses it\"",
-                 name, path, error_text(error));
-}
-
-/* Not a partition's: the quorum's, or somebody else's. */
-static void other_found(void *context, const char *name)
-{
-    (void)context;
-    (void)name;
+    size_t size = strlen(topic) + 1;
+    struct stray *stray = memory_allocate(sizeof *stray + size);
+    if (stray == NULL) {
+        stray_found(table, topic, index);
+        return;
+    }
+    stray->table = table;
+    stray->move = (struct directory_move){.kind = MOVE_ASIDE,
+                                          .topic = memcpy(stray->topic, topic, size),
+                                          .index = index,
+                                          .unique = uuid_random(table->options.executor),
+                                          .done = stray_moved};
+    directory_move(table, &stray->move);
 }
 
 /* What holds nothing has no log, and needs none. */
 static void open_one(void *context, struct partition *partition)
 {
-    uint32_t *looked_at = context;
-    if (partition->recovered || *looked_at == OPENED_IN_A_TURN)
-        return;
-    partition->recovered = true;
-    ++*looked_at;
-    if (partition_has_log(partition))
-        (void)partition_open(partition, NULL); /* Reported there; the others go on. */
+    (void)context;
+    (void)partition_await_stored(partition, NULL); /* Reported there; the others go on. */
 }
 
-enum error partition_table_sort(struct partition_table *table)
+void partition_table_sort(struct partition_table *table)
 {
-    return log_directory_each(table->options.directory, stray_found, other_found, table);
+    log_directory_each_present(table->options.directory, stray_found, table);
+    if (log_directory_had_deleted(table->options.directory))
+        directory_sweep(table);
 }
 
 bool partition_table_recover_on(struct partition_table *table)
 {
-    uint32_t looked_at = 0;
-    partition_table_each(table, open_one, &looked_at);
-    if (looked_at == OPENED_IN_A_TURN)
+    if (table->openings_begun > 0 || table->writer.is_due || table->writer.is_running)
         return false;
     /* What was read again need not be read a third time, should the node go down once more. */
     executor_timer_start(table->options.executor, &table->checkpoint_timer,
@@ -118,11 +135,13 @@ bool partition_table_recover_on(struct partition_table *table)
 bool partition_table_recover(struct partition_table *table)
 {
     log_directory_retain(table->options.directory, is_known, table);
-    /* What cannot be listed or removed now is met again by the next start. */
-    (void)log_directory_each(table->options.directory, stray_set_aside, other_found, table);
+    log_directory_each_present(table->options.directory, stray_set_aside, table);
+    if (log_directory_had_deleted(table->options.directory))
+        directory_sweep(table);
     /* Now: a topic of a deleted one's name that holds nothing, and so has no log, would be taken
      * for one whose log is lost. */
     if (log_directory_owes(table->options.directory))
-        (void)log_directory_checkpoint(table->options.directory);
+        checkpoint_ask(table);
+    partition_table_each(table, open_one, NULL);
     return partition_table_recover_on(table);
 }

@@ -16,8 +16,6 @@
 #include "base/assertion.h"
 #include "base/report.h"
 
-#include <stdio.h>
-
 /* A leader whose disk failed, and who leads again, handed on to one no better off, or to one that
  * is gone. Two such would hand the partition to each other without end. */
 enum { YIELD_REST_MS = 10000 };
@@ -27,7 +25,7 @@ bool partition_is_damaged(const struct partition *partition)
     if (partition->damage.offset < 0)
         return false;
     /* Or retention, or a deletion of records, has taken it away. */
-    return partition->log == NULL || partition->damage.offset >= log_start_offset(partition->log);
+    return partition->damage.offset >= loan_position(partition).log_start_offset;
 }
 
 bool partition_disk_fails(const struct partition *partition)
@@ -43,6 +41,7 @@ int64_t partition_damage(const struct partition *partition)
 void renewal_found(struct partition *partition, const struct log_damage *damage)
 {
     partition->damage = *damage;
+    partition->damage_stored = false;
     partition_report(partition, REPORT_ERROR, "log_damaged",
                      "offset=%lld segment=%lld position=%llu lost=\"nothing that another replica "
                      "has\" do=\"check the disk; the partition is copied from a replica in sync; "
@@ -51,36 +50,118 @@ void renewal_found(struct partition *partition, const struct log_damage *damage)
                      (unsigned long long)damage->position);
 }
 
+/* ---- looking for damage, and storing where it is ---- */
+
+/* One of a partition at a time. */
+struct inspection {
+    struct partition *partition; /* Counted. */
+    struct log_loan loan;
+    struct checkpoint_wait checkpoint;
+    int64_t offset;
+    size_t bytes;
+    struct log_damage damage;
+};
+
+static struct inspection *inspection_of(struct log_loan *loan)
+{
+    return container_of(loan, struct inspection, loan);
+}
+
+/* NULL: another is under way, or there is no memory. */
+static struct inspection *inspection_begin(struct partition *partition,
+                                           const struct log_loan_kind *kind)
+{
+    struct inspection *inspection =
+        partition->inspecting ? NULL : memory_allocate(sizeof *inspection);
+    if (inspection == NULL)
+        return NULL;
+    partition->inspecting = true;
+    inspection->partition = partition_ref(partition);
+    inspection->damage = partition->damage;
+    loan_ask(partition, &inspection->loan, kind);
+    return inspection;
+}
+
+static void inspection_end(struct inspection *inspection, bool has_news)
+{
+    struct partition *partition = inspection->partition;
+    memory_free(inspection);
+    partition->inspecting = false;
+    if (has_news)
+        isr_consider(partition);
+    partition_unref(partition);
+}
+
+static enum error verify_run(struct log_loan *loan, struct log *log)
+{
+    struct inspection *inspection = inspection_of(loan);
+    return log_verify(log, inspection->offset, inspection->bytes, &inspection->damage);
+}
+
+static void verify_done(struct log_loan *loan, struct partition *partition, enum error error)
+{
+    struct inspection *inspection = inspection_of(loan);
+    bool found = error == ERROR_NONE && inspection->damage.offset >= 0 && !partition->deleted;
+    if (found)
+        renewal_found(partition, &inspection->damage);
+    inspection_end(inspection, found);
+}
+
 void partition_suspect(struct partition *partition, int64_t offset, size_t bytes)
 {
-    struct log_damage damage;
-    if (partition->log == NULL || partition_is_damaged(partition) ||
-        log_verify(partition->log, offset, bytes, &damage) != ERROR_NONE || damage.offset < 0)
+    static const struct log_loan_kind kind = {.run = verify_run, .done = verify_done};
+    if ((partition->log == NULL && partition->lent.log == NULL) ||
+        partition_is_damaged(partition) || partition->table->closing)
         return;
-    renewal_found(partition, &damage);
-    isr_consider(partition);
+    struct inspection *inspection = inspection_begin(partition, &kind);
+    if (inspection == NULL)
+        return; /* The next reader of the batch asks again. */
+    inspection->offset = offset;
+    inspection->bytes = bytes;
+}
+
+static enum error remember_run(struct log_loan *loan, struct log *log)
+{
+    return log_damage_remember(log, &inspection_of(loan)->damage);
+}
+
+static void remember_checkpointed(struct checkpoint_wait *wait, enum error error)
+{
+    struct inspection *inspection = container_of(wait, struct inspection, checkpoint);
+    inspection->partition->damage_stored = error == ERROR_NONE;
+    inspection_end(inspection, error == ERROR_NONE);
+}
+
+/* The recovery point goes along: damage above it may be taken for a write that a crash cut off. */
+static void remember_done(struct log_loan *loan, struct partition *partition, enum error error)
+{
+    if (error == ERROR_NONE)
+        error = partition_note_checkpoint(partition);
+    if (error == ERROR_NONE)
+        checkpoint_await(partition->table, &inspection_of(loan)->checkpoint, remember_checkpointed);
+    else
+        inspection_end(inspection_of(loan), false);
 }
 
 /* ---- giving up the place ---- */
 
-/* The recovery point goes along: damage above it may be taken for a write that a crash cut off. */
-static enum error remember(struct partition *partition)
+/* Whether the next open will find the damage. If not, that is seen to. */
+static bool remember(struct partition *partition)
 {
-    if (partition->log == NULL || log_damage(partition->log).offset >= 0)
-        return ERROR_NONE; /* The next open finds it as this one did. */
-    enum error error = log_damage_remember(partition->log, &partition->damage);
-    if (error == ERROR_NONE)
-        error = partition_note_checkpoint(partition);
-    if (error == ERROR_NONE)
-        error = log_directory_checkpoint(partition->table->options.directory);
-    return error;
+    static const struct log_loan_kind kind = {.run = remember_run, .done = remember_done};
+    bool found_at_open = partition->log != NULL ? log_damage(partition->log).offset >= 0
+                                                : partition->lent.log == NULL;
+    if (found_at_open || partition->damage_stored)
+        return true;
+    (void)inspection_begin(partition, &kind);
+    return false;
 }
 
 static void yield(struct partition *partition)
 {
     struct partition_quorum *quorum = partition->table->options.quorum;
     bool damaged = partition_is_damaged(partition);
-    if ((damaged && (queue_is_busy(partition) || remember(partition) != ERROR_NONE)) ||
+    if ((damaged && !remember(partition)) ||
         quorum->yield(quorum, partition, !damaged) != ERROR_NONE) {
         isr_retry_later(partition);
         return;
@@ -92,32 +173,6 @@ static void yield(struct partition *partition)
 
 /* ---- beginning anew ---- */
 
-/* Only when this returns NONE nothing of the old log is left under its name. */
-static enum error set_aside(struct partition *partition)
-{
-    struct partition_table *table = partition->table;
-    const char *topic = partition->topic->directory;
-    char directory[LOG_DIRECTORY_NAME_BYTES];
-    char path[LOG_DIRECTORY_NAME_BYTES + 80];
-    log_directory_name(topic, partition->index, directory);
-    /* Offsets without the directory are those of a log that was lost. */
-    log_directory_forget(table->options.directory, topic, partition->index);
-    enum error error = log_directory_checkpoint(table->options.directory);
-    if (error == ERROR_NONE)
-        error = directory_set_aside(table, directory, path);
-    if (error == ERROR_NOT_FOUND)
-        return ERROR_NONE;
-    if (error != ERROR_NONE)
-        return error;
-    partition_report(partition, REPORT_INFO, "begun_anew",
-                     "leader=%d renamed=%s reason=\"its log was damaged; the old one is removed "
-                     "once this one is in sync\"",
-                     (int)partition->leader, path);
-    memory_free(partition->aside);
-    partition->aside = memory_copy_text(path, strlen(path)); /* Without memory it stays. */
-    return ERROR_NONE;
-}
-
 static void begin_anew(struct partition *partition)
 {
     if (partition->leader == partition->table->options.node_id) {
@@ -127,7 +182,8 @@ static void begin_anew(struct partition *partition)
     /* After a failed sync no disk is to be trusted before a restart. */
     if (partition->sync_failed)
         return;
-    if (partition->syncing || queue_is_busy(partition) || set_aside(partition) != ERROR_NONE) {
+    if (partition->syncing || queue_is_busy(partition) || partition->inspecting ||
+        partition->advance.partition != NULL) {
         isr_retry_later(partition);
         return;
     }
@@ -140,24 +196,44 @@ static void begin_anew(struct partition *partition)
     partition->log = NULL;
     partition->high_watermark = 0;
     partition->damage = (struct log_damage){.offset = -1};
-    partition->was_clean = false;
+    partition->aside_due = true;
+    partition->leader_start = partition->advance_start = 0;
     partition->nothing_stored = true;
     partition->yielded = false;
     list_remove(&partition->isr_link);
     role_renewed(partition);
+    (void)partition_open(partition); /* Sets the old log aside; if that fails, the next use does. */
     partition_wake_waits(partition);
+}
+
+struct aside_removal {
+    struct directory_move move;
+    struct partition *partition; /* Counted. */
+};
+
+static void aside_removed(struct directory_move *move)
+{
+    struct aside_removal *removal = container_of(move, struct aside_removal, move);
+    removal_report(removal->partition, move);
+    partition_unref(removal->partition);
+    memory_free(removal);
 }
 
 void renewal_finish(struct partition *partition)
 {
-    if (partition->aside == NULL)
+    if (uuid_is_zero(&partition->aside))
         return;
-    char path[LOG_DIRECTORY_NAME_BYTES + 80];
-    int kept = (int)strlen(partition->aside) - (int)strlen("-stray");
-    (void)snprintf(path, sizeof path, "%.*s-delete", kept, partition->aside);
-    directory_remove(partition, partition->aside, path);
-    memory_free(partition->aside);
-    partition->aside = NULL;
+    struct aside_removal *removal = memory_allocate(sizeof *removal);
+    if (removal == NULL)
+        return; /* With the next assignment. */
+    removal->partition = partition_ref(partition);
+    removal->move = (struct directory_move){.kind = MOVE_ASIDE_TO_DELETE,
+                                            .topic = partition->topic->directory,
+                                            .index = partition->index,
+                                            .unique = partition->aside,
+                                            .done = aside_removed};
+    partition->aside = UUID_ZERO;
+    directory_move(partition->table, &removal->move);
 }
 
 /* ---- when ---- */

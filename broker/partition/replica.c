@@ -46,7 +46,7 @@ static void epoch_end(const struct partition *partition, int32_t epoch, int32_t 
 enum error partition_epoch_end(struct partition *partition, int32_t epoch, int32_t *ret_epoch,
                                int64_t *ret_end_offset)
 {
-    enum error error = partition_has_log(partition) ? partition_open(partition, NULL) : ERROR_NONE;
+    enum error error = partition_await_stored(partition, NULL);
     if (error == ERROR_NONE)
         epoch_end(partition, epoch, ret_epoch, ret_end_offset);
     return error;
@@ -109,16 +109,22 @@ enum error partition_check_replica(struct partition *partition, int32_t leader_e
 
 enum error partition_read_replica(struct partition *partition, int32_t leader_epoch,
                                   int32_t last_fetched_epoch, int64_t offset, size_t max_bytes,
-                                  bool at_least_one, struct log_slice *ret_slice,
+                                  bool at_least_one, struct log_lookup *lookup,
+                                  struct log_slice *ret_slice,
                                   struct partition_offsets *ret_offsets,
                                   struct partition_divergence *ret_divergence)
 {
     struct partition_divergence divergence;
-    enum error error = partition_check_replica(partition, leader_epoch, last_fetched_epoch, offset,
-                                               ret_offsets, &divergence);
+    enum error error = check_replica_leader(partition, leader_epoch);
+    if (error == ERROR_NONE)
+        error = partition_await_stored(partition, lookup);
+    if (error == ERROR_NONE)
+        error = partition_check_replica(partition, leader_epoch, last_fetched_epoch, offset,
+                                        ret_offsets, &divergence);
     struct log_slice slice = {0};
     if (error == ERROR_NONE && divergence.epoch < 0 && offset < ret_offsets->log_end_offset)
-        error = log_read(partition->log, offset, max_bytes, at_least_one, LOG_READ_END, &slice);
+        error =
+            log_read(partition->log, offset, max_bytes, at_least_one, LOG_READ_END, lookup, &slice);
     if (error == ERROR_CORRUPT_MESSAGE)
         partition_suspect(partition, offset, 1);
     if (error != ERROR_NONE)
@@ -210,17 +216,11 @@ enum error replica_follows(const struct partition *partition, int32_t leader_epo
 /* A log that begins where the leader's does may begin inside the leader's first batch: records
  * below were deleted (Kafka: Partition.appendRecordsToFollowerOrFutureReplica). The log start comes
  * back with the high watermark of the same answer. */
-static enum error start_inside(struct partition *partition, const struct batch_header *first)
+static bool starts_inside(const struct log *log, const struct batch_header *first)
 {
-    struct log *log = partition->log;
     int64_t end = log_end_offset(log);
-    if (log_start_offset(log) != end || first->base_offset >= end || batch_last_offset(first) < end)
-        return ERROR_NONE;
-    enum error error = truncation_expect(partition, first->base_offset);
-    if (error == ERROR_NONE)
-        error = log_reset(log, first->base_offset);
-    partition->high_watermark = log_visible_offset(log);
-    return error;
+    return log_start_offset(log) == end && first->base_offset < end &&
+           batch_last_offset(first) >= end;
 }
 
 static void replica_append_finished(struct task *task)
@@ -268,12 +268,43 @@ void replica_append_written(struct partition_replica_append *append, uint32_t co
     replica_append_go_on(append, error);
 }
 
+static void replica_append_begin(struct task *task);
+
+static void replica_append_opened(struct log_lookup *lookup)
+{
+    replica_append_begin(&container_of(lookup, struct partition_replica_append, lookup)->task);
+}
+
+static void replica_append_restarted(struct partition_truncation *truncation)
+{
+    struct partition_replica_append *append = truncation->context;
+    enum error error = truncation->error;
+    memory_free(truncation);
+    if (error == ERROR_NONE)
+        replica_append_begin(&append->task);
+    else
+        replica_append_go_on(append, error);
+}
+
+static void replica_append_restart(struct partition_replica_append *append)
+{
+    struct partition_truncation *truncation = memory_allocate(sizeof *truncation);
+    if (truncation == NULL) {
+        replica_append_go_on(append, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    truncation->done = replica_append_restarted;
+    truncation->context = append;
+    truncation_restart(append->partition, append->leader_epoch,
+                       append->batches->facts[0].header.base_offset, truncation);
+}
+
 static void replica_append_begin(struct task *task)
 {
     struct partition_replica_append *append =
         container_of(task, struct partition_replica_append, task);
     struct partition *partition = append->partition;
-    if (queue_is_busy(partition)) { /* With a write of a role that is over. */
+    if (queue_is_busy(partition)) { /* With a loan, or a write of a role that is over. */
         queue_behind(partition, task);
         return;
     }
@@ -282,10 +313,14 @@ static void replica_append_begin(struct task *task)
     if (error == ERROR_NONE && any && partition->table->full)
         error = ERROR_DISK_FULL;
     if (error == ERROR_NONE && any)
-        error = partition_open(partition, NULL);
-    if (error == ERROR_NONE && any)
-        error = start_inside(partition, &append->batches->facts[0].header);
-    replica_append_go_on(append, error);
+        error = partition_await(partition, &append->lookup);
+    if (log_lookup_wait(&append->lookup, partition->table->options.executor, replica_append_opened))
+        return;
+    if (error == ERROR_NONE && any &&
+        starts_inside(partition->log, &append->batches->facts[0].header))
+        replica_append_restart(append);
+    else
+        replica_append_go_on(append, error);
 }
 
 void partition_append_replica(struct partition *partition, int32_t leader_epoch,
@@ -298,29 +333,33 @@ void partition_append_replica(struct partition *partition, int32_t leader_epoch,
     append->leader_epoch = leader_epoch;
     append->batches = batches;
     append->next = 0;
+    append->lookup = (struct log_lookup){0};
     replica_append_begin(&append->task);
+}
+
+static bool end_is_known(const struct partition *partition)
+{
+    return partition->log != NULL ||
+           (partition->lent.log != NULL && !partition->lent.loan->kind->cuts);
 }
 
 enum error partition_replica_high_watermark(struct partition *partition, int32_t leader_epoch,
                                             int64_t high_watermark, int64_t start_offset)
 {
     enum error error = replica_follows(partition, leader_epoch);
-    if (error != ERROR_NONE || partition->log == NULL)
+    if (error != ERROR_NONE || !end_is_known(partition))
         return error;
-    int64_t end = log_end_offset(partition->log);
+    int64_t end = loan_position(partition).end_offset;
     if (high_watermark > end)
         high_watermark = end;
     bool moved = high_watermark > partition->high_watermark;
-    if (moved) {
+    if (moved)
         partition->high_watermark = high_watermark;
-        log_visible_advance(partition->log, high_watermark);
-    }
     if (start_offset > partition->high_watermark)
         start_offset = partition->high_watermark;
-    if (start_offset > log_start_offset(partition->log)) {
-        error = log_start_advance(partition->log, start_offset);
-        partition_tell(partition, PARTITION_NEWS_START);
-    }
+    if (start_offset > partition->leader_start)
+        partition->leader_start = start_offset;
+    partition_advance(partition);
     if (moved)
         partition_wake_waits(partition);
     partition_check(partition);
@@ -337,19 +376,12 @@ enum error partition_position(struct partition *partition, struct partition_posi
         *ret_position = (struct partition_position){.last_epoch = -1};
         return ERROR_NONE;
     }
-    enum error error = partition_open(partition, NULL);
+    enum error error = end_is_known(partition) ? ERROR_NONE : partition_open(partition);
     if (error == ERROR_NONE && partition_is_damaged(partition))
         error = ERROR_STORAGE; /* The same. */
     if (error != ERROR_NONE)
         return error;
-    struct log *log = partition->log;
-    *ret_position = (struct partition_position){
-        .end_offset = log_end_offset(log),
-        .synced_offset = log_synced_offset(log),
-        .log_start_offset = log_start_offset(log),
-        .high_watermark = partition->high_watermark,
-        .last_epoch = log_epoch_latest(log),
-        .awaited = !list_empty(&partition->waits),
-    };
+    *ret_position = loan_position(partition);
+    ret_position->awaited = !list_empty(&partition->waits);
     return ERROR_NONE;
 }

@@ -44,8 +44,11 @@ struct queued_batch {
 
 /* See queue.c. While a write is under way its thread owns `write` and reads the running batches. */
 struct log_queue {
-    struct list waiting;             /* struct queued_batch, as numbered. */
-    struct list running;             /* Those of the write under way. */
+    struct list waiting; /* struct queued_batch, as numbered. */
+    struct list running; /* Those of the write under way. */
+    struct list held;    /* struct partition_append: not checked yet, the log is away. */
+    size_t held_bytes;
+    struct list loans;               /* struct log_loan, by task.link: their turn comes first. */
     struct list behind;              /* struct task: to be posted when the queue is empty. */
     struct producer_state producers; /* As the queue leaves them: those who have a batch in it. */
     size_t bytes;
@@ -54,9 +57,33 @@ struct log_queue {
     uint32_t count;                           /* Of its batches. */
     int64_t begun_ms;                         /* When it began. */
     struct work work;
-    enum error revoked;      /* Of the write under way: it does not count, and why. */
-    bool trim_due;           /* Retention is to look for old segments after the write under way. */
-    struct list orphan_link; /* In the table's orphans, when deleted with a write under way. */
+    enum error revoked; /* Of the write under way: it does not count, and why. */
+    bool trim_due;      /* Retention is to look for old segments after the write under way. */
+};
+
+/* While a pool thread has the log: see loan.c. */
+struct lent_log {
+    struct log *log; /* NULL: it is not lent. */
+    struct log_loan *loan;
+    enum error error;
+    struct partition_position position; /* These two as the log left. */
+    int64_t size_bytes;
+    bool sync_ended; /* The log is yet to hear of it. */
+    bool sync_wanted;
+};
+
+/* A partition directory that gets another name: see directory_writer.c. */
+enum move_kind { MOVE_ASIDE, MOVE_TO_DELETE, MOVE_ASIDE_TO_DELETE };
+enum { MOVE_PATH_BYTES = LOG_DIRECTORY_NAME_BYTES + 80 };
+struct directory_move {
+    struct list link;
+    enum move_kind kind;
+    int32_t index;
+    const char *topic;  /* What the directory is named after; stays until `done`. */
+    struct uuid unique; /* Part of the new name. */
+    bool is_held;       /* Its files are still being written: directory_move_release follows. */
+    enum error error;   /* Result. */
+    void (*done)(struct directory_move *move);
 };
 
 struct partition {
@@ -69,28 +96,41 @@ struct partition {
     int32_t leader_epoch;
     int32_t partition_epoch;
     bool deleted;
-    bool was_clean;       /* How to open the log: trust it, or scan from the recovery point. */
-    bool recovered;       /* Its turn of partition_table_recover is over. */
-    bool sync_failed;     /* Reported once; final until the log is opened again. */
-    bool disk_failed;     /* It, or a refused write or opening: another should lead. */
-    bool nothing_stored;  /* Looked: there is no log, not even an empty one. */
-    bool recovering;      /* To be ended by the leader's next ISR change. */
-    bool isr_changing;    /* One of ours is under way. */
-    bool isr_uncertain;   /* One ended without saying how, and may still be applied. */
-    bool fed;             /* The feed brings this follower its records. */
-    bool yields_damaged;  /* The yield under way, or the last one, says that records are lost. */
-    bool yielded;         /* The quorum has agreed that this damaged copy counts for nothing. */
-    bool checkpoint_owed; /* A lowered recovery point is not on stable storage yet. */
-    struct log *log;      /* NULL until first used. */
+    bool was_clean; /* How to open the log: trust it, or scan from the recovery point. */
+
+    bool sync_failed;       /* Reported once; final until the log is opened again. */
+    bool disk_failed;       /* It, or a refused write or opening: another should lead. */
+    bool nothing_stored;    /* Looked: there is no log, not even an empty one. */
+    bool recovering;        /* To be ended by the leader's next ISR change. */
+    bool isr_changing;      /* One of ours is under way. */
+    bool isr_uncertain;     /* One ended without saying how, and may still be applied. */
+    bool fed;               /* The feed brings this follower its records. */
+    bool yields_damaged;    /* The yield under way, or the last one, says that records are lost. */
+    bool yielded;           /* The quorum has agreed that this damaged copy counts for nothing. */
+    bool checkpoint_owed;   /* A lowered recovery point is not on stable storage yet. */
+    bool visible_lags;      /* The log's visible point is yet to follow the high watermark. */
+    bool aside_due;         /* What has the log's name is to be set aside before the log is made. */
+    bool damage_stored;     /* The next open will find the damage. */
+    bool inspecting;        /* Damage is being looked for, or stored. */
+    uint32_t cuts_expected; /* Truncations that wait for a lowered recovery point. */
+    struct log *log;        /* NULL until first used, and while it is lent. */
+    struct opening *opening; /* NULL: none is under way. */
+    struct lent_log lent;
+    struct list lookups;     /* struct log_lookup that wait for the log, by task.link. */
+    struct log_loan advance; /* Of the visible point and the start, where that blocks. */
+    int64_t leader_start;    /* Where a follower's log is to start. */
+    int64_t advance_start;   /* The same, for `advance` under way. */
+    struct directory_move removal;
+    uint64_t open_failure; /* table->open_failures when its last opening failed; 0: it did not. */
     struct log_damage damage; /* Known, whether the log knows it or not; offset -1: none. */
-    char *aside; /* Where the damaged copy is, until this one is in sync; owned, NULL: none is. */
+    struct uuid aside;        /* Names the damaged copy until this one is in sync; zero: none. */
     uint64_t text_start;      /* For a log that begins anew under readers. */
     uint64_t text_left_out;   /* The same. */
     int64_t yield_rests_ms;   /* Until then the lead is not handed on for a failed disk again. */
     int64_t scrubbed_offset;  /* In the round under way. */
     uint32_t scrub_round;     /* The last one that came to its end. */
     uint32_t retention_round; /* The last one that looked at it. */
-    enum error open_error;    /* Why the log could not be opened; role is OFFLINE then. */
+    enum error open_error;    /* Why the log could not be opened; for good if OFFLINE. */
     int64_t high_watermark;
     int64_t found_end;      /* Where the log ended when it was opened. */
     int64_t clean_after_ms; /* Monotonic: its last cleaning failed. */
@@ -144,6 +184,9 @@ struct sync_together {
 
 /* The cleaning under way: see cleaner.c. While a piece runs the pool thread owns `cleaning`. */
 struct cleaner {
+    struct log_lookup lookup;
+    struct log_loan step;
+    bool goes_on; /* Result of `step`. */
     struct timer timer;
     struct work work;
     struct log_cleaning *cleaning; /* NULL: none. */
@@ -153,6 +196,7 @@ struct cleaner {
 
 /* See scrub.c. While `work` is under way the pool thread owns slice, codec and results. */
 struct scrub {
+    struct log_lookup lookup;
     struct timer timer;
     struct work work;
     struct partition *partition; /* That is read; counted while `work` is under way. */
@@ -166,6 +210,9 @@ struct scrub {
 
 /* See retention.c. While `work` is under way the pool thread owns `files`. */
 struct retention {
+    struct log_lookup lookup;
+    struct log_loan loan;         /* Of a damaged log. */
+    struct log_retained retained; /* Its result. */
     struct timer timer;
     struct work work;
     struct partition *partition; /* That is looked at; counted. NULL: none. */
@@ -173,6 +220,24 @@ struct retention {
     struct log_deleted files;
     uint32_t round;     /* The one under way, or the next. */
     uint32_t looked_at; /* Partitions, in this turn. */
+};
+
+/* See directory_writer.c. During a round the pool thread owns `checkpoint` and the moves' results.
+ */
+struct directory_writer {
+    struct task task;
+    struct work work;
+    struct log_checkpoint checkpoint;
+    struct list waits;        /* struct checkpoint_wait: of the next round, */
+    struct list waits_served; /* and of the one under way. */
+    struct list moves;        /* struct directory_move: the same. */
+    struct list moves_served;
+    struct list name_waits; /* struct checkpoint_wait that wait for a move. */
+    bool is_due;
+    bool is_running;
+    struct work sweep;
+    bool sweep_is_due;
+    bool sweep_is_running;
 };
 
 struct partition_table {
@@ -201,12 +266,13 @@ struct partition_table {
     struct sync_together together;
     uint64_t queued_bytes; /* Of all queues. */
     bool disk_stalled;     /* A write or a sync has been under way for replica.lag.time.max.ms. */
-    struct list orphans;   /* Deleted partitions with a write under way, by queue.orphan_link. */
+    struct list openings;  /* struct opening that wait for their turn. */
+    uint32_t openings_running;
+    uint32_t openings_begun; /* And not ended. */
+    uint64_t open_failures;  /* So far, from 1. */
     struct cleaner cleaner;
     struct scrub scrub;
-    struct log_checkpoint checkpoint;
-    struct work checkpoint_work;
-    bool checkpointing;
+    struct directory_writer writer;
     int64_t rests_again_ms; /* Files of idle logs are not closed again before: see upkeep.c. */
     int64_t files_told_ms;  /* Nor is the operator told again. */
     bool closing;
@@ -230,11 +296,14 @@ void append_complete(struct partition_append *append, enum error error);
 /* Its batch is in the log, with the largest timestamp `timestamp`. */
 void append_stored(struct partition_append *append, int64_t base_offset, int64_t timestamp);
 
+/* The log is back: those that were held are checked and queued. */
+void appends_resume(struct partition *partition);
+
 /* ---- queue.c ---- */
 
 void queue_init(struct log_queue *queue);
 
-/* Whether a write is under way: nobody else may change the log's end. */
+/* Whether a write, a loan or the opening is under way: nobody else may change the log's end. */
 bool queue_is_busy(const struct partition *partition);
 
 /* Where the log will end when all that is queued is in it. */
@@ -277,8 +346,42 @@ void queue_trim(struct partition *partition);
 /* Posts the task when no write is under way any more. */
 void queue_behind(struct partition *partition, struct task *task);
 
-/* A deleted partition of the same name is still being written. */
-bool queue_has_orphan(const struct partition *partition);
+/* Keeps an append until the log is there. STORAGE when too many bytes wait. */
+enum error queue_hold(struct partition *partition, struct partition_append *append);
+/* Moves all that are held to `ret_held`. */
+void queue_take_held(struct partition *partition, struct list *ret_held);
+void queue_refuse_held(struct partition *partition, enum error error);
+
+/* ---- loan.c ---- */
+
+/* The loan begins from a task, behind the write under way: the caller may go on using the log. */
+void loan_ask(struct partition *partition, struct log_loan *loan, const struct log_loan_kind *kind);
+/* The same at once, while the queue is not busy. */
+void loan_now(struct partition *partition, struct log_loan *loan, const struct log_loan_kind *kind);
+/* Begins the next that waits. False: none does. */
+bool loan_next(struct partition *partition);
+/* Of the log, lent or not; zeros without one. */
+struct partition_position loan_position(const struct partition *partition);
+/* The log was opened or has come back, or neither will be: all who waited go on. */
+void partition_resume(struct partition *partition);
+
+/* ---- directory_writer.c ---- */
+
+void directory_writer_init(struct partition_table *table);
+/* A checkpoint is written soon. */
+void checkpoint_ask(struct partition_table *table);
+void checkpoint_await(struct partition_table *table, struct checkpoint_wait *wait,
+                      void (*done)(struct checkpoint_wait *wait, enum error error));
+/* After a checkpoint. MOVE_ASIDE fails when that does. */
+void directory_move(struct partition_table *table, struct directory_move *move);
+void directory_move_release(struct partition_table *table, struct directory_move *move);
+void directory_move_paths(const struct directory_move *move, char ret_from[MOVE_PATH_BYTES],
+                          char ret_to[MOVE_PATH_BYTES]);
+/* False: no directory of the partition's name is being moved. Otherwise ask again after `done`. */
+bool directory_name_await(struct partition *partition, struct checkpoint_wait *wait,
+                          void (*done)(struct checkpoint_wait *wait, enum error error));
+/* Directories that end in -delete are removed soon. */
+void directory_sweep(struct partition_table *table);
 
 /* ---- commit.c ---- */
 
@@ -286,6 +389,8 @@ bool queue_has_orphan(const struct partition *partition);
  */
 void partition_commit(struct partition *partition);
 
+/* The log follows the high watermark and `leader_start`: at once, or by a loan. */
+void partition_advance(struct partition *partition);
 /* Tells the subscribers, who only take notes. */
 void partition_tell(struct partition *partition, unsigned kinds);
 
@@ -386,8 +491,9 @@ void replica_append_written(struct partition_replica_append *append, uint32_t co
 
 /* ---- truncation.c ---- */
 
-/* Before a cut at `offset`: the next open must not believe in what is cut. */
-enum error truncation_expect(struct partition *partition, int64_t offset);
+/* As partition_reset_replica, for a log without records: nothing is given up or reported. */
+void truncation_restart(struct partition *partition, int32_t leader_epoch, int64_t offset,
+                        struct partition_truncation *truncation);
 
 /* ---- role.c ---- */
 
@@ -402,8 +508,8 @@ void role_end(struct partition *partition);
 
 /* ---- opening.c ---- */
 
-/* Opens the log on first use. DISK_FULL and OUT_OF_MEMORY pass: the next use tries again. */
-enum error partition_open(struct partition *partition, struct failure *failure);
+/* partition_await for a caller that does not wait. A shortage passes: the next use tries again. */
+enum error partition_open(struct partition *partition);
 
 /* Asserts the numbered beliefs that hold at rest. */
 void partition_check(const struct partition *partition);
@@ -424,14 +530,10 @@ void partition_finish_log(struct partition *partition);
 /* Closes the log and remembers its checkpoints. */
 void partition_close_log(struct partition *partition, bool clean);
 
-/* Renames a directory that no partition here owns, so that its name is free and nothing is lost. */
-enum error directory_set_aside(struct partition_table *table, const char *directory,
-                               char ret_path[LOG_DIRECTORY_NAME_BYTES + 80]);
-
 /* ---- table.c ---- */
 
-/* Renames a directory to `path`, which ends in -delete, and removes it outside the monitor. */
-void directory_remove(struct partition *partition, const char *directory, const char *path);
+/* Reports a directory that could not be deleted. */
+void removal_report(struct partition *partition, const struct directory_move *move);
 
 /* ---- sync.c ---- */
 
@@ -439,6 +541,8 @@ void directory_remove(struct partition *partition, const char *directory, const 
  * sync of what is not. */
 void partition_sync_vote(struct partition *partition);
 
+/* The log is back from a loan: a sync may have ended, or been asked for. */
+void sync_resume(struct partition *partition);
 void sync_rounds_init(struct partition_table *table);
 
 /* While closing: rounds begin at once and go on until nothing is unsynced. */

@@ -91,18 +91,43 @@ void retention_trimmed(struct partition *partition, const struct log_retained *r
     turn_end(retention);
 }
 
+static enum error damaged_trim(struct log_loan *loan, struct log *log)
+{
+    struct log_retained *retained = &container_of(loan, struct retention, loan)->retained;
+    enum error error = log_retention(
+        log, executor_wall_clock_ms(loan->partition->table->options.executor), &retained->segments);
+    retained->more = error == ERROR_NONE && retained->segments >= LOG_DELETED_MAX;
+    return error;
+}
+
+static void damaged_trimmed(struct log_loan *loan, struct partition *partition, enum error error)
+{
+    retention_trimmed(partition, &container_of(loan, struct retention, loan)->retained,
+                      partition->log == NULL ? ERROR_NONE : error);
+}
+
 static void retain(struct partition *partition)
 {
+    static const struct log_loan_kind damaged = {.run = damaged_trim, .done = damaged_trimmed};
     struct partition_table *table = partition->table;
-    bool idle = partition->log == NULL && !has_retention(&partition->topic->config);
-    if (idle || /* Since the start: nothing to delete, nothing to open it for. */
-        partition_open(partition, NULL) != ERROR_NONE || partition->sync_failed) {
-        partition->retention_round = table->retention.round;
+    struct retention *retention = &table->retention;
+    /* Unused since the start, and nothing to delete: there is nothing to open it for. */
+    bool idle = partition->log == NULL && partition->lent.log == NULL &&
+                (!has_retention(&partition->topic->config) || !partition_has_log(partition));
+    enum error error = idle ? ERROR_NOT_FOUND : partition_await(partition, &retention->lookup);
+    if (error == ERROR_PENDING)
+        return; /* In the next turn. */
+    if (error != ERROR_NONE || partition->sync_failed) {
+        partition->retention_round = retention->round;
         return;
     }
     log_producer_expire(partition->log, executor_wall_clock_ms(table->options.executor));
-    table->retention.partition = partition_ref(partition);
-    queue_trim(partition);
+    retention->partition = partition_ref(partition);
+    retention->retained = (struct log_retained){0};
+    if (log_damage(partition->log).offset >= 0)
+        loan_ask(partition, &retention->loan, &damaged);
+    else
+        queue_trim(partition);
 }
 
 static void retain_one(void *context, struct partition *partition)
@@ -115,16 +140,24 @@ static void retain_one(void *context, struct partition *partition)
     retain(partition);
 }
 
+static void logs_opened(struct log_lookup *lookup)
+{
+    struct partition_table *table = container_of(lookup, struct partition_table, retention.lookup);
+    executor_timer_start(table->options.executor, &table->retention.timer, 0);
+}
+
 static void turn_due(struct timer *timer)
 {
     struct retention *retention = container_of(timer, struct retention, timer);
     struct partition_table *table = container_of(retention, struct partition_table, retention);
-    if (retention->partition != NULL)
-        return; /* turn_end goes on. */
+    if (retention->partition != NULL || log_lookup_is_waiting(&retention->lookup))
+        return; /* Whichever ends last goes on. */
     retention->looked_at = 0;
     partition_table_each(table, retain_one, retention);
-    if (retention->partition != NULL)
+    if (log_lookup_wait(&retention->lookup, table->options.executor, logs_opened) ||
+        retention->partition != NULL)
         return;
+    log_lookup_end(&retention->lookup);
     bool over = retention->looked_at < PARTITIONS_IN_A_TURN;
     retention->round += over;
     executor_timer_start(table->options.executor, timer,
@@ -143,5 +176,6 @@ void retention_start(struct partition_table *table)
 
 void retention_stop(struct partition_table *table)
 {
+    log_lookup_end(&table->retention.lookup);
     executor_timer_stop(table->options.executor, &table->retention.timer);
 }

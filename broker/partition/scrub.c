@@ -3,7 +3,7 @@
  * is found while another replica still has it.
  *
  *   timer --> some bytes of one partition after the other: the pool reads and checks --> next
- *     ^                                                       '--> not sound: looked at inside
+ *     ^                                                       '--> not sound: read once more
  *     '--- a step's bytes are used up; all were read: until the next round is due
  *
  * Partitions whose log is not open are passed over: nobody uses them, and reading would open them.
@@ -49,7 +49,7 @@ static void scrub_choose(void *context, struct partition *partition)
 {
     struct scrub *scrub = context;
     if (scrub->partition == NULL && partition->scrub_round != scrub->round &&
-        partition->log != NULL && !partition_is_damaged(partition))
+        (partition->log != NULL || partition->lent.log != NULL) && !partition_is_damaged(partition))
         scrub->partition = partition;
 }
 
@@ -58,10 +58,12 @@ static bool read_next(struct scrub *scrub)
 {
     struct partition *partition = scrub->partition;
     int64_t offset = partition->scrubbed_offset;
+    if (partition_await(partition, &scrub->lookup) != ERROR_NONE)
+        return false;
     if (offset < log_start_offset(partition->log))
         offset = log_start_offset(partition->log);
-    enum error error =
-        log_read(partition->log, offset, READ_BYTES, true, LOG_READ_END, &scrub->slice);
+    enum error error = log_read(partition->log, offset, READ_BYTES, true, LOG_READ_END,
+                                &scrub->lookup, &scrub->slice);
     if (error == ERROR_CORRUPT_MESSAGE) /* Not even its header is. */
         partition_suspect(partition, offset, READ_BYTES);
     return error == ERROR_NONE && scrub->slice.size > 0;
@@ -70,7 +72,15 @@ static bool read_next(struct scrub *scrub)
 static void scrub_rest(struct partition_table *table, int64_t ms)
 {
     table->scrub.spent = 0;
+    log_lookup_end(&table->scrub.lookup);
     executor_timer_start(table->options.executor, &table->scrub.timer, ms);
+}
+
+static void scrub_proceed(struct partition_table *table);
+
+static void scrub_looked_up(struct log_lookup *lookup)
+{
+    scrub_proceed(container_of(lookup, struct partition_table, scrub.lookup));
 }
 
 static void scrub_proceed(struct partition_table *table)
@@ -83,8 +93,14 @@ static void scrub_proceed(struct partition_table *table)
             scrub_rest(table, table->options.scrub_interval_ms);
             return;
         }
+        bool reads = read_next(scrub);
+        if (log_lookup_wait(&scrub->lookup, table->options.executor, scrub_looked_up)) {
+            scrub->partition = NULL; /* It is chosen again. */
+            return;
+        }
+        log_lookup_end(&scrub->lookup);
         scrub->spent += LOOK_BYTES;
-        if (read_next(scrub)) {
+        if (reads) {
             (void)partition_ref(scrub->partition);
             table->works_under_way++;
             executor_work(table->options.executor, &scrub->work);
@@ -107,7 +123,7 @@ static void scrub_done(struct work *work)
     scrub->partition = NULL;
     scrub->spent += size;
     table->works_under_way--;
-    /* What was cut meanwhile looks as bad as what rotted: it is read again, inside. */
+    /* What was cut meanwhile looks as bad as what rotted: it is read again. */
     if (scrub->error == ERROR_CORRUPT_MESSAGE && !partition->deleted)
         partition_suspect(partition, partition->scrubbed_offset, size);
     if (scrub->error == ERROR_NONE) {
@@ -139,6 +155,7 @@ void scrub_start(struct partition_table *table)
 
 void scrub_stop(struct partition_table *table)
 {
+    log_lookup_end(&table->scrub.lookup);
     executor_timer_stop(table->options.executor, &table->scrub.timer);
 }
 

@@ -54,19 +54,20 @@ static bool apply_batch(struct state_log_reader *reader, const struct batch_head
 }
 
 static enum state_log_progress apply_slice(struct state_log_reader *reader,
+                                           struct partition *partition,
                                            const struct log_slice *slice)
 {
-    struct buffer *buffer = buffer_new(slice->size);
-    if (buffer == NULL)
+    struct log *log;
+    struct slice bytes;
+    if (partition_log(partition, &log) != ERROR_NONE ||
+        log_slice_bytes(log, slice, reader->lookup, &bytes) != ERROR_NONE)
         return STATE_LOG_WAITS;
-    bool read = storage_read(slice->file, slice->position, buffer->data, slice->size,
-                             &buffer->size) == ERROR_NONE;
     struct codec_context context;
     codec_context_init(&context);
     enum state_log_progress progress = STATE_LOG_WAITS;
     size_t at = 0;
     struct batch_header header;
-    while (read && batch_header_read(buffer->data + at, buffer->size - at, &header) == ERROR_NONE) {
+    while (batch_header_read(bytes.data + at, bytes.size - at, &header) == ERROR_NONE) {
         if (!batch_crc_valid(header.bytes, header.size)) {
             progress = STATE_LOG_LOST; /* Bits rotted: nothing of it is believed. */
             break;
@@ -78,8 +79,13 @@ static enum state_log_progress apply_slice(struct state_log_reader *reader,
         at += header.size;
     }
     codec_context_done(&context);
-    buffer_unref(buffer);
+
     return progress;
+}
+
+static bool passes(enum error error)
+{
+    return error == ERROR_PENDING || error_is_shortage(error);
 }
 
 enum state_log_progress state_log_read(struct state_log_reader *reader)
@@ -91,23 +97,24 @@ enum state_log_progress state_log_read(struct state_log_reader *reader)
     if (!partition_has_log(partition)) /* Nothing was ever stored: no log is made for that. */
         return STATE_LOG_LOADED;
     struct partition_offsets offsets = {0};
-    enum error error = partition_offsets(partition, &offsets);
+    enum error error = partition_await(partition, reader->lookup);
+    if (error == ERROR_NONE)
+        error = partition_offsets(partition, &offsets);
     if (error != ERROR_NONE)
-        return error_is_shortage(error) ? STATE_LOG_WAITS : STATE_LOG_LOST;
+        return passes(error) ? STATE_LOG_WAITS : STATE_LOG_LOST;
     if (reader->next_offset < offsets.log_start_offset)
         reader->next_offset = offsets.log_start_offset;
     if (reader->next_offset >= offsets.log_end_offset)
         return STATE_LOG_LOADED;
     struct log_slice slice = {0};
     error = partition_read(partition, -1, reader->next_offset, STEP_BYTES, true,
-                           PARTITION_READ_UNCOMMITTED, &slice, &offsets);
+                           PARTITION_READ_UNCOMMITTED, reader->lookup, &slice, &offsets);
     /* Without its lease a leader reads nothing for now; one that leads no more resigns anyway.
      * Nothing read: above the high watermark, until syncs and followers have committed it. */
     enum state_log_progress progress = STATE_LOG_WAITS;
     if (error == ERROR_NONE && slice.size > 0)
-        progress = apply_slice(reader, &slice);
-    else if (error != ERROR_NONE && !error_is_shortage(error) &&
-             error != ERROR_NOT_LEADER_OR_FOLLOWER)
+        progress = apply_slice(reader, partition, &slice);
+    else if (error != ERROR_NONE && !passes(error) && error != ERROR_NOT_LEADER_OR_FOLLOWER)
         progress = STATE_LOG_LOST;
     log_slice_release(&slice);
     return progress;
@@ -122,6 +129,7 @@ enum error state_log_answer(enum error error)
     case ERROR_NOT_ENOUGH_REPLICAS:
     case ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
     case ERROR_REQUEST_TIMED_OUT:
+    case ERROR_PENDING:
     case ERROR_OUT_OF_MEMORY:
     case ERROR_DISK_FULL:
     case ERROR_DISK_QUOTA:

@@ -22,7 +22,8 @@ struct state_log_reader {
     struct partition_table *partitions;
     const char *topic;
     int32_t partition;
-    int64_t next_offset; /* 0 at first. */
+    int64_t next_offset;       /* 0 at first. */
+    struct log_lookup *lookup; /* May be pending after STATE_LOG_WAITS. */
     /* One record with a key, in the log's order; those of control batches too. OUT_OF_MEMORY: its
      * batch comes again from its start, which must change nothing of what was. Any other error: a
      * record of a newer kind, passed over. */

@@ -28,6 +28,7 @@ static bool load_step(struct state_shards *shards, int32_t partition)
                                           .topic = shards->options.topic,
                                           .partition = partition,
                                           .next_offset = shard->next_offset,
+                                          .lookup = &shards->lookup,
                                           .apply = apply},
                                   .shards = shards};
     enum state_log_progress progress = state_log_read(&reader.log);
@@ -42,17 +43,29 @@ static bool load_step(struct state_shards *shards, int32_t partition)
     return progress != STATE_LOG_WAITS;
 }
 
+static void load_due(struct timer *timer);
+
+static void load_looked_up(struct log_lookup *lookup)
+{
+    load_due(&container_of(lookup, struct state_shards, lookup)->timer);
+}
+
 static void load_due(struct timer *timer)
 {
     struct state_shards *shards = container_of(timer, struct state_shards, timer);
     bool left = false;
     bool at_once = false;
+    if (log_lookup_is_waiting(&shards->lookup))
+        return;
     for (uint32_t i = 0; i < shards->count && !at_once; i++) {
         if (shards->each[i].state != SHARD_LOADING)
             continue;
         at_once = load_step(shards, (int32_t)i); /* One that moves a turn. */
+        if (log_lookup_wait(&shards->lookup, shards->options.executor, load_looked_up))
+            return;
         left = true;
     }
+    log_lookup_end(&shards->lookup);
     if (left)
         executor_timer_start(shards->options.executor, timer, at_once ? 0 : LOAD_RETRY_MS);
 }
@@ -65,6 +78,7 @@ void state_shards_init(struct state_shards *shards, const struct state_shards_op
 void state_shards_stop(struct state_shards *shards)
 {
     shards->stopped = true;
+    log_lookup_end(&shards->lookup);
     executor_timer_stop(shards->options.executor, &shards->timer);
 }
 

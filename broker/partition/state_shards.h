@@ -37,6 +37,7 @@ struct state_shards {
     struct state_shard *each;
     uint32_t count;
     struct timer timer;
+    struct log_lookup lookup;
     bool stopped;
 };
 

@@ -52,6 +52,9 @@ static void sync_run(struct work *work)
 static void sync_finish(struct partition *partition)
 {
     struct partition_table *table = partition->table;
+    partition->lent.sync_ended = partition->lent.log != NULL;
+    if (partition->lent.sync_ended)
+        return; /* sync_resume comes here again. */
     partition->syncing = false;
     table->works_under_way--;
     if (--table->syncs_under_way == 0) {
@@ -101,6 +104,7 @@ static bool sync_begin(struct partition *partition)
 {
     struct partition_table *table = partition->table;
     ASSERT(!partition->syncing);
+    partition->lent.sync_wanted = partition->lent.log != NULL;
     if (partition->log == NULL || partition->deleted || partition->sync_failed ||
         !log_sync_begin(partition->log, &partition->sync))
         return false;
@@ -257,6 +261,7 @@ enum error partition_sync(struct partition *partition)
     struct partition_table *table = partition->table;
     if (partition->sync_failed)
         return ERROR_STORAGE;
+    partition->lent.sync_wanted = partition->lent.log != NULL;
     if (partition->syncing || partition->log == NULL)
         return ERROR_NONE;
     if (list_empty(&partition->sync_link)) {
@@ -273,5 +278,14 @@ void partition_sync_vote(struct partition *partition)
 {
     if (partition->log != NULL && partition->topic->config.durability == PARTITION_FSYNC &&
         log_synced_offset(partition->log) < log_end_offset(partition->log))
+        (void)partition_sync(partition); /* A failure was reported when it came. */
+}
+
+void sync_resume(struct partition *partition)
+{
+    bool is_wanted = partition->lent.sync_wanted;
+    if (partition->lent.sync_ended)
+        sync_done(&partition->sync_work);
+    if (is_wanted)
         (void)partition_sync(partition); /* A failure was reported when it came. */
 }

@@ -15,7 +15,9 @@ enum error partition_table_new(const struct partition_table_options *options,
         return ERROR_OUT_OF_MEMORY;
     table->options = *options;
     table->leased = true;
-    list_init(&table->orphans);
+    list_init(&table->openings);
+    table->open_failures = 1;
+    directory_writer_init(table);
     sync_rounds_init(table);
     upkeep_start(table);
     isr_watch_start(table);
@@ -146,11 +148,12 @@ void partition_free(struct partition *partition)
     ASSERT(list_empty(&partition->appends));
     ASSERT(list_empty(&partition->synced));
     ASSERT(list_empty(&partition->guards));
+    ASSERT(list_empty(&partition->lookups));
     ASSERT(list_empty(&partition->news));
     ASSERT(list_empty(&partition->isr_link));
     struct table_topic *topic = partition->topic;
     memory_free(partition->followers);
-    memory_free(partition->aside);
+
     if (partition->log != NULL)
         log_discard(partition->log);
     ASSERT(topic->used > 0);
@@ -193,6 +196,7 @@ static enum error partition_new(struct table_topic *topic, struct partition_tabl
     list_init(&partition->synced);
     list_init(&partition->waits);
     list_init(&partition->guards);
+    list_init(&partition->lookups);
     list_init(&partition->news);
     list_init(&partition->sync_link);
     list_init(&partition->isr_link);
@@ -225,7 +229,7 @@ enum error partition_table_assign(struct partition_table *table, const char *top
         error = partition_new(topic, table, index, &partition);
         /* Offsets of a deleted topic that a full disk kept would be this one's after a crash. */
         if (log_directory_owes(table->options.directory))
-            (void)log_directory_checkpoint(table->options.directory);
+            checkpoint_ask(table);
     }
     if (error == ERROR_NONE)
         error = role_assign(partition, assignment);
@@ -243,64 +247,36 @@ enum error partition_table_assign(struct partition_table *table, const char *top
     return ERROR_NONE;
 }
 
-/* Removes a renamed directory outside the monitor: unlinking gigabytes takes its time. */
-struct removal {
-    struct work work;
-    struct partition_table *table;
-    char path[LOG_DIRECTORY_NAME_BYTES + 80];
-};
-
-static void removal_run(struct work *work)
+void removal_report(struct partition *partition, const struct directory_move *move)
 {
-    struct removal *removal = container_of(work, struct removal, work);
-    struct storage *storage = removal->table->options.storage;
-    /* The new name first: a power cut could bring the old one back with some of its files gone, and
-     * the replica may have been given back to this node by then. What stays behind is removed when
-     * the directory is read at the next start. */
-    if (storage_sync_directory(storage, "") == ERROR_NONE)
-        (void)storage_remove(storage, removal->path);
-}
-
-static void removal_done(struct work *work)
-{
-    struct removal *removal = container_of(work, struct removal, work);
-    removal->table->works_under_way--;
-    memory_free(removal);
-}
-
-void directory_remove(struct partition *partition, const char *directory, const char *path)
-{
-    struct partition_table *table = partition->table;
-    struct removal *removal = memory_allocate(sizeof *removal);
-    enum error error = storage_rename(table->options.storage, directory, path);
-    if (error == ERROR_NONE && removal != NULL) {
-        removal->table = table;
-        (void)snprintf(removal->path, sizeof removal->path, "%s", path);
-        removal->work = (struct work){.run = removal_run, .done = removal_done};
-        table->works_under_way++;
-        executor_work(table->options.executor, &removal->work);
+    char from[MOVE_PATH_BYTES], to[MOVE_PATH_BYTES];
+    if (move->error == ERROR_NONE || move->error == ERROR_NOT_FOUND)
         return;
-    }
-    memory_free(removal);
-    if (error != ERROR_NONE && error != ERROR_NOT_FOUND)
-        partition_report(partition, REPORT_ERROR, "delete_failed",
-                         "error=\"%s\" directory=%s do=\"remove the directory by hand\"",
-                         error_text(error), directory);
+    directory_move_paths(move, from, to);
+    partition_report(partition, REPORT_ERROR, "delete_failed",
+                     "error=\"%s\" directory=%s do=\"remove the directory by hand\"",
+                     error_text(move->error), from);
 }
 
+static void removal_done(struct directory_move *move)
+{
+    struct partition *partition = container_of(move, struct partition, removal);
+    removal_report(partition, move);
+    renewal_finish(partition);
+    partition_unref(partition);
+}
+
+/* Files are made and written by name: the directory keeps it until partition_discard_log. */
 static void remove_files(struct partition *partition)
 {
-    char directory[LOG_DIRECTORY_NAME_BYTES];
-    char path[LOG_DIRECTORY_NAME_BYTES + 80];
-    log_directory_name(partition->topic->directory, partition->index, directory);
-    struct uuid unique = uuid_random(partition->table->options.executor);
-    char unique_text[UUID_TEXT_BYTES];
-    uuid_to_text(&unique, unique_text);
-    /* Kafka's form: <topic>-<partition>.<uuid>-delete, the topic cut when the name gets too long.
-     */
-    (void)snprintf(path, sizeof path, "%.200s.%s-delete", directory, unique_text);
-    directory_remove(partition, directory, path);
-    renewal_finish(partition);
+    partition->removal =
+        (struct directory_move){.kind = MOVE_TO_DELETE,
+                                .topic = partition->topic->directory,
+                                .index = partition->index,
+                                .unique = uuid_random(partition->table->options.executor),
+                                .is_held = true,
+                                .done = removal_done};
+    directory_move(partition->table, &partition_ref(partition)->removal);
 }
 
 void partition_table_remove(struct partition_table *table, const char *topic_name, int32_t index)
@@ -320,20 +296,15 @@ void partition_remove(struct partition *partition)
     partition_abandon(partition, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
     log_directory_forget(table->options.directory, topic->directory, partition->index);
     remove_files(partition);
-    if (queue_is_busy(partition))
-        list_push(&table->orphans, &partition->queue.orphan_link);
+
     partition_discard_log(partition);
     /* A topic of the same name may be made at once: this one leaves the tables with its last
      * replica. */
     bool last = true;
     for (uint32_t i = 0; i < topic->capacity; i++)
         last = last && topic->partitions[i] == NULL;
-    if (last) {
+    if (last)
         topic_leave(table, topic, true);
-        /* Now, as Kafka: what was true of this topic must not be found for a later one of its name.
-         * Should it fail, the next start forgets it (partition_table_recover). */
-        (void)log_directory_checkpoint(table->options.directory);
-    }
     partition_unref(partition);
 }
 
@@ -346,9 +317,10 @@ static void topic_configure(struct table_topic *topic, const struct partition_co
     topic->config = *config;
     for (uint32_t i = 0; i < topic->capacity; i++) {
         struct partition *partition = topic->partitions[i];
-        if (partition == NULL || partition->log == NULL)
+        if (partition == NULL)
             continue;
-        log_configure(partition->log, &config->log);
+        if (partition->log != NULL) /* Else when it is opened, or back. */
+            log_configure(partition->log, &config->log);
         partition_commit(partition); /* A laxer durability may commit what waits. */
         partition_sync_vote(partition);
         if (stricter) /* Synced offsets did not count until now, and may not have been told. */

@@ -17,35 +17,10 @@ static void truncation_finished(struct task *task)
 static void truncation_end(struct partition_truncation *truncation, enum error error)
 {
     struct partition *partition = truncation->partition;
+    log_lookup_end(&truncation->lookup);
     truncation->error = error;
     truncation->task.run = truncation_finished;
     executor_post(partition->table->options.executor, &truncation->task);
-}
-
-static void truncation_begin(struct partition *partition, int32_t leader_epoch,
-                             struct partition_truncation *truncation,
-                             void (*run)(struct task *task))
-{
-    list_init(&truncation->task.link);
-    truncation->task.run = run;
-    truncation->partition = partition_ref(partition);
-    truncation->leader_epoch = leader_epoch;
-    run(&truncation->task);
-}
-
-/* A write of a role that is over is under way: the truncation comes again behind it. */
-static bool truncation_waits(struct partition_truncation *truncation)
-{
-    bool waits = queue_is_busy(truncation->partition);
-    if (waits)
-        queue_behind(truncation->partition, &truncation->task);
-    return waits;
-}
-
-static enum error truncation_check(struct partition *partition, int32_t leader_epoch)
-{
-    enum error error = replica_follows(partition, leader_epoch);
-    return error == ERROR_NONE ? partition_open(partition, NULL) : error;
 }
 
 /* Kafka: AbstractFetcherThread.getOffsetTruncationState. */
@@ -63,30 +38,6 @@ static int64_t truncation_offset(const struct partition *partition,
     if (common && divergence.end_offset < offset)
         offset = divergence.end_offset;
     return offset;
-}
-
-/* The next open would take what is cut now for damage, and the cleaner what comes in its place for
- * compacted. */
-enum error truncation_expect(struct partition *partition, int64_t offset)
-{
-    struct log_directory *directory = partition->table->options.directory;
-    const char *topic = partition->topic->directory;
-    bool compacted = log_directory_cleaned_offset(directory, topic, partition->index) > offset;
-    bool synced = log_directory_recovery_point(directory, topic, partition->index) > offset;
-    if (!synced && !compacted && !partition->checkpoint_owed)
-        return ERROR_NONE;
-    enum error error = ERROR_NONE;
-    if (synced || !compacted)
-        error = log_directory_set(directory, topic, partition->index, offset, -1, -1);
-    if (error == ERROR_NONE && compacted)
-        error = log_directory_note_cleaned(directory, topic, partition->index, offset);
-    if (error != ERROR_NONE)
-        return error;
-    partition->checkpoint_owed = true;
-    error = log_directory_checkpoint(directory);
-    if (error == ERROR_NONE)
-        partition->checkpoint_owed = false;
-    return error;
 }
 
 static void report_loss(struct partition *partition, int64_t offset, const char *why)
@@ -114,48 +65,165 @@ static void look_for_failure(struct partition *partition, enum error error)
     isr_consider(partition);
 }
 
-static enum error cut(struct partition *partition, int64_t offset)
+/* ---- the loan ---- */
+
+static struct partition_truncation *truncation_of(struct log_loan *loan)
 {
-    enum error error = truncation_expect(partition, log_truncates_to(partition->log, offset));
-    if (error != ERROR_NONE)
-        return error;
-    if (offset < partition->high_watermark)
-        report_loss(partition, offset, "the leader's log parts from ours there");
-    int64_t before = log_end_offset(partition->log);
-    error = log_truncate(partition->log, offset);
-    look_for_failure(partition, error);
-    if (error == ERROR_CORRUPT_MESSAGE)
-        partition_suspect(partition, offset, 1);
+    return container_of(loan, struct partition_truncation, loan);
+}
+
+static enum error cut_begin(struct log_loan *loan)
+{
+    int64_t offset = truncation_of(loan)->offset;
+    if (offset < loan->partition->high_watermark)
+        report_loss(loan->partition, offset, "the leader's log parts from ours there");
+    return ERROR_NONE;
+}
+
+static enum error cut_run(struct log_loan *loan, struct log *log)
+{
+
+    return log_truncate(log, truncation_of(loan)->offset);
+}
+
+static void cut_done(struct log_loan *loan, struct partition *partition, enum error error)
+{
     int64_t end = log_end_offset(partition->log);
     if (end < partition->high_watermark)
         partition->high_watermark = end;
     partition_report(partition, REPORT_INFO, "truncated", "offset=%lld end=%lld leader_epoch=%d",
-                     (long long)end, (long long)before, (int)partition->leader_epoch);
-    partition_wake_waits(partition);
+                     (long long)end, (long long)partition->lent.position.end_offset,
+                     (int)partition->leader_epoch);
+    look_for_failure(partition, error);
+    if (error == ERROR_CORRUPT_MESSAGE)
+        partition_suspect(partition, truncation_of(loan)->offset, 1);
+    truncation_end(truncation_of(loan), error);
+}
+
+static enum error reset_begin(struct log_loan *loan)
+{
+    struct partition *partition = loan->partition;
+    int64_t offset = truncation_of(loan)->offset;
+    if (offset < partition->high_watermark)
+        report_loss(partition, offset, "the leader's log ends there");
+    partition_report(partition, REPORT_INFO, "begun_anew",
+                     "offset=%lld before=%lld reason=\"the leader's log begins there\"",
+                     (long long)offset, (long long)log_end_offset(partition->log));
+    return ERROR_NONE;
+}
+
+static enum error reset_run(struct log_loan *loan, struct log *log)
+{
+    return log_reset(log, truncation_of(loan)->offset);
+}
+
+static void reset_done(struct log_loan *loan, struct partition *partition, enum error error)
+{
+    partition->high_watermark = log_visible_offset(partition->log);
+    look_for_failure(partition, error);
+    truncation_end(truncation_of(loan), error);
+}
+
+static const struct log_loan_kind cut = {cut_begin, cut_run, cut_done, true};
+static const struct log_loan_kind reset = {reset_begin, reset_run, reset_done, true};
+static const struct log_loan_kind restart = {NULL, reset_run, reset_done, true};
+
+/* ---- before it ---- */
+
+static void truncation_attempt(struct task *task);
+
+static void truncation_looked_up(struct log_lookup *lookup)
+{
+    truncation_attempt(&container_of(lookup, struct partition_truncation, lookup)->task);
+}
+
+static void truncation_checkpointed(struct checkpoint_wait *wait, enum error error)
+{
+    struct partition_truncation *truncation =
+        container_of(wait, struct partition_truncation, checkpoint);
+    struct partition *partition = truncation->partition;
+    partition->cuts_expected--;
+    partition->checkpoint_owed = error != ERROR_NONE || partition->cuts_expected > 0;
+    if (error == ERROR_NONE)
+        truncation_attempt(&truncation->task);
+    else
+        truncation_end(truncation, error);
+}
+
+/* The next open would take what is cut now for damage, and the cleaner what comes in its place for
+ * compacted. The offsets that say so are lowered: a checkpoint is owed then. */
+static enum error checkpoint_lower(struct partition *partition, int64_t offset)
+{
+    struct log_directory *directory = partition->table->options.directory;
+    const char *topic = partition->topic->directory;
+    bool compacted = log_directory_cleaned_offset(directory, topic, partition->index) > offset;
+    bool synced = log_directory_recovery_point(directory, topic, partition->index) > offset;
+    enum error error = ERROR_NONE;
+    partition->checkpoint_owed = partition->checkpoint_owed || synced || compacted;
+    if (synced)
+        error = log_directory_set(directory, topic, partition->index, offset, -1, -1);
+    if (error == ERROR_NONE && compacted)
+        error = log_directory_note_cleaned(directory, topic, partition->index, offset);
     return error;
 }
 
-static void truncate_now(struct task *task)
+/* Sets the offset to cut at; *ret_end is where the log will end. */
+static enum error cut_find(struct partition_truncation *truncation, int64_t *ret_end)
+{
+    struct log *log = truncation->partition->log;
+    struct partition_divergence divergence = truncation->divergence;
+    truncation->offset = truncation_offset(truncation->partition, divergence);
+    bool shorter =
+        truncation->offset < log_end_offset(log) || log_epoch_latest(log) > divergence.epoch;
+    /* An answer that changes nothing would come again and again. */
+    if (divergence.epoch < 0 || divergence.end_offset < 0 || !shorter)
+        return ERROR_CORRUPT_MESSAGE;
+    *ret_end = log_truncates_to(log, truncation->offset, &truncation->lookup);
+    return ERROR_NONE;
+}
+
+/* From the top after every wait: the role is checked in the same stay in which the loan begins. */
+static void truncation_attempt(struct task *task)
 {
     struct partition_truncation *truncation = container_of(task, struct partition_truncation, task);
     struct partition *partition = truncation->partition;
-    struct partition_divergence divergence = truncation->divergence;
-    if (truncation_waits(truncation))
+    int64_t end = 0;
+    if (queue_is_busy(partition)) {
+        queue_behind(partition, task);
         return;
-    enum error error = truncation_check(partition, truncation->leader_epoch);
-    int64_t offset = -1;
-    if (error == ERROR_NONE) {
-        offset = truncation_offset(partition, divergence);
-        bool shorter = offset < log_end_offset(partition->log) ||
-                       log_epoch_latest(partition->log) > divergence.epoch;
-        /* An answer that changes nothing would come again and again. */
-        if (divergence.epoch < 0 || divergence.end_offset < 0 || !shorter)
-            error = ERROR_CORRUPT_MESSAGE;
     }
+    enum error error = replica_follows(partition, truncation->leader_epoch);
     if (error == ERROR_NONE)
-        error = cut(partition, offset);
-    partition_check(partition);
-    truncation_end(truncation, error);
+        error = partition_await(partition, &truncation->lookup);
+    if (error == ERROR_NONE && truncation->kind == &cut)
+        error = cut_find(truncation, &end);
+    if (log_lookup_wait(&truncation->lookup, partition->table->options.executor,
+                        truncation_looked_up))
+        return;
+    if (error == ERROR_NONE)
+        error = checkpoint_lower(partition, end);
+    if (error != ERROR_NONE) {
+        truncation_end(truncation, error);
+    } else if (partition->checkpoint_owed) {
+        partition->cuts_expected++;
+        checkpoint_await(partition->table, &truncation->checkpoint, truncation_checkpointed);
+    } else {
+        partition->leader_start = partition->advance_start = 0;
+        loan_now(partition, &truncation->loan, truncation->kind);
+    }
+}
+
+static void truncation_begin(struct partition *partition, int32_t leader_epoch,
+                             struct partition_truncation *truncation,
+                             const struct log_loan_kind *kind)
+{
+    list_init(&truncation->task.link);
+    truncation->task.run = truncation_attempt;
+    truncation->partition = partition_ref(partition);
+    truncation->leader_epoch = leader_epoch;
+    truncation->kind = kind;
+    truncation->lookup = (struct log_lookup){0};
+    truncation_attempt(&truncation->task);
 }
 
 void partition_truncate_replica(struct partition *partition, int32_t leader_epoch,
@@ -163,32 +231,7 @@ void partition_truncate_replica(struct partition *partition, int32_t leader_epoc
                                 struct partition_truncation *truncation)
 {
     truncation->divergence = divergence;
-    truncation_begin(partition, leader_epoch, truncation, truncate_now);
-}
-
-static void reset_now(struct task *task)
-{
-    struct partition_truncation *truncation = container_of(task, struct partition_truncation, task);
-    struct partition *partition = truncation->partition;
-    int64_t offset = truncation->offset;
-    if (truncation_waits(truncation))
-        return;
-    enum error error = truncation_check(partition, truncation->leader_epoch);
-    if (error == ERROR_NONE)
-        error = truncation_expect(partition, 0);
-    if (error == ERROR_NONE) {
-        if (offset < partition->high_watermark)
-            report_loss(partition, offset, "the leader's log ends there");
-        partition_report(partition, REPORT_INFO, "begun_anew",
-                         "offset=%lld before=%lld reason=\"the leader's log begins there\"",
-                         (long long)offset, (long long)log_end_offset(partition->log));
-        error = log_reset(partition->log, offset);
-        look_for_failure(partition, error);
-        partition->high_watermark = log_visible_offset(partition->log);
-        partition_wake_waits(partition);
-    }
-    partition_check(partition);
-    truncation_end(truncation, error);
+    truncation_begin(partition, leader_epoch, truncation, &cut);
 }
 
 void partition_reset_replica(struct partition *partition, int32_t leader_epoch, int64_t offset,
@@ -196,5 +239,12 @@ void partition_reset_replica(struct partition *partition, int32_t leader_epoch, 
 {
     ASSERT(offset >= 0);
     truncation->offset = offset;
-    truncation_begin(partition, leader_epoch, truncation, reset_now);
+    truncation_begin(partition, leader_epoch, truncation, &reset);
+}
+
+void truncation_restart(struct partition *partition, int32_t leader_epoch, int64_t offset,
+                        struct partition_truncation *truncation)
+{
+    truncation->offset = offset;
+    truncation_begin(partition, leader_epoch, truncation, &restart);
 }

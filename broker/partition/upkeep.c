@@ -10,7 +10,7 @@ enum error partition_note_checkpoint(struct partition *partition)
     struct log *log = partition->log;
     if (log == NULL || partition->deleted)
         return ERROR_NONE;
-    int64_t synced = log_recovery_point(log);
+    int64_t synced = partition->cuts_expected > 0 ? -1 : log_recovery_point(log);
     return log_directory_set(partition->table->options.directory, partition->topic->directory,
                              partition->index, synced, log_start_offset(log),
                              partition->high_watermark);
@@ -59,32 +59,12 @@ static void checkpoint_one(void *context, struct partition *partition)
     (void)partition_note_checkpoint(partition); /* Without memory: next time. */
 }
 
-static void checkpoint_run(struct work *work)
-{
-    struct partition_table *table = container_of(work, struct partition_table, checkpoint_work);
-    log_checkpoint_run(table->options.directory, &table->checkpoint);
-}
-
-static void checkpoint_done(struct work *work)
-{
-    struct partition_table *table = container_of(work, struct partition_table, checkpoint_work);
-    log_checkpoint_end(table->options.directory, &table->checkpoint);
-    table->checkpointing = false;
-    table->works_under_way--;
-}
-
 /* A failed write is tried again next time; recovery then reads a little more. */
 static void checkpoint_due(struct timer *timer)
 {
     struct partition_table *table = container_of(timer, struct partition_table, checkpoint_timer);
     partition_table_each(table, checkpoint_one, NULL);
-    if (!table->checkpointing &&
-        log_checkpoint_begin(table->options.directory, &table->checkpoint)) {
-        table->checkpointing = true;
-        table->works_under_way++;
-        table->checkpoint_work = (struct work){.run = checkpoint_run, .done = checkpoint_done};
-        executor_work(table->options.executor, &table->checkpoint_work);
-    }
+    checkpoint_ask(table);
     executor_timer_start(table->options.executor, timer, table->options.checkpoint_interval_ms);
 }
 

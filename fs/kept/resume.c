@@ -61,6 +61,7 @@ static void anchor_take(struct tree *tree, const struct uuid *topic_id, int32_t 
                         int64_t offset, uint64_t text)
 {
     struct log *log;
+    tree_block_for_log(tree, topic_id, index);
     struct partition *replica = partition_table_find_id(tree->broker->partitions, topic_id, index);
     if (replica != NULL &&
         (partition_log(replica, &log) != ERROR_NONE || log_end_offset(log) < offset))
@@ -143,6 +144,8 @@ static void inode_resume(struct tree *tree, struct inode *inode, const struct pa
         inode->keeps_number = was->keeps_number;
         former_set(kept_inodes(tree->kept), past->kernel_number, inode);
         kept_directory(tree, inode);
+        if (inode->class->is_partition) /* It is measured before the first request needs it. */
+            (void)inode_replica(tree, inode);
     }
     monitor_leave(tree->monitor);
 }

@@ -47,12 +47,14 @@ static void unwatch(struct watched *watched)
 /* Looks how large the file is, and goes on watching it. Inside the monitor. */
 static void look(struct watched *watched)
 {
-    uint64_t size;
+    uint64_t size = 0;
     struct growth *growth = watched->growth;
     if (watched->busy)
         return;
-    if (watched->inode->open_files == 0 || partition_deleted(watched->partition) ||
-        partition_file_extent(growth->tree, watched->inode, &size) != ERROR_NONE) {
+    enum error error = watched->inode->open_files == 0 || partition_deleted(watched->partition)
+                           ? ERROR_STALE
+                           : partition_file_extent(growth->tree, watched->inode, &size);
+    if (error != ERROR_NONE && error != ERROR_PENDING) {
         unwatch(watched);
         return;
     }

@@ -19,7 +19,7 @@
 #include <stdio.h>
 
 enum { OP_COMPLETE = 1, OP_LEFT = 2 };
-enum { OP_PATH_BYTES = 1024, SIGNALS_LOOK_MS = 200, SETTLING_RETRY_MS = 2 };
+enum { OP_PATH_BYTES = 1024, SIGNALS_LOOK_MS = 200 };
 
 static _Thread_local uint64_t asked;
 static _Thread_local bool asked_again;
@@ -229,6 +229,7 @@ static void node_op_cancel(struct op *op)
     struct node_op *node = node_op_of(op);
     executor_timer_stop(tree_executor(op->tree), &node->retry);
     remote_look_stop(&node->look);
+    log_lookup_end(&node->lookup);
     file_count_stop(&node->count);
     all_count_stop(node->count_all);
     if (node->found != NULL)
@@ -326,58 +327,6 @@ void node_op_found(struct node_op *op, struct inode *found)
     }
     op->found = found;
     node_op_look(op, found, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, found_looked);
-}
-
-static void look_done(struct remote_look *look)
-{
-    struct node_op *op = container_of(look, struct node_op, look);
-    op->looked(op);
-}
-
-static void look_settled(struct node_op *op)
-{
-    int64_t left_ms = op->retry_until_ms - executor_monotonic_ms(tree_executor(op->op.tree));
-    if (partition_file_is_settled(op->op.tree, op->settling)) {
-        op->looked(op);
-    } else if (left_ms > 0) {
-        node_op_again(op, SETTLING_RETRY_MS, look_settled);
-    } else {
-        op->look.error = ERROR_REQUEST_TIMED_OUT;
-        op->looked(op);
-    }
-}
-
-/* The node has just started, and does not know yet what is committed of what it has. */
-static void look_settling(struct node_op *op, struct inode *inode, int64_t timeout_ms)
-{
-    op->settling = inode;
-    op->retry_until_ms = executor_monotonic_ms(tree_executor(op->op.tree)) + timeout_ms;
-    node_op_again(op, SETTLING_RETRY_MS, look_settled);
-}
-
-void node_op_look(struct node_op *op, struct inode *inode, int64_t age_ms, int64_t timeout_ms,
-                  void (*looked)(struct node_op *op))
-{
-    struct tree *tree = op->op.tree;
-    op->look.error = ERROR_NONE;
-    op->looked = looked;
-    if (inode->class->is_partition && !partition_file_is_settled(tree, inode)) {
-        look_settling(op, inode, timeout_ms);
-        return;
-    }
-    if (!inode->class->is_partition || inode_replica(tree, inode) != NULL ||
-        (!inode->class->is_selection &&
-         remote_is_fresh(tree, &inode->topic_id, inode->index, age_ms))) {
-        looked(op);
-        return;
-    }
-    op->look = (struct remote_look){.topic_id = inode->topic_id,
-                                    .index = inode->index,
-                                    .timeout_ms = timeout_ms,
-                                    .done = look_done};
-    if (inode->class->is_selection)
-        view_places(tree, inode, &op->look);
-    remote_look_start(tree, &op->look);
 }
 
 void node_op_done(struct node_op *op, enum error error)

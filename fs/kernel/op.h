@@ -129,6 +129,9 @@ struct node_op {
     struct all_count *count_all; /* See fs/all/all_file.h. */
     struct inode *settling;      /* Whose partition is waited for; the op's own or `found`. */
     struct timer retry;          /* See node_op_again. */
+    struct log_lookup lookup;    /* For node_op_look. */
+    int64_t look_age_ms;         /* The same. */
+    bool makes_log;              /* The same: a replica here gets its log, if it has none. */
     void (*again)(struct node_op *op);
     int64_t retry_until_ms; /* Monotonic; 0: nothing was retried yet. */
     int64_t cut_off_ms; /* Monotonic: since when a group's files find the node cut off; 0: not. */
@@ -173,9 +176,13 @@ void node_op_again(struct node_op *op, int64_t delay_ms, void (*again)(struct no
 
 /* Has the partition behind an inode looked at, unless this node has a replica of it or it was
  * looked at less than `age_ms` ago, then runs `looked`: at once, or later. op->look.error says what
- * came of it; what was known before is still known. */
+ * came of it; what was known before is still known. The logs here of a partition or a topic
+ * are open then, and the places of a view are found. */
 void node_op_look(struct node_op *op, struct inode *inode, int64_t age_ms, int64_t timeout_ms,
                   void (*looked)(struct node_op *op));
+
+/* The same for a caller that only needs the log of this node's replica, if there is one. */
+void node_op_await_log(struct node_op *op, struct inode *inode, void (*looked)(struct node_op *op));
 
 /* Completes with a Kafka error code of a response; its message is the reason. Nothing happens and
  * false is returned when the code is 0. */

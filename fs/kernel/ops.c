@@ -341,7 +341,8 @@ static void ops_releasedir(fuse_req_t request, fuse_ino_t number, struct fuse_fi
 static bool is_known_at_once(struct tree *tree, struct inode *inode)
 {
     if (inode->class == &topic_class)
-        return topic_partitions_elsewhere(tree, inode_topic(tree, inode)) == 0;
+        return topic_partitions_elsewhere(tree, inode_topic(tree, inode)) == 0 &&
+               topic_logs_await(tree, inode_topic(tree, inode), NULL);
     if (inode->class->is_partition)
         return inode_replica(tree, inode) != NULL && partition_file_is_settled(tree, inode);
     return S_ISDIR(inode->class->mode) || inode->class->size != NULL;

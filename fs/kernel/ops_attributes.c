@@ -122,7 +122,7 @@ static void look_for_stat(struct node_op *op)
 
 /* ---- topics with partitions elsewhere: their leaders know when the newest record came ---- */
 
-static void topic_heard(struct node_op *op)
+static void topic_looked(struct node_op *op)
 {
     struct stat *stat = &op->found_stat;
     guard_stat(op->op.tree, op->op.caller, op->op.inode, stat);
@@ -134,6 +134,11 @@ static void topic_heard(struct node_op *op)
     }
     stat->st_atim = stat->st_ctim = stat->st_mtim;
     node_op_done(op, ERROR_NONE);
+}
+
+static void topic_heard(struct node_op *op)
+{
+    node_op_look(op, op->op.inode, 0, 0, topic_looked);
 }
 
 /* A leader that does not answer is not waited for long: an old time is better than a listing that
@@ -159,10 +164,11 @@ static bool is_partly_elsewhere(struct tree *tree, struct inode *inode)
 {
     if (inode->class->follows)
         return false;
-    if (inode->class->format != NULL || inode->class->is_all)
+    if (inode->class->format != NULL || inode->class->is_all || inode->class->is_selection)
         return true;
     if (inode->class == &topic_class)
-        return topic_partitions_elsewhere(tree, inode_topic(tree, inode)) > 0;
+        return topic_partitions_elsewhere(tree, inode_topic(tree, inode)) > 0 ||
+               !topic_logs_await(tree, inode_topic(tree, inode), NULL);
     return inode->class->is_partition &&
            (inode_replica(tree, inode) == NULL || !partition_file_is_settled(tree, inode));
 }
@@ -262,6 +268,7 @@ static bool size_is_kept(struct tree *tree, struct inode *inode, const struct st
     if (inode->class->format != NULL && file != NULL)
         return wanted->st_size > 0 && (uint64_t)wanted->st_size == atomic_load(&file->written_to);
     monitor_enter(tree->monitor);
+    tree_block_for_log(tree, &inode->topic_id, inode->index);
     inode_stat(tree, inode, &now);
     monitor_leave(tree->monitor);
     return inode->class->is_partition && wanted->st_size > 0 && wanted->st_size == now.st_size;
@@ -271,6 +278,7 @@ static bool holds_text(struct tree *tree, struct inode *inode)
 {
     struct stat now;
     monitor_enter(tree->monitor);
+    tree_block_for_log(tree, &inode->topic_id, inode->index);
     inode_stat(tree, inode, &now);
     uint64_t size = (uint64_t)now.st_size;
     if (inode->class->format != NULL) /* That is counted only when somebody asks. */

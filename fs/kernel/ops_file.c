@@ -205,9 +205,9 @@ static void open_inode(struct node_op *op, struct inode *inode)
         file->restored_to = op->emptiness == EMPTINESS_YES ? 0 : -1;
         if (inode->class->is_partition) {
             file->settings = append_settings_of(tree, inode);
-            op->look.error = ERROR_NONE;
+            op->makes_log = true;
             if (only_appends(op))
-                partition_looked(op);
+                node_op_await_log(op, inode, partition_looked);
             else
                 node_op_look(op, inode, 0, tree->options.write_timeout_ms, partition_looked);
             return;
@@ -356,9 +356,7 @@ static void read_small(fuse_req_t request, struct open_file *file, size_t size, 
 static void report_damage(struct tree *tree, const struct open_file *file, uint64_t position)
 {
     struct inode *inode = file->inode;
-    monitor_enter(tree->monitor);
     partition_file_suspect(tree, inode, file->text_base + position);
-    monitor_leave(tree->monitor);
     char subject[TOPIC_NAME_BYTES_MAX + 40];
     (void)snprintf(subject, sizeof subject, "topic=%s partition=%d", topic_around(inode)->name,
                    inode->index);

@@ -129,6 +129,7 @@ static bool subject_of(struct tree *tree, struct inode *inode, const struct prin
     *ret_subject = (struct xattr_subject){.inode = inode, .caller = caller};
     if (inode->class != &topic_class && !inode->class->is_partition)
         return false;
+    tree_block_for_log(tree, &inode->topic_id, inode->index);
     ret_subject->topic = inode_topic(tree, inode);
     if (ret_subject->topic == NULL)
         return false;

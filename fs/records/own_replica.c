@@ -12,9 +12,12 @@ enum { WAIT_MS_MAX = 1000 };
 static bool is_owed(struct partition *partition, int64_t offset)
 {
     struct partition_offsets offsets;
-    return !partition_deleted(partition) && partition_role(partition) != PARTITION_OFFLINE &&
-           partition_has_log(partition) && partition_offsets(partition, &offsets) == ERROR_NONE &&
-           offsets.high_watermark < offset && offsets.log_end_offset >= offset;
+    if (partition_deleted(partition) || partition_role(partition) == PARTITION_OFFLINE ||
+        !partition_has_log(partition))
+        return false;
+    enum error error = partition_offsets(partition, &offsets);
+    return error == ERROR_PENDING || (error == ERROR_NONE && offsets.high_watermark < offset &&
+                                      offsets.log_end_offset >= offset);
 }
 
 void own_replica_wait_end(struct own_replica_wait *wait)

@@ -15,76 +15,54 @@ enum { SUSPECT_BYTES = 2 << 20 };
 /* When the text last grew: what the newest record says at first, then what was seen. */
 static void note_growth(struct tree *tree, struct inode *inode, struct log *log, uint64_t text_end)
 {
-    struct log_found newest;
+
     if (inode->modified_ms != 0 && text_end == inode->text_end_seen)
         return;
     int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
     if (inode->modified_ms != 0)
         inode->modified_ms = now_ms;
-    else if (log_find_max_timestamp(log, &newest) == ERROR_NONE && newest.timestamp > 0)
-        inode->modified_ms = newest.timestamp;
+    else if (log_largest_timestamp(log) > 0)
+        inode->modified_ms = log_largest_timestamp(log);
     inode->text_end_seen = text_end;
 }
 
-enum error partition_place(struct tree *tree, struct partition *partition,
-                           const struct selector *selector, int64_t current, int64_t *ret_offset)
+/* A place, inside what is there. It becomes an offset at once: the end moves on between attempts.
+ */
+static enum error place_find(struct tree *tree, struct log *log, struct remote_place *place,
+                             struct log_lookup *lookup)
 {
-    struct partition_offsets offsets;
-    struct log *log;
-    struct log_found found;
-    enum error error = partition_log(partition, &log);
-    if (error == ERROR_NONE)
-        error = partition_offsets(partition, &offsets);
-    if (error != ERROR_NONE)
-        return error;
-    int64_t offset = tree_end_offset(tree, offsets.high_watermark, offsets.last_stable_offset);
-    switch (selector->kind) {
-    case SELECTOR_OFFSET:
-        offset = selector->value;
-        break;
-    case SELECTOR_START:
-        offset = offsets.log_start_offset;
-        break;
-    case SELECTOR_END:
-        break;
-    case SELECTOR_FORWARD:
-        if (__builtin_add_overflow(current, selector->value, &offset))
-            offset = INT64_MAX;
-        break;
-    case SELECTOR_BACKWARD:
-        offset = current - selector->value;
-        break;
-    case SELECTOR_TIME:
-        error = log_find_timestamp(log, selector->value, &found);
-        if (error == ERROR_NONE && found.offset >= 0)
-            offset = found.offset;
-        break;
+    int64_t end = tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log));
+    if (place->kind == REMOTE_TIME) {
+        struct log_found found;
+        enum error error = log_find_timestamp(log, place->value, lookup, &found);
+        if (error != ERROR_NONE)
+            return error;
+        place->value = found.offset >= 0 ? found.offset : end;
+    } else if (place->kind == REMOTE_BEFORE_END) {
+        place->value = end - place->value;
     }
-    if (error == ERROR_NONE)
-        *ret_offset = offset;
-    return error;
-}
-
-/* A place, inside what is there. */
-static enum error place_text(struct tree *tree, struct partition *replica, struct log *log,
-                             const struct selector *selector, struct view_edge *ret_edge)
-{
-    int64_t offset;
-    struct partition_offsets offsets;
-    enum error error = partition_offsets(replica, &offsets);
-    int64_t end = tree_end_offset(tree, offsets.high_watermark, offsets.last_stable_offset);
-    if (error == ERROR_NONE)
-        error = partition_place(tree, replica, selector, end, &offset);
-    if (error != ERROR_NONE)
-        return error;
-    if (offset >= end) {
-        *ret_edge = (struct view_edge){log_view_end(log, tree_view(tree)), end};
+    place->kind = REMOTE_OFFSET;
+    if (place->value >= end) {
+        place->offset = end;
+        place->text = log_view_end(log, tree_view(tree));
         return ERROR_NONE;
     }
-    if (offset < offsets.log_start_offset)
-        offset = offsets.log_start_offset;
-    ret_edge->offset = offset;
-    return log_view_of_offset(log, tree_view(tree), offset, &ret_edge->text);
+    place->offset = place->value < log_start_offset(log) ? log_start_offset(log) : place->value;
+    return log_view_of_offset(log, tree_view(tree), place->offset, lookup, &place->text);
+}
+
+enum error view_places_find(struct tree *tree, struct inode *inode, struct remote_look *look,
+                            struct log_lookup *lookup)
+{
+    struct log *log;
+    if (look->place_count == 0 || !partition_has_log(inode->partition))
+        return ERROR_NONE; /* All are at 0. */
+    enum error error = partition_log(inode->partition, &log);
+    for (uint32_t i = 0; error == ERROR_NONE && i < look->place_count; i++) {
+        error = place_find(tree, log, &look->places[i], lookup);
+        look->places[i].text -= (uint64_t)inode->local_shift;
+    }
+    return error;
 }
 
 bool view_name_valid(struct tree *tree, const char *selector)
@@ -103,25 +81,6 @@ static bool view_range(struct tree *tree, const struct inode *inode, struct sele
     ASSERT(text != NULL);
     return selector_parse_range(text + 1, executor_wall_clock_ms(tree_executor(tree)), ret_from,
                                 ret_to, ret_has_end);
-}
-
-/* From where to where a view reads in the replica; VIEW_OPEN when it follows the partition. */
-static enum error view_extent(struct tree *tree, struct inode *inode, struct partition *replica,
-                              struct log *log, struct view_edge *ret_from, struct view_edge *ret_to)
-{
-    struct selector from, to;
-    bool has_end;
-    if (!view_range(tree, inode, &from, &to, &has_end))
-        return ERROR_NOT_FOUND;
-    struct view_edge begin, end = VIEW_OPEN;
-    enum error error = place_text(tree, replica, log, &from, &begin);
-    if (error == ERROR_NONE && has_end)
-        error = place_text(tree, replica, log, &to, &end);
-    if (error != ERROR_NONE)
-        return error;
-    *ret_from = begin;
-    *ret_to = end.text < begin.text ? begin : end;
-    return ERROR_NONE;
 }
 
 struct remote_place place_elsewhere(const struct selector *selector)
@@ -168,13 +127,17 @@ void view_looked(struct inode *inode, const struct remote_look *look)
     inode->view_to = VIEW_OPEN;
     if (look->place_count > 1)
         inode->view_to = (struct view_edge){look->places[1].text, look->places[1].offset};
-    if (inode->view_to.text < inode->view_from.text)
+    if (inode->view_to.offset < inode->view_from.offset)
         inode->view_to = inode->view_from;
 }
 
 bool partition_file_is_settled(struct tree *tree, struct inode *inode)
 {
     struct partition *replica = inode_replica(tree, inode);
+    if (replica != NULL && partition_await_stored(replica, NULL) == ERROR_PENDING)
+        return false;
+    if (replica == NULL && inode->measuring != NULL && inode_is_led_here(tree, inode))
+        return false;
     if (replica == NULL ? !inode_is_led_here(tree, inode) : partition_is_settled(replica))
         return true;
     int64_t age_ms = executor_wall_clock_ms(tree_executor(tree)) - tree->started_ms;
@@ -263,6 +226,16 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
     return inode;
 }
 
+/* Positions are compared by their distance: with a shift they may lie below 0. */
+static uint64_t view_size(const struct inode *inode, uint64_t text_end)
+{
+    int64_t size = (int64_t)(text_end - inode->view_from.text);
+    int64_t most = (int64_t)(inode->view_to.text - inode->view_from.text);
+    if (inode->view_to.offset != VIEW_OPEN.offset && most < size)
+        size = most;
+    return size > 0 ? (uint64_t)size : 0;
+}
+
 /* Without a replica: as last heard of the leader, nothing when that never was. */
 static uint64_t remote_extent(struct tree *tree, struct inode *inode)
 {
@@ -274,11 +247,8 @@ static uint64_t remote_extent(struct tree *tree, struct inode *inode)
     else if (known->text_end != inode->text_end_seen)
         inode->modified_ms = executor_wall_clock_ms(tree_executor(tree));
     inode->text_end_seen = known->text_end;
-    if (inode->class->is_selection) {
-        uint64_t from = inode->view_from.text, to = inode->view_to.text;
-        uint64_t end = to < known->text_end ? to : known->text_end;
-        return end > from ? end - from : 0;
-    }
+    if (inode->class->is_selection)
+        return view_size(inode, known->text_end);
     if (!inode->based)
         fix_positions(tree, inode, known->text_start, known->log_start_offset);
     return known->text_end > inode->text_base ? known->text_end - inode->text_base : 0;
@@ -313,11 +283,8 @@ enum error partition_file_extent(struct tree *tree, struct inode *inode, uint64_
     uint64_t text_end = log_view_end(log, tree_view(tree));
     note_growth(tree, inode, log, text_end);
     if (inode->class->is_selection) {
-        struct view_edge from, to;
-        error = view_extent(tree, inode, replica, log, &from, &to);
-        if (error == ERROR_NONE)
-            *ret_size = (to.text < text_end ? to.text : text_end) - from.text;
-        return error;
+        *ret_size = view_size(inode, text_end - (uint64_t)inode->local_shift);
+        return ERROR_NONE;
     }
     note_anchor(tree, inode, replica, text_end);
     if (!inode->based)
@@ -331,13 +298,18 @@ enum error partition_file_extent(struct tree *tree, struct inode *inode, uint64_
 
 /* ---- open and read ---- */
 
-/* Without a replica: where the leader's text was when it was looked at. */
-static enum error remote_open(struct tree *tree, struct open_file *file)
+enum error partition_file_open(struct tree *tree, struct open_file *file)
 {
     struct inode *inode = file->inode;
-    if (remote_find(tree, &inode->topic_id, inode->index) == NULL)
+    struct partition *replica = inode_replica(tree, inode);
+    uint64_t size;
+    if (inode->class->format != NULL && inode->marks == NULL)
+        inode->marks = marks_new();
+    if (replica == NULL && remote_find(tree, &inode->topic_id, inode->index) == NULL)
         return ERROR_REQUEST_TIMED_OUT;
-    (void)remote_extent(tree, inode);
+    enum error error = partition_file_extent(tree, inode, &size);
+    if (error != ERROR_NONE)
+        return error;
     file->text_base = inode->text_base;
     if (inode->class->is_selection) {
         file->text_base = inode->view_from.text;
@@ -347,79 +319,69 @@ static enum error remote_open(struct tree *tree, struct open_file *file)
     return ERROR_NONE;
 }
 
-enum error partition_file_open(struct tree *tree, struct open_file *file)
-{
-    struct inode *inode = file->inode;
-    struct partition *replica = inode_replica(tree, inode);
-    struct log *log;
-    uint64_t size;
-    if (inode->class->format != NULL && inode->marks == NULL)
-        inode->marks = marks_new();
-    if (replica == NULL)
-        return remote_open(tree, file);
-    enum error error = partition_log(replica, &log); /* Made now, if need be. */
-    if (error == ERROR_NONE)
-        error = partition_file_extent(tree, inode, &size);
-    if (error != ERROR_NONE)
-        return error;
-    if (!inode->class->is_selection) {
-        file->text_base = inode->text_base;
-        return ERROR_NONE;
-    }
-    struct view_edge from, to;
-    error = view_extent(tree, inode, replica, log, &from, &to);
-    if (error != ERROR_NONE)
-        return error;
-    file->text_base = from.text - (uint64_t)inode->local_shift;
-    file->first_offset = from.offset;
-    file->limit_offset = to.offset;
-    return ERROR_NONE;
-}
-
 /* Where in the text a reader is that compaction may have moved. */
-static uint64_t anchor_text(struct tree *tree, struct log *log, struct text_anchor *anchor,
-                            uint64_t text)
+static uint64_t anchor_text(struct tree *tree, struct log *log, const struct text_anchor *anchor,
+                            uint64_t text, struct log_lookup *lookup)
 {
     uint64_t moved;
     if (anchor->offset >= 0 && anchor->moves != log_text_moves(log)) {
-        enum error error = log_view_of_offset(log, tree_view(tree), anchor->offset, &moved);
+        enum error error = log_view_of_offset(log, tree_view(tree), anchor->offset, lookup, &moved);
         if (error == ERROR_NONE)
             text = moved + anchor->line_bytes;
         else if (anchor->offset < log_start_offset(log))
             text = log_view_start(log, tree_view(tree));
     }
-    anchor->moves = log_text_moves(log);
+
     return text;
 }
 
-/* In this node's replica: the only part of a read that enters the monitor. */
+/* After PENDING the reader is where it was. */
+static enum error locate_attempt(struct partition_source *from, uint64_t *text_position,
+                                 struct log_lookup *lookup, struct log_text_location *ret_location)
+{
+    struct log *log;
+    struct tree *tree = from->tree;
+    if (!inode_alive(tree, from->inode))
+        return ERROR_STALE;
+    struct partition *replica = inode_replica(tree, from->inode);
+    enum error error = replica == NULL ? ERROR_PENDING : partition_log(replica, &log);
+    if (error != ERROR_NONE)
+        return error == ERROR_PENDING ? ERROR_LEADER_NOT_AVAILABLE : error;
+    uint64_t shift = (uint64_t)from->inode->local_shift;
+    uint64_t start = log_view_start(log, tree_view(tree));
+    uint64_t wanted = anchor_text(tree, log, from->source.anchor, *text_position + shift, lookup);
+    if ((int64_t)wanted < (int64_t)start)
+        wanted = start;
+    error = log_lookup_is_pending(lookup)
+                ? ERROR_PENDING
+                : log_view_locate(log, tree_view(tree), wanted, lookup, ret_location);
+    if (error == ERROR_PENDING)
+        return error;
+    from->source.anchor->moves = log_text_moves(log);
+    from->source.below_start = wanted == start && *text_position + shift != start;
+    from->text_end = log_view_end(log, tree_view(tree));
+    from->source.end_offset =
+        tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log));
+    ret_location->text_position -= shift;
+    *text_position = wanted - shift;
+    return error;
+}
+
+/* In this node's replica: the only part of a read that enters the monitor. This thread reads the
+ * index, as it reads the records afterwards. */
 static enum error locate_here(struct partition_source *from, uint64_t *text_position,
                               struct log_text_location *ret_location)
 {
-    struct log *log = NULL;
-    struct inode *inode = from->inode;
-    monitor_enter(from->tree->monitor);
-    bool alive = inode_alive(from->tree, inode);
-    struct partition *replica = alive ? inode_replica(from->tree, inode) : NULL;
-    enum error error = alive ? ERROR_LEADER_NOT_AVAILABLE : ERROR_STALE;
-    if (replica != NULL)
-        error = partition_log(replica, &log);
-    if (error == ERROR_NONE) {
-        struct tree *tree = from->tree;
-        uint64_t shift = (uint64_t)inode->local_shift;
-        uint64_t start = log_view_start(log, tree_view(tree));
-        uint64_t wanted = anchor_text(tree, log, from->source.anchor, *text_position + shift);
-        if ((int64_t)wanted < (int64_t)start)
-            wanted = start;
-        from->source.below_start = wanted == start && *text_position + shift != start;
-        from->text_end = log_view_end(log, tree_view(tree));
-        from->source.end_offset =
-            tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log));
-        error = log_view_locate(log, tree_view(tree), wanted, ret_location);
-        ret_location->text_position -= shift;
-        *text_position = wanted - shift;
-    }
-    monitor_leave(from->tree->monitor);
+    struct log_lookup lookup = {0};
+    enum error error;
+    do {
+        monitor_enter(from->tree->monitor);
+        error = locate_attempt(from, text_position, &lookup, ret_location);
+        monitor_leave(from->tree->monitor);
+        if (error == ERROR_PENDING)
+            log_lookup_answer(&lookup);
+    } while (error == ERROR_PENDING);
+    log_lookup_end(&lookup);
     from->starved = error == ERROR_LEADER_NOT_AVAILABLE;
     return error;
 }
@@ -454,14 +416,14 @@ static enum error locate_there(struct partition_source *from, uint64_t *text_pos
 void partition_file_suspect(struct tree *tree, struct inode *inode, uint64_t text_position)
 {
     struct log_text_location location = {0};
-    struct log *log;
-    struct partition *replica = inode_alive(tree, inode) ? inode_replica(tree, inode) : NULL;
-    if (replica == NULL || partition_log(replica, &log) != ERROR_NONE)
+    struct text_anchor anchor = {.offset = -1};
+    struct partition_source from = {.source.anchor = &anchor, .tree = tree, .inode = inode};
+    if (locate_here(&from, &text_position, &location) != ERROR_NONE)
         return;
-    text_position += (uint64_t)inode->local_shift;
-    if (log_view_locate(log, tree_view(tree), text_position, &location) == ERROR_NONE &&
-        location.slice.size > 0)
-        partition_suspect(replica, location.slice.base_offset, SUSPECT_BYTES);
+    monitor_enter(tree->monitor);
+    if (location.slice.size > 0 && inode->partition != NULL)
+        partition_suspect(inode->partition, location.slice.base_offset, SUSPECT_BYTES);
+    monitor_leave(tree->monitor);
     log_slice_release(&location.slice);
 }
 

@@ -38,7 +38,7 @@ bool partition_file_is_read(struct tree *tree, const struct inode *inode);
  * soon. Inside the monitor. */
 bool partition_file_is_settled(struct tree *tree, struct inode *inode);
 
-/* Where an open file begins and ends in the text view. Inside the monitor. */
+/* Where an open file begins and ends in the text view, after node_op_look. Inside the monitor. */
 enum error partition_file_open(struct tree *tree, struct open_file *file);
 
 enum {
@@ -63,7 +63,8 @@ struct partition_source {
     uint64_t batch_text;
     uint64_t text_start;
     bool at_end;
-    bool starved; /* Result: reading goes on once the leader was asked for `wanted`. */
+    bool starved; /* Result: reading goes on once the leader was asked for `wanted`, or the log is
+                     here. */
 };
 void partition_source_init(struct partition_source *from, struct tree *tree,
                            struct open_file *file);
@@ -79,11 +80,13 @@ void partition_source_fill(struct partition_source *from, struct open_file *file
                            size_t size);
 
 /* A read came upon a damaged batch at or soon behind that text position: if it is this node's
- * replica that is damaged, that is seen to. Inside the monitor. */
+ * replica that is damaged, that is seen to. Outside the monitor. */
 void partition_file_suspect(struct tree *tree, struct inode *inode, uint64_t text_position);
 
-/* Of views without a replica: their places, to look for, and what was found. */
+/* Of views: their places, to look for; the search in this node's replica; what was found. */
 void view_places(struct tree *tree, const struct inode *inode, struct remote_look *look);
+enum error view_places_find(struct tree *tree, struct inode *inode, struct remote_look *look,
+                            struct log_lookup *lookup);
 void view_looked(struct inode *inode, const struct remote_look *look);
 
 /* The place a selector means, for a leader elsewhere to find. */
@@ -96,9 +99,5 @@ void partition_file_counted(struct inode *inode, uint64_t size);
 /* Starts CreatePartitions on behalf of the op; false when the op is complete already. */
 bool topic_grow(struct node_op *op, const char *topic, int32_t count,
                 void (*answered)(struct node_op *op));
-
-/* The offset a selector means in a partition; `current` is what +N and -N count from. */
-enum error partition_place(struct tree *tree, struct partition *partition,
-                           const struct selector *selector, int64_t current, int64_t *ret_offset);
 
 #endif

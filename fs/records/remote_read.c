@@ -48,8 +48,9 @@ struct read_op {
     uint64_t asked; /* The text position that was. */
     struct text_read_request body;
     struct work work;
-    struct rewrite *rewrite; /* Owned: compared with what was read. NULL: read(2). */
-    bool waits;              /* At the end of a file that is followed. */
+    struct log_lookup lookup; /* For the log of a replica here. */
+    struct rewrite *rewrite;  /* Owned: compared with what was read. NULL: read(2). */
+    bool waits;               /* At the end of a file that is followed. */
     struct partition_wait wait;
     struct partition *waited; /* Counted, while it is waited for. */
     int64_t follow_ms;        /* Until a leader elsewhere is asked next. */
@@ -292,6 +293,22 @@ static void call_begin(struct read_op *read, const struct remote_partition *know
     call_start(tree_executor(tree), &read->call);
 }
 
+static void log_awaited(struct log_lookup *lookup)
+{
+    read_ask(container_of(lookup, struct read_op, lookup));
+}
+
+static void read_here(struct read_op *read)
+{
+    enum error error = partition_await(read->op.inode->partition, &read->lookup);
+    if (log_lookup_wait(&read->lookup, tree_executor(read->op.tree), log_awaited))
+        return;
+    if (error == ERROR_NONE)
+        read_walk(read);
+    else
+        read_end(read, error);
+}
+
 static void read_ask(struct read_op *read)
 {
     struct tree *tree = read->op.tree;
@@ -312,7 +329,7 @@ static void read_ask(struct read_op *read)
     }
     read->from.is_elsewhere = inode_replica(tree, inode) == NULL;
     if (!read->from.is_elsewhere) /* It has come meanwhile. */
-        read_walk(read);
+        read_here(read);
     else if (partition.leader == tree->broker->node_id)
         read_failed(read, ERROR_LEADER_NOT_AVAILABLE); /* Its replica is not ready yet. */
     else if (known == NULL || known->epoch < partition.leader_epoch || partition.leader < 0)
@@ -329,6 +346,7 @@ static void read_cancel(struct op *op)
     wait_end(read);
     executor_timer_stop(tree_executor(op->tree), &read->retry);
     remote_look_stop(&read->look);
+    log_lookup_end(&read->lookup);
     if (read->calling)
         call_cancel(&read->call);
     op_complete(op, ERROR_INTERRUPTED, NULL);

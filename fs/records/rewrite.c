@@ -13,6 +13,7 @@ bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t pos
         return false;
     *ret_end = 0;
     monitor_enter(tree->monitor);
+    tree_block_for_log(tree, &file->inode->topic_id, file->inode->index);
     bool known = inode_alive(tree, file->inode) &&
                  partition_file_extent(tree, file->inode, ret_end) == ERROR_NONE;
     bool is_counted = position > 0 && position == file->inode->counted_size;

@@ -19,6 +19,7 @@ struct sync_op {
     struct partition_wait wait;
     struct timer timer;
     struct append_watch tail;
+    struct log_lookup lookup;
     struct open_file *file; /* The kernel has it open until it is answered. */
     /* To a leader elsewhere. */
     struct call call;
@@ -34,6 +35,7 @@ struct sync_op {
 static void sync_finish(struct sync_op *sync, enum error error)
 {
     append_watch_end(&sync->tail);
+    log_lookup_end(&sync->lookup);
     partition_wait_remove(&sync->wait);
     executor_timer_stop(tree_executor(sync->op.tree), &sync->timer);
     executor_timer_stop(tree_executor(sync->op.tree), &sync->retry);
@@ -45,6 +47,11 @@ static void sync_finish(struct sync_op *sync, enum error error)
 }
 
 static void sync_start(struct sync_op *sync);
+
+static void log_awaited(struct log_lookup *lookup)
+{
+    sync_start(container_of(lookup, struct sync_op, lookup));
+}
 
 static void sync_retry_due(struct timer *timer)
 {
@@ -205,8 +212,12 @@ static void sync_start(struct sync_op *sync)
         executor_timer_start(tree_executor(tree), &sync->retry, RETRY_MS);
         return;
     }
+    enum error error = partition_await(replica, &sync->lookup);
+    if (log_lookup_wait(&sync->lookup, tree_executor(tree), log_awaited))
+        return;
     sync->partition = partition_ref(replica);
-    enum error error = partition_log(sync->partition, &log);
+    if (error == ERROR_NONE)
+        error = partition_log(sync->partition, &log);
     if (error != ERROR_NONE) {
         sync_finish(sync, partition_deleted(sync->partition) ? ERROR_STALE : error);
         return;

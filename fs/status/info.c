@@ -25,7 +25,7 @@ static bool columns_here(struct tree *tree, const struct catalog_topic *topic, i
                          struct info_columns *ret_columns)
 {
     struct log *log;
-    struct log_found newest = {.timestamp = -1};
+
     struct partition *partition =
         partition_table_find_id(tree->broker->partitions, &topic->id, index);
     const struct remote_partition *known = remote_find(tree, &topic->id, index);
@@ -35,8 +35,7 @@ static bool columns_here(struct tree *tree, const struct catalog_topic *topic, i
     if (partition != NULL && partition_offsets(partition, &ret_columns->offsets) == ERROR_NONE &&
         partition_log(partition, &log) == ERROR_NONE) {
         ret_columns->size_bytes = (int64_t)log_size_bytes(log);
-        if (log_find_max_timestamp(log, &newest) == ERROR_NONE)
-            ret_columns->max_timestamp = newest.timestamp;
+        ret_columns->max_timestamp = log_largest_timestamp(log);
         return true;
     }
     if (partition != NULL || known == NULL)

@@ -318,6 +318,7 @@ static void fetched_remove(struct fetched *fetched)
     view->failed -= fetched->state == FETCHED_FAILED;
     forget_note(fetcher, &fetched->key);
     fetched->gone = true;
+    log_lookup_end(&fetched->lookup);
     fetched->awaited = false; /* Its news are of no use. */
     fetched->ahead_offset = -1;
     list_remove(&fetched->link);

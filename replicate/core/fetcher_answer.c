@@ -42,7 +42,7 @@ static void truncation_prepare(struct fetched *fetched)
 static void out_of_range(struct fetched *fetched,
                          const struct replica_fetch_response_replica_partition *answer)
 {
-    struct partition_position position;
+    struct partition_position position = {0};
     enum error error = partition_position(fetched->partition, &position);
     int64_t start = answer->log_start_offset;
     /* Between the leader's start and end its log knows nothing of our last epoch: no place where

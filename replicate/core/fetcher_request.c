@@ -4,8 +4,8 @@
 #include "replicate/core/fetcher_state.h"
 
 enum {
-    NAMED_MAX = 2000,          /* Partitions in one request. */
-    OPENED_MAX = 50,           /* Logs opened for one request: each costs reads. */
+    NAMED_MAX = 2000, /* Partitions in one request. */
+
     REGISTRATION_WAIT_MS = 50, /* Between looks whether this node has registered. */
     ARENA_BYTES_MAX = 4 << 20
 };
@@ -16,7 +16,6 @@ struct building {
     struct flight *flight;
     struct replica_fetch_request_replica_partition *named;
     uint32_t count;
-    uint32_t opened;
 };
 
 static struct replica_fetch_request_replica_topic *topic_for(struct building *building,
@@ -63,6 +62,37 @@ static void name(struct building *building, struct fetched *fetched,
     fetched->awaited = true;
     fetched->renewed = false;
     list_remove(&fetched->link);
+}
+
+/* The log is open, or back from a truncation. Or it cannot be opened. */
+static void log_awaited(struct log_lookup *lookup)
+{
+    struct fetched *fetched = container_of(lookup, struct fetched, lookup);
+    enum error error = partition_await(fetched->partition, lookup);
+    log_lookup_end(lookup);
+    if (!fetched_may_be_named(fetched))
+        return;
+    if (error == ERROR_NONE || error == ERROR_PENDING)
+        fetched_announce(fetched);
+    else
+        fetched_fail(fetched, error);
+}
+
+static void name_or_wait(struct building *building, struct fetched *fetched)
+{
+    struct partition_position position;
+    log_lookup_end(&fetched->lookup);
+    enum error error = partition_position(fetched->partition, &position);
+    if (error == ERROR_NONE) {
+        name(building, fetched, &position);
+    } else if (error == ERROR_PENDING &&
+               partition_await(fetched->partition, &fetched->lookup) == ERROR_PENDING) {
+        list_remove(&fetched->link);
+        (void)log_lookup_wait(&fetched->lookup, fetched->fetcher->fetchers->options.executor,
+                              log_awaited);
+    } else {
+        fetched_fail(fetched, error);
+    }
 }
 
 /* The leader is to begin anew with those whose last answer came to nothing. */
@@ -129,17 +159,11 @@ static bool build(struct fetcher *fetcher, struct flight *flight)
     list_for_each_safe(link, &fetcher->news)
     {
         struct fetched *fetched = container_of(link, struct fetched, link);
-        if (building.count == most || building.opened == OPENED_MAX)
+        if (building.count == most)
             break;
         if (!throttle_admits(fetched))
             continue;
-        building.opened += !partition_is_open(fetched->partition);
-        struct partition_position position;
-        enum error error = partition_position(fetched->partition, &position);
-        if (error == ERROR_NONE)
-            name(&building, fetched, &position);
-        else
-            fetched_fail(fetched, error);
+        name_or_wait(&building, fetched);
     }
     body->node_id = options->node_id;
     body->node_epoch = fetcher->node_epoch;

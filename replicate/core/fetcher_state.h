@@ -58,6 +58,7 @@ struct fetched {
     int64_t backoff_ms;
     struct timer timer;
     struct partition_truncation truncation;
+    struct log_lookup lookup; /* Waits for the log, before it is named. */
 };
 
 /* A partition's records in an answer. */

@@ -10,6 +10,7 @@ foreach name : [
     'monitor_test',
     'pattern_test',
     'rate_limit_test',
+    'report_output_test',
     'report_test',
     'storage_directory_test',
     'storage_test',

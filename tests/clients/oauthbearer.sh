@@ -95,7 +95,7 @@ told_why() { # A peer is told of once a second.
 }
 check 'and the report says why' wait_for 20 told_why
 check_equal 'nor is a provider believed whom nobody vouches for' 'it: refused' "$(one_token rsa | judge stranger)"
-check 'for that reason' grep -q 'token_keys_refused.*listener=STRANGER.*curl: (60)' "$NODE_LOG"
+check 'for that reason' wait_for 5 grep -q 'token_keys_refused.*listener=STRANGER.*curl: (60)' "$NODE_LOG"
 log_in_with_next() {
     one_token next > next && [ "$(judge file < next)" = 'it: ann' ]
 }

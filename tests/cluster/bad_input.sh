@@ -71,7 +71,7 @@ take_data_of_2() {
 }
 take_data_of_2
 stranger 'a copy of the data of a node that runs' 'node [0-9]+ runs already, at .*: this is a copy of its data'
-check 'the node that was copied says so, too' grep -q "event=data_copied at=$(address_of 4)" "$TEST_DIR/2/node.log"
+check 'the node that was copied says so, too' wait_for 5 grep -q "event=data_copied at=$(address_of 4)" "$TEST_DIR/2/node.log"
 take_data_of_2
 uuid=$(sed -n 's/^node.uuid=//p' "$TEST_DIR/4/data/topicfs.founding")
 [ "${uuid:0:1}" = B ] && other=C${uuid:1} || other=B${uuid:1}

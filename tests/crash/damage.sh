@@ -105,7 +105,7 @@ for clean in yes no; do
     timeout 5 kcat -C -q -e -b "$BOOTSTRAP" -t orders -p 0 -X check.crcs=true > "$TEST_DIR/read" 2> "$TEST_DIR/said"
     check 'nor by port' only_sent_lines < "$TEST_DIR/read"
     check 'the node reports it in a line that names the partition' \
-        grep -qE 'level=error .*topic=orders partition=0' "$NODE_LOG"
+        wait_for 5 grep -qE 'level=error .*topic=orders partition=0' "$NODE_LOG"
     stop_node
 done
 restore
@@ -118,7 +118,7 @@ flip -30 "$(active_segment)"
 start_node "${settings[@]}"
 cat "$MOUNT/orders/0" > "$TEST_DIR/read" 2> /dev/null
 check 'a flipped byte in the last batch after an unclean stop: no line that was not sent' only_sent_lines < "$TEST_DIR/read"
-check 'and the node says so' grep -qE 'level=(warning|error) .*topic=orders partition=0' "$NODE_LOG"
+check 'and the node says so' wait_for 5 grep -qE 'level=(warning|error) .*topic=orders partition=0' "$NODE_LOG"
 check 'all but the last batch is there' [ "$(wc -l < "$TEST_DIR/read")" -gt 51800 ]
 stop_node
 

@@ -52,7 +52,7 @@ check_equal 'reads by file go on' 'by port, before' "$(head -n 1 orders/0)"
 check_equal 'reads by port go on' $'by port, before\nby file, before' "$(consume orders 0)"
 check_equal 'the full partition has what was acknowledged' "$filled" "$(wc -l < ballast/0)"
 check 'the port lists topics' grep -q '"orders"' <(kcat -L -b "$BOOTSTRAP" | tr -d '\r')
-check 'the node says so in one line' grep -q 'event=append_refused.*free space' "$NODE_LOG"
+check 'the node says so in one line' wait_for 5 grep -q 'event=append_refused.*free space' "$NODE_LOG"
 cat /dev/zero > "$TEST_DIR/data/lost+found/rest" 2> /dev/null # Others take the last block.
 check 'metadata: topics can be made on a full disk' mkdir made made{1..20}
 check 'the health file is readable' test -n "$(cat .health)"

@@ -126,9 +126,13 @@ void elsewhere_start(struct elsewhere *e, struct broker_fixture *far, const char
     list_init(&e->over);
     e->near.broker.node_id = NEAR_NODE;
     e->near.broker.caller = &e->caller;
-    struct partition_table_options table = {.storage = far->broker.storage,
+    e->near.storage = simulated_storage_new(2);
+    assert_int_equal(log_directory_open(simulated_storage_seam(e->near.storage),
+                                        far->broker.executor, &e->near.directory, NULL),
+                     ERROR_NONE);
+    struct partition_table_options table = {.storage = simulated_storage_seam(e->near.storage),
                                             .executor = far->broker.executor,
-                                            .directory = far->directory,
+                                            .directory = e->near.directory,
                                             .node_id = NEAR_NODE,
                                             .replica_lag_time_max_ms = 30000,
                                             .retention_check_interval_ms = 300000,
@@ -167,4 +171,6 @@ void elsewhere_end(struct elsewhere *e)
     partition_table_stop(e->near.broker.partitions);
     simulated_executor_run_until_idle(e->far->executor);
     (void)partition_table_close(e->near.broker.partitions, false);
+    log_directory_close(e->near.directory);
+    simulated_storage_free(e->near.storage);
 }

@@ -206,6 +206,9 @@ void kernel_mount(struct kernel *kernel, struct broker_fixture *broker, const ch
     /* Nobody: who cannot be looked at is taken for one that is being stopped (fs/records/writer.h).
      */
     *kernel = (struct kernel){.broker = broker, .caller = {.pid = INT32_MAX}};
+    /* Workers read between two stays in the monitor, not in a work. The daemon's own guard judges
+     * the mount (tests/harness.sh). */
+    simulated_storage_guard(broker->storage, false);
     kernel->monitor = calloc(1, sizeof *kernel->monitor);
     assert_non_null(kernel->monitor);
     kernel->monitor->executor = broker->executor;

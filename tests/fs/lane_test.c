@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Batches on their way to a leader that comes and goes: stored once, in order, or refused. */
 #include "fs/kernel_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <fcntl.h>
@@ -106,7 +107,7 @@ static struct producers producers_of(struct cluster *c)
 {
     struct log *log;
     struct producers producers = {0};
-    assert_int_equal(partition_log(c->partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(c->partition, &log), ERROR_NONE);
     log_producer_each(log, see_producer, &producers);
     return producers;
 }
@@ -185,7 +186,7 @@ static void what_was_stored_is_not_stored_again(void **state)
 static void cut_off(struct cluster *c, int64_t offset)
 {
     struct log *log;
-    assert_int_equal(partition_log(c->partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(c->partition, &log), ERROR_NONE);
     assert_int_equal(log_truncate(log, offset), ERROR_NONE);
     simulated_executor_run_for(c->f->executor, 100);
 }
@@ -261,7 +262,7 @@ static void a_forgotten_producer_goes_on(void **state)
     cluster_start(&c, *state, false);
     assert_int_equal(kernel_path(&c.kernel, "orders/0", &held), 0);
     assert_int_equal(kernel_append(&c.kernel, "orders/0", "a\n"), 0);
-    assert_int_equal(partition_log(c.partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(c.partition, &log), ERROR_NONE);
     log_producer_expire(log, INT64_MAX / 2);
     assert_int_equal(producers_of(&c).count, 0);
     assert_int_equal(kernel_append(&c.kernel, "orders/0", "b\n"), 0);
@@ -281,7 +282,7 @@ static void a_leader_that_lost_batches_is_begun_with_anew(void **state)
     assert_int_equal(kernel_path(&c.kernel, "orders/0", &held), 0);
     for (int i = 0; i < 3; i++)
         assert_int_equal(kernel_append(&c.kernel, "orders/0", "a\n"), 0);
-    assert_int_equal(partition_log(c.partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(c.partition, &log), ERROR_NONE);
     int64_t id = producers_of(&c).last.producer_id;
     log_producer_expire(log, INT64_MAX / 2);
     fixture_append(c.f, "orders", 0, 1, id); /* Ours as of our first batch. */
@@ -323,7 +324,7 @@ static bool second_is_in_the_log(void *context)
 {
     struct log *log;
     const struct cluster *c = context;
-    assert_int_equal(partition_log(c->partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(c->partition, &log), ERROR_NONE);
     return log_end_offset(log) == 2;
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "log/log.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <fcntl.h>
@@ -75,7 +76,7 @@ static void following_end(struct following *f)
 static int64_t end_of(struct partition *partition)
 {
     struct partition_offsets offsets;
-    assert_int_equal(partition_offsets(partition, &offsets), ERROR_NONE);
+    assert_int_equal(settled_offsets(partition, &offsets), ERROR_NONE);
     return offsets.log_end_offset;
 }
 
@@ -98,10 +99,11 @@ static void records_arrive(struct following *f)
     uint8_t *bytes = memory_allocate_raw(TEXT_BYTES);
     size_t size;
     assert_non_null(bytes);
-    assert_int_equal(partition_log(f->leader, &log), ERROR_NONE);
-    assert_int_equal(log_read(log, end_of(f->own), TEXT_BYTES, true, LOG_READ_END, &slice),
-                     ERROR_NONE);
-    assert_int_equal(storage_read(slice.file, slice.position, bytes, slice.size, &size),
+    assert_int_equal(settled_log(f->leader, &log), ERROR_NONE);
+    assert_int_equal(
+        OUTSIDE(log_read(log, end_of(f->own), TEXT_BYTES, true, LOG_READ_END, NULL, &slice)),
+        ERROR_NONE);
+    assert_int_equal(OUTSIDE(storage_read(slice.file, slice.position, bytes, slice.size, &size)),
                      ERROR_NONE);
     assert_int_equal(partition_batches_check(bytes, size, NULL, &batches), ERROR_NONE);
     struct appending appending = {.append.done = appended};

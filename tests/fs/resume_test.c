@@ -46,12 +46,14 @@ static void end_and_begin(struct kernel *kernel, struct broker_fixture *f)
     int file = end(kernel);
     begin(kernel, f, file);
     assert_int_equal(resume(&kernel->tree), ERROR_NONE);
+    simulated_executor_run_writes(f->executor); /* As the real monitor does when it is left. */
     ledger_settle(kept_ledger(kernel->tree.kept));
 }
 
 static void begin_first(struct kernel *kernel, struct broker_fixture *f)
 {
     begin(kernel, f, -1);
+    simulated_executor_run_writes(f->executor); /* As the real monitor does when it is left. */
     ledger_settle(kept_ledger(kernel->tree.kept));
     assert_int_equal(kernel_mkdir(kernel, "orders"), 0);
 }

@@ -8,6 +8,7 @@
 #include "handle/broker_fixture.h"
 #include "record/build.h"
 #include "replicate/core/fetcher.h"
+#include "sim/settled.h"
 #include "wire/api_replica_fetch.h"
 
 #include <stddef.h>
@@ -178,7 +179,7 @@ static int64_t own_epoch(void *context)
 static void expect_sound(struct partition *partition)
 {
     struct partition_position position;
-    if (partition_position(partition, &position) != ERROR_NONE)
+    if (settled_position(partition, &position) != ERROR_NONE)
         return;
     ASSERT(position.log_start_offset <= position.high_watermark);
     ASSERT(position.high_watermark <= position.end_offset);

@@ -38,13 +38,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     ASSERT(fixture_verify(fixture.log, 0) == 60);
     log_visible_advance(fixture.log, 60);
     struct log_found found;
-    (void)log_find_timestamp(fixture.log, fixture_timestamp(33), &found);
-    (void)log_find_max_timestamp(fixture.log, &found);
+    (void)log_find_timestamp(fixture.log, fixture_timestamp(33), NULL, &found);
+    (void)log_find_max_timestamp(fixture.log, NULL, &found);
     struct log_text_location location;
-    if (log_text_locate(fixture.log, 500, &location) == ERROR_NONE)
+    if (log_text_locate(fixture.log, 500, NULL, &location) == ERROR_NONE)
         log_slice_release(&location.slice);
     uint64_t text;
-    (void)log_text_of_offset(fixture.log, 30, &text);
+    (void)log_text_of_offset(fixture.log, 30, NULL, &text);
     fixture_done(&fixture);
     return 0;
 }

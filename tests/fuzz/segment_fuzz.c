@@ -39,7 +39,7 @@ static int64_t read_all(struct log *log)
     int64_t offset = log_start_offset(log);
     for (;;) {
         struct log_slice slice;
-        enum error error = log_read(log, offset, 1 << 20, true, LOG_READ_END, &slice);
+        enum error error = log_read(log, offset, 1 << 20, true, LOG_READ_END, NULL, &slice);
         ASSERT(error == ERROR_NONE || error == ERROR_CORRUPT_MESSAGE);
         if (error != ERROR_NONE || slice.size == 0)
             return offset;
@@ -62,13 +62,13 @@ static void look_up(struct log *log)
 {
     log_visible_advance(log, log_end_offset(log));
     struct log_text_location location;
-    if (log_text_locate(log, log_text_end(log) / 2, &location) == ERROR_NONE)
+    if (log_text_locate(log, log_text_end(log) / 2, NULL, &location) == ERROR_NONE)
         log_slice_release(&location.slice);
     struct log_found found;
-    (void)log_find_timestamp(log, 0, &found);
-    (void)log_find_max_timestamp(log, &found);
+    (void)log_find_timestamp(log, 0, NULL, &found);
+    (void)log_find_max_timestamp(log, NULL, &found);
     uint64_t text;
-    (void)log_text_of_offset(log, log_end_offset(log), &text);
+    (void)log_text_of_offset(log, log_end_offset(log), NULL, &text);
 }
 
 /* Batch after batch, as long as lengths make sense. */

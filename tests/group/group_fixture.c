@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "record/build.h"
 #include "record/validate.h"
+#include "sim/settled.h"
 
 enum { ARENA_BYTES = 1 << 20, NEVER_MS = 2000000000 };
 
@@ -87,7 +88,7 @@ void node_lead(struct node *node)
                                             &alone, &partition, NULL),
                      ERROR_NONE);
     if (!log_directory_was_clean(node->directory))
-        partition_table_recover(node->table);
+        settled_recover(node->table);
     for (int i = 0; i < OFFSETS_PARTITIONS; i++)
         group_coordinator_elected(node->coordinator, i);
 }

@@ -184,6 +184,7 @@ int broker_fixture_setup(void **state)
                                     .cluster_id = uuid_random(broker->executor)};
     assert_int_equal(fixture_propose(f, &found).error, ERROR_NONE);
     fixture_add_node(f, 1);
+    simulated_storage_guard(f->storage, true);
     make_parts(f);
     *state = f;
     return 0;
@@ -215,6 +216,7 @@ int broker_fixture_teardown(void **state)
     fetch_sessions_free(broker->fetch_sessions);
     replica_sessions_stop(broker->replica_sessions);
     replica_sessions_free(broker->replica_sessions);
+    simulated_storage_guard(f->storage, false);
     partition_table_stop(broker->partitions);
     simulated_executor_run_until_idle(f->executor);
     assert_true(partitions_idle(broker->partitions));
@@ -291,7 +293,7 @@ static struct slice take_bytes(struct outgoing *outgoing, struct arena *arena)
             memcpy(bytes + at, chunk->data, chunk->size);
         else
             assert_int_equal(
-                storage_read(chunk->file, chunk->position, bytes + at, chunk->size, &got),
+                OUTSIDE(storage_read(chunk->file, chunk->position, bytes + at, chunk->size, &got)),
                 ERROR_NONE);
         assert_int_equal(got, chunk->size);
         at += chunk->size;

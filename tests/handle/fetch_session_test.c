@@ -2,6 +2,7 @@
 /* Incremental fetch sessions (KIP-227): what is remembered between requests, and for how long. */
 #include "handle/fetch_fixture.h"
 #include "handle/records/fetch_session.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -101,7 +102,7 @@ static void a_moved_log_start_is_news(void **state)
     fetching_run(&fetching);
     fetching_done(&fetching);
     struct partition *partition = partition_table_find(f->broker.partitions, slice_of("orders"), 1);
-    assert_int_equal(partition_delete_records(partition, 4, &low_watermark), ERROR_NONE);
+    assert_int_equal(settled_delete_records(partition, 4, &low_watermark), ERROR_NONE);
     session_begin(f, &fetching, id, 2);
     fetching_run(&fetching);
     assert_int_equal(fetching_answer_count(&fetching), 1);
@@ -279,6 +280,7 @@ static void the_longest_idle_session_is_evicted(void **state)
 {
     struct broker_fixture *f = *state;
     fill(f, 1);
+    simulated_executor_work_takes(f->executor, 0);
     cache_of(f, 2);
     int32_t first = session_open(f, 1);
     int32_t second = session_open(f, 1);

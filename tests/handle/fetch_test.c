@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fetch: limits, waiting, and what is said of each partition. Sessions: fetch_session_test.c. */
 #include "handle/fetch_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -167,6 +168,7 @@ static void park(struct fetching *fetching, int32_t max_wait_ms, int32_t min_byt
     fetching->body->max_wait_ms = max_wait_ms;
     fetching->body->min_bytes = min_bytes;
     exchange_start(fetching->f, &fetching->exchange);
+    simulated_executor_run_writes(fetching->f->executor);
     while (simulated_executor_pending_tasks(fetching->f->executor) > 0)
         simulated_executor_step(fetching->f->executor);
 }
@@ -357,7 +359,7 @@ static void an_offset_below_the_log_start_is_out_of_range(void **state)
     int64_t low_watermark;
     fill(f, 2, 1);
     struct partition *partition = partition_table_find(f->broker.partitions, slice_of("orders"), 1);
-    assert_int_equal(partition_delete_records(partition, 4, &low_watermark), ERROR_NONE);
+    assert_int_equal(settled_delete_records(partition, 4, &low_watermark), ERROR_NONE);
     answered_with(f, 12, "orders", 1, 3, ERROR_OFFSET_OUT_OF_RANGE);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ListOffsets: the markers, times, isolation, and what each partition is refused for. */
 #include "handle/produce_fixture.h"
+#include "sim/settled.h"
 #include "wire/api_list_offsets.h"
 
 #include <cmocka.h>
@@ -54,7 +55,7 @@ static void delete_before(struct broker_fixture *f, int64_t offset)
 {
     int64_t low_watermark;
     struct partition *partition = partition_table_find(f->broker.partitions, slice_of("orders"), 0);
-    assert_int_equal(partition_delete_records(partition, offset, &low_watermark), ERROR_NONE);
+    assert_int_equal(settled_delete_records(partition, offset, &low_watermark), ERROR_NONE);
 }
 
 static void answers(struct listed got, int64_t offset, int64_t timestamp)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Making batches and sending them. */
 #include "handle/produce_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -92,6 +93,6 @@ int64_t fixture_end_offset(struct broker_fixture *f, const char *topic, int32_t 
         partition_table_find(f->broker.partitions, slice_of(topic), partition);
     struct log *log;
     assert_non_null(found);
-    assert_int_equal(partition_log(found, &log), ERROR_NONE);
+    assert_int_equal(settled_log(found, &log), ERROR_NONE);
     return log_end_offset(log);
 }

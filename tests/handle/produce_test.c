@@ -4,6 +4,7 @@
 #include "handle/produce_fixture.h"
 
 #include "record/walk.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -249,11 +250,11 @@ static enum codec stored_codec(struct broker_fixture *f)
     uint8_t header_bytes[BATCH_HEADER_BYTES];
     struct batch_header header;
     size_t got = 0;
-    assert_int_equal(partition_read(partition, -1, 0, 1 << 20, true, PARTITION_READ_UNCOMMITTED,
-                                    &slice, &offsets),
-                     ERROR_NONE);
     assert_int_equal(
-        storage_read(slice.file, slice.position, header_bytes, sizeof header_bytes, &got),
+        settled_read(partition, -1, 0, 1 << 20, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
+        ERROR_NONE);
+    assert_int_equal(
+        OUTSIDE(storage_read(slice.file, slice.position, header_bytes, sizeof header_bytes, &got)),
         ERROR_NONE);
     log_slice_release(&slice);
     assert_int_equal(batch_header_peek(header_bytes, sizeof header_bytes, &header), ERROR_NONE);

@@ -40,6 +40,7 @@ void follower_name(struct broker_fixture *f, struct fetching *fetching, int64_t 
         .end_offset = end,
         .synced_offset = end,
         .last_fetched_epoch = last_epoch,
+        .unsound_offset = -1,
         .max_bytes = 1 << 20,
     };
     fetching->topic = (struct replica_fetch_request_replica_topic){

@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "handle/replica_fetch_fixture.h"
 #include "record/build.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <string.h>
@@ -152,10 +153,12 @@ static void records_come_and_are_committed(struct broker_fixture *f, struct fetc
 {
     struct appending first, second;
     fixture_replicated_topic(f, "orders");
+    assert_int_equal(settled_open(follower_orders(f)), ERROR_NONE);
     int32_t id = follower_session_begin(f, 0, -1);
     appending_start(f, &first, 1);
     simulated_executor_run_for(f->executor, 3);
     appending_start(f, &second, 1);
+    simulated_executor_run_until_idle(f->executor);
     follower_begin(f, fetching, id, 1);
     assert_int_equal(follower_run(f, fetching)->topics_count, 1);
     follower_end(fetching);
@@ -235,7 +238,7 @@ static int64_t vote_of_node_2(struct broker_fixture *f)
 {
     struct partition_offsets offsets;
     partition_replica_progress(follower_orders(f), 3, follower_epoch_of(f, 3), 3, 3, 0);
-    assert_int_equal(partition_offsets(follower_orders(f), &offsets), ERROR_NONE);
+    assert_int_equal(settled_offsets(follower_orders(f), &offsets), ERROR_NONE);
     return offsets.high_watermark;
 }
 

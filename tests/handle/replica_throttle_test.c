@@ -57,6 +57,7 @@ static void a_throttled_leader_keeps_to_its_rate(void **state)
     set_config(f, true, "leader.replication.throttled.replicas", "1:1,0:2");
     int32_t id = follower_session_begin(f, 400, partition_leader_epoch(follower_orders(f)));
     int64_t offset = 0;
+    simulated_executor_work_takes(f->executor, 0);
     follow_for(f, id, &offset, 50);
     assert_true(offset >= 40); /* Neither of them is ours. */
 

@@ -4,6 +4,7 @@
 #include "handle/topics/trash.h"
 
 #include "handle/broker_fixture.h"
+#include "sim/settled.h"
 #include "wire/api_delete_topics.h"
 #include "wire/api_restore_topic.h"
 
@@ -63,12 +64,12 @@ static void a_topic_with_records_is_kept(void **state)
     assert_null(partition_table_find(f->broker.partitions, slice_of("orders"), 0));
     assert_null(partition_table_find(f->broker.partitions, slice_of(name), 0));
     struct partition *partition = partition_table_find_id(f->broker.partitions, &topic->id, 0);
-    assert_int_equal(partition_offsets(partition, &offsets), ERROR_NONE);
+    assert_int_equal(settled_offsets(partition, &offsets), ERROR_NONE);
     assert_int_equal(offsets.high_watermark, 1);
 
     fixture_topic(f, "orders", 1);
     fixture_append(f, "orders", 0, 2, -1);
-    assert_int_equal(partition_offsets(partition, &offsets), ERROR_NONE);
+    assert_int_equal(settled_offsets(partition, &offsets), ERROR_NONE);
     assert_int_equal(offsets.log_end_offset, 1);
     delete_topic(f, name);
     assert_int_equal(catalog_trash_count(f->broker.catalog), 0);
@@ -88,8 +89,8 @@ static void it_comes_back(void **state)
     fixture_append(f, "orders", 0, 1, -1);
     struct partition_offsets offsets;
     assert_int_equal(
-        partition_offsets(partition_table_find(f->broker.partitions, slice_of("orders"), 0),
-                          &offsets),
+        settled_offsets(partition_table_find(f->broker.partitions, slice_of("orders"), 0),
+                        &offsets),
         ERROR_NONE);
     assert_int_equal(offsets.log_end_offset, 2);
 }

@@ -207,7 +207,7 @@ void keyed_read(struct log *log, struct keyed_records *ret_found)
     int64_t offset = log_start_offset(log);
     for (;;) {
         struct log_slice slice;
-        assert_int_equal(log_read(log, offset, 3000, true, LOG_READ_END, &slice), ERROR_NONE);
+        assert_int_equal(log_read(log, offset, 3000, true, LOG_READ_END, NULL, &slice), ERROR_NONE);
         if (slice.size == 0)
             break;
         int64_t next = batches_read(&slice, ret_found);
@@ -274,11 +274,11 @@ enum error keyed_clean(struct log *log, int64_t now_ms, uint64_t map_bytes, int6
     struct log_cleaning *cleaning;
     struct log_cleaning_options options = {
         .map_bytes = map_bytes, .buffer_bytes = 700, .piece_bytes = 1000, .now_ms = now_ms};
-    enum error error = log_cleanable(log, *cleaned_offset, now_ms, &cleanable);
+    enum error error = log_cleanable(log, *cleaned_offset, now_ms, NULL, &cleanable);
     if (error == ERROR_NONE && cleanable.dirty_bytes == 0)
         return ERROR_NONE;
     if (error == ERROR_NONE)
-        error = log_cleaning_new(log, &cleanable, &options, &cleaning);
+        error = log_cleaning_new(log, &cleanable, &options, NULL, &cleaning);
     if (error != ERROR_NONE)
         return error;
     do

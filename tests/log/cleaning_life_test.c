@@ -28,10 +28,11 @@ static enum error clean_begin(struct life *life)
         .buffer_bytes = 100 + (uint32_t)random_below(&life->random, 2000),
         .piece_bytes = 100 + random_below(&life->random, 4000),
         .now_ms = life->now_ms};
-    enum error error = log_cleanable(life->fixture.log, life->cleaned, life->now_ms, &cleanable);
+    enum error error =
+        log_cleanable(life->fixture.log, life->cleaned, life->now_ms, NULL, &cleanable);
     if (error != ERROR_NONE || cleanable.dirty_bytes == 0)
         return error;
-    return log_cleaning_new(life->fixture.log, &cleanable, &options, &life->cleaning);
+    return log_cleaning_new(life->fixture.log, &cleanable, &options, NULL, &life->cleaning);
 }
 
 static enum error clean_on(struct life *life)
@@ -79,8 +80,8 @@ static enum error cut(struct life *life)
     int64_t offset = random_between(&life->random, log_visible_offset(log), log_end_offset(log));
     if (life->checkpoint > log_visible_offset(log))
         life->checkpoint = log_visible_offset(log);
-    if (life->synced > log_truncates_to(log, offset)) /* It may be half done. */
-        life->synced = log_truncates_to(log, offset);
+    if (life->synced > log_truncates_to(log, offset, NULL)) /* It may be half done. */
+        life->synced = log_truncates_to(log, offset, NULL);
     enum error error = log_truncate(log, offset);
     if (error == ERROR_NONE)
         life->written.end_offset = log_end_offset(log);

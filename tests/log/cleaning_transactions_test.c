@@ -43,7 +43,7 @@ static int markers_count(struct log *log)
         uint8_t bytes[4000];
         size_t size;
         struct batch_header header;
-        assert_int_equal(log_read(log, offset, sizeof bytes, true, LOG_READ_END, &slice),
+        assert_int_equal(log_read(log, offset, sizeof bytes, true, LOG_READ_END, NULL, &slice),
                          ERROR_NONE);
         if (slice.size == 0)
             return count;

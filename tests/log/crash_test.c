@@ -102,7 +102,7 @@ static void epochs_verify(struct log *log)
     int64_t offset = log_start_offset(log);
     int32_t epoch = -1;
     while (offset < log_end_offset(log)) {
-        assert_int_equal(log_read(log, offset, 1, true, LOG_READ_END, &slice), ERROR_NONE);
+        assert_int_equal(log_read(log, offset, 1, true, LOG_READ_END, NULL, &slice), ERROR_NONE);
         uint8_t bytes[BATCH_HEADER_BYTES];
         size_t size;
         assert_int_equal(storage_read(slice.file, slice.position, bytes, sizeof bytes, &size),
@@ -133,7 +133,7 @@ static void reopen(struct life *life)
     log_visible_advance(fixture->log, start); /* The rest is what live() declares. */
     assert_int_equal(log_text_start(fixture->log), 0);
     uint64_t text;
-    assert_int_equal(log_text_of_offset(fixture->log, end, &text), ERROR_NONE);
+    assert_int_equal(log_text_of_offset(fixture->log, end, NULL, &text), ERROR_NONE);
     assert_int_equal(text, fixture_text_between(start, end));
     epochs_verify(fixture->log);
     if (life->epoch < log_epoch_latest(fixture->log))

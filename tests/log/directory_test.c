@@ -159,8 +159,8 @@ static void a_checkpoint_is_written_beside_the_monitor(void **state)
     assert_true(log_checkpoint_begin(data.directory, &checkpoint));
     log_checkpoint_run(data.directory, &checkpoint);
     log_directory_set(data.directory, "t", 0, 7, -1, -1); /* A log was cut. */
-    assert_int_equal(log_directory_checkpoint(data.directory), ERROR_NONE);
     log_checkpoint_end(data.directory, &checkpoint);
+    assert_int_equal(log_directory_checkpoint(data.directory), ERROR_NONE);
     assert_int_equal(reopened_point(&data), 7);
 
     struct simulated_fault fault = {

@@ -288,7 +288,7 @@ static int64_t read_on(struct log *log, int64_t offset, enum log_read_limit limi
 {
     for (;;) {
         struct log_slice slice;
-        *ret_error = log_read(log, offset, 10000, true, limit, &slice);
+        *ret_error = log_read(log, offset, 10000, true, limit, NULL, &slice);
         if (*ret_error != ERROR_NONE || slice.size == 0)
             return offset;
         assert_true(gaps || slice.base_offset <= offset);

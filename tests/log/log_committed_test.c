@@ -150,13 +150,14 @@ static void read_check(struct log *log, struct model *model, int64_t offset)
     uint64_t start;
     if (offset < model->start)
         offset = model->start;
-    assert_int_equal(log_view_of_offset(log, LOG_VIEW_COMMITTED, offset, &start), ERROR_NONE);
+    assert_int_equal(log_view_of_offset(log, LOG_VIEW_COMMITTED, offset, NULL, &start), ERROR_NONE);
     int64_t position = (int64_t)start;
     int64_t end = (int64_t)log_view_end(log, LOG_VIEW_COMMITTED);
     while (position < end) {
         struct log_text_location location;
-        assert_int_equal(log_view_locate(log, LOG_VIEW_COMMITTED, (uint64_t)position, &location),
-                         ERROR_NONE);
+        assert_int_equal(
+            log_view_locate(log, LOG_VIEW_COMMITTED, (uint64_t)position, NULL, &location),
+            ERROR_NONE);
         assert_true(location.slice.size > 0);
         assert_int_equal(location.text_position, position);
         assert_true(location.slice.base_offset >= offset);
@@ -258,10 +259,10 @@ static void a_marker_may_be_the_newest_record(void **state)
     append(fixture.log, model, TRANSACTIONAL, 1);
     append(fixture.log, model, COMMIT, 1);
     visible_set(fixture.log, model, model->end);
-    assert_int_equal(log_find_max_timestamp(fixture.log, &found), ERROR_NONE);
+    assert_int_equal(log_find_max_timestamp(fixture.log, NULL, &found), ERROR_NONE);
     assert_int_equal(found.offset, 1);
     assert_int_equal(found.timestamp, 1001);
-    assert_int_equal(log_find_timestamp(fixture.log, 1000, &found), ERROR_NONE);
+    assert_int_equal(log_find_timestamp(fixture.log, 1000, NULL, &found), ERROR_NONE);
     assert_int_equal(found.offset, 0);
     fixture_done(&fixture);
     memory_free(model);
@@ -301,7 +302,8 @@ static void read_through(struct log *log)
     uint64_t end = log_view_end(log, LOG_VIEW_COMMITTED);
     while (position < end) {
         struct log_text_location location;
-        assert_int_equal(log_view_locate(log, LOG_VIEW_COMMITTED, position, &location), ERROR_NONE);
+        assert_int_equal(log_view_locate(log, LOG_VIEW_COMMITTED, position, NULL, &location),
+                         ERROR_NONE);
         assert_int_equal(location.text_position, position);
         int64_t text = slice_text(&location.slice);
         assert_true(text > 0);
@@ -340,11 +342,12 @@ static void compaction_moves_nothing_behind_it(void **state)
         read_through(fixture.log);
         uint64_t end = log_view_end(fixture.log, LOG_VIEW_COMMITTED);
         uint64_t behind, after;
-        assert_int_equal(log_view_of_offset(fixture.log, LOG_VIEW_COMMITTED, settled, &behind),
-                         ERROR_NONE);
+        assert_int_equal(
+            log_view_of_offset(fixture.log, LOG_VIEW_COMMITTED, settled, NULL, &behind),
+            ERROR_NONE);
         assert_int_equal(keyed_clean(fixture.log, 1, KEYED_MAP_BYTES, &cleaned), ERROR_NONE);
         assert_int_equal(log_view_end(fixture.log, LOG_VIEW_COMMITTED), end);
-        assert_int_equal(log_view_of_offset(fixture.log, LOG_VIEW_COMMITTED, settled, &after),
+        assert_int_equal(log_view_of_offset(fixture.log, LOG_VIEW_COMMITTED, settled, NULL, &after),
                          ERROR_NONE);
         assert_int_equal(after, behind);
         assert_true(log_view_start(fixture.log, LOG_VIEW_COMMITTED) > start);

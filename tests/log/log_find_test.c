@@ -17,7 +17,7 @@ static void finds_check(struct log *log, int64_t end)
     for (int64_t timestamp = SIMULATED_WALL_CLOCK_MS - 30;
          timestamp < SIMULATED_WALL_CLOCK_MS + end * 10 + 30; timestamp += 7) {
         struct log_found found;
-        assert_int_equal(log_find_timestamp(log, timestamp, &found), ERROR_NONE);
+        assert_int_equal(log_find_timestamp(log, timestamp, NULL, &found), ERROR_NONE);
         int64_t expected = first_at_or_after(timestamp, start, end);
         assert_int_equal(found.offset, expected);
         if (expected >= 0) {
@@ -37,7 +37,7 @@ static void the_first_record_at_a_time_is_found(void **state)
     fixture.config.index_interval_bytes = 300;
     fixture_open(&fixture, false, -1);
     struct log_found found;
-    assert_int_equal(log_find_timestamp(fixture.log, 0, &found), ERROR_NONE);
+    assert_int_equal(log_find_timestamp(fixture.log, 0, NULL, &found), ERROR_NONE);
     assert_int_equal(found.offset, -1);
     for (int i = 0; i < 80; i++)
         fixture_append(fixture.log, 1 + i % 9, 0);
@@ -74,7 +74,7 @@ static void the_largest_timestamp_is_of_what_is_visible(void **state)
                 best = offset;
         }
         struct log_found found;
-        assert_int_equal(log_find_max_timestamp(fixture.log, &found), ERROR_NONE);
+        assert_int_equal(log_find_max_timestamp(fixture.log, NULL, &found), ERROR_NONE);
         assert_int_equal(found.offset, best);
     }
     fixture_done(&fixture);

@@ -14,13 +14,14 @@ static void reads_are_within_start_and_end(void **state)
     log_visible_advance(fixture.log, 15);
     assert_int_equal(log_start_advance(fixture.log, 6), ERROR_NONE);
     struct log_slice slice;
-    assert_int_equal(log_read(fixture.log, 5, 100, true, LOG_READ_END, &slice),
+    assert_int_equal(log_read(fixture.log, 5, 100, true, LOG_READ_END, NULL, &slice),
                      ERROR_OFFSET_OUT_OF_RANGE);
-    assert_int_equal(log_read(fixture.log, 31, 100, true, LOG_READ_END, &slice),
+    assert_int_equal(log_read(fixture.log, 31, 100, true, LOG_READ_END, NULL, &slice),
                      ERROR_OFFSET_OUT_OF_RANGE);
-    assert_int_equal(log_read(fixture.log, 30, 100, true, LOG_READ_END, &slice), ERROR_NONE);
+    assert_int_equal(log_read(fixture.log, 30, 100, true, LOG_READ_END, NULL, &slice), ERROR_NONE);
     assert_null(slice.segment);
-    assert_int_equal(log_read(fixture.log, 15, 100, true, LOG_READ_VISIBLE, &slice), ERROR_NONE);
+    assert_int_equal(log_read(fixture.log, 15, 100, true, LOG_READ_VISIBLE, NULL, &slice),
+                     ERROR_NONE);
     assert_null(slice.segment);
     enum error error;
     assert_int_equal(fixture_read_from(fixture.log, 6, LOG_READ_VISIBLE, &error), 15);
@@ -40,34 +41,36 @@ static void sizes_are_as_asked(void **state)
     int64_t first = log_size_bytes(fixture.log);
     fixture_append(fixture.log, 3, 0);
     struct log_slice slice;
-    assert_int_equal(log_read(fixture.log, 1, 10, true, LOG_READ_END, &slice), ERROR_NONE);
+    assert_int_equal(log_read(fixture.log, 1, 10, true, LOG_READ_END, NULL, &slice), ERROR_NONE);
     assert_int_equal(slice.size, first);
     assert_int_equal(slice.base_offset, 0);
     log_slice_release(&slice);
     const size_t too_small[] = {0, 10, (size_t)first - 1};
     for (size_t i = 0; i < 3; i++) {
-        assert_int_equal(log_read(fixture.log, 1, too_small[i], false, LOG_READ_END, &slice),
+        assert_int_equal(log_read(fixture.log, 1, too_small[i], false, LOG_READ_END, NULL, &slice),
                          ERROR_NONE);
         assert_null(slice.segment);
         assert_int_equal(slice.size, 0);
     }
     const size_t enough = (size_t)first + 10;
-    assert_int_equal(log_read(fixture.log, 1, (size_t)first, false, LOG_READ_END, &slice),
+    assert_int_equal(log_read(fixture.log, 1, (size_t)first, false, LOG_READ_END, NULL, &slice),
                      ERROR_NONE);
     assert_int_equal(slice.size, first);
     log_slice_release(&slice);
-    assert_int_equal(log_read(fixture.log, 0, 1 << 20, false, LOG_READ_END, &slice), ERROR_NONE);
+    assert_int_equal(log_read(fixture.log, 0, 1 << 20, false, LOG_READ_END, NULL, &slice),
+                     ERROR_NONE);
     assert_int_equal(slice.size, log_size_bytes(fixture.log));
     log_slice_release(&slice);
     log_visible_advance(fixture.log, 6);
-    assert_int_equal(log_read(fixture.log, 1, enough, false, LOG_READ_VISIBLE, &slice), ERROR_NONE);
+    assert_int_equal(log_read(fixture.log, 1, enough, false, LOG_READ_VISIBLE, NULL, &slice),
+                     ERROR_NONE);
     assert_int_equal(slice.size, enough);
     log_slice_release(&slice);
-    assert_int_equal(log_visible_bytes_after(fixture.log, 0, LOG_READ_VISIBLE),
+    assert_int_equal(log_visible_bytes_after(fixture.log, 0, LOG_READ_VISIBLE, NULL),
                      log_size_bytes(fixture.log));
-    assert_int_equal(log_visible_bytes_after(fixture.log, 3, LOG_READ_VISIBLE),
+    assert_int_equal(log_visible_bytes_after(fixture.log, 3, LOG_READ_VISIBLE, NULL),
                      log_size_bytes(fixture.log) - first);
-    assert_int_equal(log_visible_bytes_after(fixture.log, 6, LOG_READ_VISIBLE), 0);
+    assert_int_equal(log_visible_bytes_after(fixture.log, 6, LOG_READ_VISIBLE, NULL), 0);
     fixture_done(&fixture);
 }
 
@@ -88,11 +91,11 @@ static void a_replicas_read_ends_with_a_whole_batch(void **state)
     for (int i = 1; i < 20; i++) {
         struct log_slice slice;
         size_t max_bytes = (size_t)ends[i] + 20;
-        assert_int_equal(log_read(fixture.log, 0, max_bytes, true, LOG_READ_END, &slice),
+        assert_int_equal(log_read(fixture.log, 0, max_bytes, true, LOG_READ_END, NULL, &slice),
                          ERROR_NONE);
         assert_int_equal(slice.size, ends[i]);
         log_slice_release(&slice);
-        assert_int_equal(log_read(fixture.log, 0, max_bytes, true, LOG_READ_VISIBLE, &slice),
+        assert_int_equal(log_read(fixture.log, 0, max_bytes, true, LOG_READ_VISIBLE, NULL, &slice),
                          ERROR_NONE);
         assert_int_equal(slice.size, max_bytes);
         log_slice_release(&slice);
@@ -112,8 +115,9 @@ static void reading_at_the_tail_costs_one_read(void **state)
         log_visible_advance(fixture.log, log_end_offset(fixture.log));
         struct simulated_counters before = simulated_storage_counters(fixture.disk);
         struct log_slice slice;
-        assert_int_equal(log_read(fixture.log, 2 * i, 1 << 20, true, LOG_READ_VISIBLE, &slice),
-                         ERROR_NONE);
+        assert_int_equal(
+            log_read(fixture.log, 2 * i, 1 << 20, true, LOG_READ_VISIBLE, NULL, &slice),
+            ERROR_NONE);
         assert_int_equal(slice.base_offset, 2 * i);
         log_slice_release(&slice);
         struct simulated_counters after = simulated_storage_counters(fixture.disk);
@@ -137,7 +141,8 @@ static void a_slice_outlives_its_segment(void **state)
         fixture_append(fixture.log, 3, 0);
     log_visible_advance(fixture.log, log_end_offset(fixture.log));
     struct log_slice slice;
-    assert_int_equal(log_read(fixture.log, 0, 100, true, LOG_READ_VISIBLE, &slice), ERROR_NONE);
+    assert_int_equal(log_read(fixture.log, 0, 100, true, LOG_READ_VISIBLE, NULL, &slice),
+                     ERROR_NONE);
     uint32_t deleted;
     assert_int_equal(log_retention(fixture.log, SIMULATED_WALL_CLOCK_MS, &deleted), ERROR_NONE);
     assert_true(deleted > 0);

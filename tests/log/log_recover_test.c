@@ -458,7 +458,7 @@ static void side_file_is_made_anew(const char *path, bool clean)
         assert_int_equal(log_epoch_latest(fixture.log), 29 / 4);
         for (int64_t offset = 0; offset < end; offset += 3) {
             uint64_t text;
-            assert_int_equal(log_text_of_offset(fixture.log, offset, &text), ERROR_NONE);
+            assert_int_equal(log_text_of_offset(fixture.log, offset, NULL, &text), ERROR_NONE);
             assert_int_equal(text, fixture_text_between(0, offset));
         }
         fixture_append(fixture.log, 2, 9);
@@ -523,7 +523,7 @@ static void damage_is_contained(void **state)
     log_visible_advance(fixture.log, end);
     assert_int_equal(log_text_end(fixture.log), fixture_text_between(0, damage.offset));
     struct log_slice slice;
-    assert_int_equal(log_read(fixture.log, end - 1, 100, true, LOG_READ_VISIBLE, &slice),
+    assert_int_equal(log_read(fixture.log, end - 1, 100, true, LOG_READ_VISIBLE, NULL, &slice),
                      ERROR_CORRUPT_MESSAGE);
     assert_int_equal(fixture_try_append(fixture.log, 1, 9), ERROR_CORRUPT_MESSAGE);
     assert_int_equal(size_of(&fixture, SEGMENT_ZERO ".log"), size);

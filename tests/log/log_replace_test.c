@@ -27,7 +27,7 @@ static void text_positions_never_shrink(void **state)
         log_visible_advance(fixture.log, log_end_offset(fixture.log));
         uint64_t end = log_text_end(fixture.log);
         uint64_t behind;
-        assert_int_equal(log_text_of_offset(fixture.log, settled, &behind), ERROR_NONE);
+        assert_int_equal(log_text_of_offset(fixture.log, settled, NULL, &behind), ERROR_NONE);
         keyed_clean_all(fixture.log, &written, &found, 1, &cleaned);
         assert_int_equal(log_text_end(fixture.log), end);
         assert_true(log_text_start(fixture.log) > start);
@@ -35,7 +35,7 @@ static void text_positions_never_shrink(void **state)
         uint64_t text = start;
         for (int64_t offset = 0; offset < found.end_offset; offset++) {
             uint64_t at;
-            assert_int_equal(log_text_of_offset(fixture.log, offset, &at), ERROR_NONE);
+            assert_int_equal(log_text_of_offset(fixture.log, offset, NULL, &at), ERROR_NONE);
             assert_int_equal(at, text);
             if (offset == settled)
                 assert_int_equal(at, behind);
@@ -69,13 +69,13 @@ static void records_are_found_by_their_time(void **state)
             continue;
         if (latest < 0 || fixture_timestamp(offset) > fixture_timestamp(latest))
             latest = offset;
-        assert_int_equal(log_find_timestamp(fixture.log, fixture_timestamp(offset), &at),
+        assert_int_equal(log_find_timestamp(fixture.log, fixture_timestamp(offset), NULL, &at),
                          ERROR_NONE);
         assert_in_range(at.offset, 0, offset);
         assert_true(found.each[at.offset].is_there);
     }
     struct log_found newest;
-    assert_int_equal(log_find_max_timestamp(fixture.log, &newest), ERROR_NONE);
+    assert_int_equal(log_find_max_timestamp(fixture.log, NULL, &newest), ERROR_NONE);
     assert_int_equal(newest.offset, latest);
     fixture_done(&fixture);
 }
@@ -90,7 +90,8 @@ static void readers_of_old_segments_go_on(void **state)
     keyed_fill(fixture.log, &written, &random, 100, 3);
     assert_int_equal(keyed_settle(fixture.log), ERROR_NONE);
     struct log_slice slice;
-    assert_int_equal(log_read(fixture.log, 0, 1500, true, LOG_READ_VISIBLE, &slice), ERROR_NONE);
+    assert_int_equal(log_read(fixture.log, 0, 1500, true, LOG_READ_VISIBLE, NULL, &slice),
+                     ERROR_NONE);
     uint8_t before[1500], after[1500];
     size_t size;
     assert_int_equal(storage_read(slice.file, slice.position, before, slice.size, &size),

@@ -19,7 +19,7 @@ static void filled(struct fixture *fixture, int batches)
 static void location_check(struct log *log, uint64_t text)
 {
     struct log_text_location location;
-    assert_int_equal(log_text_locate(log, text, &location), ERROR_NONE);
+    assert_int_equal(log_text_locate(log, text, NULL, &location), ERROR_NONE);
     assert_true(location.slice.size > 0);
     assert_int_equal(location.text_position, fixture_text_between(0, location.slice.base_offset));
     assert_true(location.text_position <= text);
@@ -50,7 +50,7 @@ static void every_position_leads_to_its_batch(void **state)
             location_check(fixture.log, text);
         location_check(fixture.log, text_end - 1);
         struct log_text_location location;
-        assert_int_equal(log_text_locate(fixture.log, text_end, &location), ERROR_NONE);
+        assert_int_equal(log_text_locate(fixture.log, text_end, NULL, &location), ERROR_NONE);
         assert_null(location.slice.segment);
         assert_int_equal(location.text_position, text_end);
         assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
@@ -69,11 +69,11 @@ static void every_offset_has_its_position(void **state)
     filled(&fixture, 60);
     for (int64_t offset = 0; offset <= log_end_offset(fixture.log); offset++) {
         uint64_t text;
-        assert_int_equal(log_text_of_offset(fixture.log, offset, &text), ERROR_NONE);
+        assert_int_equal(log_text_of_offset(fixture.log, offset, NULL, &text), ERROR_NONE);
         assert_int_equal(text, fixture_text_between(0, offset));
     }
     uint64_t text;
-    assert_int_equal(log_text_of_offset(fixture.log, log_end_offset(fixture.log) + 1, &text),
+    assert_int_equal(log_text_of_offset(fixture.log, log_end_offset(fixture.log) + 1, NULL, &text),
                      ERROR_OFFSET_OUT_OF_RANGE);
     fixture_done(&fixture);
 }
@@ -107,7 +107,7 @@ static void positions_stay_when_the_start_moves(void **state)
     assert_int_equal(log_text_start(fixture.log), fixture_text_between(0, 201));
     assert_int_equal(log_text_end(fixture.log), fixture_text_between(0, end));
     struct log_text_location location;
-    assert_int_equal(log_text_locate(fixture.log, 0, &location), ERROR_NONE);
+    assert_int_equal(log_text_locate(fixture.log, 0, NULL, &location), ERROR_NONE);
     assert_true(location.slice.base_offset <= 201);
     log_slice_release(&location.slice);
     uint32_t deleted;

@@ -131,10 +131,10 @@ static void check(struct log *log, const struct model *model, struct random *ran
     aborted_check(log, model, offset, stable);
     enum error error = ERROR_NONE;
     struct log_slice slice;
-    int64_t bytes = log_visible_bytes_after(log, offset, LOG_READ_STABLE);
+    int64_t bytes = log_visible_bytes_after(log, offset, LOG_READ_STABLE, NULL);
     int64_t read = 0;
     while (offset < stable) { /* Every batch up to the stable offset is read, and none behind. */
-        error = log_read(log, offset, 1, true, LOG_READ_STABLE, &slice);
+        error = log_read(log, offset, 1, true, LOG_READ_STABLE, NULL, &slice);
         assert_int_equal(error, ERROR_NONE);
         assert_int_equal(slice.base_offset, offset);
         read += (int64_t)slice.size;
@@ -142,7 +142,7 @@ static void check(struct log *log, const struct model *model, struct random *ran
         offset++;
     }
     assert_int_equal(read, bytes);
-    assert_int_equal(log_read(log, offset, 1, true, LOG_READ_STABLE, &slice), ERROR_NONE);
+    assert_int_equal(log_read(log, offset, 1, true, LOG_READ_STABLE, NULL, &slice), ERROR_NONE);
     assert_null(slice.segment);
 }
 
@@ -270,7 +270,8 @@ static void aborted_transactions_rest(void **state)
         assert_true(fixture.log->segments[i]->aborted.count > 0);
     }
     struct log_slice slice;
-    assert_int_equal(log_read(fixture.log, 0, 100, true, LOG_READ_STABLE, &slice), ERROR_NONE);
+    assert_int_equal(log_read(fixture.log, 0, 100, true, LOG_READ_STABLE, NULL, &slice),
+                     ERROR_NONE);
     log_slice_release(&slice);
     assert_non_null(fixture.log->segments[0]->aborted.entries);
     assert_null(fixture.log->segments[sealed - 1]->aborted.entries);

@@ -21,7 +21,7 @@ static void any_offset_can_be_cut(void **state)
         filled(&fixture);
         assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
         int64_t end = offset / 3 * 3;
-        assert_int_equal(log_truncates_to(fixture.log, offset), end);
+        assert_int_equal(log_truncates_to(fixture.log, offset, NULL), end);
         assert_int_equal(log_truncate(fixture.log, offset), ERROR_NONE);
         assert_int_equal(log_end_offset(fixture.log), end);
         assert_true(log_synced_offset(fixture.log) <= end);
@@ -122,7 +122,7 @@ static void a_cut_before_the_first_segment_empties_the_log(void **state)
         buffer_unref(batch);
         assert_int_equal(log_start_offset(fixture.log), 0);
         int64_t end = cuts[i] == far ? far : 0;
-        assert_int_equal(log_truncates_to(fixture.log, cuts[i]), end);
+        assert_int_equal(log_truncates_to(fixture.log, cuts[i], NULL), end);
         assert_int_equal(log_truncate(fixture.log, cuts[i]), ERROR_NONE);
         assert_int_equal(log_end_offset(fixture.log), end);
         fixture_append(fixture.log, 2, 1);

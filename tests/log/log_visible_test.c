@@ -117,7 +117,7 @@ static void visible_may_lie_in_a_gap_before_the_end(void **state)
         struct log_slice slice;
         log_visible_advance(fixture.log, offset);
         assert_int_equal(log_visible_offset(fixture.log), offset);
-        assert_int_equal(log_read(fixture.log, 0, 1000, true, LOG_READ_VISIBLE, &slice),
+        assert_int_equal(log_read(fixture.log, 0, 1000, true, LOG_READ_VISIBLE, NULL, &slice),
                          ERROR_NONE);
         assert_int_equal(slice.size > 0, offset >= 3);
         log_slice_release(&slice);

@@ -39,6 +39,7 @@ foreach name : [
     'log_verify_test',
     'log_visible_test',
     'producer_snapshot_test',
+    'lookup_test',
     'producer_state_test',
     'segment_scan_test',
     'segment_test',

@@ -4,6 +4,7 @@
 #include "page/health.h"
 
 #include "handle/produce_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -18,10 +19,10 @@ static void transaction_begin(struct broker_fixture *f, int32_t partition, int64
     struct log *log;
     struct partition *found =
         partition_table_find(f->broker.partitions, slice_of("orders"), partition);
-    assert_int_equal(partition_log(found, &log), ERROR_NONE);
-    assert_int_equal(
-        log_append(log, batch->data, batch->size, &facts, partition_leader_epoch(found), &offset),
-        ERROR_NONE);
+    assert_int_equal(settled_log(found, &log), ERROR_NONE);
+    assert_int_equal(OUTSIDE(log_append(log, batch->data, batch->size, &facts,
+                                        partition_leader_epoch(found), &offset)),
+                     ERROR_NONE);
     buffer_unref(batch);
 }
 

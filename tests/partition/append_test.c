@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Who is answered when, and with what. */
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -177,7 +178,7 @@ static void a_full_disk_heals(void **state)
     struct log_slice slice;
     struct partition_offsets offsets;
     assert_int_equal(
-        partition_read(partition, -1, 0, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
+        settled_read(partition, -1, 0, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
         ERROR_NONE);
     assert_true(slice.size > 0);
     log_slice_release(&slice);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Compaction when its time comes: which log, how far, and what happens when it is in the way. */
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <string.h>
@@ -28,7 +29,7 @@ static void append_many(struct partition_fixture *f, struct partition *partition
 static int64_t size_of(struct partition *partition)
 {
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     return log_size_bytes(log);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Group commit, and the end of it: a sync that fails. */
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -52,7 +53,7 @@ static void a_failed_sync_is_final_and_reads_go_on(void **state)
     struct log_slice slice;
     struct partition_offsets offsets;
     assert_int_equal(
-        partition_read(partition, -1, 0, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
+        settled_read(partition, -1, 0, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
         ERROR_NONE);
     assert_int_equal(offsets.high_watermark, 1);
     assert_true(slice.size > 0);

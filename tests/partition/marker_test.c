@@ -2,6 +2,7 @@
 /* Ends of transactions in a partition: what readers see before and behind them, and which markers
  * are refused. */
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -52,7 +53,7 @@ static int64_t readable(struct partition *partition, enum partition_isolation is
 {
     struct log_slice slice;
     struct partition_offsets offsets;
-    assert_int_equal(partition_read(partition, -1, 0, 10000, true, isolation, &slice, &offsets),
+    assert_int_equal(settled_read(partition, -1, 0, 10000, true, isolation, &slice, &offsets),
                      ERROR_NONE);
     int64_t size = (int64_t)slice.size;
     log_slice_release(&slice);
@@ -68,7 +69,7 @@ static void committed_records_are_read_once_the_marker_is_there(void **state)
     int64_t before = readable(partition, PARTITION_READ_UNCOMMITTED);
     transaction_append(f, partition, 0, 0);
     struct partition_offsets offsets;
-    assert_int_equal(partition_offsets(partition, &offsets), ERROR_NONE);
+    assert_int_equal(settled_offsets(partition, &offsets), ERROR_NONE);
     assert_int_equal(offsets.high_watermark, 2);
     assert_int_equal(offsets.last_stable_offset, 1);
     assert_int_equal(readable(partition, PARTITION_READ_COMMITTED), before);
@@ -80,7 +81,7 @@ static void committed_records_are_read_once_the_marker_is_there(void **state)
     partition_wait_add(partition, &waiter.wait);
     assert_int_equal(marker_write(f, partition, 0, 1, 0), ERROR_NONE);
     assert_int_equal(waiter.woken, 1);
-    assert_int_equal(partition_offsets(partition, &offsets), ERROR_NONE);
+    assert_int_equal(settled_offsets(partition, &offsets), ERROR_NONE);
     assert_int_equal(offsets.last_stable_offset, 3);
     assert_int_equal(readable(partition, PARTITION_READ_COMMITTED),
                      readable(partition, PARTITION_READ_UNCOMMITTED));
@@ -117,6 +118,7 @@ static void a_guard_outlives_its_partition(void **state)
     const struct batch_header first = {.producer_id = 7, .last_offset_delta = 0, .record_count = 1};
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
     struct partition_guard guard;
+    assert_int_equal(settled_open(partition), ERROR_NONE);
     assert_true(partition_guard_begin(partition, &first, &guard));
     assert_true(guard.is_new);
     partition_table_remove(f->table, "orders", 0);

@@ -3,14 +3,16 @@ foreach name : ['sync_test']
 endforeach
 foreach name : ['replica_test', 'role_test', 'truncation_test']
     test(name, executable(name, name + '.c', 'pair_fixture.c', 'partition_fixture.c',
-        dependencies: [partition_dep, simulation_dep], export_dynamic: true), suite: 'unit')
+        dependencies: [partition_dep, simulation_dep]), suite: 'unit')
 endforeach
 foreach name : [
     'append_test',
     'cleaner_test',
     'commit_test',
+    'directory_writer_test',
     'followers_test',
     'isr_test',
+    'loan_test',
     'marker_test',
     'opening_test',
     'partition_test',
@@ -23,5 +25,5 @@ foreach name : [
     'queue_test',
 ]
     test('partition_' + name, executable('partition_' + name, name + '.c', 'partition_fixture.c',
-        dependencies: [partition_dep, simulation_dep], export_dynamic: true), suite: 'unit')
+        dependencies: [partition_dep, simulation_dep]), suite: 'unit')
 endforeach

@@ -2,6 +2,7 @@
 /* Opening a replica's log on first use: what is taken up, and what stands in the way. */
 #include "base/memory.h"
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -46,7 +47,7 @@ static void the_high_watermark_is_taken_up(void **state)
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
     assert_true(partition_has_log(partition));
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     assert_int_equal(fixture_high_watermark(partition), 3);
     assert_int_equal(log_visible_offset(log), 3);
     assert_string_equal(f->reported, "");
@@ -60,14 +61,15 @@ static void a_torn_tail_is_reported(void **state)
     stored(f, 1, false);
     f->reported[0] = '\0';
     struct storage_file *file;
-    assert_int_equal(storage_open(simulated_storage_seam(f->disk), LOG_PATH, STORAGE_WRITE, &file),
-                     ERROR_NONE);
+    assert_int_equal(
+        OUTSIDE(storage_open(simulated_storage_seam(f->disk), LOG_PATH, STORAGE_WRITE, &file)),
+        ERROR_NONE);
     static const uint8_t torn[70];
-    assert_int_equal(storage_write(file, log_size(f), torn, sizeof torn), ERROR_NONE);
+    assert_int_equal(OUTSIDE(storage_write(file, log_size(f), torn, sizeof torn)), ERROR_NONE);
     storage_close(file);
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     assert_string_equal(f->reported, "tail_cut orders-0;");
     assert_int_equal(fixture_append_one(f, partition), 1);
 }
@@ -81,7 +83,7 @@ static void damage_is_reported_and_contained(void **state)
     simulated_storage_rot(f->disk, LOG_PATH, log_size(f) - 2, 1);
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     fixture_run(f);
     assert_string_equal(f->reported, "log_damaged orders-0;");
     assert_int_equal(log_damage(log).offset, 2);
@@ -95,7 +97,7 @@ static void damage_is_reported_and_contained(void **state)
     struct log_slice slice;
     struct partition_offsets offsets;
     assert_int_equal(
-        partition_read(partition, -1, 1, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
+        settled_read(partition, -1, 1, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
         ERROR_NONE);
     assert_true(slice.size > 0);
     log_slice_release(&slice);
@@ -107,15 +109,16 @@ static void a_missing_directory_is_offline(void **state)
 {
     struct partition_fixture *f = *state;
     stored(f, 3, true);
-    assert_int_equal(storage_remove(simulated_storage_seam(f->disk), "orders-0"), ERROR_NONE);
+    assert_int_equal(OUTSIDE(storage_remove(simulated_storage_seam(f->disk), "orders-0")),
+                     ERROR_NONE);
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
     assert_true(partition_has_log(partition));
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_STORAGE);
+    assert_int_equal(settled_log(partition, &log), ERROR_STORAGE);
     assert_int_equal(partition_role(partition), PARTITION_OFFLINE);
-    assert_int_equal(partition_log(partition, &log), ERROR_STORAGE);
+    assert_int_equal(settled_log(partition, &log), ERROR_STORAGE);
     assert_string_equal(f->reported, "partition_offline orders-0;");
-    assert_int_equal(storage_rename(simulated_storage_seam(f->disk), "orders-0", "x"),
+    assert_int_equal(OUTSIDE(storage_rename(simulated_storage_seam(f->disk), "orders-0", "x")),
                      ERROR_NOT_FOUND);
 }
 
@@ -136,13 +139,13 @@ static void want_of_space_or_memory_passes(void **state)
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
     struct log *log;
     simulated_storage_limit(f->disk, 0);
-    assert_int_equal(partition_log(partition, &log), ERROR_DISK_FULL);
+    assert_int_equal(settled_log(partition, &log), ERROR_DISK_FULL);
     assert_int_equal(partition_role(partition), PARTITION_LEADER);
     simulated_storage_limit(f->disk, UINT64_MAX);
     enum error error = ERROR_OUT_OF_MEMORY;
     for (long nth = 0; error != ERROR_NONE && nth < 1000; nth++) {
         memory_fault_arm(nth);
-        error = partition_log(partition, &log);
+        error = settled_log(partition, &log);
         memory_fault_arm(-1);
         assert_true(error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY);
         assert_int_equal(partition_role(partition), PARTITION_LEADER);
@@ -164,7 +167,7 @@ static void a_failed_call_never_costs_records(void **state)
             .operations = SIMULATED_ANY, .countdown = nth, .error = ERROR_STORAGE};
         simulated_storage_fail(f->disk, &fault);
         struct log *log;
-        enum error error = partition_log(partition, &log);
+        enum error error = settled_log(partition, &log);
         bool met = simulated_storage_faults_met(f->disk) > 0;
         simulated_storage_fail_end(f->disk);
         if (error == ERROR_NONE)

@@ -3,6 +3,7 @@
 #include "pair_fixture.h"
 
 #include "base/memory.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <string.h>
@@ -85,8 +86,9 @@ static uint8_t *slice_bytes(struct log_slice *slice)
     assert_non_null(bytes);
     size_t size = 0;
     if (slice->size > 0)
-        assert_int_equal(storage_read(slice->file, slice->position, bytes, slice->size, &size),
-                         ERROR_NONE);
+        assert_int_equal(
+            OUTSIDE(storage_read(slice->file, slice->position, bytes, slice->size, &size)),
+            ERROR_NONE);
     assert_int_equal(size, slice->size);
     return bytes;
 }
@@ -107,7 +109,10 @@ enum error pair_append_replica(struct partition_fixture *f, struct partition *fo
     struct appending appending = {.append.done = appended};
     partition_append_replica(follower, leader_epoch, batches, &appending.append);
     fixture_run_tasks(f);
-    assert_true(appending.ended);
+    while (!appending.ended) { /* The log has to be made first. */
+        assert_true(simulated_executor_step(f->events));
+        fixture_run_tasks(f);
+    }
     return appending.append.error;
 }
 
@@ -116,13 +121,12 @@ bool pair_fetch(struct partition_fixture *f, struct partition *leader, struct pa
     int32_t epoch = partition_leader_epoch(leader);
     assert_int_equal(partition_leader_epoch(follower), epoch);
     struct partition_position position;
-    assert_int_equal(partition_position(follower, &position), ERROR_NONE);
+    assert_int_equal(settled_position(follower, &position), ERROR_NONE);
     struct log_slice slice;
     struct partition_offsets offsets;
     struct partition_divergence divergence;
-    enum error error =
-        partition_read_replica(leader, epoch, position.last_epoch, position.end_offset, 1 << 20,
-                               true, &slice, &offsets, &divergence);
+    enum error error = settled_read_replica(leader, epoch, position.last_epoch, position.end_offset,
+                                            1 << 20, true, &slice, &offsets, &divergence);
     if (error == ERROR_OFFSET_OUT_OF_RANGE) {
         assert_true(position.end_offset < offsets.log_start_offset);
         assert_int_equal(pair_reset(f, follower, epoch, offsets.log_start_offset), ERROR_NONE);
@@ -155,9 +159,9 @@ int pair_replicate(struct partition_fixture *f, struct partition *leader,
     for (int rounds = 0;; rounds++) {
         assert_true(rounds < 100);
         struct partition_position before, after;
-        assert_int_equal(partition_position(follower, &before), ERROR_NONE);
+        assert_int_equal(settled_position(follower, &before), ERROR_NONE);
         bool any = pair_fetch(f, leader, follower);
-        assert_int_equal(partition_position(follower, &after), ERROR_NONE);
+        assert_int_equal(settled_position(follower, &after), ERROR_NONE);
         if (any && (after.end_offset < before.end_offset || after.last_epoch < before.last_epoch))
             truncations++;
         if (!any)
@@ -168,9 +172,10 @@ int pair_replicate(struct partition_fixture *f, struct partition *leader,
 uint8_t *pair_read(struct partition *partition, int64_t offset, size_t *ret_size)
 {
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     struct log_slice slice;
-    assert_int_equal(log_read(log, offset, 1 << 20, true, LOG_READ_END, &slice), ERROR_NONE);
+    assert_int_equal(OUTSIDE(log_read(log, offset, 1 << 20, true, LOG_READ_END, NULL, &slice)),
+                     ERROR_NONE);
     uint8_t *bytes = slice_bytes(&slice);
     *ret_size = slice.size;
     log_slice_release(&slice);
@@ -180,8 +185,8 @@ uint8_t *pair_read(struct partition *partition, int64_t offset, size_t *ret_size
 void pair_expect_equal(struct partition *one, struct partition *other)
 {
     struct partition_position first, second;
-    assert_int_equal(partition_position(one, &first), ERROR_NONE);
-    assert_int_equal(partition_position(other, &second), ERROR_NONE);
+    assert_int_equal(settled_position(one, &first), ERROR_NONE);
+    assert_int_equal(settled_position(other, &second), ERROR_NONE);
     assert_int_equal(first.end_offset, second.end_offset);
     int64_t from = first.log_start_offset > second.log_start_offset ? first.log_start_offset
                                                                     : second.log_start_offset;

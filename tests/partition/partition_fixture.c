@@ -6,6 +6,7 @@
 #include "base/report.h"
 #include "record/build.h"
 #include "record/validate.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -83,6 +84,7 @@ void fixture_open(struct partition_fixture *f)
         .cleaner = {
             .enabled = true, .backoff_ms = 15000, .map_bytes = 1 << 16, .buffer_bytes = 1000}};
     assert_int_equal(partition_table_new(&options, &f->table), ERROR_NONE);
+    simulated_storage_guard(f->disk, true);
 }
 
 static bool idle(void *context)
@@ -93,6 +95,7 @@ static bool idle(void *context)
 
 void fixture_close(struct partition_fixture *f, bool clean)
 {
+    simulated_storage_guard(f->disk, false);
     partition_table_stop(f->table);
     assert_true(simulated_executor_run_until(f->events, idle, f, FIXTURE_WAIT_MS));
     simulated_executor_run_until_idle(f->events);
@@ -108,7 +111,7 @@ int partition_fixture_setup(void **state)
     struct partition_fixture *f = memory_allocate(sizeof *f);
     assert_non_null(f);
     f->disk = simulated_storage_new(1);
-    simulated_storage_has_monitor(f->disk);
+
     f->events = simulated_executor_new(1, NULL);
     f->reporter.report = reported;
     f->quorum.quorum = (struct partition_quorum){.change_isr = change_isr,
@@ -285,6 +288,7 @@ void fixture_append_start(struct partition_fixture *f, struct partition *partiti
                           int32_t timeout_ms)
 {
     fixture_append_queue(partition, append, count, acks, timeout_ms);
+    settled_appends(partition);
     simulated_executor_run_writes(f->events);
 }
 
@@ -343,13 +347,13 @@ int64_t fixture_append_one(struct partition_fixture *f, struct partition *partit
 int64_t fixture_high_watermark(struct partition *partition)
 {
     struct partition_offsets offsets;
-    assert_int_equal(partition_offsets(partition, &offsets), ERROR_NONE);
+    assert_int_equal(settled_offsets(partition, &offsets), ERROR_NONE);
     return offsets.high_watermark;
 }
 
 int64_t fixture_end(struct partition *partition)
 {
     struct partition_offsets offsets;
-    assert_int_equal(partition_offsets(partition, &offsets), ERROR_NONE);
+    assert_int_equal(settled_offsets(partition, &offsets), ERROR_NONE);
     return offsets.log_end_offset;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reading, waiting, leader epochs, deleting records. */
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -110,9 +111,9 @@ static void a_deleted_partition_answers_so(void **state)
     assert_int_equal(append.append.error, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
     assert_true(partition_deleted(partition));
     assert_int_equal(
-        partition_read(partition, -1, 0, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
+        settled_read(partition, -1, 0, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
         ERROR_UNKNOWN_TOPIC_OR_PARTITION);
-    assert_int_equal(partition_offsets(partition, &offsets), ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(settled_offsets(partition, &offsets), ERROR_UNKNOWN_TOPIC_OR_PARTITION);
     fixture_append_done(&append);
     partition_unref(partition);
 }
@@ -146,12 +147,12 @@ static void a_read_ends_at_the_high_watermark(void **state)
     struct partition_offsets offsets;
 
     assert_int_equal(
-        partition_read(partition, -1, 1, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
+        settled_read(partition, -1, 1, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
         ERROR_NONE);
     assert_int_equal(slice.size, 0);
     assert_int_equal(offsets.log_end_offset, 2);
     assert_int_equal(
-        partition_read(partition, -1, 3, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
+        settled_read(partition, -1, 3, 1000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
         ERROR_OFFSET_OUT_OF_RANGE);
     fixture_run(f);
     fixture_append_done(&append);
@@ -165,23 +166,23 @@ static void deleted_records_stay_deleted_after_a_power_cut(void **state)
     for (int i = 0; i < 5; i++)
         (void)fixture_append_one(f, partition);
     int64_t low = -1;
-    assert_int_equal(partition_delete_records(partition, 6, &low), ERROR_OFFSET_OUT_OF_RANGE);
-    assert_int_equal(partition_delete_records(partition, 3, &low), ERROR_NONE);
+    assert_int_equal(settled_delete_records(partition, 6, &low), ERROR_OFFSET_OUT_OF_RANGE);
+    assert_int_equal(settled_delete_records(partition, 3, &low), ERROR_NONE);
     assert_int_equal(low, 3);
-    assert_int_equal(partition_delete_records(partition, 2, &low), ERROR_NONE);
+    assert_int_equal(settled_delete_records(partition, 2, &low), ERROR_NONE);
     assert_int_equal(low, 3);
 
     fixture_close(f, false);
     simulated_storage_crash_losing_all(f->disk);
     fixture_open(f);
     partition = fixture_assign(f, "orders", 1, 0);
-    partition_table_recover(f->table);
+    settled_recover(f->table);
 
     struct partition_offsets offsets;
-    assert_int_equal(partition_offsets(partition, &offsets), ERROR_NONE);
+    assert_int_equal(settled_offsets(partition, &offsets), ERROR_NONE);
     assert_int_equal(offsets.log_start_offset, 3);
     fixture_run(f);
-    assert_int_equal(partition_delete_records(partition, -1, &low), ERROR_NONE);
+    assert_int_equal(settled_delete_records(partition, -1, &low), ERROR_NONE);
     assert_int_equal(low, 5);
 }
 
@@ -196,14 +197,14 @@ static void a_repeated_deletion_is_kept_though_the_first_failed(void **state)
         .operations = SIMULATED_RENAME, .path_part = "checkpoint", .error = ERROR_STORAGE};
     simulated_storage_fail(f->disk, &fault);
     int64_t low;
-    assert_int_equal(partition_delete_records(partition, 2, &low), ERROR_STORAGE);
+    assert_int_equal(settled_delete_records(partition, 2, &low), ERROR_STORAGE);
     simulated_storage_fail_end(f->disk);
-    assert_int_equal(partition_delete_records(partition, 2, &low), ERROR_NONE);
+    assert_int_equal(settled_delete_records(partition, 2, &low), ERROR_NONE);
 
     /* As a crash would find it. */
     struct log_directory *found;
-    assert_int_equal(log_directory_open(simulated_storage_seam(f->disk),
-                                        simulated_executor_seam(f->events), &found, NULL),
+    assert_int_equal(OUTSIDE(log_directory_open(simulated_storage_seam(f->disk),
+                                                simulated_executor_seam(f->events), &found, NULL)),
                      ERROR_NONE);
     assert_int_equal(log_directory_start_offset(found, "orders", 0), 2);
     log_directory_close(found);

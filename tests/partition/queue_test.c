@@ -241,8 +241,8 @@ static void a_deleted_partition_ends_before_its_successor_begins(void **state)
     fixture_run(f);
 
     expect(&written, ERROR_UNKNOWN_TOPIC_OR_PARTITION, -1);
-    expect(&early, ERROR_LEADER_NOT_AVAILABLE, -1);
-    assert_int_equal(fixture_append_one(f, partition), 0);
+    expect(&early, ERROR_NONE, 0);
+    assert_int_equal(fixture_append_one(f, partition), 1);
 }
 
 /* A disk that does not keep up fills no memory: who comes then is told to come again. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Leftovers of a stop that was not clean. */
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -11,17 +12,19 @@ static void an_interrupted_removal_ends(void **state)
     (void)fixture_append_one(f, fixture_assign(f, "orders", 1, 0));
     fixture_close(f, false);
     struct storage *storage = simulated_storage_seam(f->disk);
-    assert_int_equal(storage_rename(storage, "orders-0", "orders-0.abcdefghijklmnopqrstuv-delete"),
-                     ERROR_NONE);
+    assert_int_equal(
+        OUTSIDE(storage_rename(storage, "orders-0", "orders-0.abcdefghijklmnopqrstuv-delete")),
+        ERROR_NONE);
     fixture_open(f);
 
-    partition_table_recover(f->table);
+    settled_recover(f->table);
+    fixture_run(f);
 
     struct storage_file *file;
-    assert_int_equal(storage_open(storage,
-                                  "orders-0.abcdefghijklmnopqrstuv-delete/partition.metadata",
-                                  STORAGE_READ, &file),
-                     ERROR_NOT_FOUND);
+    assert_int_equal(
+        OUTSIDE(storage_open(storage, "orders-0.abcdefghijklmnopqrstuv-delete/partition.metadata",
+                             STORAGE_READ, &file)),
+        ERROR_NOT_FOUND);
 }
 
 /* A directory of no known topic gives its name free and loses nothing. */
@@ -32,7 +35,7 @@ static void a_directory_of_no_topic_is_set_aside(void **state)
     fixture_close(f, false);
     fixture_open(f);
 
-    partition_table_recover(f->table);
+    settled_recover(f->table);
 
     assert_string_equal(f->reported, "stray_directory orders-0;");
     assert_int_equal(log_directory_recovery_point(f->directory, "orders", 0), -1);
@@ -49,18 +52,20 @@ static void a_clean_start_names_strays_and_ends_deletions(void **state)
     (void)fixture_append_one(f, fixture_assign(f, "kept", 3, 0));
     fixture_close(f, true);
     struct storage *storage = simulated_storage_seam(f->disk);
-    assert_int_equal(storage_rename(storage, "gone-0", "gone-0.abcdefghijklmnopqrstuv-delete"),
-                     ERROR_NONE);
+    assert_int_equal(
+        OUTSIDE(storage_rename(storage, "gone-0", "gone-0.abcdefghijklmnopqrstuv-delete")),
+        ERROR_NONE);
     fixture_open(f);
     (void)fixture_assign(f, "kept", 3, 0);
 
-    assert_int_equal(partition_table_sort(f->table), ERROR_NONE);
+    partition_table_sort(f->table);
+    fixture_run(f);
 
     assert_string_equal(f->reported, "stray_directory orders-0;");
     uint64_t size;
     assert_non_null(
         simulated_storage_contents(f->disk, "orders-0/00000000000000000000.log", &size));
-    assert_int_equal(storage_rename(storage, "gone-0.abcdefghijklmnopqrstuv-delete", "x"),
+    assert_int_equal(OUTSIDE(storage_rename(storage, "gone-0.abcdefghijklmnopqrstuv-delete", "x")),
                      ERROR_NOT_FOUND);
 }
 
@@ -76,7 +81,7 @@ static void a_power_cut_keeps_what_was_acknowledged(void **state)
     fixture_open(f);
     partition = fixture_assign(f, "orders", 1, 0);
 
-    partition_table_recover(f->table);
+    settled_recover(f->table);
     fixture_run(f);
 
     assert_int_equal(fixture_end(partition), 3);
@@ -100,7 +105,7 @@ static void one_bad_partition_does_not_stop_the_rest(void **state)
                                     .persistent = true};
     simulated_storage_fail(f->disk, &fault);
 
-    partition_table_recover(f->table);
+    settled_recover(f->table);
     simulated_storage_fail_end(f->disk);
     fixture_run(f);
 
@@ -124,10 +129,12 @@ static void many_logs_are_opened_in_turns(void **state)
     struct partition *empty = fixture_assign(f, "empty", 2, 0);
 
     assert_false(partition_table_recover(f->table));
-    assert_false(partition_is_open(partitions[MANY - 1]));
+    assert_false(partition_was_opened(partitions[MANY - 1]));
+    assert_false(partition_table_recover_on(f->table));
+    fixture_run(f);
     assert_true(partition_table_recover_on(f->table));
     for (int32_t i = 0; i < MANY; i++)
-        assert_true(partition_is_open(partitions[i]));
+        assert_true(partition_was_opened(partitions[i]));
     assert_false(partition_has_log(empty));
     fixture_run(f);
 }
@@ -156,7 +163,7 @@ static void a_new_log_does_not_begin_below_its_predecessors_offsets(void **state
     partition_table_remove(f->table, "orders", 0);
     partition = fixture_assign(f, "orders", 2, 0);
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_STORAGE);
+    assert_int_equal(settled_log(partition, &log), ERROR_STORAGE);
     assert_int_not_equal(partition_role(partition), PARTITION_OFFLINE);
     simulated_storage_fail_end(f->disk);
     assert_int_equal(fixture_append_one(f, partition), 0);
@@ -166,11 +173,11 @@ static void a_new_log_does_not_begin_below_its_predecessors_offsets(void **state
     fixture_open(f);
     partition = fixture_assign(f, "orders", 2, 0);
 
-    partition_table_recover(f->table);
+    settled_recover(f->table);
     fixture_run(f);
 
     assert_int_equal(log_directory_recovery_point(f->directory, "orders", 0), -1);
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     assert_int_equal(log_damage(log).offset, -1);
     assert_int_equal(fixture_append_one(f, partition), 1);
 }
@@ -183,14 +190,14 @@ static void an_empty_topic_does_not_get_its_predecessors_offsets(void **state)
     (void)fixture_append_one(f, fixture_assign(f, "orders", 1, 0));
     fixture_close(f, true);
     fixture_open(f);
-    partition_table_recover(f->table); /* Its topic was deleted meanwhile. */
+    settled_recover(f->table); /* Its topic was deleted meanwhile. */
     (void)fixture_assign(f, "orders", 2, 0);
     fixture_close(f, false);
     simulated_storage_kill(f->disk);
     fixture_open(f);
     struct partition *partition = fixture_assign(f, "orders", 2, 0);
 
-    partition_table_recover(f->table);
+    settled_recover(f->table);
 
     assert_int_not_equal(partition_role(partition), PARTITION_OFFLINE);
     assert_int_equal(fixture_append_one(f, partition), 0);
@@ -209,12 +216,12 @@ static void a_foreign_directory_is_set_aside_with_its_offsets(void **state)
     files_fail(f, "checkpoint");
     partition = fixture_assign(f, "orders", 2, 0);
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_STORAGE);
+    assert_int_equal(settled_log(partition, &log), ERROR_STORAGE);
     fixture_close(f, false);
     simulated_storage_kill(f->disk);
     fixture_open(f);
     partition = fixture_assign(f, "orders", 2, 0);
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     assert_int_equal(log_end_offset(log), 0);
     assert_int_equal(log_damage(log).offset, -1);
     assert_int_equal(fixture_append_one(f, partition), 0);

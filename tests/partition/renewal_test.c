@@ -2,6 +2,7 @@
 /* A damaged replica gives up its place first and its records then. What comes of it in a cluster is
  * in tests/replicate/renewal_test.c. */
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <string.h>
@@ -32,6 +33,7 @@ static void rot(struct partition_fixture *f, struct partition *partition)
 {
     simulated_storage_rot(f->disk, LOG_PATH, 100, 1);
     partition_suspect(partition, 0, SIZE_MAX);
+    fixture_run(f);
     assert_true(partition_damage(partition) >= 0);
 }
 
@@ -43,8 +45,9 @@ static void count_aside(void *context, const struct storage_entry *entry)
 static int copies_aside(struct partition_fixture *f)
 {
     int count = 0;
-    assert_int_equal(storage_list(simulated_storage_seam(f->disk), "", count_aside, &count),
-                     ERROR_NONE);
+    assert_int_equal(
+        OUTSIDE(storage_list(simulated_storage_seam(f->disk), "", count_aside, &count)),
+        ERROR_NONE);
     return count;
 }
 
@@ -55,6 +58,7 @@ static void a_sound_log_is_not_suspected_for_long(void **state)
     struct partition *partition = lead(f);
     f->quorum.may_yield = true;
     partition_suspect(partition, 0, SIZE_MAX);
+    fixture_run(f);
     assert_int_equal(partition_damage(partition), -1);
     fixture_expect_isr(f, NULL);
     assert_string_equal(f->reported, "");
@@ -69,18 +73,21 @@ static void a_damaged_leader_steps_down_and_begins_anew(void **state)
     f->quorum.may_yield = true;
     rot(f, partition);
     assert_true(f->quorum.yielding && !f->quorum.sound);
+    fixture_run(f);
     assert_int_equal(copies_aside(f), 0);
     assert_int_equal(fixture_end(partition), RECORDS);
 
     struct partition_position position;
     struct partition_assignment other = fixture_assignment(1, 6, 11, "12");
     (void)fixture_take(f, &other);
-    assert_int_equal(partition_position(partition, &position), ERROR_STORAGE); /* No vote. */
+    assert_int_equal(settled_position(partition, &position), ERROR_STORAGE); /* No vote. */
+    fixture_run(f);
     assert_int_equal(copies_aside(f), 0);
     fixture_isr_ended(f, ERROR_NONE);
-    assert_int_equal(partition_position(partition, &position), ERROR_NONE);
+    assert_int_equal(settled_position(partition, &position), ERROR_NONE);
     assert_int_equal(position.end_offset, 0);
     assert_int_equal(partition_damage(partition), -1);
+    fixture_run(f);
     assert_int_equal(copies_aside(f), 1);
 
     struct partition_assignment joined = fixture_assignment(1, 6, 12, "012");
@@ -110,6 +117,7 @@ static void the_last_copy_stays(void **state)
     assert_true(f->quorum.yielding);
     fixture_isr_ended(f, ERROR_INELIGIBLE_REPLICA); /* They went meanwhile. */
     assert_int_equal(fixture_end(partition), RECORDS + 1);
+    fixture_run(f);
     assert_int_equal(copies_aside(f), 0);
     simulated_executor_run_for(f->events, 1000);
     assert_true(f->quorum.yielding);
@@ -127,6 +135,7 @@ static void who_is_elected_after_all_keeps_its_records(void **state)
     f->quorum.may_yield = false;
     fixture_isr_ended(f, ERROR_NONE);
     assert_int_equal(fixture_end(partition), RECORDS);
+    fixture_run(f);
     assert_int_equal(copies_aside(f), 0);
 }
 
@@ -158,6 +167,7 @@ static void what_is_found_damaged_while_it_yields_is_told_before_it_goes(void **
     (void)fixture_take(f, &other);
     fixture_isr_ended(f, ERROR_NONE);
 
+    fixture_run(f);
     assert_int_equal(copies_aside(f), 0);
     assert_true(f->quorum.yielding && !f->quorum.sound);
     fixture_isr_ended(f, ERROR_INELIGIBLE_REPLICA);

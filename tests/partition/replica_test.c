@@ -3,6 +3,7 @@
 #include "pair_fixture.h"
 
 #include "base/memory.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <string.h>
@@ -42,7 +43,7 @@ static void a_follower_becomes_a_copy(void **state)
     pair_expect_equal(a, b);
     assert_int_equal(fixture_high_watermark(b), 10);
     struct partition_position position;
-    assert_int_equal(partition_position(b, &position), ERROR_NONE);
+    assert_int_equal(settled_position(b, &position), ERROR_NONE);
     assert_int_equal(position.synced_offset, 10);
     assert_int_equal(position.last_epoch, 2);
 }
@@ -175,12 +176,12 @@ static void a_leader_serves_replicas_of_its_epoch_only(void **state)
     struct partition_divergence divergence;
     for (int32_t epoch = 2; epoch <= 4; epoch++)
         assert_int_equal(
-            partition_read_replica(a, epoch, -1, 0, 100, true, &slice, &offsets, &divergence),
+            settled_read_replica(a, epoch, -1, 0, 100, true, &slice, &offsets, &divergence),
             epoch < 3   ? ERROR_FENCED_LEADER_EPOCH
             : epoch > 3 ? ERROR_UNKNOWN_LEADER_EPOCH
                         : ERROR_NONE);
     a = pair_follow(f, 'a', 4);
-    assert_int_equal(partition_read_replica(a, 4, -1, 0, 100, true, &slice, &offsets, &divergence),
+    assert_int_equal(settled_read_replica(a, 4, -1, 0, 100, true, &slice, &offsets, &divergence),
                      ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
@@ -195,17 +196,17 @@ static void replicas_read_beyond_the_high_watermark(void **state)
     struct partition_offsets offsets;
     struct partition_divergence divergence;
     assert_int_equal(
-        partition_read_replica(partition, 1, -1, 0, 10000, true, &slice, &offsets, &divergence),
+        settled_read_replica(partition, 1, -1, 0, 10000, true, &slice, &offsets, &divergence),
         ERROR_NONE);
     assert_true(slice.size > 0);
     log_slice_release(&slice);
     assert_int_equal(
-        partition_read(partition, 1, 0, 10000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
+        settled_read(partition, 1, 0, 10000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
         ERROR_NONE);
     assert_int_equal(slice.size, 0);
-    assert_int_equal(partition_read_local(partition, 0, 10000, true, PARTITION_READ_UNCOMMITTED,
-                                          &slice, &offsets),
-                     ERROR_NONE);
+    assert_int_equal(
+        settled_read_local(partition, 0, 10000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
+        ERROR_NONE);
     assert_int_equal(slice.size, 0);
     assert_int_equal(offsets.log_end_offset, 2);
 }
@@ -238,7 +239,7 @@ static void a_files_reader_on_a_follower_wakes_at_the_high_watermark(void **stat
     struct log_slice slice;
     struct partition_offsets offsets;
     assert_int_equal(
-        partition_read_local(b, 0, 10000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
+        settled_read_local(b, 0, 10000, true, PARTITION_READ_UNCOMMITTED, &slice, &offsets),
         ERROR_NONE);
     assert_true(slice.size > 0);
     assert_int_equal(offsets.high_watermark, 1);
@@ -255,12 +256,14 @@ static void the_log_start_follows_the_leader(void **state)
     (void)pair_replicate(f, a, b);
 
     assert_int_equal(partition_replica_high_watermark(b, 1, 5, 3), ERROR_NONE);
+    fixture_run(f);
     struct partition_position position;
-    assert_int_equal(partition_position(b, &position), ERROR_NONE);
+    assert_int_equal(settled_position(b, &position), ERROR_NONE);
     assert_int_equal(position.log_start_offset, 3);
     assert_int_equal(partition_replica_high_watermark(b, 1, 9, 9), ERROR_NONE);
+    fixture_run(f);
 
-    assert_int_equal(partition_position(b, &position), ERROR_NONE);
+    assert_int_equal(settled_position(b, &position), ERROR_NONE);
     assert_int_equal(position.log_start_offset, 5);
     assert_int_equal(position.high_watermark, 5);
 }
@@ -284,7 +287,7 @@ static void taking_over_survives_refused_memory(void **state)
         memory_fault_arm(-1);
         partition_batches_done(&checked);
         assert_true(error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY);
-        assert_int_equal(partition_position(b, &position), ERROR_NONE);
+        assert_int_equal(settled_position(b, &position), ERROR_NONE);
         if (error != ERROR_NONE && position.end_offset > 0)
             assert_int_equal(pair_reset(f, b, 1, 0), ERROR_NONE);
     }
@@ -298,7 +301,7 @@ static void taking_over_survives_refused_memory(void **state)
 static int64_t synced_offset(struct partition *partition)
 {
     struct partition_position position;
-    assert_int_equal(partition_position(partition, &position), ERROR_NONE);
+    assert_int_equal(settled_position(partition, &position), ERROR_NONE);
     return position.synced_offset;
 }
 

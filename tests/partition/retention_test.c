@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Retention: which partitions are looked at, and how much at a time. */
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -29,7 +30,7 @@ static void retention_deletes_when_its_time_comes(void **state)
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
     append_many(f, partition, 60);
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     uint32_t segments = log_segment_count(log);
     assert_true(segments > 5);
     assert_int_equal(log_start_offset(log), 0);
@@ -80,7 +81,7 @@ static void a_failed_deletion_is_reported_and_tried_again(void **state)
     simulated_storage_fail_end(f->disk);
     simulated_executor_run_for(f->events, RETENTION_MS);
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     assert_true(log_start_offset(log) > 0);
     assert_int_equal(log_end_offset(log), 60);
 }
@@ -94,7 +95,7 @@ static void many_segments_go_a_few_at_a_time(void **state)
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
     append_many(f, partition, 300);
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     uint32_t before = log_segment_count(log);
     assert_true(before > 100);
     f->config.log.retention_bytes = 0;
@@ -130,7 +131,7 @@ static void all_partitions_have_their_turn(void **state)
     simulated_executor_run_for(f->events, RETENTION_MS + 5000);
     for (int i = 0; i < PARTITIONS; i++) {
         struct log *log;
-        assert_int_equal(partition_log(partitions[i], &log), ERROR_NONE);
+        assert_int_equal(settled_log(partitions[i], &log), ERROR_NONE);
         assert_int_equal(log_start_offset(log), 3);
     }
 }

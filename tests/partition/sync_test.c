@@ -3,6 +3,7 @@
 #include "log/fixture.h"
 #include "partition/partition.h"
 #include "record/validate.h"
+#include "sim/settled.h"
 
 #include <stdio.h>
 
@@ -365,7 +366,7 @@ static void many_partitions_are_synced_as_a_whole(void **state)
     assert_int_equal(syncs(&node), before);
     for (int i = 0; i < MANY; i++) {
         struct log *log;
-        assert_int_equal(partition_log(node.partitions[i], &log), ERROR_NONE);
+        assert_int_equal(settled_log(node.partitions[i], &log), ERROR_NONE);
         assert_int_equal(log_synced_offset(log), 2);
     }
     node_stop(&node);

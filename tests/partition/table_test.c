@@ -3,6 +3,7 @@
 #include "partition_fixture.h"
 
 #include "base/memory.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <malloc.h>
@@ -47,7 +48,7 @@ static void a_topic_made_again_is_empty(void **state)
         simulated_storage_crash_losing_all(f->disk);
         fixture_open(f);
         partition = fixture_assign(f, "orders", 2, 0);
-        partition_table_recover(f->table);
+        settled_recover(f->table);
         assert_int_equal(fixture_end(partition), 1);
         fixture_run(f);
     }
@@ -101,6 +102,7 @@ static void a_stop_ends_those_that_wait(void **state)
     struct partition *partition = fixture_assign(f, "orders", 1, 0);
     struct fixture_append waits, late;
     fixture_append_start(f, partition, &waits, 1, -1, FIXTURE_WAIT_MS);
+    simulated_storage_guard(f->disk, false);
     partition_table_stop(f->table);
     fixture_append_start(f, partition, &late, 1, -1, FIXTURE_WAIT_MS);
 

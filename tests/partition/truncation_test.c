@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Logs that part and are made one again: by epochs alone. */
 #include "pair_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -37,7 +38,7 @@ static void an_old_high_watermark_cuts_nothing(void **state)
     fixture_open(f);
     a = pair_lead(f, 'a', 1);
     b = pair_follow(f, 'b', 1);
-    partition_table_recover(f->table);
+    settled_recover(f->table);
 
     assert_int_equal(pair_replicate(f, a, b), 0);
     b = pair_lead(f, 'b', 2);
@@ -172,7 +173,7 @@ static void a_recovery_point_above_the_cut_is_checkpointed_away(void **state)
     fixture_open(f);
     assert_true(log_directory_recovery_point(f->directory, "a", 0) <= 3);
     a = pair_follow(f, 'a', 2);
-    partition_table_recover(f->table);
+    settled_recover(f->table);
 
     assert_int_equal(fixture_end(a), 3);
     assert_int_equal(partition_role(a), PARTITION_FOLLOWER);
@@ -188,12 +189,12 @@ static void a_follower_below_the_leaders_start_begins_anew(void **state)
     (void)pair_replicate(f, a, b);
     pair_append(f, a, 7);
     int64_t low;
-    assert_int_equal(partition_delete_records(a, 8, &low), ERROR_NONE);
+    assert_int_equal(settled_delete_records(a, 8, &low), ERROR_NONE);
 
     (void)pair_replicate(f, a, b);
 
     struct partition_position position;
-    assert_int_equal(partition_position(b, &position), ERROR_NONE);
+    assert_int_equal(settled_position(b, &position), ERROR_NONE);
     assert_int_equal(position.log_start_offset, 8);
     pair_expect_equal(a, b);
 }
@@ -263,7 +264,7 @@ static void a_truncation_survives_any_failing_call(void **state)
         fixture_open(f);
         a = pair_follow(f, 'a', 2);
         b = pair_lead(f, 'b', 2);
-        partition_table_recover(f->table);
+        settled_recover(f->table);
         (void)pair_replicate(f, b, a);
         pair_expect_equal(a, b);
     }

@@ -2,6 +2,7 @@
 /* Checkpoints, when their time comes; files when they are scarce. */
 #include "log/log_state.h"
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -32,8 +33,8 @@ static void a_checkpoint_keeps_offsets(void **state)
     assert_int_equal(log_directory_recovery_point(f->directory, "orders", 0), 3);
     assert_int_equal(log_directory_high_watermark(f->directory, "orders", 0), 3);
     struct log_directory *found;
-    assert_int_equal(log_directory_open(simulated_storage_seam(f->disk),
-                                        simulated_executor_seam(f->events), &found, NULL),
+    assert_int_equal(OUTSIDE(log_directory_open(simulated_storage_seam(f->disk),
+                                                simulated_executor_seam(f->events), &found, NULL)),
                      ERROR_NONE);
     assert_int_equal(log_directory_recovery_point(found, "orders", 0), 3);
     assert_int_equal(log_directory_high_watermark(found, "orders", 0), 3);
@@ -63,6 +64,7 @@ static void upkeep_ends_with_the_table(void **state)
 {
     struct partition_fixture *f = *state;
     append_many(f, fixture_assign(f, "orders", 1, 0), 2);
+    simulated_storage_guard(f->disk, false);
     partition_table_stop(f->table);
     fixture_run(f);
     uint64_t calls = simulated_storage_counters(f->disk).calls;
@@ -73,7 +75,7 @@ static void upkeep_ends_with_the_table(void **state)
 static int log_files_open(struct partition *partition)
 {
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     return log->segments[0]->file != NULL;
 }
 

@@ -2,6 +2,7 @@
 /* Whole partitions replicated between nodes, by fetchers and sessions. */
 #include "base/memory.h"
 #include "replicate/replicas_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <string.h>
@@ -36,7 +37,7 @@ static void who_reads_at_a_follower_sees_soon_what_is_committed(void **state)
     replicas_run_for(c, 5);
     assert_in_range(replicas_high_watermark(c, 2, 0), 0, 3);
 
-    assert_int_equal(partition_log(replicas_at(c, 2, 0), &log), ERROR_NONE);
+    assert_int_equal(settled_log(replicas_at(c, 2, 0), &log), ERROR_NONE);
 
     replicas_run_for(c, 3);
     assert_int_equal(replicas_high_watermark(c, 2, 0), 4);
@@ -145,8 +146,8 @@ static void what_was_asked_for_ahead_of_an_old_leader_is_of_no_use(void **state)
         replicas_run_for(c, 1 + round);
         if (round % 3 == 1) {
             int64_t low;
-            (void)partition_delete_records(replicas_at(c, leader, 0),
-                                           replicas_high_watermark(c, leader, 0) - 5, &low);
+            (void)settled_delete_records(replicas_at(c, leader, 0),
+                                         replicas_high_watermark(c, leader, 0) - 5, &low);
         }
         replicas_elect(c, 0, 1 - leader, "01");
         replicas_append(c, 1 - leader, 0, 1, 100, 1, ERROR_NONE);
@@ -293,13 +294,14 @@ static void a_follower_below_the_leaders_start_begins_anew(void **state)
     for (int i = 0; i < 10; i++)
         replicas_append(c, 0, 0, 3, 100, -1, ERROR_NONE);
     int64_t low;
-    assert_int_equal(partition_delete_records(replicas_at(c, 0, 0), 20, &low), ERROR_NONE);
+    assert_int_equal(settled_delete_records(replicas_at(c, 0, 0), 20, &low), ERROR_NONE);
 
     replicas_start(c, 2);
 
     assert_true(replicas_settle(c, 0, 10000));
+    replicas_run_for(c, 20); /* Its start moves on the pool. */
     struct partition_position position;
-    assert_int_equal(partition_position(replicas_at(c, 2, 0), &position), ERROR_NONE);
+    assert_int_equal(settled_position(replicas_at(c, 2, 0), &position), ERROR_NONE);
     assert_int_equal(position.log_start_offset, 20);
     replicas_expect_equal(c, 0);
 }
@@ -313,7 +315,7 @@ static void deleted_records_go_on_every_replica(void **state)
         replicas_append(c, 0, 0, 1, 100, -1, ERROR_NONE);
     assert_true(replicas_settle(c, 0, 1000));
     int64_t low;
-    assert_int_equal(partition_delete_records(replicas_at(c, 0, 0), 3, &low), ERROR_NONE);
+    assert_int_equal(settled_delete_records(replicas_at(c, 0, 0), 3, &low), ERROR_NONE);
     assert_int_equal(partition_low_watermark(replicas_at(c, 0, 0)), 0);
 
     replicas_run_for(c, 100);

@@ -2,6 +2,7 @@
 /* Replicas whose records rot: found, replaced by a copy of what another has, and never believed
  * again, whatever crash comes between. */
 #include "replicas_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -56,7 +57,7 @@ static void expect_all_sound(struct replicas *c)
         struct log_damage damage;
         struct log *log;
         assert_int_equal(partition_damage(replicas_at(c, i, 0)), -1);
-        assert_int_equal(partition_log(replicas_at(c, i, 0), &log), ERROR_NONE);
+        assert_int_equal(settled_log(replicas_at(c, i, 0), &log), ERROR_NONE);
         assert_int_equal(log_verify(log, 0, SIZE_MAX, &damage), ERROR_NONE);
         assert_int_equal(damage.offset, -1);
         assert_int_equal(replicas_end(c, i, 0), replicas_end(c, c->agreed[0].leader, 0));

@@ -7,6 +7,7 @@
 #include "handle/nodes/replica_session.h"
 #include "record/build.h"
 #include "replicate/loopback.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -210,7 +211,7 @@ void replicas_start(struct replicas *c, int32_t id)
     for (uint32_t i = 0; i < c->partitions; i++)
         replicas_tell(c, id, i);
     if (!log_directory_was_clean(node->directory))
-        partition_table_recover(node->broker.partitions);
+        settled_recover(node->broker.partitions);
 }
 
 static bool parts_idle(void *context)
@@ -393,7 +394,7 @@ struct partition *replicas_at(struct replicas *c, int32_t node, uint32_t partiti
 static struct partition_position position_of(struct replicas *c, int32_t node, uint32_t partition)
 {
     struct partition_position position;
-    assert_int_equal(partition_position(replicas_at(c, node, partition), &position), ERROR_NONE);
+    assert_int_equal(settled_position(replicas_at(c, node, partition), &position), ERROR_NONE);
     return position;
 }
 
@@ -505,14 +506,15 @@ bool replicas_settle(struct replicas *c, uint32_t partition, int64_t timeout_ms)
 static uint8_t *log_bytes(struct partition *partition, int64_t from, size_t *ret_size)
 {
     struct log *log;
-    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
     uint8_t *bytes = malloc((size_t)log_size_bytes(log) + 1);
     assert_non_null(bytes);
     size_t size = 0;
     while (from < log_end_offset(log)) {
         struct log_slice slice;
         size_t got = 0;
-        assert_int_equal(log_read(log, from, 1 << 30, true, LOG_READ_END, &slice), ERROR_NONE);
+        assert_int_equal(log_read(log, from, 1 << 30, true, LOG_READ_END, NULL, &slice),
+                         ERROR_NONE);
         assert_int_equal(storage_read(slice.file, slice.position, bytes + size, slice.size, &got),
                          ERROR_NONE);
         assert_int_equal(got, slice.size);

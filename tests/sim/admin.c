@@ -4,6 +4,7 @@
 #include "sim/clients.h"
 
 #include "base/assertion.h"
+#include "sim/settled.h"
 #include "sim/simulated_file.h"
 
 #include <stdio.h>
@@ -165,7 +166,7 @@ static void delete_records(struct world *world, const char *topic)
     if (offset > partition->delete_asked)
         partition->delete_asked = offset;
     int64_t low_watermark;
-    enum error error = partition_delete_records(local, offset, &low_watermark);
+    enum error error = settled_delete_records(local, offset, &low_watermark);
     world_trace(world, 7, error, (uint64_t)offset);
     world_say(world, "admin: delete records of %s-%d below %lld: %s", topic, partition->index,
               (long long)offset, error_text(error));

@@ -16,6 +16,7 @@
 #include "record/walk.h"
 #include "replicate/core/heartbeat.h"
 #include "sim/process_memory.h"
+#include "sim/settled.h"
 #include "sim/simulated_file.h"
 
 #include <inttypes.h>
@@ -96,8 +97,9 @@ static bool bytes_check(struct cluster_node *node, struct partition *partition,
 {
     struct log_slice slice = {0};
     struct partition_offsets offsets;
-    if (partition_read_local(partition, replica->checked, READ_BYTES, true,
-                             PARTITION_READ_UNCOMMITTED, &slice, &offsets) != ERROR_NONE ||
+    if (OUTSIDE(partition_read_local(partition, replica->checked, READ_BYTES, true,
+                                     PARTITION_READ_UNCOMMITTED, NULL, &slice, &offsets)) !=
+            ERROR_NONE ||
         slice.size == 0)
         return false;
     uint8_t *bytes = simulation_allocate(slice.size);
@@ -105,7 +107,7 @@ static bool bytes_check(struct cluster_node *node, struct partition *partition,
     size_t at = 0;
     struct batch_header header;
     int64_t before = replica->checked;
-    if (storage_read(slice.file, slice.position, bytes, slice.size, &size) != ERROR_NONE)
+    if (OUTSIDE(storage_read(slice.file, slice.position, bytes, slice.size, &size)) != ERROR_NONE)
         size = 0;
     /* What has rotted is no record: who reads it sees that as well. */
     while (batch_header_read(bytes + at, size - at, &header) == ERROR_NONE &&
@@ -217,7 +219,8 @@ static void node_check(struct cluster_node *node)
     for (int32_t i = 0; i < CLUSTER_PARTITIONS; i++) {
         struct partition *partition = cluster_replica(node, i);
         struct replica_facts *replica = &node->cluster->facts->replicas[node->number][i];
-        if (partition == NULL || !partition_has_log(partition) || !partition_is_open(partition)) {
+        if (partition == NULL || !partition_has_log(partition) ||
+            !partition_was_opened(partition)) {
             *replica = (struct replica_facts){.epoch = -1};
             continue;
         }
@@ -247,7 +250,7 @@ static void holder_check(struct cluster *cluster, int32_t index, int32_t id, con
     struct partition *partition = cluster_replica(node, index);
     struct partition_position position;
     uint32_t before = process_memory_select(node->number + 1);
-    bool told = partition != NULL && partition_is_open(partition) &&
+    bool told = partition != NULL && partition_was_opened(partition) &&
                 partition_role(partition) != PARTITION_OFFLINE &&
                 partition_position(partition, &position) == ERROR_NONE;
     (void)process_memory_select(before);

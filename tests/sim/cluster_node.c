@@ -131,6 +131,7 @@ static void core_begin(struct cluster_node *node)
         .context = node,
     };
     node->state = NODE_STARTING;
+    simulated_storage_guard(node->disk, true);
     enum error error = core_start(&node->core, &options);
     if (error != ERROR_NONE)
         cluster_node_failed(node, error, "put the node together");
@@ -342,6 +343,7 @@ void cluster_node_crash(struct cluster_node *node, bool power_cut)
     uint32_t before = process_memory_select(node->number + 1);
     simulated_executor_drop_all(node->events);
     simulated_executor_restart(node->events);
+    simulated_storage_guard(node->disk, false);
     simulated_storage_forget(node->disk);
     process_memory_forget();
     (void)process_memory_select(before);

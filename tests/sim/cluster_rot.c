@@ -49,7 +49,7 @@ static bool flip_bit(struct cluster_node *node, int32_t index, int64_t end)
     struct random *random = &node->cluster->random;
     struct some_file file = {.random = random, .directory = directory};
     (void)snprintf(directory, sizeof directory, "%s-%d", topic_name, index);
-    (void)storage_list(simulated_storage_seam(node->disk), directory, file_found, &file);
+    (void)OUTSIDE(storage_list(simulated_storage_seam(node->disk), directory, file_found, &file));
     struct batch_header header;
     uint64_t size;
     uint64_t at = 0;
@@ -97,9 +97,10 @@ static bool is_sound(struct cluster_node *node, int32_t index)
     if (replica == NULL)
         return node->state == NODE_SERVING;
     uint32_t before = process_memory_select(node->number + 1);
-    bool sound = !partition_has_log(replica) ||
-                 (partition_log(replica, &log) == ERROR_NONE && log_damage(log).offset < 0 &&
-                  log_verify(log, 0, SIZE_MAX, &damage) == ERROR_NONE && damage.offset < 0);
+    bool sound =
+        !partition_has_log(replica) ||
+        (partition_log(replica, &log) == ERROR_NONE && log_damage(log).offset < 0 &&
+         OUTSIDE(log_verify(log, 0, SIZE_MAX, &damage)) == ERROR_NONE && damage.offset < 0);
     (void)process_memory_select(before);
     return sound && partition_damage(replica) < 0;
 }

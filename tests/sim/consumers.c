@@ -164,7 +164,8 @@ static void read_records(struct consumer *consumer, struct followed *followed,
         const struct records_part *part = &records->parts[i];
         uint8_t *bytes = simulation_allocate(part->size);
         size_t size = 0;
-        if (storage_read(part->file, part->position, bytes, part->size, &size) == ERROR_NONE) {
+        if (OUTSIDE(storage_read(part->file, part->position, bytes, part->size, &size)) ==
+            ERROR_NONE) {
             if (size != part->size)
                 world_fail(consumer->world, "%s-%d: an answer of %zu bytes has %zu",
                            partition->topic, partition->index, part->size, size);

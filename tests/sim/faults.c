@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "record/batch.h"
 #include "sim/clients.h"
+#include "sim/settled.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -61,7 +62,8 @@ static void files_find(struct world *world, const char *directory, const char *s
     ret_files->count = 0;
     ret_files->directory = directory;
     ret_files->suffix = suffix;
-    (void)storage_list(simulated_storage_seam(world->node.disk), directory, file_found, ret_files);
+    (void)OUTSIDE(
+        storage_list(simulated_storage_seam(world->node.disk), directory, file_found, ret_files));
 }
 
 /* A partition's directory, of those there should be. */
@@ -131,7 +133,7 @@ static void lose_index(struct world *world)
     files_find(world, directory, suffixes[which], &files);
     for (uint32_t i = 0; i < files.count; i++) {
         world_say(world, "remove %s", files.paths[i]);
-        (void)storage_remove(simulated_storage_seam(world->node.disk), files.paths[i]);
+        (void)OUTSIDE(storage_remove(simulated_storage_seam(world->node.disk), files.paths[i]));
     }
 }
 
@@ -181,7 +183,7 @@ static void learn_what_was_lost(struct world *world)
         struct partition *local = node_partition(&world->node, partition->topic, partition->index);
         struct log *log;
         if (partition->gone || partition->durable || local == NULL ||
-            partition_log(local, &log) != ERROR_NONE)
+            settled_log(local, &log) != ERROR_NONE)
             continue;
         model_cut(partition, log_end_offset(log));
     }

@@ -1,7 +1,7 @@
 # The simulated seams. Tests use them as "sim/....h" through simulation_dep.
 simulation_include = include_directories('..')
 simulation_library = static_library('simulation',
-    ['monitor_rule.c', 'simulated_executor.c', 'simulated_file.c', 'simulated_storage.c', 'simulated_tree.c', 'sweep.c'],
+    ['settled.c', 'simulated_executor.c', 'simulated_file.c', 'simulated_storage.c', 'simulated_tree.c', 'sweep.c'],
     include_directories: [root_include, simulation_include], dependencies: [base_dep, cmocka])
 simulation_dep = declare_dependency(link_with: simulation_library, include_directories: simulation_include,
     dependencies: [base_dep, cmocka])
@@ -43,7 +43,7 @@ simulate = executable('simulate', [
     'producers.c',
     'readers.c',
     'simulate.c',
-], dependencies: node_dep, export_dynamic: true)
+], dependencies: node_dep)
 
 simulate_quorum = executable('simulate_quorum', ['quorum.c', 'quorum_figure8.c', 'quorum_nodes.c'], dependencies: node_dep)
 simulate_cluster = executable('simulate_cluster', [
@@ -62,7 +62,7 @@ simulate_cluster = executable('simulate_cluster', [
     'cluster_steward.c',
     'cluster_trash.c',
     'simulated_caller.c',
-], dependencies: node_dep, export_dynamic: true)
+], dependencies: node_dep)
 test('cluster_seeds_1', simulate_cluster, args: ['--seed', '1', '--count', '100'], suite: 'sim', timeout: 300)
 test('cluster_same_seed_same_trace', simulate_cluster, args: ['--seed', '1', '--count', '5', '--twice'], suite: 'sim',
     timeout: 300)

@@ -22,7 +22,7 @@ void node_init(struct node *node, uint64_t seed, const struct node_setting *sett
 {
     *node = (struct node){.settings = settings};
     node->disk = simulated_storage_new(seed);
-    simulated_storage_has_monitor(node->disk);
+
     /* Every other node's disk can be synced as a whole. */
     simulated_storage_syncs_all(node->disk, (random_mix(seed) & 1) != 0);
     node->events = simulated_executor_new(seed ^ 0x5eed, NULL);
@@ -163,6 +163,7 @@ static enum error core_begin(struct node *node)
         .started = core_started,
         .context = node,
     };
+    simulated_storage_guard(node->disk, true);
     enum error error = core_start(&node->core, &options);
     if (error != ERROR_NONE)
         return error;
@@ -232,6 +233,7 @@ enum error node_stop(struct node *node)
     engine_close(node->engine, engine_was_closed, node);
     bool quiet = simulated_executor_run_until(node->events, core_is_quiet, node, STOP_MS);
     ASSERT(quiet);
+    simulated_storage_guard(node->disk, false);
     core_stop(&node->core);
     bool ended = simulated_executor_run_until(node->events, core_has_ended, node, STOP_MS);
     ASSERT(ended);
@@ -253,6 +255,7 @@ void node_crash(struct node *node, enum node_crash_kind kind, struct random *ran
     ASSERT(node->is_up);
     simulated_executor_drop_all(node->events);
     simulated_executor_restart(node->events);
+    simulated_storage_guard(node->disk, false);
     simulated_storage_forget(node->disk);
     process_memory_forget();
     if (kind == NODE_POWER_CUT)

@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "record/walk.h"
+#include "sim/settled.h"
 #include "sim/simulated_file.h"
 
 #include <inttypes.h>
@@ -27,15 +28,15 @@ static bool read_log(struct world *world, struct model_partition *partition,
         struct log_slice slice = {0};
         struct partition_offsets now;
         size_t limit = (size_t)random_between(&world->random, 1, 5000);
-        enum error error = partition_read(local, -1, offset, limit, true,
-                                          PARTITION_READ_UNCOMMITTED, &slice, &now);
+        enum error error = OUTSIDE(partition_read(local, -1, offset, limit, true,
+                                                  PARTITION_READ_UNCOMMITTED, NULL, &slice, &now));
         if (error != ERROR_NONE) {
             read_error(world, partition, "reading", error);
             return false;
         }
         uint8_t *bytes = simulation_allocate(slice.size);
         size_t size = 0;
-        error = storage_read(slice.file, slice.position, bytes, slice.size, &size);
+        error = OUTSIDE(storage_read(slice.file, slice.position, bytes, slice.size, &size));
         if (error != ERROR_NONE)
             world_fail(world, "%s-%d: reading: %s", partition->topic, partition->index,
                        error_text(error));
@@ -83,7 +84,7 @@ static void text_line(struct text_reader *reader, const struct record *record)
     if (size != record->value.size || memcmp(expected, record->value.data, size) != 0)
         text_fail(reader, "another value than the log view's");
     uint64_t position;
-    enum error error = log_text_of_offset(reader->log, record->offset, &position);
+    enum error error = OUTSIDE(log_text_of_offset(reader->log, record->offset, NULL, &position));
     if (error != ERROR_NONE || position != reader->position)
         text_fail(reader, "log_text_of_offset says otherwise");
     reader->position += size + 1;
@@ -131,15 +132,15 @@ static void read_text(struct world *world, struct model_partition *partition,
     reader.position = log_text_start(reader.log);
     while (reader.position < end) {
         struct log_text_location location = {0};
-        error = log_text_locate(reader.log, reader.position, &location);
+        error = OUTSIDE(log_text_locate(reader.log, reader.position, NULL, &location));
         if (error != ERROR_NONE)
             text_fail(&reader, error_text(error));
         uint64_t before = reader.position;
         uint8_t *bytes = simulation_allocate(location.slice.size);
         size_t size = 0;
         if (location.slice.size > 0)
-            error = storage_read(location.slice.file, location.slice.position, bytes,
-                                 location.slice.size, &size);
+            error = OUTSIDE(storage_read(location.slice.file, location.slice.position, bytes,
+                                         location.slice.size, &size));
         if (error != ERROR_NONE)
             text_fail(&reader, error_text(error));
         text_slice(&reader, bytes, size, location.text_position);
@@ -165,7 +166,7 @@ static void read_partition(struct world *world, struct model_partition *partitio
     if (!uuid_equals(&id, &partition->topic_id))
         world_fail(world, "%s-%d is of another topic", partition->topic, partition->index);
     struct partition_offsets offsets;
-    enum error error = partition_offsets(local, &offsets);
+    enum error error = settled_offsets(local, &offsets);
     if (error != ERROR_NONE) {
         read_error(world, partition, "its offsets", error);
         return;

@@ -72,8 +72,8 @@ static void frame_take(struct frame_parcel *frame, struct outgoing *outgoing)
         size_t got = chunk->size;
         if (chunk->data != NULL)
             memcpy(frame->bytes + at, chunk->data, chunk->size);
-        else if (storage_read(chunk->file, chunk->position, frame->bytes + at, chunk->size, &got) !=
-                     ERROR_NONE ||
+        else if (OUTSIDE(storage_read(chunk->file, chunk->position, frame->bytes + at, chunk->size,
+                                      &got)) != ERROR_NONE ||
                  got != chunk->size)
             frame->closes = true; /* As a sendfile that fails. */
         at += chunk->size;

@@ -48,14 +48,26 @@ bool simulated_executor_is_outside(void)
     return is_outside;
 }
 
-static struct simulated_executor *simulated_of(struct executor *executor)
+void simulated_outside_begin(void)
+{
+    ASSERT(!is_outside);
+    is_outside = true;
+}
+
+enum error simulated_outside_end(enum error result)
+{
+    is_outside = false;
+    return result;
+}
+
+struct simulated_executor *simulated_executor_of(struct executor *executor)
 {
     return container_of(executor, struct simulated_executor, base);
 }
 
 static void simulated_post(struct executor *executor, struct task *task)
 {
-    struct simulated_executor *simulated = simulated_of(executor);
+    struct simulated_executor *simulated = simulated_executor_of(executor);
     ASSERT(task->run != NULL);
     if (simulated->dropped)
         return;
@@ -64,24 +76,24 @@ static void simulated_post(struct executor *executor, struct task *task)
 
 static int64_t simulated_monotonic_ns(struct executor *executor)
 {
-    return simulated_of(executor)->clock->now_ns;
+    return simulated_executor_of(executor)->clock->now_ns;
 }
 
 static int64_t simulated_monotonic_ms(struct executor *executor)
 {
-    return simulated_of(executor)->clock->now_ns / NANOSECONDS_PER_MS;
+    return simulated_executor_of(executor)->clock->now_ns / NANOSECONDS_PER_MS;
 }
 
 static int64_t simulated_wall_clock_ms(struct executor *executor)
 {
-    struct simulated_executor *simulated = simulated_of(executor);
+    struct simulated_executor *simulated = simulated_executor_of(executor);
     return simulated->clock->wall_at_zero_ms + simulated->skew_ms +
            simulated->clock->now_ns / NANOSECONDS_PER_MS;
 }
 
 static void simulated_timer_start(struct executor *executor, struct timer *timer, int64_t delay_ms)
 {
-    struct simulated_executor *simulated = simulated_of(executor);
+    struct simulated_executor *simulated = simulated_executor_of(executor);
     if (simulated->dropped)
         return;
     int64_t now_ms = simulated_monotonic_ms(executor);
@@ -93,7 +105,7 @@ static void simulated_timer_start(struct executor *executor, struct timer *timer
 
 static void simulated_timer_stop(struct executor *executor, struct timer *timer)
 {
-    timer_heap_stop(&simulated_of(executor)->timers, timer);
+    timer_heap_stop(&simulated_executor_of(executor)->timers, timer);
 }
 
 static int64_t work_delay_ns(struct simulated_executor *simulated)
@@ -103,7 +115,7 @@ static int64_t work_delay_ns(struct simulated_executor *simulated)
 
 static void simulated_work_submit(struct executor *executor, struct work *work)
 {
-    struct simulated_executor *simulated = simulated_of(executor);
+    struct simulated_executor *simulated = simulated_executor_of(executor);
     ASSERT(work->run != NULL);
     ASSERT(work->done != NULL);
     if (simulated->dropped)
@@ -126,7 +138,7 @@ static void simulated_write_submit(struct executor *executor, struct work *work)
 
 static uint64_t simulated_random(struct executor *executor)
 {
-    return random_next(&simulated_of(executor)->random);
+    return random_next(&simulated_executor_of(executor)->random);
 }
 
 static const struct executor_ops simulated_ops = {

@@ -8,6 +8,7 @@
 #ifndef TESTS_SIM_SIMULATED_EXECUTOR_H
 #define TESTS_SIM_SIMULATED_EXECUTOR_H
 
+#include "base/error.h"
 #include "base/executor.h"
 #include "base/timer_heap.h"
 #include "sim/random.h"
@@ -32,6 +33,7 @@ struct simulated_executor *simulated_executor_new(uint64_t seed, struct simulate
 void simulated_executor_free(struct simulated_executor *simulated);
 
 struct executor *simulated_executor_seam(struct simulated_executor *simulated);
+struct simulated_executor *simulated_executor_of(struct executor *seam);
 struct simulated_clock *simulated_executor_clock(struct simulated_executor *simulated);
 
 /* A work runs after 0 .. ms and is done 0 .. ms after that; 2 unless set. */
@@ -76,6 +78,11 @@ size_t simulated_executor_pending_works(const struct simulated_executor *simulat
 
 /* Whether the caller is outside the monitor: the run() of a work, of any executor. */
 bool simulated_executor_is_outside(void);
+/* A test that looks at the disk itself does so from outside, too: OUTSIDE(call) is the call's
+ * error. */
+void simulated_outside_begin(void);
+enum error simulated_outside_end(enum error result);
+#define OUTSIDE(call) (simulated_outside_begin(), simulated_outside_end(call))
 
 /* Of every event so far, its kind, time and order: two runs of one seed give the same. */
 uint64_t simulated_executor_trace(const struct simulated_executor *simulated);

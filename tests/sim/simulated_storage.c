@@ -4,7 +4,6 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "sim/monitor_rule.h"
 #include "sim/simulated_executor.h"
 #include "sim/simulated_tree.h"
 
@@ -18,7 +17,7 @@ struct simulated_storage {
     struct random random;
     uint64_t limit_bytes;
     bool power_is_off;
-    bool has_monitor;             /* See monitor_rule.h. */
+    bool is_guarded;
     bool syncs_all;               /* can_sync_all says so. */
     const char *unsynced;         /* Syncs of such paths do nothing; NULL: none. */
     struct simulated_fault fault; /* operations 0: none. */
@@ -54,8 +53,7 @@ static enum error begin(struct simulated_storage *simulated, unsigned operation,
     if (simulated->power_is_off)
         return ERROR_STORAGE;
     bool waits = operation != SIMULATED_SPACE; /* statvfs(3) tells what the kernel knows. */
-    if (simulated->has_monitor && waits && !simulated_executor_is_outside())
-        monitor_rule_check();
+    ASSERT(!simulated->is_guarded || !waits || simulated_executor_is_outside());
     struct simulated_fault *fault = &simulated->fault;
     if ((fault->operations & operation) == 0)
         return ERROR_NONE;
@@ -542,9 +540,9 @@ uint64_t simulated_storage_faults_met(const struct simulated_storage *simulated)
     return simulated->faults_met;
 }
 
-void simulated_storage_has_monitor(struct simulated_storage *simulated)
+void simulated_storage_guard(struct simulated_storage *simulated, bool is_guarded)
 {
-    simulated->has_monitor = true;
+    simulated->is_guarded = is_guarded;
 }
 
 void simulated_storage_syncs_all(struct simulated_storage *simulated, bool possible)

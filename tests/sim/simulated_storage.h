@@ -103,8 +103,8 @@ uint64_t simulated_storage_faults_met(const struct simulated_storage *simulated)
  * crashed node's structs are torn down. Ends with crash or kill. */
 void simulated_storage_power_off(struct simulated_storage *simulated);
 
-/* From now on calls from inside the monitor are judged by monitor_rule.h. */
-void simulated_storage_has_monitor(struct simulated_storage *simulated);
+/* While a node serves: a call from inside the monitor that may wait for the disk ends the test. */
+void simulated_storage_guard(struct simulated_storage *simulated, bool is_guarded);
 
 /* Whether all files can be synced in one go; not at first. */
 void simulated_storage_syncs_all(struct simulated_storage *simulated, bool possible);

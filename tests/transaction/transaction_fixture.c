@@ -3,6 +3,7 @@
 #include "transaction/transaction_fixture.h"
 
 #include "base/memory.h"
+#include "sim/settled.h"
 
 enum { NEVER_MS = 2000000000 };
 
@@ -136,7 +137,7 @@ void node_lead(struct node *node)
     node->partition_count = STATE_PARTITIONS;
     assign(node, 0, node->epoch);
     if (!log_directory_was_clean(node->directory))
-        partition_table_recover(node->table);
+        settled_recover(node->table);
     for (int i = 0; i < STATE_PARTITIONS; i++)
         transaction_coordinator_elected(node->coordinator, i);
 }

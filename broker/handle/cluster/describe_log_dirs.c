@@ -22,7 +22,9 @@ fill_partition(struct request *request, struct slice topic, int32_t index,
     answer->partition_index = index;
     if (!partition_has_log(partition))
         return ERROR_NONE; /* Nothing was ever stored: no files need to be made to say so. */
-    enum error error = partition_log(partition, &log);
+    enum error error = partition_await(partition, &request->lookup);
+    if (error == ERROR_NONE)
+        error = partition_log(partition, &log);
     if (error == ERROR_NONE)
         answer->partition_size = log_size_bytes(log);
     return error;
@@ -101,5 +103,5 @@ void handle_describe_log_dirs(struct request *request)
     }
     response->results = directory;
     response->results_count = 1;
-    request_complete(request);
+    request_end_attempt(request, true, handle_describe_log_dirs);
 }

@@ -14,7 +14,7 @@
 enum {
     REPLICA_WAIT_MS_MAX = 60000,
     /* What one answer gives the follower to do, and this node to read, is done in one go, in which
-     * nothing else happens there: a log may have to be made for each. */
+     * nothing else happens there. */
     ACTS_MAX = 100
 };
 
@@ -22,6 +22,7 @@ struct replica_fetch {
     struct request *request;
     struct replica_session *session;
     struct timer timer;
+    bool is_deferred; /* The last attempt had nothing but answers that wait for the disk. */
 };
 
 static void release_segment(void *holder)
@@ -54,6 +55,7 @@ struct filling {
     int64_t left;           /* Bytes it may still take. */
     int64_t throttled_rate; /* leader.replication.throttled.rate. */
     bool any_records;
+    bool deferred; /* An answer waits for the disk. */
     uint32_t acts; /* Partitions that the follower has to do something about. */
 };
 
@@ -82,7 +84,7 @@ static bool fill_records(struct filling *filling, struct log_slice *slice,
 }
 
 /* False when out of memory. *ret_acts: the follower has to do something about it. */
-static bool fill(struct filling *filling, const struct replica_entry *entry,
+static bool fill(struct filling *filling, struct replica_entry *entry,
                  struct replica_fetch_response_replica_partition *answer, bool *ret_acts)
 {
     replica_fetch_response_replica_partition_init(answer);
@@ -107,7 +109,7 @@ static bool fill(struct filling *filling, const struct replica_entry *entry,
          * than asked for by one batch. */
         error = partition_read_replica(
             entry->partition, entry->leader_epoch, entry->last_fetched_epoch, entry->fetch_offset,
-            limit < 0 ? 0 : (size_t)limit, true, &slice, &offsets, &divergence);
+            limit < 0 ? 0 : (size_t)limit, true, &entry->lookup, &slice, &offsets, &divergence);
     }
     answer->error_code = error_to_kafka(error);
     answer->high_watermark = offsets.high_watermark;
@@ -165,6 +167,10 @@ static bool fill_all(struct filling *filling, struct list *news)
         struct replica_fetch_response_replica_partition *answer = &filling->answers[filling->used];
         bool acts;
         bool filled = fill(filling, entry, answer, &acts);
+        if (replica_entry_defer(entry)) {
+            filling->deferred = true;
+            continue;
+        }
         /* Also when it could not be filled: the answer holds what there is to be dropped. */
         topic_for(filling, &entry->key.topic_id, answer)->partitions_count++;
         filling->used++;
@@ -200,6 +206,7 @@ static bool respond(struct replica_fetch *fetch, struct replica_fetch_response *
         .throttled_rate = config_node_number(broker->config, "leader.replication.throttled.rate"),
     };
     response->session_id = session->id;
+    fetch->is_deferred = false;
     uint32_t count = list_count(&session->urgent) + list_count(&session->soft);
     if (count == 0)
         return true;
@@ -207,21 +214,26 @@ static bool respond(struct replica_fetch *fetch, struct replica_fetch_response *
     filling.answers = arena_allocate_array(&request->arena, count, sizeof *filling.answers);
     if (response->topics == NULL || filling.answers == NULL)
         return false;
-    return fill_all(&filling, &session->urgent) && fill_all(&filling, &session->soft);
+    bool filled = fill_all(&filling, &session->urgent) && fill_all(&filling, &session->soft);
+    fetch->is_deferred = filled && filling.deferred && filling.used == 0;
+    return filled;
 }
 
-void replica_fetch_answer(struct replica_fetch *fetch)
+static void attempt(struct replica_fetch *fetch, bool may_wait)
 {
     struct request *request = fetch->request;
     struct replica_session *session = fetch->session;
     struct executor *executor = request->broker->executor;
+    struct replica_fetch_response *response = request_response(request);
+    bool responded = response != NULL && respond(fetch, response);
+    if (may_wait && fetch->is_deferred)
+        return;
     request->cancel = NULL;
     executor_timer_stop(executor, &fetch->timer);
     executor_timer_stop(executor, &session->soft_timer);
     list_remove(&session->task.link);
     session->parked = NULL;
-    struct replica_fetch_response *response = request_response(request);
-    bool responded = response != NULL && respond(fetch, response);
+
     session->soft_soon = !list_empty(&session->soft);
     if (responded) {
         request_complete(request);
@@ -231,6 +243,16 @@ void replica_fetch_answer(struct replica_fetch *fetch)
         drop(request);
     request->drop_response = NULL;
     request_fail(request);
+}
+
+void replica_fetch_answer(struct replica_fetch *fetch)
+{
+    attempt(fetch, false);
+}
+
+void replica_fetch_offer(struct replica_fetch *fetch)
+{
+    attempt(fetch, true);
 }
 
 static void timed_out(struct timer *timer)
@@ -333,8 +355,10 @@ void handle_replica_fetch(struct request *request)
         return;
     }
     /* A new session's id is told at once: without it nothing can follow. */
-    if (!list_empty(&session->urgent) || body->max_wait_ms <= 0 || body->session_id == 0)
+    if (body->max_wait_ms <= 0 || body->session_id == 0)
         replica_fetch_answer(fetch);
-    else
+    else if (!list_empty(&session->urgent))
+        replica_fetch_offer(fetch);
+    if (!request->completed)
         park(fetch);
 }

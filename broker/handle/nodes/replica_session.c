@@ -51,6 +51,7 @@ static void entry_free(struct replica_entry *entry)
 {
     struct replica_session *session = entry->session;
     HASH_DELETE(hh, session->entries, entry);
+    log_lookup_end(&entry->lookup);
     list_remove(&entry->link);
     partition_news_remove(&entry->news);
     partition_unref(entry->partition);
@@ -115,8 +116,9 @@ static void entry_news(struct partition_news *news, unsigned kinds)
     }
     if ((kinds & PARTITION_NEWS_ROLE) != 0) {
         entry->waiting = false;
-        entry_urge(entry);
-    } else if (entry->waiting || entry->held) {
+        if (!log_lookup_is_waiting(&entry->lookup)) /* Else the role is looked at afterwards. */
+            entry_urge(entry);
+    } else if (entry->waiting || entry->held || log_lookup_is_waiting(&entry->lookup)) {
         return;
     } else if ((kinds & PARTITION_NEWS_END) != 0) {
         entry_urge(entry);
@@ -174,8 +176,22 @@ void replica_entry_answered(struct replica_entry *entry, bool waiting, bool sent
     entry->held = false;
     entry->waiting = waiting;
     entry->sent_records = sent_records;
+    log_lookup_end(&entry->lookup);
     if (entry->partition == NULL || partition_deleted(entry->partition))
         entry_free(entry);
+}
+
+static void entry_looked_up(struct log_lookup *lookup)
+{
+    entry_urge(container_of(lookup, struct replica_entry, lookup));
+}
+
+bool replica_entry_defer(struct replica_entry *entry)
+{
+    if (!log_lookup_wait(&entry->lookup, entry->session->sessions->executor, entry_looked_up))
+        return false;
+    list_remove(&entry->link);
+    return true;
 }
 
 /* ---- the throttle ---- */
@@ -229,7 +245,7 @@ static void session_end(struct replica_session *session)
 static void session_due(struct replica_session *session)
 {
     if (session->parked != NULL)
-        replica_fetch_answer(session->parked);
+        replica_fetch_offer(session->parked);
 }
 
 static void session_woken(struct task *task)
@@ -321,10 +337,13 @@ void replica_sessions_free(struct replica_sessions *sessions)
 
 /* ---- what a request says ---- */
 
+static void entry_vote(struct log_lookup *lookup);
+
 static void entry_take(struct replica_entry *entry,
                        const struct replica_fetch_request_replica_partition *said)
 {
-    struct replica_session *session = entry->session;
+    log_lookup_end(&entry->lookup);
+    entry->said = *said;
     entry->unproven =
         said->fetch_offset > said->end_offset &&
         (entry->leader_epoch != said->leader_epoch || said->fetch_offset < entry->fetch_offset);
@@ -342,13 +361,26 @@ static void entry_take(struct replica_entry *entry,
     entry_attach(entry);
     if (said->unsound_offset >= 0 && entry->partition != NULL)
         partition_suspect(entry->partition, said->unsound_offset, SUSPECT_BYTES);
+    entry_vote(&entry->lookup);
+}
+
+/* Counts what the follower said last, as soon as the log is there to compare it with. */
+static void entry_vote(struct log_lookup *lookup)
+{
+    struct replica_entry *entry = container_of(lookup, struct replica_entry, lookup);
+    const struct replica_fetch_request_replica_partition *said = &entry->said;
+    struct replica_session *session = entry->session;
+    bool on_their_way = entry->waiting;
     struct partition_offsets offsets;
     struct partition_divergence divergence;
-    enum error error = entry->partition == NULL
-                           ? ERROR_UNKNOWN_TOPIC_ID
-                           : partition_check_replica(entry->partition, said->leader_epoch,
-                                                     said->last_fetched_epoch, said->fetch_offset,
-                                                     &offsets, &divergence);
+    enum error error = entry->partition == NULL ? ERROR_UNKNOWN_TOPIC_ID
+                                                : partition_await_stored(entry->partition, lookup);
+    if (log_lookup_wait(lookup, session->sessions->executor, entry_vote))
+        return;
+    if (error == ERROR_NONE)
+        error =
+            partition_check_replica(entry->partition, said->leader_epoch, said->last_fetched_epoch,
+                                    said->fetch_offset, &offsets, &divergence);
     if (error == ERROR_NONE &&
         (entry->unproven || !partition_has_follower(entry->partition, session->node_id)))
         error = ERROR_UNKNOWN_LEADER_EPOCH;

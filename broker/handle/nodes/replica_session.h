@@ -36,6 +36,8 @@ struct replica_entry {
     struct partition_news news;
     struct replica_session *session;
     struct partition *partition; /* Counted; NULL: there is none here. */
+    struct log_lookup lookup;    /* While it waits the entry is in no list. */
+    struct replica_fetch_request_replica_partition said; /* Last: its vote may wait for the log. */
     struct replica_key key;
     int32_t leader_epoch;
     int32_t last_fetched_epoch;
@@ -95,6 +97,9 @@ void replica_session_soften(struct replica_session *session);
  * without a partition is freed. */
 void replica_entry_answered(struct replica_entry *entry, bool waiting, bool sent_records);
 
+/* True: its answer waits for the disk, and the entry is urgent again afterwards. */
+bool replica_entry_defer(struct replica_entry *entry);
+
 /* True: nothing is left of the `rate` that throttled replicas share, and the entry is held. */
 bool replica_entry_hold(struct replica_entry *entry, int64_t rate);
 /* Records of a throttled replica are on their way. */
@@ -102,5 +107,7 @@ void replica_entry_spend(const struct replica_entry *entry, size_t bytes);
 
 /* replica_fetch.c: answers what is parked with what there is; nothing is parked any more. */
 void replica_fetch_answer(struct replica_fetch *fetch);
+/* The same, but it stays parked where all news waits for the disk. */
+void replica_fetch_offer(struct replica_fetch *fetch);
 
 #endif

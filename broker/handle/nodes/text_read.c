@@ -52,12 +52,12 @@ static enum log_view view_of(const struct text_read_request *body)
 
 /* Where in the text the reader is. */
 static uint64_t position_find(struct log *log, const struct text_read_request *body,
-                              struct text_read_response *response)
+                              struct log_lookup *lookup, struct text_read_response *response)
 {
     uint64_t start = log_view_start(log, view_of(body)), position = (uint64_t)body->position;
     uint64_t found;
     if (body->offset >= 0 &&
-        log_view_of_offset(log, view_of(body), body->offset, &found) == ERROR_NONE) {
+        log_view_of_offset(log, view_of(body), body->offset, lookup, &found) == ERROR_NONE) {
         position = found;
         response->position = (int64_t)found;
     }
@@ -73,10 +73,16 @@ static enum error text_read(struct request *request, struct partition *partition
     enum error error = partition_check_leader(partition, body->leader_epoch);
     if (error != ERROR_NONE || !partition_has_log(partition))
         return error;
-    error = partition_log(partition, &log);
+    struct log_lookup *lookup = &request->lookup;
+    error = partition_await(partition, lookup);
+    if (error == ERROR_NONE)
+        error = partition_log(partition, &log);
     if (error != ERROR_NONE)
         return error;
-    error = log_view_locate(log, view_of(body), position_find(log, body, response), &location);
+    uint64_t position = position_find(log, body, lookup, response);
+    if (log_lookup_is_pending(lookup))
+        return ERROR_PENDING;
+    error = log_view_locate(log, view_of(body), position, lookup, &location);
     if (error != ERROR_NONE)
         return error;
     response->text_start = (int64_t)log_view_start(log, view_of(body));
@@ -106,5 +112,5 @@ void handle_text_read(struct request *request)
     if (error == ERROR_NONE)
         error = text_read(request, partition);
     response->error_code = error_to_kafka(error);
-    request_complete(request);
+    request_end_attempt(request, true, handle_text_read);
 }

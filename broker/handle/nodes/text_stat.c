@@ -26,7 +26,7 @@ struct text_end {
 };
 
 static int64_t place_offset(struct log *log, const struct text_stat_request_place *place,
-                            int64_t end_offset, enum error *error)
+                            int64_t end_offset, struct log_lookup *lookup, enum error *error)
 {
     struct log_found found;
     int64_t offset = end_offset;
@@ -40,7 +40,7 @@ static int64_t place_offset(struct log *log, const struct text_stat_request_plac
             offset = 0;
         break;
     case PLACE_TIME:
-        *error = log_find_timestamp(log, place->value, &found);
+        *error = log_find_timestamp(log, place->value, lookup, &found);
         if (*error == ERROR_NONE && found.offset >= 0)
             offset = found.offset;
         break;
@@ -51,13 +51,14 @@ static int64_t place_offset(struct log *log, const struct text_stat_request_plac
     return offset;
 }
 
-static enum error place_find(struct log *log, const struct text_stat_request_place *place,
+static enum error place_find(struct log *log, struct text_stat_request_place *place,
                              const struct partition_offsets *offsets, struct text_end end,
+                             struct log_lookup *lookup,
                              struct text_stat_response_place_answer *answer)
 {
     enum error error = ERROR_NONE;
     uint64_t position = log_view_end(log, end.view);
-    int64_t offset = place_offset(log, place, end.offset, &error);
+    int64_t offset = place_offset(log, place, end.offset, lookup, &error);
     if (error != ERROR_NONE)
         return error;
     if (place->kind == PLACE_COMMITTED && offset > end.offset && offset <= offsets->log_end_offset)
@@ -67,7 +68,11 @@ static enum error place_find(struct log *log, const struct text_stat_request_pla
     if (offset >= end.offset)
         offset = end.offset;
     else
-        error = log_view_of_offset(log, end.view, offset, &position);
+        error = log_view_of_offset(log, end.view, offset, lookup, &position);
+    if (error == ERROR_PENDING && place->kind == PLACE_BEFORE_END) { /* The end moves on. */
+        place->kind = PLACE_OFFSET;
+        place->value = offset;
+    }
     answer->offset = offset;
     answer->position = (int64_t)position;
     return error;
@@ -76,22 +81,24 @@ static enum error place_find(struct log *log, const struct text_stat_request_pla
 /* What is there; `partition` leads. Nothing is made for one that nothing was ever stored in. */
 static enum error stat_fill(struct partition *partition, enum log_view view,
                             const struct text_stat_request_partition *asked,
+                            struct log_lookup *lookup,
                             struct text_stat_response_partition_answer *answer)
 {
     struct partition_offsets offsets;
-    struct log_found newest = {.timestamp = -1};
+
     struct log *log;
     answer->leader_epoch = partition_leader_epoch(partition);
     answer->max_timestamp = -1;
     if (!partition_has_log(partition))
         return ERROR_NONE;
-    enum error error = partition_log(partition, &log);
+    enum error error = partition_await(partition, lookup);
+    if (error == ERROR_NONE)
+        error = partition_log(partition, &log);
     if (error == ERROR_NONE)
         error = partition_offsets(partition, &offsets);
     if (error != ERROR_NONE)
         return error;
-    if (log_find_max_timestamp(log, &newest) == ERROR_NONE)
-        answer->max_timestamp = newest.timestamp;
+    answer->max_timestamp = log_largest_timestamp(log);
     answer->text_start = (int64_t)log_view_start(log, view);
     answer->text_end = (int64_t)log_view_end(log, view);
     answer->log_start_offset = offsets.log_start_offset;
@@ -102,7 +109,7 @@ static enum error stat_fill(struct partition *partition, enum log_view view,
     struct text_end end = {view, view == LOG_VIEW_ALL ? offsets.high_watermark
                                                       : offsets.last_stable_offset};
     for (uint32_t i = 0; i < asked->places_count && error == ERROR_NONE; i++)
-        error = place_find(log, &asked->places[i], &offsets, end, &answer->places[i]);
+        error = place_find(log, &asked->places[i], &offsets, end, lookup, &answer->places[i]);
     return error;
 }
 
@@ -154,7 +161,7 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
         error = ERROR_TOPIC_AUTHORIZATION_FAILED;
     if (error == ERROR_NONE)
         error = stat_fill(partition, body->read_uncommitted ? LOG_VIEW_ALL : LOG_VIEW_COMMITTED,
-                          asked, answer);
+                          asked, &request->lookup, answer);
     answer->error_code = error_to_kafka(error);
     return error != ERROR_NONE || !body->with_replicas || fill_replicas(request, partition, answer);
 }
@@ -163,6 +170,7 @@ static bool answer_all(struct request *request)
 {
     const struct text_stat_request *body = request->body;
     struct text_stat_response *response = request->response;
+    response->topics_count = 0;
     response->topics =
         arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
     if (response->topics == NULL)
@@ -187,6 +195,13 @@ static bool answer_all(struct request *request)
     return true;
 }
 
+static void stat_answer(struct request *request)
+{
+    bool answered = answer_all(request);
+    if (!answered || !request_wait_for_disk(request, stat_answer))
+        request_end(request, answered);
+}
+
 /* ---- fsync(2) of a file elsewhere ---- */
 
 static void sync_end(struct text_sync *sync, enum error error)
@@ -198,7 +213,7 @@ static void sync_end(struct text_sync *sync, enum error error)
     partition_unref(sync->partition);
     request->cancel = NULL;
     response->error_code = error_to_kafka(error);
-    request_end(request, answer_all(request));
+    stat_answer(request);
 }
 
 static void sync_step(struct text_sync *sync)
@@ -262,11 +277,15 @@ static void sync_start(struct request *request)
         error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     if (error == ERROR_NONE)
         error = partition_check_leader(partition, -1);
+    if (error == ERROR_NONE)
+        error = partition_await_stored(partition, &request->lookup);
+    if (request_wait_for_disk(request, sync_start))
+        return;
     if (error == ERROR_NONE && partition_has_log(partition))
         error = partition_log(partition, &log);
     if (error != ERROR_NONE || !partition_has_log(partition)) {
         response->error_code = error_to_kafka(error);
-        request_end(request, answer_all(request));
+        stat_answer(request);
         return;
     }
     *sync = (struct text_sync){.request = request,
@@ -291,5 +310,5 @@ void handle_text_stat(struct request *request)
     else if (body->sync)
         sync_start(request);
     else
-        request_end(request, answer_all(request));
+        stat_answer(request);
 }

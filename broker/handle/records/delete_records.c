@@ -9,6 +9,7 @@
 #include "handle/records/leader_hint.h"
 #include "handle/security/access.h"
 #include "handle/security/audit_request.h"
+#include "partition/deletion.h"
 #include "wire/api_delete_records.h"
 
 #include <stdio.h>
@@ -21,7 +22,8 @@ struct deletion {
     struct delete_records_response_delete_records_partition_result *answer;
     struct partition *partition; /* Counted while its replicas are waited for; else NULL. */
     struct partition_wait wait;
-    int64_t offset; /* Where every replica is to begin. */
+    struct partition_deletion own; /* Its offset is where every replica is to begin. */
+    bool is_stored;                /* That has ended. */
 };
 
 struct deletions {
@@ -30,12 +32,12 @@ struct deletions {
     uint32_t count;
     uint32_t capacity;
     uint32_t pending;
+    bool is_late; /* Other replicas are not waited for any more. */
     struct timer timer;
 };
 
-static enum error delete_before(struct request *request, struct slice topic, int32_t index,
-                                int64_t offset, struct partition **ret_partition,
-                                int64_t *ret_low_watermark)
+static enum error deletion_check(struct request *request, struct slice topic, int32_t index,
+                                 int64_t offset, struct partition **ret_partition)
 {
     struct broker *broker = request->broker;
     struct partition *partition = partition_table_find(broker->partitions, topic, index);
@@ -56,16 +58,18 @@ static enum error delete_before(struct request *request, struct slice topic, int
     if (offset < -1)
         return ERROR_OFFSET_OUT_OF_RANGE;
     *ret_partition = partition;
-    return partition_delete_records(partition, offset, ret_low_watermark);
+    return ERROR_NONE;
 }
 
 /* True when nothing more is to be waited for. */
-static bool deletion_settled(struct deletion *deletion, bool timed_out)
+static bool deletion_settled(struct deletion *deletion)
 {
-    enum error error = partition_check_leader(deletion->partition, -1);
+    enum error error = deletion->own.error;
+    if (error == ERROR_NONE)
+        error = partition_check_leader(deletion->partition, -1);
     int64_t low_watermark = partition_low_watermark(deletion->partition);
-    bool reached = error == ERROR_NONE && low_watermark >= deletion->offset;
-    if (error == ERROR_NONE && !reached && timed_out)
+    bool reached = error == ERROR_NONE && low_watermark >= deletion->own.offset;
+    if (error == ERROR_NONE && !reached && deletion->deletions->is_late)
         error = ERROR_REQUEST_TIMED_OUT;
     if (!reached && error == ERROR_NONE)
         return false;
@@ -111,19 +115,29 @@ static void deletion_woken(struct task *task)
     struct partition_wait *wait = container_of(task, struct partition_wait, task);
     struct deletion *deletion = container_of(wait, struct deletion, wait);
     wait->posted = false;
-    if (!deletion_settled(deletion, false))
+    if (!deletion_settled(deletion))
         partition_wait_add(deletion->partition, wait);
     else if (deletion->deletions->pending == 0)
         deletions_end(deletion->deletions);
 }
 
+static void deletion_stored(struct partition_deletion *own)
+{
+    struct deletion *deletion = container_of(own, struct deletion, own);
+    deletion->is_stored = true;
+    deletion_woken(&deletion->wait.task);
+}
+
+/* This node's own disk is still waited for. */
 static void deletions_give_up(struct deletions *deletions)
 {
+    deletions->is_late = true;
     for (uint32_t i = 0; i < deletions->count; i++) {
-        if (deletions->parts[i].partition != NULL)
-            (void)deletion_settled(&deletions->parts[i], true);
+        if (deletions->parts[i].partition != NULL && deletions->parts[i].is_stored)
+            (void)deletion_settled(&deletions->parts[i]);
     }
-    deletions_end(deletions);
+    if (deletions->pending == 0)
+        deletions_end(deletions);
 }
 
 static void deletions_timed_out(struct timer *timer)
@@ -143,26 +157,25 @@ static void deletion_begin(struct deletions *deletions, struct slice topic,
     ASSERT(deletions->count < deletions->capacity);
     struct deletion *deletion = &deletions->parts[deletions->count++];
     struct partition *partition = NULL;
-    int64_t start;
+
     answer->partition_index = asked->partition_index;
     answer->low_watermark = LOW_WATERMARK_UNKNOWN;
     enum error error = ERROR_TOPIC_AUTHORIZATION_FAILED;
     if (access_allowed(deletions->request, ACL_TOPIC, topic))
-        error = delete_before(deletions->request, topic, asked->partition_index, asked->offset,
-                              &partition, &start);
+        error = deletion_check(deletions->request, topic, asked->partition_index, asked->offset,
+                               &partition);
     answer->error_code = error_to_kafka(error);
     if (error != ERROR_NONE)
         return;
     deletion->deletions = deletions;
     deletion->answer = answer;
-    deletion->offset = start;
+    deletion->own = (struct partition_deletion){.offset = asked->offset, .done = deletion_stored};
     deletion->partition = partition_ref(partition);
     deletion->wait.task.run = deletion_woken;
     list_init(&deletion->wait.link);
     list_init(&deletion->wait.task.link);
     deletions->pending++;
-    if (!deletion_settled(deletion, false))
-        partition_wait_add(partition, &deletion->wait);
+    partition_delete_records(partition, &deletion->own);
 }
 
 static bool deletions_make(struct request *request, struct deletions **ret_deletions)

@@ -45,7 +45,9 @@ static enum error fill_partition(struct request *request, struct slice topic, in
                    : ERROR_INVALID_TOPIC;
     /* Any replica answers for itself (kafka-transactions describe-producers --broker-id). */
     struct log *log;
-    enum error error = partition_log(partition, &log);
+    enum error error = partition_await(partition, &request->lookup);
+    if (error == ERROR_NONE)
+        error = partition_log(partition, &log);
     if (error != ERROR_NONE)
         return error;
     struct producers producers = {.answer = answer};
@@ -94,5 +96,5 @@ void handle_describe_producers(struct request *request)
         response->topics_count++;
         answered = fill_topic(request, &body->topics[i], &response->topics[i]);
     }
-    request_end(request, answered);
+    request_end_attempt(request, answered, handle_describe_producers);
 }

@@ -35,7 +35,7 @@ static bool marker_known(int64_t timestamp, int16_t version)
 
 static enum error find(struct partition *partition, int64_t timestamp,
                        const struct partition_offsets *offsets, int8_t isolation,
-                       struct log_found *ret_found)
+                       struct log_lookup *lookup, struct log_found *ret_found)
 {
     struct log *log;
     enum error error = partition_log(partition, &log);
@@ -53,13 +53,13 @@ static enum error find(struct partition *partition, int64_t timestamp,
         found.leader_epoch = log_epoch_at(log, offsets->log_start_offset);
         break;
     case LIST_MAX_TIMESTAMP:
-        error = log_find_max_timestamp(log, &found);
+        error = log_find_max_timestamp(log, lookup, &found);
         break;
     case LIST_LATEST_TIERED: /* Nothing is tiered: Kafka answers -1 without tiered storage. */
     case LIST_EARLIEST_PENDING:
         break;
     default:
-        error = log_find_timestamp(log, timestamp, &found);
+        error = log_find_timestamp(log, timestamp, lookup, &found);
         break;
     }
     /* Kafka: Partition.fetchOffsetForTimestamp. What is not stable yet is not to be found. */
@@ -89,10 +89,13 @@ static enum error answer_partition(struct request *request, struct slice topic,
     struct partition_offsets offsets;
     enum error error = partition_check_leader(partition, asked->current_leader_epoch);
     if (error == ERROR_NONE)
+        error = partition_await(partition, &request->lookup);
+    if (error == ERROR_NONE)
         error = partition_offsets(partition, &offsets);
     struct log_found found = {.offset = -1, .timestamp = -1, .leader_epoch = -1};
     if (error == ERROR_NONE)
-        error = find(partition, asked->timestamp, &offsets, body->isolation_level, &found);
+        error = find(partition, asked->timestamp, &offsets, body->isolation_level, &request->lookup,
+                     &found);
     /* A new leader does not know yet how much was committed before it: what it does not find may be
      * there (KIP-207). */
     bool above = asked->timestamp == LIST_LATEST || asked->timestamp == LIST_MAX_TIMESTAMP ||
@@ -157,5 +160,5 @@ void handle_list_offsets(struct request *request)
         response->topics_count++;
         answered = answer_topic(request, &body->topics[i], &response->topics[i]);
     }
-    request_end(request, answered);
+    request_end_attempt(request, answered, handle_list_offsets);
 }

@@ -20,6 +20,8 @@ answer_partition(struct request *request, struct slice topic,
             request->broker, catalog_topic_find(request->broker->catalog, topic), asked->partition);
     enum error error = partition_check_leader(partition, asked->current_leader_epoch);
     if (error == ERROR_NONE)
+        error = partition_await_stored(partition, &request->lookup);
+    if (error == ERROR_NONE)
         error = partition_epoch_end(partition, asked->leader_epoch, &answer->leader_epoch,
                                     &answer->end_offset);
     return error;
@@ -59,5 +61,5 @@ void handle_offset_for_leader_epoch(struct request *request)
                 request, topic->topic, &topic->partitions[j], &answer->partitions[j]));
         }
     }
-    request_complete(request);
+    request_end_attempt(request, true, handle_offset_for_leader_epoch);
 }

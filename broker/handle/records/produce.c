@@ -21,7 +21,7 @@
 static const char *const internal_client_id = "__admin_client";
 
 enum {
-    /* Appended in one go. A log may have to be made for each, and a disk may take its time. */
+    /* Appended in one go: the monitor is held for all of them. */
     PARTS_IN_A_TURN = 50,
     TURN_PAUSE_MS = 1
 };
@@ -468,11 +468,26 @@ static bool produce_enrol(struct produce *produce)
     return true;
 }
 
+/* Only its log knows whether a batch begins a transaction. */
+static void logs_await(struct request *request)
+{
+    struct produce *produce = request->handler_state;
+    for (uint32_t i = 0; produce->transactional && i < produce->parts_count; i++) {
+        struct produce_part *part = &produce->parts[i];
+        enum error error = part->error != ERROR_NONE
+                               ? part->error
+                               : partition_await(part->partition, &request->lookup);
+        if (error != ERROR_PENDING)
+            part->error = error;
+    }
+    if (!request_wait_for_disk(request, logs_await) && !produce_enrol(produce))
+        turn_due(&produce->turn_timer);
+}
+
 static void turns_begin(struct timer *timer)
 {
     timer->fire = turn_due;
-    if (!produce_enrol(container_of(timer, struct produce, turn_timer)))
-        turn_due(timer);
+    logs_await(container_of(timer, struct produce, turn_timer)->request);
 }
 
 static void turns_take(struct produce *produce)

@@ -181,7 +181,11 @@ static bool begins_transaction(struct txn_commit *state)
                                  .producer_id = body->producer_id,
                                  .producer_epoch = body->producer_epoch,
                                  .base_sequence = SEQUENCE_NONE};
-    return partition != NULL && partition_guard_begin(partition, &first, &state->guard);
+    if (partition == NULL)
+        return false;
+    state->guard.error = partition_await(partition, &request->lookup);
+    return state->guard.error == ERROR_NONE &&
+           partition_guard_begin(partition, &first, &state->guard);
 }
 
 static void enrol(struct txn_commit *state)
@@ -228,6 +232,8 @@ void handle_txn_offset_commit(struct request *request)
         commit_done(&state->commit);
     else if (begins_transaction(state))
         enrol(state);
+    else if (request_wait_for_disk(request, handle_txn_offset_commit))
+        request->response = NULL;
     else if (state->guard.error != ERROR_NONE)
         refuse(state, state_log_answer(state->guard.error));
     else

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Two buffers: callers fill one while the thread writes the other. Global, as report.c is. */
+#include "base/report_output.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <signal.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { FLUSH_SECONDS = 2 };
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
+static char buffers[2][REPORT_OUTPUT_WAITING_BYTES];
+static int filling;
+static size_t filled;
+static bool has_thread;
+static bool is_writing;
+
+/* Whole lines in one write, so that those of two processes do not mix. A stderr that refuses is
+ * nobody's to tell. */
+static void lines_write(const char *lines, size_t size)
+{
+    for (size_t used = 0; used < size;) {
+        ssize_t put = write(STDERR_FILENO, lines + used, size - used);
+        if (put < 0 && errno == EINTR)
+            continue;
+        if (put <= 0)
+            return;
+        used += (size_t)put;
+    }
+}
+
+static void *output_run(void *argument)
+{
+    (void)pthread_mutex_lock(&lock);
+    for (;;) {
+        while (filled == 0)
+            (void)pthread_cond_wait(&changed, &lock);
+        const char *lines = buffers[filling];
+        size_t size = filled;
+        filling = 1 - filling;
+        filled = 0;
+        is_writing = true;
+        (void)pthread_mutex_unlock(&lock);
+        lines_write(lines, size);
+        (void)pthread_mutex_lock(&lock);
+        is_writing = false;
+        (void)pthread_cond_broadcast(&changed);
+    }
+    return argument;
+}
+
+bool report_output_put(const char *line, size_t size)
+{
+    (void)pthread_mutex_lock(&lock);
+    bool fits = size <= sizeof buffers[0] - filled;
+    if (!has_thread) {
+        lines_write(line, size);
+    } else if (fits) {
+        memcpy(buffers[filling] + filled, line, size);
+        filled += size;
+    }
+    (void)pthread_mutex_unlock(&lock);
+    (void)pthread_cond_broadcast(&changed);
+    return fits;
+}
+
+void report_output_start(void)
+{
+    pthread_t thread;
+    sigset_t all, before;
+    (void)sigfillset(&all); /* Signals are for the daemon's own threads. */
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    (void)pthread_mutex_lock(&lock);
+    if (!has_thread && pthread_create(&thread, NULL, output_run, NULL) == 0) {
+        has_thread = true;
+        (void)pthread_detach(thread);
+    }
+    (void)pthread_mutex_unlock(&lock);
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+void report_output_flush(void)
+{
+    struct timespec until;
+    int refused = clock_gettime(CLOCK_REALTIME, &until);
+    until.tv_sec += FLUSH_SECONDS;
+    (void)pthread_mutex_lock(&lock);
+    while (refused == 0 && (filled > 0 || is_writing))
+        refused = pthread_cond_timedwait(&changed, &lock, &until);
+    (void)pthread_mutex_unlock(&lock);
+}

@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The response of a fetch: every partition is read, then the session picks what is news. */
+#include "handle/records/fetch_response.h"
+
+#include "handle/records/leader_hint.h"
+#include "handle/records/read_replica.h"
+#include "handle/security/quotas.h"
+
+enum error fetch_check_last_epoch(struct fetch_part *part,
+                                  struct fetch_response_epoch_end_offset *ret_diverging)
+{
+    if (part->last_fetched_epoch < 0)
+        return ERROR_NONE;
+    struct fetch_response_epoch_end_offset end = {.epoch = -1, .end_offset = -1};
+    enum error error =
+        partition_epoch_end(part->partition, part->last_fetched_epoch, &end.epoch, &end.end_offset);
+    if (error != ERROR_NONE)
+        return error;
+    if (end.epoch < 0 || end.end_offset < 0)
+        return ERROR_OFFSET_OUT_OF_RANGE;
+    if (end.epoch < part->last_fetched_epoch || end.end_offset < part->fetch_offset)
+        *ret_diverging = end;
+    return ERROR_NONE;
+}
+
+int64_t fetch_max_bytes(const struct fetch *fetch)
+{
+    const struct fetch_request *body = fetch->request->body;
+    int64_t allowed = config_node_number(fetch->request->broker->config, "fetch.max.bytes");
+    return quotas_fetch_bytes(fetch->request,
+                              body->max_bytes < allowed ? body->max_bytes : allowed);
+}
+
+static void release_segment(void *holder)
+{
+    segment_unref(holder);
+}
+
+void fetch_drop(struct request *request)
+{
+    struct fetch_response *response = request->response;
+    for (uint32_t i = 0; response != NULL && i < response->responses_count; i++) {
+        for (uint32_t j = 0; j < response->responses[i].partitions_count; j++) {
+            const struct records *records = &response->responses[i].partitions[j].records;
+            for (uint32_t k = 0; k < records->parts_count; k++)
+                records->release(records->parts[k].holder);
+        }
+    }
+}
+
+static bool fill_records(struct fetch *fetch, struct fetch_response_partition_data *data,
+                         struct log_slice *slice)
+{
+    data->records.data = SLICE_EMPTY;
+    if (slice->size == 0) {
+        log_slice_release(slice);
+        return true;
+    }
+    struct records_part *part = arena_allocate(&fetch->request->arena, sizeof *part);
+    if (part == NULL) {
+        log_slice_release(slice);
+        return false;
+    }
+    *part = (struct records_part){.file = slice->file,
+                                  .position = slice->position,
+                                  .size = slice->size,
+                                  .holder = slice->segment};
+    data->records.parts = part;
+    data->records.parts_count = 1;
+    data->records.release = release_segment;
+    return true;
+}
+
+/* As the leader, or as a follower: up to the high watermark that it knows. A consumer that is
+ * nearer to another replica gets no records here, but that replica's node. */
+static enum error part_read(struct fetch_part *part, int64_t limit, bool at_least_one,
+                            struct fetch_response_partition_data *data, struct log_slice *ret_slice,
+                            struct partition_offsets *ret_offsets)
+{
+    const struct request *request = part->fetch->request;
+
+    data->preferred_read_replica =
+        read_replica_choose(request, part->partition, part->fetch_offset);
+    if (data->preferred_read_replica >= 0)
+        return partition_offsets(part->partition, ret_offsets);
+    return partition_read_local(part->partition, part->fetch_offset, limit < 0 ? 0 : (size_t)limit,
+                                at_least_one, fetch_part_isolation(part),
+                                &part->fetch->request->lookup, ret_slice, ret_offsets);
+}
+
+/* As Apache Kafka only from the version on whose answer has room for the leader's address. */
+static void fill_leader(const struct fetch_part *part, struct fetch_response_partition_data *data)
+{
+    if (part->fetch->request->version < 16)
+        return;
+    (void)leader_hint(part->fetch->request->broker, fetch_part_topic(part), part->index,
+                      &data->current_leader.leader_id, &data->current_leader.leader_epoch);
+}
+
+/* Those with records in the answer. A reader leaves out a producer's records from the first offset
+ * of its transaction to the marker. */
+static bool fill_aborted(struct fetch *fetch, const struct fetch_part *part,
+                         const struct log_slice *slice, struct fetch_response_partition_data *data)
+{
+    data->aborted_transactions = WIRE_EMPTY;
+    struct log *log;
+    struct log_aborted *aborted;
+    uint32_t count;
+    if (slice->size == 0 || partition_log(part->partition, &log) != ERROR_NONE)
+        return true;
+    struct arena *arena = &fetch->request->arena;
+    if (log_aborted_between(log, part->fetch_offset, slice->end_offset, arena, &aborted, &count) !=
+        ERROR_NONE)
+        return false;
+    if (count == 0)
+        return true;
+    data->aborted_transactions =
+        arena_allocate_array(arena, count, sizeof *data->aborted_transactions);
+    if (data->aborted_transactions == NULL)
+        return false;
+    for (; data->aborted_transactions_count < count; data->aborted_transactions_count++) {
+        const struct log_aborted *entry = &aborted[data->aborted_transactions_count];
+        data->aborted_transactions[data->aborted_transactions_count] =
+            (struct fetch_response_aborted_transaction){entry->producer_id, entry->first_offset};
+    }
+    return true;
+}
+
+/* Reads one partition into its answer. `left` is what the whole response may still take; with
+ * `at_least_one` the first batch comes whatever its size (KIP-74). False when out of memory. */
+static bool part_answer(struct fetch_part *part, int64_t left, bool at_least_one,
+                        struct fetch_response_partition_data *data)
+{
+    const struct fetch_request *body = part->fetch->request->body;
+    fetch_response_partition_data_init(data);
+    data->partition_index = part->index;
+    data->high_watermark = -1;
+    data->records.data = SLICE_EMPTY;
+    struct log_slice slice = {0};
+    struct partition_offsets offsets = {0};
+    enum error error = part->error;
+    if (error == ERROR_NONE)
+        error =
+            read_replica_check(part->fetch->request, part->partition, part->current_leader_epoch);
+    if (error == ERROR_NONE)
+        error = partition_await(part->partition, &part->fetch->request->lookup);
+    if (error == ERROR_NONE)
+        error = fetch_check_last_epoch(part, &data->diverging_epoch);
+    if (error == ERROR_NONE && data->diverging_epoch.epoch >= 0) {
+        error = partition_offsets(part->partition, &offsets);
+    } else if (error == ERROR_NONE) {
+        int64_t limit = part->max_bytes < left ? part->max_bytes : left;
+        error = part_read(part, limit, at_least_one, data, &slice, &offsets);
+    }
+    data->error_code = error_to_kafka(error);
+    if (error != ERROR_NONE) {
+        if (error == ERROR_NOT_LEADER_OR_FOLLOWER || error == ERROR_FENCED_LEADER_EPOCH)
+            fill_leader(part, data);
+        return true;
+    }
+    data->high_watermark = offsets.high_watermark;
+    data->last_stable_offset = offsets.last_stable_offset;
+    data->log_start_offset = offsets.log_start_offset;
+    data->aborted_transactions = NULL;
+    if (body->isolation_level == 1 && !fill_aborted(part->fetch, part, &slice, data)) {
+        log_slice_release(&slice);
+        return false;
+    }
+    return fill_records(part->fetch, data, &slice);
+}
+
+/* An incremental answer leaves out what the client knows already. */
+static bool worth_sending(struct fetch *fetch, const struct fetch_part *part,
+                          const struct fetch_response_partition_data *data)
+{
+    if (fetch->session == NULL)
+        return true;
+    struct fetch_session_entry *entry =
+        fetch_session_find(fetch->session, &part->topic_id, part->topic, part->index);
+    bool news = entry == NULL || !entry->known_to_client || data->error_code != 0 ||
+                data->records.parts_count > 0 || data->diverging_epoch.epoch >= 0 ||
+                data->preferred_read_replica >= 0 ||
+                data->high_watermark != entry->high_watermark ||
+                data->last_stable_offset != entry->last_stable_offset ||
+                data->log_start_offset != entry->log_start_offset;
+    if (entry != NULL) {
+        entry->known_to_client = data->error_code == 0;
+        entry->high_watermark = data->high_watermark;
+        entry->last_stable_offset = data->last_stable_offset;
+        entry->log_start_offset = data->log_start_offset;
+        if (data->records.parts_count > 0)
+            fetch_session_to_back(fetch->session, entry);
+    }
+    return news || fetch->session_new;
+}
+
+/* The topic to add the next partition to: the last one when it is the same. */
+static struct fetch_response_fetchable_topic_response *
+topic_for(struct fetch_response *response, const struct fetch_part *part,
+          struct fetch_response_partition_data *at)
+{
+    if (response->responses_count > 0) {
+        struct fetch_response_fetchable_topic_response *last =
+            &response->responses[response->responses_count - 1];
+        if (uuid_equals(&last->topic_id, &part->topic_id) && slice_equals(last->topic, part->topic))
+            return last;
+    }
+    struct fetch_response_fetchable_topic_response *topic =
+        &response->responses[response->responses_count++];
+    fetch_response_fetchable_topic_response_init(topic);
+    topic->topic = part->topic;
+    topic->topic_id = part->topic_id;
+    topic->partitions = at;
+    return topic;
+}
+
+/* v16+: where the leaders are that the answer names, each once. Without memory the client asks for
+ * metadata as before. */
+static void fill_endpoints(struct fetch *fetch, struct fetch_response *response)
+{
+    struct request *request = fetch->request;
+    for (uint32_t i = 0; i < response->responses_count; i++) {
+        for (uint32_t k = 0; k < response->responses[i].partitions_count; k++) {
+            int32_t leader = response->responses[i].partitions[k].current_leader.leader_id;
+            bool known = leader < 0;
+            for (uint32_t n = 0; n < response->node_endpoints_count; n++)
+                known = known || response->node_endpoints[n].node_id == leader;
+            if (known)
+                continue;
+            if (response->node_endpoints == NULL)
+                response->node_endpoints = arena_allocate_array(&request->arena, fetch->parts_count,
+                                                                sizeof *response->node_endpoints);
+            if (response->node_endpoints == NULL)
+                return;
+            struct fetch_response_node_endpoint *endpoint =
+                &response->node_endpoints[response->node_endpoints_count];
+            fetch_response_node_endpoint_init(endpoint);
+            endpoint->node_id = leader;
+            response->node_endpoints_count += leader_hint_endpoint(
+                request, leader, &endpoint->host, &endpoint->port, &endpoint->rack);
+        }
+    }
+}
+
+void fetch_answers_drop(struct fetch *fetch, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (fetch->answers[i].records.parts_count > 0)
+            release_segment(fetch->answers[i].records.parts[0].holder);
+    }
+}
+
+bool fetch_answers_read(struct fetch *fetch)
+{
+    if (fetch->answers == NULL)
+        fetch->answers = arena_allocate_array(&fetch->request->arena, fetch->parts_count,
+                                              sizeof *fetch->answers);
+    if (fetch->answers == NULL)
+        return false;
+    int64_t left = fetch_max_bytes(fetch);
+    bool any_records = false;
+    for (uint32_t i = 0; i < fetch->parts_count; i++) {
+        struct fetch_response_partition_data *data = &fetch->answers[i];
+        if (!part_answer(&fetch->parts[i], left, !any_records, data)) {
+            fetch_answers_drop(fetch, i);
+            return false;
+        }
+        if (data->records.parts_count > 0) {
+            any_records = true;
+            left -= (int64_t)data->records.parts[0].size;
+        }
+    }
+    return true;
+}
+
+bool fetch_fill(struct fetch *fetch)
+{
+    struct fetch_response *response = request_response(fetch->request);
+    if (response != NULL)
+        response->responses = arena_allocate_array(&fetch->request->arena, fetch->parts_count,
+                                                   sizeof *response->responses);
+    if (response == NULL || response->responses == NULL) {
+        fetch_answers_drop(fetch, fetch->parts_count);
+        return false;
+    }
+    uint32_t used = 0;
+    for (uint32_t i = 0; i < fetch->parts_count; i++) {
+        if (!worth_sending(fetch, &fetch->parts[i], &fetch->answers[i]))
+            continue;
+        if (used != i)
+            fetch->answers[used] = fetch->answers[i];
+        topic_for(response, &fetch->parts[i], &fetch->answers[used++])->partitions_count++;
+    }
+    response->session_id = fetch->session == NULL ? 0 : fetch_session_id(fetch->session);
+    fill_endpoints(fetch, response);
+    return true;
+}

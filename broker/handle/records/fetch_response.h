@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A fetch under way, and how its response is made. fetch.c decides when. */
+#ifndef BROKER_HANDLE_FETCH_RESPONSE_H
+#define BROKER_HANDLE_FETCH_RESPONSE_H
+
+#include "handle/handlers.h"
+#include "handle/records/fetch_session.h"
+#include "wire/api_fetch.h"
+
+/* One partition asked for. */
+struct fetch_part {
+    struct fetch *fetch;
+    struct partition_wait wait;
+    struct partition *partition; /* Counted; NULL when there is none here. */
+    struct slice topic;
+    struct uuid topic_id;
+    int32_t index;
+    int32_t current_leader_epoch;
+    int32_t last_fetched_epoch;
+    int32_t max_bytes;
+    int64_t fetch_offset;
+    enum error error; /* Of looking it up. */
+};
+
+struct fetch {
+    struct request *request;
+    struct fetch_session *session; /* Counted; NULL: none. */
+    bool session_new;
+    struct fetch_part *parts;
+    uint32_t parts_count;
+    uint32_t parts_capacity;
+    struct timer timer;
+    int64_t until_ms;
+    bool waiting;
+    struct fetch_response_partition_data *answers; /* One a part. */
+};
+
+static inline const struct catalog_topic *fetch_part_topic(const struct fetch_part *part)
+{
+    const struct catalog *catalog = part->fetch->request->broker->catalog;
+    return part->fetch->request->version >= 13 ? catalog_topic_find_id(catalog, &part->topic_id)
+                                               : catalog_topic_find(catalog, part->topic);
+}
+
+static inline enum partition_isolation fetch_part_isolation(const struct fetch_part *part)
+{
+    const struct fetch_request *body = part->fetch->request->body;
+    return body->isolation_level == 1 ? PARTITION_READ_COMMITTED : PARTITION_READ_UNCOMMITTED;
+}
+
+/* KIP-595's check of the follower's or consumer's last epoch against ours, before its offset is
+ * looked at: *ret_diverging is where the logs part, or as it was. An epoch this log knows nothing
+ * of is OFFSET_OUT_OF_RANGE (Kafka's Partition.readRecords). */
+enum error fetch_check_last_epoch(struct fetch_part *part,
+                                  struct fetch_response_epoch_end_offset *ret_diverging);
+
+/* max_bytes of the request, within what the node and the client's quota allow. */
+int64_t fetch_max_bytes(const struct fetch *fetch);
+
+/* The response was never encoded: its records give back their segments here. */
+void fetch_drop(struct request *request);
+
+void fetch_answers_drop(struct fetch *fetch, uint32_t count);
+
+/* Leaves the session as it is: this may be done again. False when out of memory. */
+bool fetch_answers_read(struct fetch *fetch);
+
+/* The response takes the answers over, and the session hears of them. False when out of memory. */
+bool fetch_fill(struct fetch *fetch);
+
+#endif

@@ -1,0 +1,325 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The questions of a lookup. Each has a private copy of its segment's state, so the log goes on
+ * while another thread reads. An answer is found again by its segment and by the log's count of
+ * cuts: nobody finds one that was read while a file was truncated, replaced or deleted. */
+#include "log/lookup.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+#include "base/table.h"
+#include "log/log_state.h"
+
+#include <string.h>
+
+enum {
+    PATIENT_ROUNDS = 6,
+    QUICK_QUESTIONS_MAX = 64, /* More are for the pool: the asking thread serves sockets too. */
+};
+
+/* Hashed as bytes: it has no padding. */
+struct asked_key {
+    uint64_t segment;
+    int64_t value;
+    int64_t start_offset;
+    uint32_t cuts;
+    uint32_t kind;
+};
+
+struct asked {
+    struct asked_key key;
+    UT_hash_handle hh;
+    struct list link;        /* In `open` until it is answered. */
+    struct segment *segment; /* Counted: its file stays open, and its address its own. */
+    struct segment copy;
+    bool borrows_file;
+    bool was_growing; /* The segment was not visible to its end. */
+    struct question question;
+    struct answer answer;
+    enum error error;
+    uint8_t copied[]; /* Index entries that are not in their files, and the directory's name. */
+};
+
+struct log_questions {
+    struct asked *all;
+    struct list open;
+    uint32_t weight; /* Of the open ones. */
+    struct work work;
+    bool is_running;           /* Another thread owns the open ones. */
+    struct log_lookup *lookup; /* While running; NULL: it has ended meanwhile. */
+};
+
+/* ---- one question ---- */
+
+static size_t pending_bytes(const struct sparse_index *index)
+{
+    return (size_t)index->pending_count * index->entry_bytes;
+}
+
+static uint8_t *index_copy(struct sparse_index *copy, const struct sparse_index *index, uint8_t *at)
+{
+    *copy = *index;
+    copy->file = NULL;
+    copy->pending = at;
+    if (index->pending_count > 0)
+        memcpy(at, index->pending, pending_bytes(index));
+    return at + pending_bytes(index);
+}
+
+static struct asked *asked_new(struct segment *segment)
+{
+    size_t name_bytes = strlen(segment->place.directory) + 1;
+    struct asked *asked = memory_allocate(sizeof *asked + pending_bytes(&segment->offsets) +
+                                          pending_bytes(&segment->times) +
+                                          pending_bytes(&segment->lines) + name_bytes);
+    if (asked == NULL)
+        return NULL;
+    struct segment *copy = &asked->copy;
+    asked->segment = segment_ref(segment);
+    asked->borrows_file = segment->file != NULL;
+    asked->error = ERROR_PENDING;
+    copy->place = segment->place;
+    copy->file = segment->file;
+    copy->size_bytes = segment->size_bytes;
+    copy->next_offset = segment->next_offset;
+    copy->text_bytes = segment->text_bytes;
+    copy->aborted.count = segment->aborted.count;
+    copy->largest_timestamp = segment->largest_timestamp;
+    copy->largest_timestamp_offset = segment->largest_timestamp_offset;
+    copy->largest_timestamp_known = segment->largest_timestamp_known;
+    uint8_t *at = index_copy(&copy->offsets, &segment->offsets, asked->copied);
+    at = index_copy(&copy->times, &segment->times, at);
+    at = index_copy(&copy->lines, &segment->lines, at);
+    copy->place.directory = memcpy(at, segment->place.directory, name_bytes);
+    return asked;
+}
+
+static void asked_file_close(struct asked *asked)
+{
+    if (!asked->borrows_file)
+        storage_close(asked->copy.file);
+    asked->copy.file = NULL;
+}
+
+static void asked_free(struct asked *asked)
+{
+    asked_file_close(asked);
+    transaction_index_done(&asked->copy.aborted);
+    memory_free((void *)asked->answer.bytes.data);
+    segment_unref(asked->segment);
+    memory_free(asked);
+}
+
+/* Files are closed at once: one request may ask thousands of logs. */
+static void asked_run(struct asked *asked)
+{
+    asked->error = question_answer(&asked->copy, &asked->question, &asked->answer);
+    storage_close(asked->copy.offsets.file);
+    storage_close(asked->copy.times.file);
+    storage_close(asked->copy.lines.file);
+    if (asked->question.kind != QUESTION_FILE)
+        asked_file_close(asked);
+}
+
+static void asked_drop(struct log_questions *questions, struct asked *asked)
+{
+    HASH_DELETE(hh, questions->all, asked);
+    asked_free(asked);
+}
+
+/* ---- asking ---- */
+
+bool log_lookup_is_patient(const struct log_lookup *lookup)
+{
+    return lookup == NULL || lookup->rounds < PATIENT_ROUNDS;
+}
+
+static bool is_growing(const struct log *log, const struct segment *segment)
+{
+    return segment->place.base_offset >= log->visible.segment->place.base_offset;
+}
+
+/* The segment has grown behind a search that found nothing. While it is the last one searched, the
+ * old answer is that of a moment ago. Once a later one is searched too, records would be skipped.
+ */
+static bool is_outdated(const struct log *log, const struct asked *asked,
+                        const struct question *question, const struct log_lookup *lookup)
+{
+    return asked->error == ERROR_NOT_FOUND && asked->question.limit != question->limit &&
+           (log_lookup_is_patient(lookup) || asked->was_growing != is_growing(log, asked->segment));
+}
+
+static enum error ask(struct log *log, struct segment *segment, const struct question *question,
+                      struct log_lookup *lookup, struct asked **ret_asked)
+{
+    ASSERT(!log_lookup_is_waiting(lookup));
+    if (lookup->questions == NULL) {
+        lookup->questions = memory_allocate(sizeof *lookup->questions);
+        if (lookup->questions == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        list_init(&lookup->questions->open);
+    }
+    struct log_questions *questions = lookup->questions;
+    struct asked_key key = {(uintptr_t)segment, question->value, question->start_offset, log->cuts,
+                            question->kind};
+    struct asked *asked = NULL;
+    HASH_FIND(hh, questions->all, &key, sizeof key, asked);
+    if (asked != NULL && !is_outdated(log, asked, question, lookup)) {
+        *ret_asked = asked;
+        return asked->error;
+    }
+    if (asked != NULL)
+        asked_drop(questions, asked);
+
+    asked = asked_new(segment);
+    if (asked == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    asked->key = key;
+    asked->question = *question;
+    asked->was_growing = is_growing(log, segment);
+    HASH_ADD(hh, questions->all, key, sizeof key, asked);
+    if (asked->hh.tbl == NULL) {
+        asked_free(asked);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    list_push(&questions->open, &asked->link);
+    bool may_scan = question->kind == QUESTION_TIMESTAMP || question->kind == QUESTION_NEWEST;
+    questions->weight += may_scan ? QUICK_QUESTIONS_MAX + 1 : 1;
+    return ERROR_PENDING;
+}
+
+enum error log_ask(struct log *log, struct segment *segment, struct question question,
+                   struct log_lookup *lookup, struct answer *ret_answer)
+{
+    struct asked *asked;
+    if (lookup == NULL)
+        return question_answer(segment, &question, ret_answer);
+    enum error error = ask(log, segment, &question, lookup, &asked);
+    if (error == ERROR_NONE)
+        *ret_answer = asked->answer;
+    return error;
+}
+
+enum error log_ask_file(struct log *log, struct segment *segment, struct log_lookup *lookup)
+{
+    struct asked *asked;
+    if (lookup == NULL || segment->file != NULL)
+        return segment_wake(segment);
+    enum error error = ask(log, segment, &(struct question){.kind = QUESTION_FILE}, lookup, &asked);
+    if (error != ERROR_NONE)
+        return error;
+    segment_file_adopt(segment, asked->copy.file);
+    asked->copy.file = NULL;
+    return ERROR_NONE;
+}
+
+enum error log_ask_aborted(struct log *log, struct segment *segment, struct log_lookup *lookup)
+{
+    struct asked *asked;
+    struct transaction_index *index = &segment->aborted;
+    if (lookup == NULL || index->entries != NULL || index->count == 0)
+        return transaction_index_wake(index, &segment->place);
+    enum error error =
+        ask(log, segment, &(struct question){.kind = QUESTION_ABORTED}, lookup, &asked);
+    if (error != ERROR_NONE)
+        return error;
+    /* The answer keeps its own: the index may rest again before the last attempt. */
+    struct transaction_index woken = {.used = true};
+    error = transaction_index_reserve(&woken, asked->copy.aborted.count);
+    if (error != ERROR_NONE)
+        return error;
+    transaction_index_join(&woken, &asked->copy.aborted);
+    *index = woken;
+    return ERROR_NONE;
+}
+
+/* ---- waiting ---- */
+
+static void questions_run(struct work *work)
+{
+    struct log_questions *questions = container_of(work, struct log_questions, work);
+    for (struct list *link; (link = list_take(&questions->open)) != NULL;)
+        asked_run(container_of(link, struct asked, link));
+    questions->weight = 0;
+}
+
+static void questions_free(struct log_questions *questions)
+{
+    while (questions->all != NULL)
+        asked_drop(questions, questions->all);
+    memory_free(questions);
+}
+
+static void lookup_resume(struct task *task)
+{
+    struct log_lookup *lookup = container_of(task, struct log_lookup, task);
+    void (*again)(struct log_lookup *) = lookup->again;
+    lookup->again = NULL;
+    again(lookup);
+}
+
+static void questions_done(struct work *work)
+{
+    struct log_questions *questions = container_of(work, struct log_questions, work);
+    questions->is_running = false;
+    if (questions->lookup == NULL)
+        questions_free(questions);
+    else
+        lookup_resume(&questions->lookup->task);
+}
+
+static bool has_open_questions(const struct log_lookup *lookup)
+{
+    return lookup->questions != NULL && !list_empty(&lookup->questions->open);
+}
+
+bool log_lookup_is_pending(const struct log_lookup *lookup)
+{
+    ASSERT(!log_lookup_is_waiting(lookup));
+    return lookup->awaited != NULL || has_open_questions(lookup);
+}
+
+bool log_lookup_wait(struct log_lookup *lookup, struct executor *executor,
+                     void (*again)(struct log_lookup *lookup))
+{
+    if (!log_lookup_is_pending(lookup))
+        return false;
+    struct log_questions *questions = lookup->questions;
+    struct list *awaited = lookup->awaited;
+    lookup->awaited = NULL;
+    lookup->again = again;
+    lookup->rounds++;
+    lookup->task.run = lookup_resume;
+    list_init(&lookup->task.link);
+    if (!has_open_questions(lookup)) {
+        list_push(awaited, &lookup->task.link);
+        return true;
+    }
+    questions->is_running = true;
+    questions->lookup = lookup;
+    questions->work = (struct work){.run = questions_run, .done = questions_done};
+    if (questions->weight <= QUICK_QUESTIONS_MAX)
+        executor_write(executor, &questions->work);
+    else
+        executor_work(executor, &questions->work);
+    return true;
+}
+
+void log_lookup_answer(struct log_lookup *lookup)
+{
+    ASSERT(lookup->awaited == NULL);
+    ASSERT(has_open_questions(lookup));
+    lookup->rounds++;
+    questions_run(&lookup->questions->work);
+}
+
+void log_lookup_end(struct log_lookup *lookup)
+{
+    struct log_questions *questions = lookup->questions;
+    if (log_lookup_is_waiting(lookup))
+        list_remove(&lookup->task.link);
+    if (questions != NULL && questions->is_running)
+        questions->lookup = NULL;
+    else if (questions != NULL)
+        questions_free(questions);
+    *lookup = (struct log_lookup){0};
+}

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Answering a question from a segment's files. Everything here waits for the disk. */
+#include "log/question.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+#include "record/walk.h"
+
+/* ---- by time ---- */
+
+/* The first record of one batch, at or above `offset_min`, whose timestamp is >= `timestamp`. */
+static enum error find_in_batch(struct segment *segment, uint64_t position,
+                                const struct batch_header *header, int64_t timestamp,
+                                int64_t offset_min, struct log_found *ret_found)
+{
+    uint8_t *bytes;
+    struct batch_header whole;
+    enum error error = segment_read_batch(segment, position, header->size, &bytes, &whole);
+    if (error != ERROR_NONE)
+        return error;
+    struct codec_context context;
+    codec_context_init(&context);
+    struct record_walk walk;
+    struct record record;
+    error = record_walk_init(&walk, &whole, &context, CODEC_DECOMPRESSED_BYTES_MAX);
+    if (error == ERROR_NONE) {
+        while (record_walk_next(&walk, &record)) {
+            if (record.timestamp < timestamp || record.offset < offset_min)
+                continue;
+            *ret_found = (struct log_found){record.offset, record.timestamp, whole.leader_epoch};
+            break;
+        }
+        error = walk.error;
+    }
+    record_walk_done(&walk);
+    codec_context_done(&context);
+    memory_free(bytes);
+    return error;
+}
+
+/* Where to begin: every batch before the entry's has smaller timestamps. */
+static enum error position_before(struct segment *segment, int64_t timestamp, uint64_t limit,
+                                  uint64_t *ret_position)
+{
+    *ret_position = 0;
+    uint8_t entry[TIME_ENTRY_BYTES];
+    bool found;
+    enum error error = sparse_index_floor(&segment->times, &segment->place, TIME_KEY_TIMESTAMP,
+                                          timestamp - 1, entry, &found);
+    if (error != ERROR_NONE || !found)
+        return error;
+    struct batch_header header;
+    error = segment_find_offset(segment,
+                                segment->place.base_offset + time_entry_read(entry).last_offset,
+                                limit, &header, ret_position);
+    return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+}
+
+static enum error record_of_time(struct segment *segment, const struct question *question,
+                                 int64_t timestamp, struct log_found *ret_found)
+{
+    bool with_markers = question->kind == QUESTION_NEWEST; /* As Kafka counts them. */
+    uint64_t position;
+    enum error error = position_before(segment, timestamp, question->limit, &position);
+    struct segment_scan scan;
+    segment_scan_init(&scan, segment, position, question->limit, segment->place.base_offset);
+    ret_found->offset = -1;
+    while (error == ERROR_NONE && ret_found->offset < 0) {
+        struct batch_header header;
+        error = segment_scan_next(&scan, &header, &position);
+        if (error == ERROR_NONE && header.max_timestamp >= timestamp &&
+            batch_last_offset(&header) >= question->start_offset &&
+            (with_markers || !batch_is_control(&header)))
+            error = find_in_batch(segment, position, &header, timestamp, question->start_offset,
+                                  ret_found);
+    }
+    return error;
+}
+
+static enum error largest_by_headers(struct segment *segment, const struct question *question,
+                                     int64_t *ret_largest)
+{
+    struct segment_scan scan;
+    struct batch_header header;
+    uint64_t position;
+    enum error error;
+    segment_scan_init(&scan, segment, 0, question->limit, segment->place.base_offset);
+    *ret_largest = TIMESTAMP_NONE;
+    while ((error = segment_scan_next(&scan, &header, &position)) == ERROR_NONE) {
+        if (header.record_count > 0 && header.max_timestamp > *ret_largest &&
+            batch_last_offset(&header) >= question->start_offset)
+            *ret_largest = header.max_timestamp;
+    }
+    return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+}
+
+static enum error newest_record(struct segment *segment, const struct question *question,
+                                struct log_found *ret_found)
+{
+    int64_t largest, offset;
+    enum error error = segment_largest_timestamp(segment, &largest, &offset);
+    if (error == ERROR_NONE &&
+        (offset >= question->limit_offset || offset < question->start_offset))
+        error = largest_by_headers(segment, question, &largest);
+    if (error != ERROR_NONE)
+        return error;
+    return largest < 0 ? ERROR_NOT_FOUND : record_of_time(segment, question, largest, ret_found);
+}
+
+/* ---- by text ---- */
+
+/* The batch of `segment` that holds `text` (relative to the segment); NOT_FOUND behind the last. */
+static enum error batch_of_text(struct segment *segment, int64_t text, struct answer *answer)
+{
+    struct line_entry entry = {0};
+    uint8_t bytes[LINE_ENTRY_BYTES];
+    bool found;
+    enum error error =
+        sparse_index_floor(&segment->lines, &segment->place, LINE_KEY_TEXT, text, bytes, &found);
+    if (error != ERROR_NONE)
+        return error;
+    if (found)
+        entry = line_entry_read(bytes);
+    if (entry.position < 0 || (uint64_t)entry.position > segment->size_bytes)
+        return ERROR_CORRUPT_MESSAGE;
+    int64_t at = entry.text_position;
+    struct segment_scan scan;
+    segment_scan_init(&scan, segment, (uint64_t)entry.position, segment->size_bytes,
+                      segment->place.base_offset);
+    for (;;) {
+        struct batch_header header;
+        uint64_t position;
+        int64_t batch_text;
+        error = segment_scan_next(&scan, &header, &position);
+        if (error == ERROR_NONE)
+            error = segment_batch_text(segment, position, &header, INT64_MAX, &batch_text);
+        if (error != ERROR_NONE)
+            return error;
+        if (at + batch_text > text) {
+            *answer = (struct answer){.header = header, .position = position, .text = at};
+            return ERROR_NONE;
+        }
+        at += batch_text;
+    }
+}
+
+static enum error text_before(struct segment *segment, const struct question *question,
+                              struct answer *answer)
+{
+    int64_t inside = 0;
+    enum error error = segment_find_offset(segment, question->value, question->limit,
+                                           &answer->header, &answer->position);
+    if (error != ERROR_NONE)
+        return error;
+    error = segment_text_at(segment, answer->position, &answer->text);
+    if (error == ERROR_NONE)
+        error = segment_batch_text(segment, answer->position, &answer->header, question->value,
+                                   &inside);
+    answer->text += inside;
+    return error == ERROR_NOT_FOUND ? ERROR_STORAGE : error; /* A file is missing, not the batch. */
+}
+
+/* ---- by position ---- */
+
+static enum error batch_at(struct segment *segment, uint64_t position, struct answer *answer)
+{
+    struct segment_scan scan;
+    enum error error;
+    segment_scan_init(&scan, segment, segment_find_beginning(segment, position),
+                      segment->size_bytes, segment->place.base_offset);
+    do
+        error = segment_scan_next(&scan, &answer->header, &answer->position);
+    while (error == ERROR_NONE && answer->position + answer->header.size < position);
+    return error;
+}
+
+static enum error bytes_read(struct segment *segment, uint64_t position, uint64_t end,
+                             struct slice *ret_bytes)
+{
+    enum error error = segment_wake(segment);
+    if (error != ERROR_NONE)
+        return error;
+    uint8_t *bytes = memory_allocate_raw((size_t)(end - position));
+    if (bytes == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    ret_bytes->data = bytes;
+    return storage_read(segment->file, position, bytes, (size_t)(end - position), &ret_bytes->size);
+}
+
+enum error question_answer(struct segment *segment, const struct question *question,
+                           struct answer *ret_answer)
+{
+    int64_t value = question->value;
+    *ret_answer = (struct answer){0};
+    switch (question->kind) {
+    case QUESTION_FILE:
+        return segment_wake(segment);
+    case QUESTION_ABORTED:
+        return transaction_index_wake(&segment->aborted, &segment->place);
+    case QUESTION_BYTES:
+        return bytes_read(segment, (uint64_t)value, question->limit, &ret_answer->bytes);
+    case QUESTION_BATCH:
+        return segment_find_offset(segment, value, question->limit, &ret_answer->header,
+                                   &ret_answer->position);
+    case QUESTION_BEGINNING:
+        ret_answer->position = segment_find_beginning(segment, (uint64_t)value);
+        return ERROR_NONE;
+    case QUESTION_BATCH_AT:
+        return batch_at(segment, (uint64_t)value, ret_answer);
+    case QUESTION_TEXT:
+        return text_before(segment, question, ret_answer);
+    case QUESTION_BATCH_OF_TEXT:
+        return batch_of_text(segment, value, ret_answer);
+    case QUESTION_TIMESTAMP:
+        return record_of_time(segment, question, value, &ret_answer->found);
+    case QUESTION_NEWEST:
+        return newest_record(segment, question, &ret_answer->found);
+    }
+    ASSERT(false);
+    return ERROR_NOT_FOUND;
+}

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a look-up can ask about one segment. Only broker/log includes it. */
+#ifndef BROKER_LOG_QUESTION_H
+#define BROKER_LOG_QUESTION_H
+
+#include "log/log.h"
+#include "log/segment.h"
+
+/* What `value` is, and the fields of the answer. */
+enum question_kind {
+    QUESTION_FILE,          /* None: the .log file is open afterwards. */
+    QUESTION_ABORTED,       /* None: the aborted transactions are in memory afterwards. */
+    QUESTION_BYTES,         /* A position: `bytes` from there to the limit. Needs a lookup. */
+    QUESTION_BATCH,         /* An offset: `header` and `position` of segment_find_offset. */
+    QUESTION_BEGINNING,     /* A position: `position` of segment_find_beginning. */
+    QUESTION_BATCH_AT,      /* A position: `header` of the first batch that reaches it. */
+    QUESTION_TEXT,          /* An offset: the `text` before it. */
+    QUESTION_BATCH_OF_TEXT, /* A text position: `header`, `position` and `text` of its batch. */
+    QUESTION_TIMESTAMP,     /* A timestamp: `found`, the first record that is not older. */
+    QUESTION_NEWEST,        /* None: `found`, the first record with the largest timestamp. */
+};
+
+struct question {
+    enum question_kind kind;
+    int64_t value;
+    int64_t start_offset; /* Searches by time leave out the records below it. */
+    /* Where a search ends. These grow with the log, and the question stays the same. */
+    uint64_t limit;
+    int64_t limit_offset;
+};
+
+struct answer {
+    struct batch_header header; /* Without its bytes. */
+    uint64_t position;
+    int64_t text; /* From the start of the segment. */
+    struct log_found found;
+    struct slice bytes; /* The lookup owns them. */
+};
+
+/* Reads the segment's files. NOT_FOUND: there is no such batch or record before the limit. */
+enum error question_answer(struct segment *segment, const struct question *question,
+                           struct answer *ret_answer);
+
+/* The same by way of a lookup (lookup.h). */
+enum error log_ask(struct log *log, struct segment *segment, struct question question,
+                   struct log_lookup *lookup, struct answer *ret_answer);
+
+/* Opens the segment's .log file if it rests; reads its aborted transactions if they do. */
+enum error log_ask_file(struct log *log, struct segment *segment, struct log_lookup *lookup);
+enum error log_ask_aborted(struct log *log, struct segment *segment, struct log_lookup *lookup);
+
+/* False after a few attempts. Questions that only refine a result may differ each time while the
+ * log grows: they are left out then. */
+bool log_lookup_is_patient(const struct log_lookup *lookup);
+
+#endif

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* With a lookup no call reaches the storage, and each gives what it gives without one. */
+#include "fixture.h"
+
+enum { CALLS = 7, STEPS = 3000 };
+
+struct result {
+    int64_t values[4];
+};
+
+static enum error call(struct log *log, int which, int64_t offset, struct log_lookup *lookup,
+                       struct result *ret_result)
+{
+    struct log_text_location at = {0};
+    struct log_found found = {0};
+    enum error error;
+    if (which <= LOG_READ_STABLE)
+        error = log_read(log, offset, 700, true, (enum log_read_limit)which, lookup, &at.slice);
+    else if (which == 3)
+        error = log_text_of_offset(log, offset, lookup, &at.text_position);
+    else if (which == 4)
+        error = log_text_locate(log, (uint64_t)offset * 7, lookup, &at);
+    else if (which == 5)
+        error = log_find_timestamp(log, fixture_timestamp(offset), lookup, &found);
+    else
+        error = log_find_max_timestamp(log, lookup, &found);
+    *ret_result = (struct result){{(int64_t)at.slice.position, (int64_t)at.slice.size,
+                                   (int64_t)at.text_position, found.offset}};
+    log_slice_release(&at.slice);
+    return error;
+}
+
+static void grow(struct log *log)
+{
+    fixture_append(log, 1 + (int)(log_end_offset(log) % 5), 0);
+    log_visible_advance(log, log_end_offset(log) - 3);
+}
+
+static enum error call_inside(struct fixture *f, int which, int64_t offset, bool grows,
+                              struct result *ret_result)
+{
+    struct log_lookup lookup = {0};
+    enum error error;
+    do {
+        simulated_storage_guard(f->disk, true);
+        error = call(f->log, which, offset, &lookup, ret_result);
+        simulated_storage_guard(f->disk, false);
+        assert_int_equal(log_lookup_is_pending(&lookup), error == ERROR_PENDING);
+        if (grows)
+            grow(f->log);
+        if (error == ERROR_PENDING)
+            log_lookup_answer(&lookup);
+        assert_in_range(lookup.rounds, 0, 12);
+    } while (error == ERROR_PENDING);
+    log_lookup_end(&lookup);
+    return error;
+}
+
+static void begin(struct fixture *f)
+{
+    fixture_init(f, 1);
+    f->config.segment_bytes = 20000;
+    f->config.index_interval_bytes = 150;
+    fixture_open(f, false, -1);
+    grow(f->log);
+}
+
+static void results_are_those_of_reading_at_once(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct random random;
+    random_seed(&random, 1);
+    begin(&f);
+    for (int step = 0; step < STEPS; step++) {
+        struct result inside, outside;
+        int64_t offset = random_between(&random, 0, log_end_offset(f.log));
+        assert_int_equal(call_inside(&f, step % CALLS, offset, false, &inside), ERROR_NONE);
+        assert_int_equal(call(f.log, step % CALLS, offset, NULL, &outside), ERROR_NONE);
+        assert_memory_equal(&inside, &outside, sizeof inside);
+        if (step % 3 == 0)
+            grow(f.log);
+        assert_int_equal(fixture_sync(f.log), ERROR_NONE);
+        log_rest(f.log);
+    }
+    assert_true(log_segment_count(f.log) > 3);
+    fixture_done(&f);
+}
+
+static void a_lookup_ends_though_the_log_grows_between_attempts(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct result result;
+    begin(&f);
+    for (int step = 0; step < STEPS / 3; step++) {
+        int64_t offset = log_end_offset(f.log) - step % 11;
+        assert_int_equal(call_inside(&f, step % CALLS, offset < 0 ? 0 : offset, true, &result),
+                         ERROR_NONE);
+    }
+    fixture_done(&f);
+}
+
+static void an_error_of_the_disk_is_the_result(void **state)
+{
+    (void)state;
+    struct fixture f;
+    struct result result;
+    begin(&f);
+    for (int i = 0; i < 20; i++)
+        grow(f.log);
+    simulated_storage_fail(f.disk, &(struct simulated_fault){.operations = SIMULATED_READ,
+                                                             .error = ERROR_STORAGE,
+                                                             .persistent = true});
+    for (int which = 0; which < CALLS; which++)
+        assert_int_equal(call_inside(&f, which, 5, false, &result), ERROR_STORAGE);
+    simulated_storage_fail_end(f.disk);
+    fixture_done(&f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(results_are_those_of_reading_at_once),
+        cmocka_unit_test(a_lookup_ends_though_the_log_grows_between_attempts),
+        cmocka_unit_test(an_error_of_the_disk_is_the_result),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
