@@ -55,6 +55,7 @@ struct executor_ops {
     void (*timer_stop)(struct executor *, struct timer *);
     void (*work_submit)(struct executor *, struct work *);
     void (*write_submit)(struct executor *, struct work *);
+    int64_t (*write_stall_ms)(struct executor *);
     int64_t (*monotonic_ms)(struct executor *);
     int64_t (*monotonic_ns)(struct executor *);
     int64_t (*wall_clock_ms)(struct executor *);
@@ -96,13 +97,20 @@ static inline void executor_work(struct executor *executor, struct work *work)
     executor->ops->work_submit(executor, work);
 }
 
-/* Inside the monitor only. For short writes into the page cache: runs on the thread that is inside
- * now, as soon as it has left the monitor, because waking another thread costs more than the write.
- * Runs on the pool while the disk is slow, so that a thread that also serves sockets does not hang
- * on it. */
+/* Inside the monitor only. For short calls that the page cache mostly serves: runs on the thread
+ * that is inside now, as soon as it has left the monitor, because waking another thread costs more
+ * than the write. Runs on the pool while the disk is slow, so that a thread that also serves
+ * sockets does not hang on it. */
 static inline void executor_write(struct executor *executor, struct work *work)
 {
     executor->ops->write_submit(executor, work);
+}
+
+/* Inside the monitor only. For how long a thread has been in the works of executor_write, and has
+ * not read its sockets; 0: none is. */
+static inline int64_t executor_write_stall_ms(struct executor *executor)
+{
+    return executor->ops->write_stall_ms(executor);
 }
 
 /* CLOCK_BOOTTIME: timeouts, leases, latencies. It never goes back and counts the machine's sleep.

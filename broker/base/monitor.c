@@ -385,6 +385,16 @@ static void monitor_write_submit(struct executor *executor, struct work *work)
     list_push(&monitor->writes, &work->link);
 }
 
+static int64_t monitor_write_stall_ms(struct executor *executor)
+{
+    struct monitor *monitor = monitor_of(executor);
+    ASSERT(monitor_is_inside(monitor));
+    if (list_empty(&monitor->write_rounds))
+        return 0;
+    int64_t begun_ns = container_of(monitor->write_rounds.next, struct write_round, link)->begun_ns;
+    return (monitor_monotonic_ns(executor) - begun_ns) / NANOSECONDS_PER_MS;
+}
+
 static uint64_t mix(uint64_t value)
 {
     value = (value ^ value >> 30) * 0xbf58476d1ce4e5b9;
@@ -408,6 +418,7 @@ static const struct executor_ops monitor_ops = {
     .timer_stop = monitor_timer_stop,
     .work_submit = monitor_work_submit,
     .write_submit = monitor_write_submit,
+    .write_stall_ms = monitor_write_stall_ms,
     .monotonic_ms = monitor_monotonic_ms,
     .monotonic_ns = monitor_monotonic_ns,
     .wall_clock_ms = monitor_wall_clock_ms,

@@ -3,8 +3,8 @@
  * itself.
  *
  *   has room --little is left, or a write was refused--> full: its replicas take no records,
- *      ^                                                 NODE_SHUTDOWN: others lead, it is in no
- * ISR |                                                                |
+ *      ^                                                 NODE_SHUTDOWN: others lead
+ *      |                                                                |
  *      '---- registers again <--- room, and no refusal for a while -----'
  *
  * NODE_SHUTDOWN is the command of a node that stops: one command moves all its leaderships, and
@@ -154,6 +154,10 @@ static void look(struct timer *timer)
     tell(disk, level_of(core, &space), &space);
     if (alone || self == NULL || self->epoch != core->node_epoch)
         return;
+    /* A controller with a thread that hangs on its disk does not hear all nodes. */
+    if (executor_write_stall_ms(core->options.executor) >=
+        config_node_number(core->options.config, "broker.session.timeout.ms"))
+        controller_hand_over(core);
     bool full = disk->level == DISK_FULL;
     partition_table_full(core->broker.partitions, full);
     if (full && (self->shutting_down || disk->stuck)) /* Its log takes no command any more. */

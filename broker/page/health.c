@@ -80,6 +80,21 @@ static void add_disk(struct text *text, struct broker *broker, int32_t node_id,
                                   "retention.bytes, or enlarge the disk before it is full");
 }
 
+static void add_stall(struct text *text, const struct broker *broker)
+{
+    enum { STALL_MS = 2000 };
+    char when[TIME_TEXT_BYTES];
+    int64_t since_ms = partition_table_stalled_since(broker->partitions);
+    int64_t stall_ms = executor_write_stall_ms(broker->executor);
+    if (since_ms < 0 && stall_ms >= STALL_MS)
+        since_ms = executor_wall_clock_ms(broker->executor) - stall_ms;
+    if (since_ms >= 0)
+        text_add(text,
+                 "disk hangs: node %d since %s: check its disk (dmesg, iostat); writing goes on by "
+                 "itself when the disk answers\n",
+                 broker->node_id, text_time(since_ms, when));
+}
+
 /* Clients trust nobody whose certificate has ended. */
 static void add_certificate(struct text *text, const struct broker *broker)
 {
@@ -116,6 +131,7 @@ static void add_own_health(struct text *text, struct broker *broker, uint32_t pa
     struct storage_space space;
     if (broker->stopping)
         text_add(text, "stopping\n");
+    add_stall(text, broker);
     partition_table_each(broker->partitions, look_at_partition, &own);
     if (own.replicas.offline > 0)
         text_add(text, "degraded: %u partition%s on this node cannot be opened: .errors says why\n",

@@ -187,11 +187,29 @@ static void stall_one(void *context, struct partition *partition)
     if (check->stalled || !(write || sync))
         return;
     check->stalled = true;
-    if (!partition->table->disk_stalled)
-        partition_report(partition, REPORT_ERROR, "disk_stalled",
-                         "reason=\"a %s has not ended for replica.lag.time.max.ms\" lost=nothing "
-                         "do=\"see the disk; other replicas lead meanwhile\"",
-                         write ? "write" : "sync");
+    if (partition->table->disk_stalled)
+        return;
+    partition->table->stalled_since_ms =
+        executor_wall_clock_ms(partition->table->options.executor) -
+        (check->now_ms - (write ? partition->queue.begun_ms : partition->sync_begun_ms));
+    partition_report(partition, REPORT_ERROR, "disk_stalled",
+                     "reason=\"a %s has not ended for replica.lag.time.max.ms\" lost=nothing "
+                     "do=\"check the disk; other replicas lead meanwhile\"",
+                     write ? "write" : "sync");
+}
+
+/* Once, in the name of any partition. */
+static void stall_end(void *context, struct partition *partition)
+{
+    (void)context;
+    if (partition->table->disk_stalled)
+        partition_report(partition, REPORT_NOTICE, "disk_answers", "lost=nothing");
+    partition->table->disk_stalled = false;
+}
+
+int64_t partition_table_stalled_since(const struct partition_table *table)
+{
+    return table->disk_stalled ? table->stalled_since_ms : -1;
 }
 
 static void check_one(void *context, struct partition *partition)
@@ -223,6 +241,8 @@ static void check_due(struct timer *timer)
     table->isr_checked_ms = check.now_ms;
     if (!check.stood_still)
         partition_table_each(table, stall_one, &check);
+    if (table->disk_stalled && !check.stalled && !check.stood_still)
+        partition_table_each(table, stall_end, NULL);
     table->disk_stalled = check.stalled;
     partition_table_each(table, check_one, &check);
     executor_timer_start(table->options.executor, timer, interval_ms);

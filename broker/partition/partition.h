@@ -557,6 +557,9 @@ void partition_table_lease_source(struct partition_table *table, struct partitio
  * are refused (DISK_FULL) until it is taken back. */
 void partition_table_full(struct partition_table *table, bool full);
 
+/* Since when (wall clock) a write or a sync hangs, once that is replica.lag.time.max.ms; else -1.
+ */
+int64_t partition_table_stalled_since(const struct partition_table *table);
 /* By the flag and by the clock. */
 bool partition_table_is_leased(const struct partition_table *table);
 

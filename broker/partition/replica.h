@@ -266,7 +266,8 @@ struct partition_table {
     struct sync_together together;
     uint64_t queued_bytes; /* Of all queues. */
     bool disk_stalled;     /* A write or a sync has been under way for replica.lag.time.max.ms. */
-    struct list openings;  /* struct opening that wait for their turn. */
+    int64_t stalled_since_ms; /* Wall clock. */
+    struct list openings;     /* struct opening that wait for their turn. */
     uint32_t openings_running;
     uint32_t openings_begun; /* And not ended. */
     uint64_t open_failures;  /* So far, from 1. */

@@ -35,7 +35,8 @@ struct session {
     int64_t returned_ms;
     enum { IMAGE_UNKNOWN, IMAGE_SAME, IMAGE_DIFFERS } image; /* As last compared. */
     int64_t image_index;                                     /* Then. */
-    bool image_is_stale; /* Most voters agree with the controller: as a node that is behind. */
+    bool image_is_stale;   /* Most voters agree with the controller: as a node that is behind. */
+    int64_t slow_since_ms; /* Its clock has seemed behind since; 0: it does not. */
     bool skewed;
     bool drained; /* Told. */
 };

@@ -264,6 +264,23 @@ static void forgive_pause(struct controller *controller, int64_t now_ms)
     }
 }
 
+/* A thread that waits for this node's disk may hold the heartbeats of others unread. Their silence
+ * counts once it is back. If it does not come back, another controller takes over (core_disk.c). */
+static void forgive_stall(struct controller *controller, int64_t now_ms)
+{
+    int64_t session_ms = controller->options.session_timeout_ms;
+    int64_t heard_ms = now_ms - session_ms / 2;
+    if (executor_write_stall_ms(controller->options.executor) < session_ms / 4)
+        return;
+    for (struct session *session = controller->sessions; session != NULL;
+         session = session->hh.next) {
+        if (session->heard_ms < heard_ms)
+            session->heard_ms = heard_ms;
+        if (session->owed_since_ms < heard_ms)
+            session->owed_since_ms = heard_ms;
+    }
+}
+
 /* The operator's line: that it is fenced is told like of any other, why only here. */
 static void report_standstill(struct controller *controller, struct session *session,
                               int64_t now_ms)
@@ -294,6 +311,7 @@ void session_timer_fired(struct timer *timer)
     struct session *session;
     struct session *next;
     forgive_pause(controller, now_ms);
+    forgive_stall(controller, now_ms);
     HASH_ITER(hh, controller->sessions, session, next)
     {
         const struct catalog_node *node =
@@ -375,7 +393,16 @@ static void compare_clocks(struct controller *controller, struct session *sessio
         session->skewed = apart_ms > CONTROLLER_CLOCKS_APART_MS / 2;
         return;
     }
-    session->skewed = apart_ms > CONTROLLER_CLOCKS_APART_MS;
+    /* Heartbeats that were held up look like a slow clock, but only for a moment. */
+    int64_t now_ms = controller_now_ms(controller);
+    if (ahead_ms >= -CONTROLLER_CLOCKS_APART_MS)
+        session->slow_since_ms = 0;
+    else if (session->slow_since_ms == 0)
+        session->slow_since_ms = now_ms;
+    session->skewed =
+        ahead_ms > CONTROLLER_CLOCKS_APART_MS ||
+        (session->slow_since_ms != 0 &&
+         now_ms - session->slow_since_ms >= controller->options.session_timeout_ms / 2);
     if (!session->skewed)
         return;
     char subject[32];

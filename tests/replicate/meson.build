@@ -26,6 +26,7 @@ foreach name : [
     'listeners_test',
     'route_test',
     'session_test',
+    'late_beats_test',
     'defaults_test',
     'upkeep_test',
     'voters_test',

@@ -380,21 +380,6 @@ static void a_node_about_to_be_fenced_gets_no_lease(void **state)
     assert_false(control_send(control, 0, &beat).fenced);
 }
 
-/* Clocks more than 10 s apart are said once, until they have met again. */
-static void skewed_clocks_are_said_once(void **state)
-{
-    struct control *control = *state;
-    uint32_t before = control_reports("event=clock_skew");
-    struct node_heartbeat_request beat = control_beat(control, 1);
-    beat.wall_clock_ms += CONTROLLER_CLOCKS_APART_MS;
-    (void)control_send(control, 0, &beat);
-    assert_int_equal(control_reports("event=clock_skew"), before);
-    beat.wall_clock_ms -= 2 * CONTROLLER_CLOCKS_APART_MS + 1;
-    (void)control_send(control, 0, &beat);
-    (void)control_send(control, 0, &beat);
-    assert_int_equal(control_reports("event=clock_skew"), before + 1);
-}
-
 /* What a beat says is there to be shown, with nothing in it that could harm a terminal. */
 static void beats_are_shown(void **state)
 {
@@ -571,12 +556,13 @@ int main(void)
         TEST(a_new_controller_gives_everybody_time),
         TEST(a_deposed_controller_fences_nobody),
         TEST(a_paused_controller_forgives),
+
         TEST(a_refused_fence_is_proposed_again),
         TEST(a_shutdown_waits_until_the_others_know),
         TEST(a_shutdown_ends_under_the_next_controller),
         TEST(a_single_node_may_go),
         TEST(a_diverged_image_is_said_once),
-        TEST(skewed_clocks_are_said_once),
+
         TEST(a_node_about_to_be_fenced_gets_no_lease),
         TEST(beats_are_shown),
         TEST(standing_still_brings_no_new_lease),

@@ -30,6 +30,7 @@ struct simulated_executor {
     struct simulated_clock own_clock;
     int64_t skew_ms;
     int64_t work_takes_ms;
+    int64_t write_stall_ms;
     struct random choices; /* When works run; apart from `random`, which the node draws from. */
     struct random random;
     struct list tasks;
@@ -136,6 +137,16 @@ static void simulated_write_submit(struct executor *executor, struct work *work)
     simulated_work_submit(executor, work);
 }
 
+static int64_t simulated_write_stall_ms(struct executor *executor)
+{
+    return simulated_executor_of(executor)->write_stall_ms;
+}
+
+void simulated_executor_stall(struct simulated_executor *simulated, int64_t ms)
+{
+    simulated->write_stall_ms = ms;
+}
+
 static uint64_t simulated_random(struct executor *executor)
 {
     return random_next(&simulated_executor_of(executor)->random);
@@ -147,6 +158,7 @@ static const struct executor_ops simulated_ops = {
     .timer_stop = simulated_timer_stop,
     .work_submit = simulated_work_submit,
     .write_submit = simulated_write_submit,
+    .write_stall_ms = simulated_write_stall_ms,
     .monotonic_ms = simulated_monotonic_ms,
     .monotonic_ns = simulated_monotonic_ns,
     .wall_clock_ms = simulated_wall_clock_ms,

@@ -39,6 +39,9 @@ struct simulated_clock *simulated_executor_clock(struct simulated_executor *simu
 /* A work runs after 0 .. ms and is done 0 .. ms after that; 2 unless set. */
 void simulated_executor_work_takes(struct simulated_executor *simulated, int64_t ms);
 
+/* What executor_write_stall_ms says; 0 unless set: no work holds a socket up here. */
+void simulated_executor_stall(struct simulated_executor *simulated, int64_t ms);
+
 /* This node's wall clock goes ahead (or behind) by so much. */
 void simulated_executor_skew(struct simulated_executor *simulated, int64_t ms);
 

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Heartbeats that a disk has held up are not the fault of their sender. */
+#include "replicate/controller_fixture.h"
+
+#include <cmocka.h>
+
+static void a_controller_that_waits_for_its_disk_fences_nobody(void **state)
+{
+    (void)state;
+    struct control *control = test_calloc(1, sizeof *control);
+    control_setup(control, 3);
+    control->silent[1] = true;
+    simulated_executor_stall(control->cluster.simulated, SESSION_MS);
+    control_live(control, 3 * SESSION_MS);
+    assert_false(control_fenced(control, 1));
+    simulated_executor_stall(control->cluster.simulated, 0);
+    control_live(control, SESSION_MS);
+    assert_true(control_fenced(control, 1));
+    control_teardown(control);
+    test_free(control);
+}
+
+/* Clocks more than 10 s apart are said once, until they have met again. */
+static void skewed_clocks_are_said_once(void **state)
+{
+    (void)state;
+    struct control *control = test_calloc(1, sizeof *control);
+    control_setup(control, 3);
+    uint32_t before = control_reports("event=clock_skew");
+    struct node_heartbeat_request beat = control_beat(control, 1);
+    beat.wall_clock_ms += CONTROLLER_CLOCKS_APART_MS;
+    (void)control_send(control, 0, &beat);
+    assert_int_equal(control_reports("event=clock_skew"), before);
+    beat.wall_clock_ms -= 2 * CONTROLLER_CLOCKS_APART_MS + 1;
+    (void)control_send(control, 0, &beat);
+    assert_int_equal(control_reports("event=clock_skew"), before); /* It may only be late. */
+    cluster_run_for(&control->cluster, SESSION_MS / 2);
+    (void)control_send(control, 0, &beat);
+    (void)control_send(control, 0, &beat);
+    assert_int_equal(control_reports("event=clock_skew"), before + 1);
+    control_teardown(control);
+    test_free(control);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_controller_that_waits_for_its_disk_fences_nobody),
+        cmocka_unit_test(skewed_clocks_are_said_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
