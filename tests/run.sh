@@ -164,7 +164,7 @@ wait_for_turn() {
 start_test() {
     case $1 in
     clients/* | fuzz/*) wait_for_turn 2 ;; # They need a processor each, also those that begin with a download.
-    *) wait_for_turn 3 ;;
+    *) wait_for_turn 4 ;;
     esac
     run_test "$@" &
     running+=($!)
