@@ -132,9 +132,11 @@ struct inode {
     bool based;
     uint32_t open_files;
     atomic_bool is_watched; /* See fs/kernel/growth.h. Any thread may read it. */
-    bool keeps_number;      /* Its positions have moved, but somebody reads the file. */
-    struct lane *lane;      /* Of partition files that were written: fs/records/lane.h. */
-    char *error; /* The last failed operation on it, for user.kafka.error; may be NULL. */
+    atomic_bool has_pages;  /* It was read through the page cache while watched. Any thread. */
+    struct watched *watched;
+    bool keeps_number; /* Its positions have moved, but somebody reads the file. */
+    struct lane *lane; /* Of partition files that were written: fs/records/lane.h. */
+    char *error;       /* The last failed operation on it, for user.kafka.error; may be NULL. */
     const struct principal *error_of; /* For whom that was; NULL: he may do everything. */
 };
 

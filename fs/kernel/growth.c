@@ -7,7 +7,11 @@
 #include "fs/kernel/fuse.h"
 #include "fs/tree.h"
 
+#include <sched.h>
+#include <time.h>
 #include <unistd.h>
+
+enum { READER_LEAD_NS = 200000 };
 
 struct growth {
     struct tree *tree;
@@ -30,7 +34,16 @@ struct watched {
     bool busy;     /* Queued, or being told. */
     uint64_t told; /* The size that the kernel was told last. */
     uint64_t size; /* The one it is told next. */
+    /* Ops whose answers wait; both are empty unless it is busy. */
+    struct list covered; /* They state at most `size`. */
+    struct list later;   /* They may state more. */
 };
+
+static void answer_all(struct list *ops)
+{
+    for (struct list *link; (link = list_take(ops)) != NULL;)
+        op_answer(container_of(link, struct op, link));
+}
 
 static void unwatch(struct watched *watched)
 {
@@ -39,6 +52,10 @@ static void unwatch(struct watched *watched)
     partition_wait_remove(&watched->wait);
     partition_unref(watched->partition);
     watched->inode->is_watched = false;
+    watched->inode->has_pages = false;
+    watched->inode->watched = NULL;
+    answer_all(&watched->covered);
+    answer_all(&watched->later);
     inode_unref(&growth->tree->inodes, watched->inode, 1);
     list_remove(&watched->link);
     memory_free(watched);
@@ -65,9 +82,11 @@ static void look(struct watched *watched)
         list_push(&growth->queue, &watched->queued);
         (void)pthread_cond_signal(&growth->wake);
         (void)pthread_mutex_unlock(&growth->lock);
-    } else if (list_empty(&watched->wait.link) && !watched->wait.posted) {
-        partition_wait_add(watched->partition, &watched->wait);
+        return;
     }
+    if (list_empty(&watched->wait.link) && !watched->wait.posted)
+        partition_wait_add(watched->partition, &watched->wait);
+    answer_all(&watched->covered);
 }
 
 static void woken(struct task *task)
@@ -87,6 +106,9 @@ void growth_watch(struct tree *tree, struct inode *inode)
     if (watched == NULL)
         return;
     inode->is_watched = true;
+    inode->watched = watched;
+    list_init(&watched->covered);
+    list_init(&watched->later);
     watched->growth = tree->growth;
     watched->inode = inode_ref(inode);
     watched->partition = partition_ref(replica);
@@ -98,6 +120,19 @@ void growth_watch(struct tree *tree, struct inode *inode)
     look(watched);
 }
 
+bool growth_defers(struct op *op)
+{
+    const struct inode *inode = op->sized;
+    if (!inode->has_pages)
+        return false;
+    if (inode->watched != NULL)
+        look(inode->watched); /* May end the watch. */
+    if (inode->watched == NULL || !inode->watched->busy)
+        return false;
+    list_push(&inode->watched->later, &op->link);
+    return true;
+}
+
 /* The last byte of a partition's text is a line end. Errors: the kernel has forgotten the file. */
 static void tell(const struct growth *growth, const struct watched *watched)
 {
@@ -107,12 +142,18 @@ static void tell(const struct growth *growth, const struct watched *watched)
     off_t page = (off_t)watched->told & -(off_t)sysconf(_SC_PAGESIZE);
     byte.buf[0].mem = line_end;
     (void)fuse_lowlevel_notify_inval_inode(growth->session, number, page, 0);
+    /* A reader may still hold the dropped page, and looks at the size next. The kernel has no way
+     * to wait for that, so the reader gets a lead. */
+    if (watched->inode->has_pages)
+        (void)nanosleep(&(struct timespec){.tv_nsec = READER_LEAD_NS}, NULL);
     (void)fuse_lowlevel_notify_store(growth->session, number, (off_t)watched->size - 1, &byte, 0);
 }
 
 static void *growth_run(void *context)
 {
     struct growth *growth = context;
+    /* A reader that unlocks a page wakes this thread, which must not preempt it: see tell. */
+    (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &(struct sched_param){0});
     (void)pthread_mutex_lock(&growth->lock);
     while (!growth->closing) {
         struct list *link = list_take(&growth->queue);
@@ -125,6 +166,8 @@ static void *growth_run(void *context)
         tell(growth, watched);
         monitor_enter(growth->tree->monitor);
         watched->told = watched->size;
+        answer_all(&watched->covered);
+        list_move(&watched->later, &watched->covered);
         watched->busy = false;
         look(watched);
         monitor_leave(growth->tree->monitor);

@@ -8,6 +8,9 @@
  *
  *   partition grows --> task inside the monitor --> queue --> a thread of its own --> /dev/fuse
  *
+ * The answers to write, look-up and stat move the size too. They wait until that page is dropped:
+ * behind the old end it holds zeros, which a reader would get as records.
+ *
  * The thread may have to wait for a page that a read under way holds, which a worker answers: so it
  * is none of the workers, and holds no lock meanwhile. */
 #ifndef FS_GROWTH_H
@@ -15,9 +18,12 @@
 
 #include "base/error.h"
 
+#include <stdbool.h>
+
 struct fuse_session;
 struct growth;
 struct inode;
+struct op;
 struct tree;
 
 enum error growth_start(struct tree *tree, struct fuse_session *session);
@@ -27,5 +33,9 @@ void growth_stop(struct tree *tree);
 /* Watches a partition's file from now on until nobody has it open. Without memory it is tried again
  * by the next read. Inside the monitor. */
 void growth_watch(struct tree *tree, struct inode *inode);
+
+/* Of a complete op whose answer states the size of op->sized. True: op_answer is called later, when
+ * the kernel has been told. Inside the monitor. */
+bool growth_defers(struct op *op);
 
 #endif

@@ -8,6 +8,7 @@
 #include "fs/access/guard.h"
 #include "fs/all/all_file.h"
 #include "fs/kernel/fuse.h"
+#include "fs/kernel/growth.h"
 #include "fs/kernel/ops.h"
 #include "fs/records/partition_file.h"
 #include "fs/records/writer.h"
@@ -146,6 +147,12 @@ void op_complete(struct op *op, enum error error, const char *reason)
         op_note(op, reason);
     list_remove(&op->link);
     executor_timer_stop(tree_executor(op->tree), &op->interrupt);
+    if (error != ERROR_NONE || op->sized == NULL || op->fuse == NULL || !growth_defers(op))
+        op_answer(op);
+}
+
+void op_answer(struct op *op)
+{
     inode_unref(&op->tree->inodes, op->inode, 1);
     if (atomic_fetch_or(&op->state, OP_COMPLETE) & OP_LEFT) {
         op->inside = true;
@@ -263,6 +270,7 @@ struct node_op *node_op_new(struct tree *tree, struct fuse_req *fuse, struct ino
 
 static void found_end(struct node_op *op)
 {
+    op->op.sized = op->found;
     if (op->opens != NULL)
         op->opens(op, op->found);
     else

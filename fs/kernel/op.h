@@ -34,6 +34,7 @@ struct op {
     uint64_t request;    /* The kernel's number for it; 0: it has none. */
     bool is_again;       /* See op_asked_again. */
     struct inode *inode; /* Referenced until complete. */
+    struct inode *sized; /* The answer may raise the size that the kernel knows of it; or NULL. */
     /* For whom: see fs/access/guard.h. NULL: he may do everything. */
     struct principal *caller;
     const struct principal *user; /* Who changes something, for the audit; NULL: not known. */
@@ -74,6 +75,9 @@ void op_enter(struct op *op);
 
 /* Inside the monitor, exactly once. `reason` (NULL: the error's own text) goes to .errors. */
 void op_complete(struct op *op, enum error error, const char *reason);
+
+/* The end of op_complete, unless growth_defers. Inside the monitor. */
+void op_answer(struct op *op);
 
 /* Outside the monitor, last thing the worker does: replies if complete, else leaves the op parked
  * with its interrupt registered. The op is not the caller's afterwards. */

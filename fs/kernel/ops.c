@@ -374,7 +374,7 @@ static const char *entry_at(struct tree *tree, const struct open_file *file, uin
         inode_unref(&tree->inodes, inode, 1);
         return NULL;
     }
-    if (plus && is_known_at_once(tree, inode)) {
+    if (plus && !inode->has_pages && is_known_at_once(tree, inode)) {
         if (inode_is_whole(inode))
             inode = partition_file_renew(tree, inode); /* As a look-up of the name does. */
         struct stat stat;

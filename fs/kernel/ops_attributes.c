@@ -193,14 +193,15 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     monitor_enter(tree->monitor);
     bool alive = inode_alive(tree, inode);
     bool is_seen = guard_allows(tree, caller, inode, NEED_SEE);
-    bool is_elsewhere = alive && is_partly_elsewhere(tree, inode);
-    if (alive && !is_elsewhere)
+    bool must_wait = alive && (inode->has_pages || is_partly_elsewhere(tree, inode));
+    if (alive && !must_wait)
         guard_stat(tree, caller, inode, &stat);
     monitor_leave(tree->monitor);
-    if (is_elsewhere) {
+    if (must_wait) {
         struct node_op *op = node_op_new(tree, request, inode, NULL, reply_stat);
         if (op == NULL)
             return;
+        op->op.sized = inode;
         op->file = file;
         op->thread = fuse_req_ctx(request)->pid;
         ops_run_for(op, NEED_SEE, inode->class == &topic_class ? look_for_topic : look_for_stat);

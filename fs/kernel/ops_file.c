@@ -369,6 +369,7 @@ static void report_damage(struct tree *tree, const struct open_file *file, uint6
 /* The kernel reads for its page cache, on behalf of nobody: sendfile(2), splice(2) and such. */
 static void watch_growth(struct tree *tree, struct inode *inode)
 {
+    inode->has_pages = true;
     if (tree->growth == NULL || inode->is_watched)
         return;
     monitor_enter(tree->monitor);

@@ -216,6 +216,7 @@ static struct append_op *append_op_new(struct tree *tree, struct fuse_req *fuse,
         return NULL;
     op_begin(&op->op, tree, fuse, open_file_target(file), verb);
     op->op.caller = file->caller;
+    op->op.sized = op->op.inode;
     op->op.reply = reply;
     op->op.cancel = append_cancel;
     op->op.release = append_release;

@@ -83,6 +83,9 @@ sys.exit(0 if out == os.pread(file, 1 << 23, 0) else 1)
 PYTHON
 follower=$!
 for line in {1..300}; do echo "beside a follower: $line"; done | while read -r line; do echo "$line" >> orders/0; done
+# stat(2) raises the kernel's size too, while a client's records come one by one.
+seq -f 'beside stat: %g' 300 | kcat -P -b "$BOOTSTRAP" -t orders -p 0 -X batch.num.messages=1 -X max.in.flight=1 &
+while kill -0 $! 2> /dev/null; do test -s orders/0; done
 append_line orders/0 last
 check 'a follower by sendfile sees every byte once' wait $follower
 if command -v busybox > /dev/null; then
