@@ -89,7 +89,7 @@ def figure_tls(bench: typing.Any) -> list[Row]:
 def figure_tls_port(bench: typing.Any) -> list[Row]:
     """The same by ready-made requests, where no client library sets the pace."""
     node, store = bench.topicfs_port, certificate_make(bench.folder)
-    ways = {"clear": [], "tls": ["--port", TLS_PORT, "--tls"]}
+    ways: dict[str, list[typing.Any]] = {"clear": [], "tls": ["--port", TLS_PORT, "--tls"]}
     produced: Results = {way: [] for way in ways}
     fetched: Results = {way: [] for way in ways}
     for number in range(bench.rounds):

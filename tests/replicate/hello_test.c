@@ -115,10 +115,12 @@ static void who_is_not_meant_is_not_asked(void **state)
                      ERROR_INCONSISTENT_CLUSTER_ID);
     response = begin(&hello, nonce);
     response.protocol_version++;
-    assert_int_equal(hello_outcome(&hello, &response, "not a topicfs node"), ERROR_LEADER_NOT_AVAILABLE);
+    assert_int_equal(hello_outcome(&hello, &response, "not a topicfs node"),
+                     ERROR_LEADER_NOT_AVAILABLE);
     response = begin(&hello, nonce);
     response.nonce.size--;
-    assert_int_equal(hello_outcome(&hello, &response, "not a topicfs node"), ERROR_LEADER_NOT_AVAILABLE);
+    assert_int_equal(hello_outcome(&hello, &response, "not a topicfs node"),
+                     ERROR_LEADER_NOT_AVAILABLE);
     response = begin(&hello, nonce);
     response.cluster_id = UUID_ZERO; /* It may be about to join. */
     assert_int_equal(hello_outcome(&hello, &response, ""), ERROR_NONE);
