@@ -180,7 +180,7 @@ static void begin_anew(struct partition *partition)
         return;
     }
     /* After a failed sync no disk is to be trusted before a restart. */
-    if (partition->sync_failed)
+    if (partition->sync_failed && !partition->cut_met_damage)
         return;
     if (partition->syncing || queue_is_busy(partition) || partition->inspecting ||
         partition->advance.partition != NULL) {
@@ -192,6 +192,8 @@ static void begin_anew(struct partition *partition)
         partition->text_left_out =
             partition->text_start - log_view_start(partition->log, LOG_VIEW_COMMITTED);
     }
+    if (partition->cut_met_damage)
+        partition->cut_met_damage = partition->sync_failed = partition->disk_failed = false;
     log_discard(partition->log);
     partition->log = NULL;
     partition->high_watermark = 0;

@@ -56,6 +56,7 @@ static void look_for_failure(struct partition *partition, enum error error)
 {
     if (!log_has_failed(partition->log) || partition->sync_failed)
         return;
+    partition->cut_met_damage = error == ERROR_CORRUPT_MESSAGE;
     partition_report(partition, REPORT_ERROR, "truncation_failed",
                      "error=\"%s\" lost=nothing do=\"check the disk, then restart the node: until "
                      "then this replica takes no writes\"",
@@ -82,7 +83,6 @@ static enum error cut_begin(struct log_loan *loan)
 
 static enum error cut_run(struct log_loan *loan, struct log *log)
 {
-
     return log_truncate(log, truncation_of(loan)->offset);
 }
 
@@ -95,8 +95,8 @@ static void cut_done(struct log_loan *loan, struct partition *partition, enum er
                      (long long)end, (long long)partition->lent.position.end_offset,
                      (int)partition->leader_epoch);
     look_for_failure(partition, error);
-    if (error == ERROR_CORRUPT_MESSAGE)
-        partition_suspect(partition, truncation_of(loan)->offset, 1);
+    if (error == ERROR_CORRUPT_MESSAGE) /* Anywhere: a cut reads the producers' batches again. */
+        partition_suspect(partition, log_start_offset(partition->log), SIZE_MAX);
     truncation_end(truncation_of(loan), error);
 }
 

@@ -5,6 +5,8 @@ foreach name : ['replica_test', 'role_test', 'truncation_test']
     test(name, executable(name, name + '.c', 'pair_fixture.c', 'partition_fixture.c',
         dependencies: [partition_dep, simulation_dep]), suite: 'unit')
 endforeach
+test('partition_renewal_test', executable('partition_renewal_test', 'renewal_test.c', 'pair_fixture.c',
+    'partition_fixture.c', dependencies: [partition_dep, simulation_dep]), suite: 'unit')
 foreach name : [
     'append_test',
     'cleaner_test',
@@ -17,7 +19,6 @@ foreach name : [
     'opening_test',
     'partition_test',
     'recovery_test',
-    'renewal_test',
     'retention_test',
     'scrub_test',
     'table_test',

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A damaged replica gives up its place first and its records then. What comes of it in a cluster is
  * in tests/replicate/renewal_test.c. */
+#include "pair_fixture.h"
 #include "partition_fixture.h"
 #include "sim/settled.h"
 
@@ -193,6 +194,25 @@ static void a_lead_that_comes_back_is_not_handed_on_at_once(void **state)
     fixture_isr_ended(f, ERROR_INELIGIBLE_REPLICA);
 }
 
+/* Damage that stops a truncation half way is no failed disk: no restart is needed. */
+static void a_truncation_that_meets_damage_begins_anew(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f);
+    struct partition_position position;
+    struct partition_assignment other = fixture_assignment(1, 6, 11, "12");
+    (void)fixture_take(f, &other);
+    f->quorum.may_yield = true;
+    simulated_storage_rot(f->disk, LOG_PATH, 16, 1); /* The first batch's magic. */
+    struct partition_divergence divergence = {.epoch = 5, .end_offset = RECORDS / 2};
+    assert_int_equal(pair_truncate(f, partition, 6, divergence), ERROR_CORRUPT_MESSAGE);
+    fixture_run(f);
+    assert_true(f->quorum.yielding && !f->quorum.sound);
+    fixture_isr_ended(f, ERROR_NONE);
+    assert_int_equal(settled_position(partition, &position), ERROR_NONE);
+    assert_int_equal(position.end_offset, 0);
+}
+
 #define RENEWAL_TEST(name)                                                                         \
     cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
 
@@ -202,6 +222,7 @@ int main(void)
         RENEWAL_TEST(a_sound_log_is_not_suspected_for_long),
         RENEWAL_TEST(a_damaged_leader_steps_down_and_begins_anew),
         RENEWAL_TEST(the_last_copy_stays),
+        RENEWAL_TEST(a_truncation_that_meets_damage_begins_anew),
         RENEWAL_TEST(who_is_elected_after_all_keeps_its_records),
         RENEWAL_TEST(what_is_found_damaged_while_it_yields_is_told_before_it_goes),
         RENEWAL_TEST(a_lead_that_comes_back_is_not_handed_on_at_once),
