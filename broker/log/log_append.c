@@ -276,6 +276,8 @@ static void batch_join(struct log *log, const struct batch_facts *facts)
     log_committed_join(log, facts);
     log_recent_add(log, header);
     segment_join(active, header, (int64_t)facts->text_bytes, log->config.index_interval_bytes);
+    if (active->largest_timestamp < 0) /* Only then is it read. */
+        active->appended_ms = executor_wall_clock_ms(log->executor);
     log->end_offset = active->next_offset;
     log_ring_push(log,
                   (struct log_point){.offset = log->end_offset,

@@ -45,8 +45,8 @@ enum error log_start_advance(struct log *log, int64_t offset)
 static bool is_expired(const struct log *log, const struct segment *segment, int64_t wall_clock_ms)
 {
     int64_t newest = segment->largest_timestamp;
-    if (newest < 0) /* No record has a timestamp: by the age of the file, as far as known. */
-        newest = segment->created_ms;
+    if (newest < 0) /* No record has a timestamp: by the last append, as far as known. */
+        newest = segment->appended_ms;
     return wall_clock_ms - newest > log->config.retention_ms;
 }
 

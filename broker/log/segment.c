@@ -28,7 +28,7 @@ static struct segment *segment_new(const struct file_place *place, int64_t now_m
     segment->next_offset = place->base_offset;
     segment->largest_timestamp = TIMESTAMP_NONE;
     segment->first_timestamp = TIMESTAMP_NONE;
-    segment->created_ms = now_ms;
+    segment->created_ms = segment->appended_ms = now_ms;
     sparse_index_init(&segment->offsets, OFFSET_INDEX_SUFFIX, OFFSET_ENTRY_BYTES);
     sparse_index_init(&segment->times, TIME_INDEX_SUFFIX, TIME_ENTRY_BYTES);
     sparse_index_init(&segment->lines, LINE_INDEX_SUFFIX, LINE_ENTRY_BYTES);

@@ -44,6 +44,7 @@ struct segment {
     int64_t largest_timestamp;        /* TIMESTAMP_NONE while there is none; */
     int64_t largest_timestamp_offset; /* the last offset of the batch that has it. */
     int64_t first_timestamp;          /* Largest of the first batch; decides time-based rolling. */
+    int64_t appended_ms;              /* Stands for timestamps where no record has one. */
     int64_t created_ms;               /* Made or opened. */
     uint64_t bytes_since_entry;       /* Appended since the last index entry. */
     bool largest_timestamp_known;     /* Else it is the last entry of the time index. */

@@ -2,6 +2,8 @@
 /* Which segments go, and what is left. */
 #include "log/fixture.h"
 
+#include "record/walk.h"
+
 static void filled(struct fixture *fixture)
 {
     fixture_init(fixture, 71);
@@ -43,6 +45,45 @@ static void old_segments_go(void **state)
     assert_int_equal(log_text_end(fixture.log) - log_text_start(fixture.log),
                      fixture_text_between(200, 203));
     fixture_verify(fixture.log, 200);
+    fixture_done(&fixture);
+}
+
+static void append_without_timestamp(struct log *log)
+{
+    struct batch_options options = batch_options_default();
+    struct codec_context context;
+    struct batch_builder builder;
+    struct batch_facts facts;
+    struct buffer *batch;
+    int64_t base;
+    codec_context_init(&context);
+    batch_builder_init(&builder, &options);
+    assert_int_equal(batch_builder_append_next(&builder, -1, SLICE_NULL, slice_of("x")),
+                     ERROR_NONE);
+    assert_int_equal(batch_builder_finish(&builder, &context, &batch), ERROR_NONE);
+    assert_int_equal(batch_validate_log(batch->data, batch->size, CODEC_DECOMPRESSED_BYTES_MAX,
+                                        &context, &facts),
+                     ERROR_NONE);
+    assert_int_equal(log_append(log, batch->data, batch->size, &facts, 0, &base), ERROR_NONE);
+    log_visible_advance(log, base + 1);
+    buffer_unref(batch);
+    batch_builder_done(&builder);
+    codec_context_done(&context);
+}
+
+static void records_without_timestamps_age_from_the_last_append(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    fixture_init(&fixture, 71);
+    fixture.config.retention_ms = 1000;
+    fixture_open(&fixture, false, -1);
+    append_without_timestamp(fixture.log);
+    simulated_executor_run_for(fixture.time, 900);
+    append_without_timestamp(fixture.log);
+    int64_t appended_ms = executor_wall_clock_ms(fixture.executor);
+    assert_int_equal(retain(&fixture, appended_ms + 1000), 0);
+    assert_int_equal(retain(&fixture, appended_ms + 1001), 1);
     fixture_done(&fixture);
 }
 
@@ -243,6 +284,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(old_segments_go),
         cmocka_unit_test(large_logs_shrink),
+        cmocka_unit_test(records_without_timestamps_age_from_the_last_append),
         cmocka_unit_test(what_is_not_visible_stays),
         cmocka_unit_test(the_start_can_be_moved),
         cmocka_unit_test(a_clock_in_the_past_deletes_nothing),
