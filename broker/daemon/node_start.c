@@ -81,6 +81,8 @@ static enum error port_open(struct node *node)
             .nodes_only = in_cluster(node) && !settings->insecure &&
                           !settings_know_clients(settings, &settings->listeners[i]) &&
                           !endpoint_is_loopback(&settings->listeners[i]),
+            .is_localhost = strcmp(settings->listeners[i].host, "localhost") == 0 ||
+                            strcmp(settings->listeners[i].host, "127.0.0.1") == 0,
         };
     struct net_options options = {
         .monitor = node->control.monitor,

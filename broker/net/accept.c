@@ -284,6 +284,8 @@ static void listener_readable(uv_poll_t *poll, int status, int events)
             memory_free(accepted);
             break;
         }
+        if (listener->stands_for != NULL)
+            accepted->peer = *listener->stands_for;
         deal_out(net, accepted);
     }
     loop_settle(&net->loops[0]);

@@ -112,6 +112,31 @@ void address_text(const struct address *address, char ret_text[ADDRESS_TEXT_BYTE
     ASSERT(printed != NULL);
 }
 
+/* Asked for every family: a question for IPv6 alone that /etc/hosts leaves open would go to DNS. */
+static bool localhost_has_family(int family)
+{
+    struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *found = NULL;
+    bool has = false;
+    if (getaddrinfo("localhost", NULL, &hints, &found) != 0)
+        return false;
+    for (const struct addrinfo *each = found; each != NULL; each = each->ai_next)
+        has = has || each->ai_family == family;
+    freeaddrinfo(found);
+    return has;
+}
+
+const char *address_other_localhost(const struct address *address)
+{
+    char text[ADDRESS_TEXT_BYTES];
+    address_text(address, text);
+    if (strcmp(text, "127.0.0.1") == 0 && localhost_has_family(AF_INET6))
+        return "::1";
+    if (strcmp(text, "::1") == 0 && localhost_has_family(AF_INET))
+        return "127.0.0.1";
+    return NULL;
+}
+
 uint16_t address_port(const struct address *address)
 {
     if (address->storage.ss_family == AF_INET6)

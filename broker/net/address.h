@@ -27,6 +27,10 @@ bool address_key_is_loopback(const uint8_t bytes[16]);
 /* An address of this machine: one can be bound to it. */
 bool address_is_local(const struct address *address);
 
+/* Where this machine's localhost is both 127.0.0.1 and ::1 and `address` is one: the other, as
+ * text. Else NULL. */
+const char *address_other_localhost(const struct address *address);
+
 /* "127.0.0.1", "2001:db8::1"; a mapped IPv4 address prints as IPv4. */
 void address_text(const struct address *address, char ret_text[ADDRESS_TEXT_BYTES]);
 

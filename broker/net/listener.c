@@ -37,13 +37,31 @@ static void limits_check(const struct net_limits *limits)
     ASSERT(limits->send_timeout_ms > 0);
 }
 
+/* kcat gives up at the first address of localhost that refuses it. Nobody asked for this address:
+ * if it is taken, or IPv6 is off, the node does without. */
+static void other_localhost_open(struct net *net, const struct net_listener *first,
+                                 struct net_listener_options options)
+{
+    struct net_listener *other = &net->listeners[net->listener_count];
+    options.host = address_other_localhost(&first->address);
+    options.port = address_port(&first->address);
+    if (options.host == NULL)
+        return;
+    *other = (struct net_listener){.descriptor = -1, .stands_for = &first->address};
+    if (listener_open(net, other, &options, NULL) == ERROR_NONE)
+        net->listener_count++;
+    else
+        listener_close(other);
+}
+
 static enum error net_fill(struct net *net, const struct net_options *options,
                            struct failure *failure)
 {
     enum error error = peers_init(&net->peers);
     if (error != ERROR_NONE)
         return error;
-    net->listeners = memory_allocate_array(options->listener_count, sizeof net->listeners[0]);
+    net->listeners =
+        memory_allocate_array(2 * (size_t)options->listener_count, sizeof net->listeners[0]);
     net->loops = memory_allocate_array((size_t)options->limits.io_threads, sizeof net->loops[0]);
     if (net->listeners == NULL || net->loops == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -57,6 +75,10 @@ static enum error net_fill(struct net *net, const struct net_options *options,
         if (error != ERROR_NONE)
             return failure_at(failure, error, "listen on %s://%s:%u", wanted->name, wanted->host,
                               wanted->port);
+    }
+    for (uint32_t i = 0; i < options->listener_count; i++) {
+        if (options->listeners[i].is_localhost)
+            other_localhost_open(net, &net->listeners[i], options->listeners[i]);
     }
     for (uint32_t i = 0; i < net->loop_count; i++) {
         error = loop_init(&net->loops[i], net, i);

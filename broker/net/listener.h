@@ -52,6 +52,7 @@ struct net_listener_options {
     struct tls_context *tls; /* Of a protocol with TLS; outlives the port. */
     struct oauth *oauth;     /* Checks tokens; NULL: none are taken. Outlives the port. */
     bool nodes_only;         /* Requesters are told so: see requester.nodes_only. */
+    bool is_localhost;       /* On one address of localhost it also takes the other, if free. */
 };
 
 /* All bounds; the names are the configuration keys. */

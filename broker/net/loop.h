@@ -49,6 +49,9 @@ struct net_listener {
     struct tls_context *tls; /* NULL: what comes here is in clear. */
     struct oauth *oauth;     /* NULL: no tokens are taken here. */
     bool nodes_only;
+    /* On the other address of localhost: the one that its clients count as coming from, so that
+     * ACLs and limits hold for both. Else NULL. */
+    const struct address *stands_for;
 };
 
 /* A socket on its way to its loop. */
