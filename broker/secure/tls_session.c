@@ -33,6 +33,15 @@ struct tls_session {
     bool failed;
 };
 
+/* The kernel may encrypt, but does not decrypt: before 6.14 it would end the connection of a client
+ * that changes its keys. OpenSSL does not offer a plain descriptor to it. */
+static bool client_socket_set(SSL *ssl, int descriptor)
+{
+    BIO *reader = BIO_new_fd(descriptor, BIO_NOCLOSE);
+    SSL_set0_rbio(ssl, reader);
+    return reader != NULL && SSL_set_wfd(ssl, descriptor) == 1;
+}
+
 struct tls_session *tls_session_new(struct tls_context *context, int descriptor)
 {
     struct tls_session *session = memory_allocate(sizeof *session);
@@ -41,7 +50,7 @@ struct tls_session *tls_session_new(struct tls_context *context, int descriptor)
     session->context = context;
     session->descriptor = descriptor;
     session->ssl = tls_context_session(context);
-    if (session->ssl == NULL || SSL_set_fd(session->ssl, descriptor) != 1) {
+    if (session->ssl == NULL || !client_socket_set(session->ssl, descriptor)) {
         ERR_clear_error();
         tls_session_free(session);
         return NULL;
