@@ -53,7 +53,7 @@ make_certificates() {
     local kind=DNS
     [[ $host =~ ^[0-9.]+$|: ]] && kind=IP
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650 -subj '/CN=topicfs authority' \
-        -keyout authority.key -out authority.pem 2> openssl.log
+        -addext keyUsage=critical,keyCertSign,cRLSign -keyout authority.key -out authority.pem 2> openssl.log
     openssl req -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj "/CN=$host" \
         -keyout node.key -out node.request 2>> openssl.log
     openssl x509 -req -in node.request -CA authority.pem -CAkey authority.key -CAcreateserial -days 365 -out node.crt \

@@ -33,7 +33,7 @@ void series_add_latency(struct text *text, const char *name, const char *label,
                         const struct latency *latency)
 {
     unsigned long long count = 0, sum_ns = atomic_load(&latency->sum_ns);
-    double bound = LATENCY_FIRST_NS / 1e9;
+    double bound = (double)LATENCY_FIRST_NS / 1e9;
     for (int i = 0; i < LATENCY_BUCKETS; i++, bound *= 2) {
         count += atomic_load(&latency->buckets[i]);
         if (i + 1 < LATENCY_BUCKETS)

@@ -4,7 +4,7 @@
 set -e && cd "${1:-/mnt/kafka}"
 
 mkdir sales
-printf '%s\n' '{"item":"book","total":12.50}' '{"item":"pen","total":1.20}' >> sales/.all
+printf '%s\n' '{"item":"book","total":12.5}' '{"item":"pen","total":1.2}' >> sales/.all
 jq -r '.payload | fromjson | .total' sales/.json/all@-10m | paste -sd+ | bc
 rmdir sales
 

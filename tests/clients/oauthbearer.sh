@@ -19,7 +19,7 @@ provider() { # COMMAND ARGUMENTS...
 }
 make_certificate() {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout provider/authority.key \
-        -subj /CN=authority -days 30 -out provider/authority.pem 2> /dev/null &&
+        -subj /CN=authority -days 30 -addext keyUsage=critical,keyCertSign,cRLSign -out provider/authority.pem 2> /dev/null &&
         openssl req -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout provider/server.key -subj /CN=server \
             -out provider/server.request 2> /dev/null &&
         openssl x509 -req -in provider/server.request -CA provider/authority.pem -CAkey provider/authority.key -days 30 \

@@ -20,7 +20,7 @@ issue() {
 }
 make_stores() {
     openssl req -x509 -newkey rsa:2048 -nodes -keyout stores/authority.key -subj /CN=authority -days 30 \
-        -out stores/authority.pem 2> /dev/null &&
+        -addext keyUsage=critical,keyCertSign,cRLSign -out stores/authority.pem 2> /dev/null &&
         issue node /CN=node rsa rsa_keygen_bits:2048 && issue next /CN=next ec ec_paramgen_curve:prime256v1 &&
         issue ann /O=acme/CN=ann ec ec_paramgen_curve:prime256v1 &&
         cat stores/node.key stores/node.pem > stores/keystore.pem &&

@@ -10,7 +10,7 @@ needs openssl python3
 # authority NAME, and certificate NAME AUTHORITY: $TEST_DIR/NAME.pem
 authority() {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 60 -subj "/CN=$1" \
-        -keyout "$TEST_DIR/$1.key" -out "$TEST_DIR/$1.pem" 2> /dev/null
+        -addext keyUsage=critical,keyCertSign,cRLSign -keyout "$TEST_DIR/$1.key" -out "$TEST_DIR/$1.pem" 2> /dev/null
 }
 certificate() {
     openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$1" -keyout "$TEST_DIR/$1.key" 2> /dev/null |

@@ -7,6 +7,7 @@
 #include "secure/authority.h"
 
 #include <cmocka.h>
+#include <errno.h>
 #include <unistd.h>
 
 struct scene {
@@ -40,13 +41,23 @@ static void scene_close(struct scene *scene)
     issued_done(&scene->issued);
 }
 
+/* The end of an earlier node's io_uring interrupts a call on a socket that has a timeout. */
+static bool is_interrupted(const SSL *client, int result)
+{
+    if (result == 1)
+        return false;
+    assert_true(errno == EINTR && SSL_want_read(client));
+    return true;
+}
+
 static SSL *secure_connect(const struct scene *scene)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     SSL *client = SSL_new(context);
     SSL_CTX_free(context);
     assert_int_equal(SSL_set_fd(client, client_connect_to(&scene->node, 1)), 1);
-    assert_int_equal(SSL_connect(client), 1);
+    while (is_interrupted(client, SSL_connect(client)))
+        continue;
     return client;
 }
 
@@ -60,7 +71,8 @@ static void secure_close(SSL *client)
 static void secure_read(SSL *client, uint8_t *bytes, size_t size)
 {
     for (size_t got = 0, part = 0; got < size; got += part)
-        assert_int_equal(SSL_read_ex(client, bytes + got, size - got, &part), 1);
+        while (is_interrupted(client, SSL_read_ex(client, bytes + got, size - got, &part)))
+            continue;
 }
 
 /* Ranges of files, small answers between them: the same bytes as in clear. */

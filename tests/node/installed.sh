@@ -8,7 +8,7 @@ needs unshare meson
 build=$(realpath "${TOPICFS%/broker/daemon/topicfs}")
 choose_port
 cat > "$TEST_DIR/inside.sh" << 'INSIDE'
-build=$1 source=$2 directory=$3 port=$4
+build=$1 source=$2 directory=$3 port=$4 PATH=/usr/local/bin:$PATH
 mount -t tmpfs none /usr/local || exit 1
 meson install -C "$build" --no-rebuild > "$directory/install.log" 2>&1 || exit 1
 mkdir "$directory/data" "$directory/mount"

@@ -112,8 +112,10 @@ def serve(directory: pathlib.Path) -> None:
         def do_GET(self) -> None:
             found = self.path == "/keys"
             self.send_response(200 if found else 404)
+            body = (directory / "keys.json").read_bytes() if found else b"not here"
+            self.send_header("Content-Length", str(len(body)))
             self.end_headers()
-            self.wfile.write((directory / "keys.json").read_bytes() if found else b"not here")
+            self.wfile.write(body)
 
         def log_message(self, *_: Any) -> None:
             pass

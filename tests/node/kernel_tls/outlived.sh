@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# This kernel (before 6.9) cannot ask again what a program had not answered: that fails, and all else goes on.
+# A kernel before 6.9, such as Debian 12's, cannot ask again what a program had not answered: that fails, and all else goes on.
 limit_seconds=200
 . "$(dirname "$0")/../../harness.sh"
 
@@ -21,8 +21,11 @@ check 'a follower follows' wait_for 20 grep -q two followed
 check 'so does tail -f' wait_for 20 grep -q two tailed
 printf three >&5
 kill_node
-wait "$follower"
-check 'who was being answered is told' grep -q 'Software caused connection abort' followed
+asks_again() { printf '%s\n' 6.9 "$(uname -r)" | sort -VC; }
+if ! asks_again; then
+    wait "$follower"
+    check 'who was being answered is told' grep -q 'Software caused connection abort' followed
+fi
 ls "$MOUNT" > listed &
 listing=$!
 start_node
@@ -32,6 +35,10 @@ printf ' and a half\n' >&5
 append_line "$MOUNT/orders/0" four
 check 'tail -f goes on' wait_for 20 grep -q four tailed
 check_equal 'with every line, once' 'one two three and a half four' "$(xargs < tailed)"
+if asks_again; then
+    check 'so does the follower' wait_for 20 grep -q four followed
+    kill "$follower"
+fi
 exec 5>&-
 kill "$tail"
 stop_node
