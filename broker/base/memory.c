@@ -2,6 +2,9 @@
 /* The heap with a countdown to a refusal. */
 #include "base/memory.h"
 
+#include "base/shortage.h"
+
+#include <errno.h>
 #include <stdatomic.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -41,14 +44,21 @@ static int refused(void)
     return 1;
 }
 
+static void *noted(void *block)
+{
+    if (block == NULL)
+        shortage_note(ENOMEM);
+    return block;
+}
+
 void *memory_allocate(size_t size)
 {
-    return refused() ? NULL : calloc(1, size == 0 ? 1 : size);
+    return refused() ? NULL : noted(calloc(1, size == 0 ? 1 : size));
 }
 
 void *memory_allocate_raw(size_t size)
 {
-    return refused() ? NULL : malloc(size == 0 ? 1 : size);
+    return refused() ? NULL : noted(malloc(size == 0 ? 1 : size));
 }
 
 void *memory_allocate_array(size_t count, size_t size)
@@ -60,7 +70,7 @@ void *memory_allocate_array(size_t count, size_t size)
 
 void *memory_resize(void *block, size_t size)
 {
-    return refused() ? NULL : realloc(block, size == 0 ? 1 : size);
+    return refused() ? NULL : noted(realloc(block, size == 0 ? 1 : size));
 }
 
 char *memory_copy_text(const void *bytes, size_t size)

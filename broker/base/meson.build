@@ -12,6 +12,7 @@ base_sources = files(
     'rate_limit.c',
     'report.c',
     'report_output.c',
+    'shortage.c',
     'storage.c',
     'storage_directory.c',
     'text.c',

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/monitor.h"
 #include "base/report.h"
+#include "base/shortage.h"
 #include "base/storage.h"
 #include "base/tree_removal.h"
 
@@ -85,6 +86,7 @@ static int descriptor_of(struct storage_file *file)
 
 static enum error last_error(void)
 {
+    shortage_note(errno);
     /* An interrupted sync or open is a failed one here: the seam's callers know no INTERRUPTED. */
     if (errno == EINTR)
         return ERROR_STORAGE;

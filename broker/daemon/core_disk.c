@@ -149,6 +149,8 @@ static void look(struct timer *timer)
     struct storage_space space;
     bool alone = core->options.caller == NULL;
     executor_timer_start(core->options.executor, timer, alone ? LOOK_ALONE_MS : LOOK_MS);
+    shortage_look(core->broker.shortages, executor_monotonic_ms(core->options.executor),
+                  executor_wall_clock_ms(core->options.executor));
     if (storage_space(core->options.storage, &space) != ERROR_NONE)
         return;
     tell(disk, level_of(core, &space), &space);

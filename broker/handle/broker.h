@@ -6,6 +6,7 @@
 
 #include "base/executor.h"
 #include "base/latency.h"
+#include "base/shortage.h"
 #include "catalog/catalog.h"
 #include "partition/partition.h"
 
@@ -90,6 +91,7 @@ struct broker {
     bool audit_topic_pending;
     const char *certificate_listener; /* Whose certificate ends first; NULL: no listener has TLS. */
     int64_t certificate_ends_ms;
+    struct shortage_watch shortages[SHORTAGE_KINDS];
     /* For the answers to users who do not exist, where there is no token; made by the first. */
     uint8_t login_secret[32];
     bool login_secret_made;

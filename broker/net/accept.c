@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "base/shortage.h"
 #include "handle/security/quotas.h"
 #include "net/connection.h"
 
@@ -237,6 +238,7 @@ static void accept_failed(struct net *net, int errno_value)
     if (errno_value == EAGAIN || errno_value == EWOULDBLOCK || errno_value == EINTR ||
         errno_value == ECONNABORTED)
         return;
+    shortage_note(errno_value);
     report(REPORT_WARNING, "accept_failed", "",
            "reason=\"%s\" lost=nothing do=\"raise the limit of open files\"",
            strerror(errno_value));

@@ -95,6 +95,20 @@ static void add_stall(struct text *text, const struct broker *broker)
                  broker->node_id, text_time(since_ms, when));
 }
 
+static void add_shortages(struct text *text, struct broker *broker)
+{
+    char when[TIME_TEXT_BYTES];
+    /* A node alone looks only twice a minute by itself. */
+    shortage_look(broker->shortages, executor_monotonic_ms(broker->executor),
+                  executor_wall_clock_ms(broker->executor));
+    for (enum shortage_kind kind = 0; kind < SHORTAGE_KINDS; kind++) {
+        if (broker->shortages[kind].lasts)
+            text_add(text, "out of %s: node %d since %s: %s\n", shortage_name(kind),
+                     broker->node_id, text_time(broker->shortages[kind].since_ms, when),
+                     shortage_remedy(kind));
+    }
+}
+
 /* Clients trust nobody whose certificate has ended. */
 static void add_certificate(struct text *text, const struct broker *broker)
 {
@@ -132,6 +146,7 @@ static void add_own_health(struct text *text, struct broker *broker, uint32_t pa
     if (broker->stopping)
         text_add(text, "stopping\n");
     add_stall(text, broker);
+    add_shortages(text, broker);
     partition_table_each(broker->partitions, look_at_partition, &own);
     if (own.replicas.offline > 0)
         text_add(text, "degraded: %u partition%s on this node cannot be opened: .errors says why\n",

@@ -12,6 +12,7 @@ foreach name : [
     'rate_limit_test',
     'report_output_test',
     'report_test',
+    'shortage_test',
     'storage_directory_test',
     'storage_test',
     'text_test',
