@@ -62,7 +62,8 @@ import sys
 host, port, directory, way = sys.argv[1:]
 text = b"\x02x"
 nonce = b"r" * (3 if way == "wrong" else 32)
-body = struct.pack(">hhb16si16si", 1, 1, 0, bytes(16), -1, b"n" * 16, -1) + text + bytes([len(nonce) + 1]) + nonce + b"\0"
+body = struct.pack(">hhb16si16si", 1, 1, 0, bytes(16), -1, b"n" * 16, -1) + text + bytes([len(nonce) + 1]) + nonce
+body += bytes([2, 0, 1, 1, 1, 1, 1])  # Two tagged fields: it encrypts, and it has a certificate.
 frame = struct.pack(">hhih", 10000, 0, 1, 1) + b"t\0" + body
 stream = socket.create_connection((host, int(port)), timeout=30)
 if way == "encrypted":
@@ -72,7 +73,9 @@ if way == "encrypted":
     stream = context.wrap_socket(stream)
 stream.sendall(struct.pack(">i", len(frame)) + frame)
 if way == "large":  # Only the size of a request: without a bound the node waits for the rest.
-    stream.recv(struct.unpack(">i", stream.recv(4, socket.MSG_WAITALL))[0], socket.MSG_WAITALL)
+    answers = stream.makefile("rb")
+    answer = answers.read(struct.unpack(">i", answers.read(4))[0])
+    assert answer[5:7] == bytes(2), answer  # A refused hello would end the connection, too.
     stream.sendall(struct.pack(">i", 600_000))
     stream.settimeout(15)
 print("answered" if stream.recv(4) else "closed")
