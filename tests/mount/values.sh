@@ -102,7 +102,8 @@ check 'and of the killed writer' grep -q 'close.*retention.ms.EINTR.*killed with
 check_equal 'no record was lost on the way' kept "$(cat orders/0)"
 
 # A shell does not look at what close(2) says: its child that ends meanwhile does not cost it the value.
-signalled='trap true CHLD; for i in {1..50}; do /bin/true & echo $i > '$offset'; [ $(cat '$offset') = $i ] || exit 1; done'
+signalled='trap true CHLD; for i in {1..50}; do /bin/true & echo $i > '$offset'; grep -qx $i '$offset' || exit 1; done'
+# No command substitution here: bash 5.2 fails to parse one when a trap runs meanwhile.
 check 'a signal to the writer loses no value' bash -c "$signalled"
 
 cd / || exit 1
