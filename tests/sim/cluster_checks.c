@@ -122,6 +122,20 @@ static bool bytes_check(struct cluster_node *node, struct partition *partition,
     return replica->checked > before;
 }
 
+/* Seen at once: a loss would show only if the power failed before the leader's sync has ended. */
+static void synced_check(struct cluster_node *node, struct partition *partition)
+{
+    struct partition_position position;
+    uint32_t before = process_memory_select(node->number + 1);
+    enum error error = partition_position(partition, &position);
+    (void)process_memory_select(before);
+    if (error == ERROR_NONE && position.synced_offset < position.high_watermark)
+        cluster_fail(node->cluster,
+                     "t-%d: node %d committed to %" PRId64 " and has synced to %" PRId64,
+                     partition_index(partition), node->founding.node_id, position.high_watermark,
+                     position.synced_offset);
+}
+
 static void leader_check(struct cluster_node *node, struct partition *partition,
                          struct replica_facts *replica)
 {
@@ -142,6 +156,9 @@ static void leader_check(struct cluster_node *node, struct partition *partition,
             node->cluster,
             "t-%d: the high watermark of node %d went from %" PRId64 " to %" PRId64 " in epoch %d",
             index, node->founding.node_id, replica->high_watermark, offsets.high_watermark, epoch);
+    if (replica->epoch == epoch && offsets.high_watermark > replica->high_watermark &&
+        !node->cluster->replicated)
+        synced_check(node, partition);
     replica->epoch = epoch;
     replica->high_watermark = offsets.high_watermark;
 }
