@@ -34,6 +34,10 @@ timeout -s KILL 160 unshare --mount --net --pid --fork --kill-child --mount-proc
 
 for demo in "$source_root"/examples/demos/*.sh; do
     name=$(basename "$demo" .sh)
+    if [ "$name" = container ] && ! unshare --user true 2> /dev/null; then
+        skip "$TEST_NAME: container: no user namespaces here, as in any chroot"
+        continue
+    fi
     expected=$(sed '1,/^# It prints:$/d; s/^# //' "$demo")
     check_equal "$name" "${expected:-an end that says what it prints}" "$(cat "$TEST_DIR/$name.out")"
     [ "$expected" = "$(cat "$TEST_DIR/$name.out")" ] || tail -n 5 "$TEST_DIR/$name.err"
