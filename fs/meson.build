@@ -66,6 +66,7 @@ fs_sources = files(
     'records/text_cache.c',
     'records/text_piece.c',
     'records/text_reader.c',
+    'records/text_trail.c',
     'records/writer.c',
     'root.c',
     'schemas/avro_match.c',

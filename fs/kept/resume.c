@@ -229,6 +229,8 @@ static void mark_resume(const struct past *past, struct open_file *file)
         return;
     memcpy(&mark, value.data, sizeof mark);
     marks_restart(file->inode->marks, file->text_base, &mark);
+    text_reader_resume(&file->reader, &mark);
+    (void)marks_reach(file->inode->marks, file->text_base, mark.position);
 }
 
 static enum error all_resume(const struct past *past, struct open_file *file)

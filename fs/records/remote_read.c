@@ -443,36 +443,14 @@ void remote_rewrite(struct tree *tree, struct fuse_req *fuse, struct open_file *
 /* Behind every file: all that is there is formatted, and dropped. */
 #define COUNT_POSITION (UINT64_C(1) << 62)
 
-/* When retention or compaction has removed the place of the last mark, nobody knows any more how
- * long the file was there. A file that is read goes on where its reader is, as the reader will. */
-static void count_from_reader(struct tree *tree, struct inode *inode)
-{
-    uint64_t start;
-    int64_t offset;
-    struct mark last = {.text = inode->text_base}, furthest = {0};
-    marks_find(inode->marks, inode->text_base, UINT64_MAX, &last);
-    if (inode->class->is_selection || !partition_file_start(tree, inode, &start, &offset) ||
-        last.text >= start)
-        return;
-    list_for_each(link, &tree->open_files)
-    {
-        struct mark mark;
-        struct open_file *file = container_of(link, struct open_file, link);
-        if (file->inode != inode || pthread_mutex_trylock(&file->reading) != 0)
-            continue;
-        if (text_reader_mark(&file->reader, &mark) && mark.position > furthest.position)
-            furthest = mark;
-        (void)pthread_mutex_unlock(&file->reading);
-    }
-    if (furthest.position > 0)
-        marks_restart(inode->marks, inode->text_base, &furthest);
-}
-
 static bool count_reply(struct op *op)
 {
     struct read_op *read = read_of(op);
     struct file_count *count = read->count;
     uint64_t size = op->error == ERROR_NONE ? read->file->reader.output_position : 0;
+    /* Removed records still count, or `tail -f` would see a truncation. */
+    if (!op->inode->class->is_selection)
+        size = marks_reach(op->inode->marks, read->file->text_base, size);
     open_file_free(op->tree, read->file);
     if (count == NULL)
         return true;
@@ -502,7 +480,7 @@ void file_count_start(struct tree *tree, struct inode *inode, struct file_count 
         return;
     }
     file->keeps_positions = true;
-    count_from_reader(tree, inode);
+
     op_begin(&read->op, tree, NULL, inode, NULL);
     read->op.reply = count_reply;
     read->op.cancel = read_cancel;
@@ -515,7 +493,7 @@ void file_count_start(struct tree *tree, struct inode *inode, struct file_count 
     read->count = count;
     count->read = read;
     partition_source_init(&read->from, tree, file);
-    read->from.source.counts = true;
+
     op_enter(&read->op);
     read_walk(read);
     op_settle(&read->op);

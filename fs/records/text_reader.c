@@ -54,6 +54,7 @@ static void text_reader_unlocate(struct text_reader *reader, struct block_pool *
 void text_reader_done(struct text_reader *reader, struct block_pool *pool)
 {
     text_reader_unlocate(reader, pool);
+    text_trail_done(&reader->trail);
     *reader = (struct text_reader){0};
 }
 
@@ -107,8 +108,54 @@ static enum error window_need(struct text_reader *reader, struct block_pool *poo
     return reader->window_end >= size ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
 }
 
-static void mark_leave(struct text_reader *reader, const struct text_source *source,
-                       int64_t offset);
+/* At the log's first record, after the reader's place was removed. A reader that stands before that
+ * record's position gets it all the same, and has positions of its own from then on. */
+static void restart(struct text_reader *reader, const struct text_source *source, int64_t offset)
+{
+    if (reader->measures)
+        reader->output_position = 0; /* It was a distance, from a start that has moved again. */
+    bool seeks = reader->output_position < reader->next_position;
+    uint64_t wanted = seeks ? reader->next_position : reader->output_position;
+    reader->restarts = false;
+    reader->log_start = (struct mark){reader->output_position, reader->text_position, offset};
+    reader->first_left = marks_first_left(source->marks, source->base, &reader->log_start);
+    bool is_known = reader->first_left.offset == offset;
+    bool is_shared = is_known && (seeks ? reader->first_left.position <= wanted
+                                        : reader->first_left.position == wanted);
+    reader->measures = seeks && !is_known;
+    reader->counted_from = offset;
+    reader->latest = (struct mark){0};
+    reader->marked_position = is_shared ? reader->first_left.position : UINT64_MAX;
+    reader->output_position = is_shared          ? reader->first_left.position
+                              : reader->measures ? 0
+                                                 : wanted;
+}
+
+static void mark_share(struct text_reader *reader, const struct text_source *source)
+{
+    (void)marks_reach(source->marks, source->base, reader->output_position + reader->value.size);
+    marks_add(source->marks, source->base, reader->counted_from, &reader->latest);
+}
+
+/* Where a record begins. */
+static void mark_leave(struct text_reader *reader, const struct text_source *source, int64_t offset)
+{
+    if (reader->restarts)
+        restart(reader, source, offset);
+    if (reader->marked_position == UINT64_MAX)
+        return;
+    reader->latest = (struct mark){reader->output_position, reader->text_position, offset};
+    if (reader->output_position < reader->marked_position + MARKS_APART_MIN)
+        return;
+    mark_share(reader, source);
+    reader->marked_position = reader->output_position;
+}
+
+/* The first offset that is not read. */
+static int64_t limit_of(const struct text_reader *reader, const struct text_source *source)
+{
+    return reader->measures && !reader->restarts ? reader->first_left.offset : source->limit_offset;
+}
 
 /* The batch under way as `.raw` shows it, unless it lies before the place that was looked for. */
 static enum error stored_begin(struct text_reader *reader, struct text_source *source,
@@ -121,7 +168,7 @@ static enum error stored_begin(struct text_reader *reader, struct text_source *s
     enum error error = reader->walk.error;
     record_walk_done(&reader->walk);
     reader->walking = false;
-    if (error == ERROR_NONE && header->base_offset >= source->limit_offset)
+    if (error == ERROR_NONE && header->base_offset >= limit_of(reader, source))
         error = ERROR_NOT_FOUND;
     if (error != ERROR_NONE)
         return error;
@@ -147,7 +194,8 @@ static enum error gap_begin(struct text_reader *reader, const struct text_source
 {
     uint8_t gap[BATCH_HEADER_BYTES];
     int64_t begin = reader->shown_offset;
-    if (begin < 0 || begin >= source->end_offset || source->limit_offset != INT64_MAX)
+    if (begin < 0 || begin >= source->end_offset || source->limit_offset != INT64_MAX ||
+        reader->measures)
         return ERROR_NOT_FOUND;
     reader->shown_offset = raw_show_gap(begin, source->end_offset, gap);
     reader->line.size = 0;
@@ -228,21 +276,6 @@ static size_t value_copy(struct text_reader *reader, uint8_t *out, size_t size)
     return copied;
 }
 
-/* Now and then, where a record begins. */
-static void mark_leave(struct text_reader *reader, const struct text_source *source, int64_t offset)
-{
-    struct mark mark = {reader->output_position, reader->text_position, offset};
-    if (reader->restarts)
-        marks_restart(source->marks, source->base, &mark);
-    else if (reader->marked_position != UINT64_MAX &&
-             mark.position >= reader->marked_position + MARKS_APART_MIN)
-        marks_add(source->marks, source->base, &mark);
-    else
-        return;
-    reader->restarts = false;
-    reader->marked_position = mark.position;
-}
-
 /* The record as its format has it, unless it lies before the place that was looked for. */
 static enum error line_begin(struct text_reader *reader, struct text_source *source,
                              const struct record *record)
@@ -271,7 +304,9 @@ static enum error line_begin(struct text_reader *reader, struct text_source *sou
 static size_t line_copy(struct text_reader *reader, uint8_t *out, size_t size)
 {
     size_t dropped = 0;
-    if (reader->output_position < reader->next_position) {
+    if (reader->measures) {
+        dropped = reader->value.size;
+    } else if (reader->output_position < reader->next_position) {
         uint64_t before = reader->next_position - reader->output_position;
         dropped = before < reader->value.size ? (size_t)before : reader->value.size;
     }
@@ -301,7 +336,7 @@ static enum error batch_copy(struct text_reader *reader, struct text_source *sou
                 *ret_size = used;
                 return error;
             }
-            if (record.offset >= source->limit_offset) {
+            if (record.offset >= limit_of(reader, source)) {
                 *ret_size = used;
                 return ERROR_NOT_FOUND;
             }
@@ -340,11 +375,7 @@ static enum error text_reader_locate(struct text_reader *reader, struct text_sou
     ASSERT(location.text_position <= text_position);
     if (text_position != reader->text_position)
         reader->marked_position = UINT64_MAX;
-    if (source->below_start && !source->counts) {
-        reader->restarts = true;
-        if (reader->output_position < reader->next_position)
-            reader->output_position = reader->next_position; /* Nothing is left before it. */
-    }
+    reader->restarts = reader->restarts || source->below_start;
     reader->text_position = text_position;
     reader->skip_bytes = text_position - location.text_position;
     reader->slice = location.slice;
@@ -390,6 +421,21 @@ static void anchor_note(struct text_reader *reader)
 }
 
 /* Begins anew at `position`. */
+static void begin_at(struct text_reader *reader, const struct mark *mark, uint64_t position)
+{
+    reader->sequential = true;
+    reader->text_position = mark->text;
+    reader->next_position = position;
+    reader->output_position = mark->position;
+    reader->marked_position = mark->position;
+    reader->latest = (struct mark){0};
+    reader->counted_from = mark->offset;
+    reader->restarts = false;
+    reader->measures = false;
+    reader->shown_offset = mark->offset;
+    reader->anchor = (struct text_anchor){.offset = mark->offset, .moves = UINT32_MAX};
+}
+
 static void text_reader_place(struct text_reader *reader, const struct text_source *source,
                               uint64_t position)
 {
@@ -398,20 +444,24 @@ static void text_reader_place(struct text_reader *reader, const struct text_sour
         marks_find(source->marks, source->base, position, &mark);
     else if (position > 0)
         mark = (struct mark){.position = position, .text = source->base + position, .offset = -1};
-    reader->sequential = true;
-    reader->text_position = mark.text;
-    reader->next_position = position;
-    reader->output_position = mark.position;
-    reader->marked_position = mark.position;
-    reader->restarts = false;
-    reader->shown_offset = mark.offset;
-    reader->anchor = (struct text_anchor){.offset = mark.offset, .moves = UINT32_MAX};
+    begin_at(reader, &mark, position);
 }
 
-enum error text_reader_read(struct text_reader *reader, struct text_source *source,
-                            uint64_t position, uint8_t *out, size_t size, size_t *ret_size)
+/* The log's first record gets its mark, and the read begins again. */
+static void measure_end(struct text_reader *reader, const struct text_source *source)
 {
-    source->paused = false;
+    uint64_t end = reader->first_left.position, distance = reader->output_position;
+    reader->log_start.position = end > distance ? end - distance : 0;
+    if (!reader->restarts)
+        marks_start(source->marks, source->base, &reader->log_start);
+    text_reader_unlocate(reader, source->pool);
+    text_reader_place(reader, source, reader->next_position);
+}
+
+static enum error records_read(struct text_reader *reader, struct text_source *source,
+                               uint64_t position, uint8_t *out, size_t size, size_t *ret_size)
+{
+
     if (!reader->sequential || position != reader->next_position) {
         text_reader_unlocate(reader, source->pool);
         if (position > UINT64_MAX / 2 - source->base) {
@@ -426,6 +476,10 @@ enum error text_reader_read(struct text_reader *reader, struct text_source *sour
     while (used < size && error == ERROR_NONE && !source->paused) {
         size_t added;
         error = text_reader_step(reader, source, out + used, size - used, &added);
+        if (error == ERROR_NOT_FOUND && reader->measures) {
+            measure_end(reader, source);
+            error = ERROR_NONE;
+        }
         used += added;
         if (source->format == NULL)
             reader->text_position += added;
@@ -434,6 +488,8 @@ enum error text_reader_read(struct text_reader *reader, struct text_source *sour
             anchor_note(reader);
     }
     reader->next_position = position + used;
+    if (source->format != NULL && !reader->measures)
+        mark_share(reader, source);
     if (error != ERROR_NONE)
         text_reader_unlocate(reader,
                              source->pool); /* The end too: an idle reader holds no block. */
@@ -442,6 +498,30 @@ enum error text_reader_read(struct text_reader *reader, struct text_source *sour
     if (error == ERROR_NONE)
         *ret_size = used;
     return error;
+}
+
+enum error text_reader_read(struct text_reader *reader, struct text_source *source,
+                            uint64_t position, uint8_t *out, size_t size, size_t *ret_size)
+{
+    /* A program that rewinds wants the file as it is now. */
+    size_t again = position == 0 ? 0 : text_trail_copy(&reader->trail, position, out, size);
+    size_t fresh = 0;
+    source->paused = false;
+    if (again < size) {
+        enum error error =
+            records_read(reader, source, position + again, out + again, size - again, &fresh);
+        text_trail_add(&reader->trail, position + again, out + again, fresh);
+        if (error != ERROR_NONE && again == 0)
+            return error;
+    }
+    *ret_size = again + fresh;
+    return ERROR_NONE;
+}
+
+void text_reader_resume(struct text_reader *reader, const struct mark *mark)
+{
+    begin_at(reader, mark, mark->position);
+    reader->marked_position = UINT64_MAX; /* Its positions may have been its own. */
 }
 
 bool text_reader_mark(const struct text_reader *reader, struct mark *ret_mark)

@@ -23,6 +23,7 @@
 #include "fs/views/format.h"
 #include "fs/views/marks.h"
 
+#include "fs/records/text_trail.h"
 #include "log/log.h"
 #include "record/walk.h"
 
@@ -53,6 +54,7 @@ struct text_reader {
     struct slice value;  /* Of the record being given out. */
     uint64_t line_bytes; /* Of its line, given out or dropped. */
     bool newline_due;    /* Its '\n' was not given out yet. */
+    struct text_trail trail;
 
     /* Of a format; text_position is then that of the next record to be begun. */
     struct text line;         /* The record's; `value` is what is left of it. */
@@ -61,7 +63,12 @@ struct text_reader {
     uint64_t marked_position; /* Of the last mark; UINT64_MAX: positions here are no longer those
                                  that others count. */
     int64_t shown_offset;     /* Of stored batches: behind the last one given out; -1: none was. */
-    bool restarts;            /* The records here are gone: from the next one on all count anew. */
+    struct mark latest;       /* Of the record that was begun last, while positions are shared. */
+    int64_t counted_from;     /* The offset of the mark where it began. */
+    bool restarts;            /* Its place is gone: the next record is the log's first. */
+    /* The position of the log's first record is found by the distance to the first mark left. */
+    bool measures;
+    struct mark log_start, first_left;
 };
 
 /* Where a reader gets places from. */
@@ -75,7 +82,7 @@ struct text_source {
     const struct record_format *format; /* NULL: values. */
     struct record_place place;          /* For the format. */
     struct marks *marks;                /* For the format; may be NULL. */
-    bool counts;                        /* Reads what lies behind the end, to know where that is. */
+
     /* Set by `locate`: the place was below the log start, where reading goes on. */
     bool below_start;
     /* Result: there is much to drop before `position`, and the same read goes on with it. */
@@ -97,6 +104,9 @@ enum error text_reader_read(struct text_reader *reader, struct text_source *sour
 
 /* Of a format: where the next record begins for this reader. False: it has read nothing. */
 bool text_reader_mark(const struct text_reader *reader, struct mark *ret_mark);
+
+/* Of a format: a zeroed reader goes on at what text_reader_mark said of another. */
+void text_reader_resume(struct text_reader *reader, const struct mark *mark);
 
 /* Gives everything back; a zeroed reader again. */
 void text_reader_done(struct text_reader *reader, struct block_pool *pool);

@@ -5,11 +5,15 @@
  *   position in the file   0 ........ 1048700 ........ 2097300 ......
  *   among the records      first      offset 911       offset 1830     and in the text of values
  *
+ * A record keeps its position when retention removes older ones. If all records that anybody has
+ * read are removed, the file goes on behind the last byte that was given out.
+ *
  * Any thread. */
 #ifndef FS_MARKS_H
 #define FS_MARKS_H
 
 #include <pthread.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 struct mark {
@@ -24,6 +28,9 @@ struct marks {
     pthread_mutex_t lock;
     uint64_t base;  /* Where in the text of values the file begins: they are for that file only. */
     uint64_t apart; /* At least that many bytes; doubles when they are too many. */
+    uint64_t reach; /* No reader has gone further. */
+    int64_t start_offset; /* Positions began anew here: counts from earlier marks are void. */
+    bool last_is_near;    /* To the one before it: the next mark replaces it. */
     uint32_t count;
     struct mark each[MARKS_MAX]; /* By position. */
 };
@@ -33,7 +40,20 @@ struct marks *marks_new(void);
 /* Accepts NULL, like the others. */
 void marks_free(struct marks *marks);
 
-void marks_add(struct marks *marks, uint64_t base, const struct mark *mark);
+/* The furthest mark is always kept, so that counting goes on where reading has ended.
+ * `counted_from` is the offset of the mark where the reader began. */
+void marks_add(struct marks *marks, uint64_t base, int64_t counted_from, const struct mark *mark);
+
+/* A reader has come to `position`, by these marks or by its own count. Gives the furthest of all.
+ */
+uint64_t marks_reach(struct marks *marks, uint64_t base, uint64_t position);
+
+/* The log now starts with the record of `start`, whose position is not known. Gives the first mark
+ * that is left; where none is, that record gets one. */
+struct mark marks_first_left(struct marks *marks, uint64_t base, const struct mark *start);
+
+/* The log starts at this mark, which replaces all of earlier records. */
+void marks_start(struct marks *marks, uint64_t base, const struct mark *mark);
 
 /* From this one on positions are others than before: those behind it go. */
 void marks_restart(struct marks *marks, uint64_t base, const struct mark *mark);

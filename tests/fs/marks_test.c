@@ -14,7 +14,7 @@ static void marks_go_with_their_file(void **state)
     assert_int_equal(found.offset, -7);
     for (int64_t i = 0; i < 10; i++) {
         struct mark mark = {(uint64_t)i * MARKS_APART_MIN, (uint64_t)i * 1000, i};
-        marks_add(marks, 50, &mark);
+        marks_add(marks, 50, -1, &mark);
     }
     marks_find(marks, 50, 3 * MARKS_APART_MIN - 1, &found);
     assert_int_equal(found.offset, 2);
@@ -25,7 +25,7 @@ static void marks_go_with_their_file(void **state)
     marks_find(marks, 50, 10, &found);      /* Before the first one. */
     assert_int_equal(found.offset, -7);
     marks_free(marks);
-    marks_add(NULL, 0, &found);
+    marks_add(NULL, 0, -1, &found);
     marks_find(NULL, 0, 0, &found);
     marks_free(NULL);
 }
@@ -37,7 +37,7 @@ static void a_large_file_has_them_further_apart(void **state)
     const int64_t count = 10 * MARKS_MAX;
     for (int64_t i = 0; i < count; i++) {
         struct mark mark = {(uint64_t)i * MARKS_APART_MIN, 0, i};
-        marks_add(marks, 0, &mark);
+        marks_add(marks, 0, -1, &mark);
     }
     for (int64_t i = 100; i < count; i += 100) {
         struct mark found = {.offset = 0};
@@ -54,7 +54,7 @@ static void positions_may_begin_anew_at_a_mark(void **state)
     struct mark found = {0};
     for (int64_t i = 1; i < 10; i++) {
         struct mark mark = {(uint64_t)i * MARKS_APART_MIN, 0, i};
-        marks_add(marks, 0, &mark);
+        marks_add(marks, 0, -1, &mark);
     }
     marks_restart(marks, 0, &(struct mark){5 * MARKS_APART_MIN, 0, 100});
     marks_find(marks, 0, UINT64_MAX, &found);
@@ -68,10 +68,31 @@ static void positions_may_begin_anew_at_a_mark(void **state)
     marks_free(marks);
 }
 
+static void records_keep_their_positions_when_older_ones_go(void **state)
+{
+    (void)state;
+    struct marks *marks = marks_new();
+    struct mark found = {0};
+    marks_add(marks, 0, -1, &(struct mark){100, 0, 10});
+    marks_add(marks, 0, -1, &(struct mark){200, 0, 20});
+    assert_int_equal(marks_reach(marks, 0, 210), 210);
+    assert_int_equal(marks_first_left(marks, 0, &(struct mark){.offset = 15}).position, 200);
+    marks_start(marks, 0, &(struct mark){150, 0, 15});
+    marks_find(marks, 0, 199, &found);
+    assert_int_equal(found.offset, 15);
+    assert_int_equal(marks_first_left(marks, 0, &(struct mark){.offset = 30}).position, 210);
+    marks_add(marks, 0, 20,
+              &(struct mark){400, 0, 40}); /* Of a reader that still had the old records. */
+    marks_find(marks, 0, UINT64_MAX, &found);
+    assert_int_equal(found.offset, 30);
+    marks_free(marks);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(marks_go_with_their_file),
+        cmocka_unit_test(records_keep_their_positions_when_older_ones_go),
         cmocka_unit_test(positions_may_begin_anew_at_a_mark),
         cmocka_unit_test(a_large_file_has_them_further_apart),
     };

@@ -28,6 +28,7 @@ foreach name : [
     'selector_test',
     'steps_test',
     'text_cache_test',
+    'text_trail_test',
     'text_piece_test',
     'text_reader_test',
     'value_test',

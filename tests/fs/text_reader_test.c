@@ -298,7 +298,8 @@ static void a_format_is_read_like_the_text(void **state)
         f->source.marks->each[0] =
             (struct mark){f->batch_formatted[batch], f->batch_text[batch], batch * 10};
     }
-    f->source.marks->count = 0;
+    marks_free(f->source.marks);
+    f->source.marks = marks_new();
     size_t got;
     assert_int_equal(text_reader_read(&reader, &f->source, UINT64_C(1) << 62, out, 1, &got),
                      ERROR_NONE);

@@ -162,8 +162,7 @@ check_error 'a damaged batch is refused' 'Bad message' bash -c "tail -c +9 '$TES
 echo 1 > copy/.config/segment.ms
 exec 5< copy/.kv/0
 read -r first <&5
-# Not seen through .kv: a second reader that retention overtakes there would move the positions of the first.
-trims() { printf 'last\tone\n' >> copy/.kv/0 && echo 1 > copy/.config/retention.bytes && ! grep -aqvx one copy/0; }
+trims() { printf 'last\tone\n' >> copy/.kv/0 && echo 1 > copy/.config/retention.bytes && ! grep -aqvx $'last\tone' copy/.kv/0; }
 check 'retention removes the oldest' wait_for 20 trims
 check_equal 'a new reader begins at the new start' $'last\tone' "$(head -n 1 copy/.kv/0)"
 check 'the size is what is read' wait_for 10 size_is_right copy/.json/0
