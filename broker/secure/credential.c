@@ -137,7 +137,7 @@ enum error credential_make(enum sasl_mechanism mechanism, struct slice password,
 {
     *ret_credential = (struct credential){
         .mechanism = mechanism,
-        .iterations = CREDENTIAL_ITERATIONS_MIN,
+        .iterations = CREDENTIAL_ITERATIONS,
         .salt_size = CREDENTIAL_SALT_BYTES,
     };
     enum error error = random_letters(ret_credential->salt, CREDENTIAL_SALT_BYTES);
@@ -149,7 +149,7 @@ enum error credential_pretend(enum sasl_mechanism mechanism, struct slice secret
 {
     *ret_credential = (struct credential){
         .mechanism = mechanism,
-        .iterations = CREDENTIAL_ITERATIONS_MIN,
+        .iterations = CREDENTIAL_ITERATIONS,
         .salt_size = CREDENTIAL_SALT_BYTES,
     };
     uint8_t hash[CREDENTIAL_HASH_BYTES_MAX];

@@ -32,6 +32,7 @@ enum {
     CREDENTIAL_SALT_BYTES_MAX = 128,
     CREDENTIAL_ITERATIONS_MIN = 4096, /* Kafka's bounds (ScramMechanism, ScramControlManager). */
     CREDENTIAL_ITERATIONS_MAX = 16384,
+    CREDENTIAL_ITERATIONS = 8192, /* Of those made here. */
     CREDENTIAL_TEXT_BYTES = 512,
     USER_NAME_BYTES_MAX = 255
 };

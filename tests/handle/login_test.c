@@ -83,13 +83,12 @@ static enum error say_only(struct visit *visit, struct slice message)
     return error;
 }
 
-static void add_user(struct broker_fixture *f, const char *name, enum sasl_mechanism mechanism,
-                     const char *password)
+static void add_credential(struct broker_fixture *f, const char *name,
+                           const struct credential *credential)
 {
-    struct credential credential;
     char text[CREDENTIAL_TEXT_BYTES];
-    assert_int_equal(credential_make(mechanism, slice_of(password), &credential), ERROR_NONE);
-    credential_format(&credential, text);
+    enum sasl_mechanism mechanism = credential->mechanism;
+    credential_format(credential, text);
     struct catalog_pair pair = {slice_of(sasl_mechanism_name(mechanism)), slice_of(text)};
     struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
                                       .resource = CATALOG_RESOURCE_USER,
@@ -97,6 +96,14 @@ static void add_user(struct broker_fixture *f, const char *name, enum sasl_mecha
                                       .pairs = &pair,
                                       .pair_count = 1};
     assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
+}
+
+static void add_user(struct broker_fixture *f, const char *name, enum sasl_mechanism mechanism,
+                     const char *password)
+{
+    struct credential credential;
+    assert_int_equal(credential_make(mechanism, slice_of(password), &credential), ERROR_NONE);
+    add_credential(f, name, &credential);
 }
 
 static enum error scram(struct visit *visit, enum sasl_mechanism mechanism, const char *user,
@@ -190,6 +197,44 @@ static void plain_goes_by_the_same_passwords(void **state)
                          cases[i].expected == ERROR_NONE ? LOGIN_DONE : LOGIN_FAILED);
         visit_end(&visit);
     }
+}
+
+static void a_refusal_takes_the_same_time_whatever_the_check_took(void **state)
+{
+    struct broker_fixture *f = *state;
+    static const struct slice messages[] = {PLAIN("\0ann\0wrong"), PLAIN("\0eve\0wrong"),
+                                            PLAIN("")};
+    add_user(f, "ann", SASL_SCRAM_SHA_256, "secret");
+    simulated_executor_work_takes(f->executor, 40);
+    for (size_t i = 0; i < sizeof messages / sizeof messages[0]; i++) {
+        struct visit visit;
+        visit_begin(&visit, f);
+        assert_kafka_error(choose(&visit, "PLAIN"), ERROR_NONE);
+        int64_t begun_ms = executor_monotonic_ms(f->broker.executor);
+        assert_int_equal(say_only(&visit, messages[i]), ERROR_SASL_AUTHENTICATION_FAILED);
+        assert_int_equal(executor_monotonic_ms(f->broker.executor) - begun_ms, 100);
+        visit_end(&visit);
+    }
+}
+
+static void an_unknown_user_has_the_iterations_of_most_users(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct credential credential;
+    struct visit visit;
+    assert_int_equal(credential_make(SASL_SCRAM_SHA_256, slice_of("secret"), &credential),
+                     ERROR_NONE);
+    assert_int_equal(credential.iterations, 8192);
+    add_credential(f, "ann", &credential);
+    credential.iterations = 12345;
+    add_credential(f, "bob", &credential);
+    add_credential(f, "carl", &credential);
+    visit_begin(&visit, f);
+    assert_kafka_error(choose(&visit, "SCRAM-SHA-256"), ERROR_NONE);
+    struct slice challenge = say(&visit, slice_of("n,,n=eve,r=nonce"))->auth_bytes;
+    assert_non_null(memmem(challenge.data, challenge.size, ",i=12345", 8));
+    exchange_done(&visit.exchange);
+    visit_end(&visit);
 }
 
 /* A password in clear is not even asked for where others could read it. */
@@ -448,6 +493,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BROKER(who_knows_the_password_is_let_in),
         WITH_BROKER(plain_goes_by_the_same_passwords),
+        WITH_BROKER(a_refusal_takes_the_same_time_whatever_the_check_took),
+        WITH_BROKER(an_unknown_user_has_the_iterations_of_most_users),
         WITH_BROKER(plain_wants_encryption),
         WITH_BROKER(a_token_counts_until_it_ends),
         WITH_BROKER(a_bad_token_is_refused_in_two_steps),

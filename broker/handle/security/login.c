@@ -72,15 +72,48 @@ static enum error pretend(struct broker *broker, enum sasl_mechanism mechanism, 
                               ret_credential);
 }
 
+/* Boyer and Moore's majority vote, among the first users. */
+struct iterations_vote {
+    enum sasl_mechanism mechanism;
+    uint32_t voters, lead;
+    int32_t iterations;
+};
+
+static void iterations_count(void *context, struct slice name, const struct config_set *kept)
+{
+    enum { VOTERS_MAX = 15 };
+    struct iterations_vote *vote = context;
+    struct credential credential;
+    (void)name;
+    const char *text = vote->voters == VOTERS_MAX
+                           ? NULL
+                           : config_set_get(kept, sasl_mechanism_name(vote->mechanism));
+    if (text == NULL || !credential_parse(vote->mechanism, slice_of(text), &credential))
+        return;
+    vote->voters++;
+    if (vote->lead == 0)
+        vote->iterations = credential.iterations;
+    vote->lead = vote->iterations == credential.iterations ? vote->lead + 1 : vote->lead - 1;
+    secret_wipe(&credential, sizeof credential);
+}
+
+/* The pretended credential is made for known users too, so that both take the same time. SCRAM
+ * shows its iterations to anybody: they are those that most users have. */
 enum error login_credential(struct request *request, enum sasl_mechanism mechanism,
                             struct slice user, struct credential *ret_credential)
 {
-    const struct config_set *kept =
-        catalog_resource_config(request->broker->catalog, CATALOG_RESOURCE_USER, user);
-    const char *text = config_set_get(kept, sasl_mechanism_name(mechanism));
-    if (text != NULL && credential_parse(mechanism, slice_of(text), ret_credential))
-        return ERROR_NONE;
-    return pretend(request->broker, mechanism, user, ret_credential);
+    const struct catalog *catalog = request->broker->catalog;
+    struct credential known;
+    struct iterations_vote vote = {.mechanism = mechanism, .iterations = CREDENTIAL_ITERATIONS};
+    catalog_resource_each(catalog, CATALOG_RESOURCE_USER, iterations_count, &vote);
+    enum error error = pretend(request->broker, mechanism, user, ret_credential);
+    ret_credential->iterations = vote.iterations;
+    const char *text = config_set_get(catalog_resource_config(catalog, CATALOG_RESOURCE_USER, user),
+                                      sasl_mechanism_name(mechanism));
+    if (text != NULL && credential_parse(mechanism, slice_of(text), &known))
+        *ret_credential = known;
+    secret_wipe(&known, sizeof known);
+    return error;
 }
 
 enum error login_finish(struct request *request, struct slice user, int64_t lasts_ms)

@@ -7,7 +7,8 @@
  *   OAUTHBEARER  token -> signature and claims checked                   by the pool
  *                a refusal in JSON, which the client answers by a byte
  *
- * A refusal is told only after connection.failed.authentication.delay.ms. */
+ * A refusal is told connection.failed.authentication.delay.ms after the message came. The check is
+ * part of that time, so that its length says nothing about the user. */
 #include "base/memory.h"
 #include "handle/handlers.h"
 #include "handle/security/audit_request.h"
@@ -21,6 +22,7 @@
 /* One message of the client and what becomes of it. */
 struct attempt {
     struct request *request;
+    int64_t begun_ms;
     struct timer timer; /* Of a refusal. */
     struct work work;   /* Of PLAIN and OAUTHBEARER. */
     enum error error;
@@ -70,9 +72,11 @@ static void refuse_with(struct attempt *attempt, enum error error, struct slice 
     request->handler_state = attempt;
     request->cancel = refusal_cancel;
     attempt->timer.fire = refusal_due;
-    executor_timer_start(
-        request->broker->executor, &attempt->timer,
-        config_node_number(request->broker->config, "connection.failed.authentication.delay.ms"));
+    struct executor *executor = request->broker->executor;
+    int64_t left_ms =
+        attempt->begun_ms - executor_monotonic_ms(executor) +
+        config_node_number(request->broker->config, "connection.failed.authentication.delay.ms");
+    executor_timer_start(executor, &attempt->timer, left_ms > 0 ? left_ms : 0);
 }
 
 /* The client is told the same whether there is such a user or not. */
@@ -285,6 +289,7 @@ void handle_sasl_authenticate(struct request *request)
     response->auth_bytes = SLICE_EMPTY;
     response->error_message = SLICE_NULL;
     attempt->request = request;
+    attempt->begun_ms = executor_monotonic_ms(request->broker->executor);
     if (login == NULL || login->state == LOGIN_DONE) {
         response->error_code = error_to_kafka(ERROR_ILLEGAL_SASL_STATE);
         response->error_message =

@@ -9,7 +9,7 @@ enum error user_password_fill(struct alter_user_scram_credentials_request *body,
                               struct slice password)
 {
     struct credential credential = {.mechanism = mechanism,
-                                    .iterations = CREDENTIAL_ITERATIONS_MIN,
+                                    .iterations = CREDENTIAL_ITERATIONS,
                                     .salt_size = CREDENTIAL_SALT_BYTES};
     uint8_t salted[CREDENTIAL_HASH_BYTES_MAX];
     enum error error = random_letters(credential.salt, credential.salt_size);
