@@ -31,6 +31,8 @@ struct tls_session {
     bool ended;   /* No more comes; told once everything before is received. */
     bool drained; /* Of what was read from the socket no record is whole. */
     bool failed;
+    uint32_t records_sent; /* With the present key. */
+    uint32_t key_records_max;
 };
 
 /* The kernel may encrypt, but does not decrypt: before 6.14 it would end the connection of a client
@@ -49,6 +51,7 @@ struct tls_session *tls_session_new(struct tls_context *context, int descriptor)
         return NULL;
     session->context = context;
     session->descriptor = descriptor;
+    session->key_records_max = TLS_KEY_RECORDS_MAX;
     session->ssl = tls_context_session(context);
     if (session->ssl == NULL || !client_socket_set(session->ssl, descriptor)) {
         ERR_clear_error();
@@ -69,6 +72,7 @@ struct tls_session *tls_session_new_for_node(enum peer_side side,
     if (session == NULL)
         return NULL;
     session->descriptor = descriptor;
+    session->key_records_max = TLS_KEY_RECORDS_MAX;
     memcpy(session->secret, secret, PEER_SECRET_BYTES);
     session->context = certificates;
     session->proof = (struct token_proof){.is_wanted = certificates != NULL, .side = side};
@@ -274,6 +278,20 @@ bool tls_session_has_more(const struct tls_session *session)
            (!session->drained && SSL_has_pending(session->ssl) == 1);
 }
 
+void tls_session_limit_key(struct tls_session *session, uint32_t records)
+{
+    session->key_records_max = records;
+}
+
+/* OpenSSL never renews a key by itself. TLS 1.2 cannot. */
+static void record_count(struct tls_session *session)
+{
+    if (++session->records_sent >= session->key_records_max &&
+        SSL_version(session->ssl) == TLS1_3_VERSION &&
+        SSL_key_update(session->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1)
+        session->records_sent = 0;
+}
+
 ssize_t tls_session_send(struct tls_session *session, const void *bytes, size_t size)
 {
     /* OpenSSL would remember where the bytes are, and after a refusal send what is there by then,
@@ -284,8 +302,10 @@ ssize_t tls_session_send(struct tls_session *session, const void *bytes, size_t 
     size_t sent = 0;
     errors_forget();
     int result = SSL_write_ex(session->ssl, bytes, size, &sent);
-    if (result == 1)
+    if (result == 1) {
+        record_count(session);
         return (ssize_t)sent;
+    }
     ssize_t meaning = explain(session, result);
     if (meaning == 0)
         errno = EPIPE;

@@ -11,6 +11,10 @@
 
 enum { TLS_RECORD_BYTES = 16 * 1024, PRINCIPAL_BYTES_MAX = SUBJECT_BYTES_MAX + 8 };
 
+/* AES-GCM keeps its margin of safety for 2^24.5 records of one key (RFC 8446, 5.5): 360 GiB, which
+ * a link between nodes may carry in an hour. */
+enum { TLS_KEY_RECORDS_MAX = 1 << 23 };
+
 enum tls_handshake { TLS_HANDSHAKE_DONE, TLS_HANDSHAKE_READS, TLS_HANDSHAKE_WRITES, TLS_REFUSED };
 
 struct tls_session;
@@ -40,6 +44,9 @@ bool tls_session_has_more(const struct tls_session *session);
 
 /* At most a record. After EAGAIN the same bytes have to be sent again, and may be more. */
 ssize_t tls_session_send(struct tls_session *session, const void *bytes, size_t size);
+
+/* The sending key is renewed after so many records; TLS_KEY_RECORDS_MAX unless set. */
+void tls_session_limit_key(struct tls_session *session, uint32_t records);
 
 /* The kernel encrypts: ranges of files need not be read. */
 bool tls_session_sends_files(const struct tls_session *session);

@@ -201,7 +201,8 @@ static int threads_that_stay(void)
     return threads_count();
 }
 
-/* More than every buffer on the way holds, both ways; then one owner closes. */
+/* More than every buffer on the way holds, both ways, with many renewed keys; then one owner
+ * closes. */
 static void owners_read_what_the_other_writes(void **state)
 {
     (void)state;
@@ -210,6 +211,8 @@ static void owners_read_what_the_other_writes(void **state)
     struct ends ends = {0};
     int threads = threads_that_stay();
     assert_int_equal(ends_open(&ends, 7, 7), TLS_HANDSHAKE_DONE);
+    tls_session_limit_key(ends.asker, 3);
+    tls_session_limit_key(ends.answerer, 5);
     int owners[] = {tls_relay_start(ends.asker, ends.asking),
                     tls_relay_start(ends.answerer, ends.answering)};
     assert_true(owners[0] >= 0 && owners[1] >= 0);

@@ -151,6 +151,16 @@ static void what_is_not_tls_is_named(void **state)
     }
 }
 
+static void key_update_count(int writes, int version, int type, const void *bytes, size_t size,
+                             SSL *ssl, void *count)
+{
+    (void)version;
+    (void)ssl;
+    if (!writes && type == SSL3_RT_HANDSHAKE && size > 0 &&
+        *(const uint8_t *)bytes == SSL3_MT_KEY_UPDATE)
+        ++*(int *)count;
+}
+
 /* More than the sockets hold goes each way, in pieces of every size, and comes out as it went in.
  */
 static void bytes_come_as_they_were_sent(void **state)
@@ -165,6 +175,10 @@ static void bytes_come_as_they_were_sent(void **state)
     struct tls_session *session = tls_session_new(scene.context, scene.ours);
     assert_int_equal(shake(session, client, &reason), TLS_HANDSHAKE_DONE);
     (void)SSL_set_mode(client, SSL_MODE_ENABLE_PARTIAL_WRITE);
+    int updates = 0;
+    SSL_set_msg_callback(client, key_update_count);
+    (void)SSL_set_msg_callback_arg(client, &updates);
+    tls_session_limit_key(session, 10);
     for (size_t i = 0; i < BYTES; i++)
         from[i] = (uint8_t)(i * 7 + i / 253);
     size_t sent = 0, got = 0;
@@ -180,6 +194,7 @@ static void bytes_come_as_they_were_sent(void **state)
         got += read > 0 ? (size_t)read : 0;
     }
     assert_memory_equal(from, to, BYTES);
+    assert_int_equal(updates, BYTES / TLS_RECORD_BYTES / 10);
     sent = got = 0;
     while (got < BYTES) {
         int result = sent == BYTES ? 0 : SSL_write(client, from + sent, (int)(BYTES - sent));
