@@ -2,6 +2,8 @@
 /* Privileges dropped, and a read-only view of the system. */
 #include "daemon/confinement.h"
 
+#include "base/report.h"
+#include "daemon/call_filter.h"
 #include "daemon/settings.h"
 
 #include <errno.h>
@@ -139,5 +141,10 @@ enum error confine(const struct settings *settings, struct failure *failure)
     if (encrypts(settings))
         kernel_tls_load();
     enum error error = view_make(written + is_one, WRITTEN_MAX - is_one, failure);
-    return error == ERROR_NONE ? rights_drop(failure) : error;
+    if (error == ERROR_NONE)
+        error = rights_drop(failure);
+    int refusal = error == ERROR_NONE ? call_filter_load() : 0;
+    if (refusal != 0)
+        report(REPORT_NOTICE, "no_call_filter", "", "reason=\"seccomp: %s\"", strerror(refusal));
+    return error;
 }

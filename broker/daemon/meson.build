@@ -5,6 +5,7 @@ core_dep = declare_dependency(link_with: core_library, include_directories: root
 daemon_sources = files(
     'archive.c',
     'background.c',
+    'call_filter.c',
     'certificates.c',
     'cluster_settings.c',
     'confinement.c',
@@ -29,9 +30,9 @@ daemon_sources = files(
     'token_keys.c',
 )
 daemon_library = static_library('daemon', daemon_sources,
-    include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, fs_dep, uv, threads])
+    include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, fs_dep, seccomp, uv, threads])
 daemon_dep = declare_dependency(link_with: daemon_library, include_directories: root_include,
-    dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, fs_dep, uv, threads])
+    dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, fs_dep, seccomp, uv, threads])
 if is_variable('engine_dep')
     topicfs = executable('topicfs', 'main.c', install: true, pie: true,
         link_args: ['-Wl,-z,relro', '-Wl,-z,now'],

@@ -22,6 +22,8 @@ for process in "$NODE_PID" $(pgrep -P "$NODE_PID"); do
     [ ! -e /proc/self/coredump_filter ] ||
         check_equal 'and pipes no memory to a collector' 00000000 "$(cat "/proc/$process/coredump_filter")"
 done
+filters() { awk '$1 == "Seccomp_filters:" { print $2 }' "$@" | sort -u; }
+check_equal 'every thread has the filter of system calls' $(($(filters /proc/$$/status) + 1)) "$(filters "/proc/$NODE_PID"/task/*/status)"
 check 'other settings stay in the command line' grep -aq num.partitions=2 "/proc/$NODE_PID/cmdline"
 check_not 'neither reports nor files show a secret' grep -rqs sesame "$NODE_LOG" "$MOUNT"/{.brokers,.cluster,.config}
 stop_node
