@@ -20,7 +20,7 @@
 
 enum {
     LOOK_MS = 500,
-    LOOK_ALONE_MS = 30000,
+    LOOK_ALONE_MS = 5000,
     /* A quota and inodes cannot be asked about: the next write shows whether there is room. */
     REFUSED_REST_MS = 5000,
 };
@@ -153,6 +153,8 @@ static void look(struct timer *timer)
                   executor_wall_clock_ms(core->options.executor));
     if (storage_space(core->options.storage, &space) != ERROR_NONE)
         return;
+    disk_date(&core->broker.own_disk, space.total_bytes, space.free_bytes,
+              executor_wall_clock_ms(core->options.executor));
     tell(disk, level_of(core, &space), &space);
     if (alone || self == NULL || self->epoch != core->node_epoch)
         return;

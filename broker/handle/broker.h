@@ -8,6 +8,7 @@
 #include "base/latency.h"
 #include "base/shortage.h"
 #include "catalog/catalog.h"
+#include "handle/cluster/disk_level.h"
 #include "partition/partition.h"
 
 struct access;
@@ -92,6 +93,7 @@ struct broker {
     const char *certificate_listener; /* Whose certificate ends first; NULL: no listener has TLS. */
     int64_t certificate_ends_ms;
     struct shortage_watch shortages[SHORTAGE_KINDS];
+    struct disk_dated own_disk;
     /* For the answers to users who do not exist, where there is no token; made by the first. */
     uint8_t login_secret[32];
     bool login_secret_made;

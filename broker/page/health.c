@@ -57,24 +57,22 @@ static void add_replica_health(void *context, struct partition *partition)
 }
 
 static void add_disk(struct text *text, struct broker *broker, int32_t node_id,
-                     enum disk_level level, uint64_t total, uint64_t free)
+                     struct disk_dated disk, uint64_t total, uint64_t free)
 {
-    struct cluster_node_view view;
+    enum disk_level level = disk.level;
     char node[CLUSTER_NODE_NAME_BYTES] = "this node";
-    char when[TIME_TEXT_BYTES] = "";
+    char when[TIME_TEXT_BYTES];
     char free_text[16];
     char total_text[16];
     if (level == DISK_HAS_ROOM)
         return;
     if (node_id != broker->node_id)
         (void)cluster_node_name(broker->catalog, node_id, node);
-    if (broker->cluster_view != NULL && cluster_view_node(broker->cluster_view, node_id, &view) &&
-        view.disk == level)
-        (void)text_time(view.disk_since_ms, when);
-    text_add(text, "%s: %s has %s of %s free%s%s: %s\n",
+
+    text_add(text, "%s: %s has %s of %s free, since %s: %s\n",
              level == DISK_FULL ? "disk full" : "disk almost full", node,
              cluster_bytes_text(free, free_text), cluster_bytes_text(total, total_text),
-             when[0] != '\0' ? ", since " : "", when,
+             text_time(disk.since_ms, when),
              level == DISK_FULL ? "free space; writes resume automatically"
                                 : "delete topics, also in .trash, lower retention.ms or "
                                   "retention.bytes, or enlarge the disk before it is full");
@@ -98,7 +96,7 @@ static void add_stall(struct text *text, const struct broker *broker)
 static void add_shortages(struct text *text, struct broker *broker)
 {
     char when[TIME_TEXT_BYTES];
-    /* A node alone looks only twice a minute by itself. */
+    /* A node alone looks only every few seconds by itself. */
     shortage_look(broker->shortages, executor_monotonic_ms(broker->executor),
                   executor_wall_clock_ms(broker->executor));
     for (enum shortage_kind kind = 0; kind < SHORTAGE_KINDS; kind++) {
@@ -152,10 +150,11 @@ static void add_own_health(struct text *text, struct broker *broker, uint32_t pa
         text_add(text, "degraded: %u partition%s on this node cannot be opened: .errors says why\n",
                  own.replicas.offline, own.replicas.offline == 1 ? "" : "s");
     add_certificate(text, broker);
-    if (storage_space(broker->storage, &space) == ERROR_NONE)
-        add_disk(text, broker, broker->node_id,
-                 disk_level_of(space.total_bytes, space.free_bytes, DISK_HAS_ROOM),
-                 space.total_bytes, space.free_bytes);
+    if (storage_space(broker->storage, &space) != ERROR_NONE)
+        return;
+    disk_date(&broker->own_disk, space.total_bytes, space.free_bytes,
+              executor_wall_clock_ms(broker->executor));
+    add_disk(text, broker, broker->node_id, broker->own_disk, space.total_bytes, space.free_bytes);
 }
 
 /* ---- transactions that hang ---- */
@@ -216,8 +215,8 @@ static void add_node_health(void *context, const struct catalog_node *node)
             "for good: echo drain > .brokers/%d/.ctl, then echo remove\n",
             name, text_time(view.fenced_since_ms, when), node->id);
     else
-        add_disk(health->text, broker, node->id, view.disk, (uint64_t)view.report.disk_total_bytes,
-                 (uint64_t)view.report.disk_free_bytes);
+        add_disk(health->text, broker, node->id, (struct disk_dated){view.disk, view.disk_since_ms},
+                 (uint64_t)view.report.disk_total_bytes, (uint64_t)view.report.disk_free_bytes);
 }
 
 /* ---- partitions ---- */

@@ -47,6 +47,16 @@ void upkeep_files_close(struct partition *partition)
         "-n, LimitNOFILE=): until then files are closed and opened more often\"");
 }
 
+static void files_report_enough(struct partition *partition)
+{
+    struct partition_table *table = partition->table;
+    if (table->files_told_ms == 0 ||
+        executor_monotonic_ms(table->options.executor) < table->rests_again_ms + FILES_TOLD_MS)
+        return;
+    table->files_told_ms = 0;
+    partition_report(partition, REPORT_NOTICE, "files_scarce_over", "lost=nothing");
+}
+
 /* ---- checkpoints ---- */
 
 /* With durability `replicated` nothing else syncs: this bounds what a recovery has to read. */
@@ -55,6 +65,7 @@ static void checkpoint_one(void *context, struct partition *partition)
     (void)context;
     if (partition->log == NULL)
         return;
+    files_report_enough(partition);
     (void)partition_sync(partition);
     (void)partition_note_checkpoint(partition); /* Without memory: next time. */
 }
@@ -63,6 +74,7 @@ static void checkpoint_one(void *context, struct partition *partition)
 static void checkpoint_due(struct timer *timer)
 {
     struct partition_table *table = container_of(timer, struct partition_table, checkpoint_timer);
+
     partition_table_each(table, checkpoint_one, NULL);
     checkpoint_ask(table);
     executor_timer_start(table->options.executor, timer, table->options.checkpoint_interval_ms);

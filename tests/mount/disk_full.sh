@@ -13,6 +13,7 @@ mkdir "$MOUNT/orders" "$MOUNT/fill"
 append_line "$MOUNT/orders/0" before
 fill() { yes 'a line of a file that fills the disk' | head -c 64000000 >> "$MOUNT/fill/0"; }
 check_error 'writing until it is full' 'No space left on device' fill
+check '.health says so, and since when' grep -q '^disk full: this node has .* free, since 20[-0-9]*T' "$MOUNT/.health"
 
 # Half a megabyte fits nowhere any more.
 python3 - "$MOUNT/orders/0" << 'PYTHON'

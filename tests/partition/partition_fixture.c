@@ -17,7 +17,7 @@ static void reported(struct partition_reporter *reporter, int level, const char 
 {
     struct partition_fixture *f = container_of(reporter, struct partition_fixture, reporter);
     size_t used = strlen(f->reported);
-    if (level > REPORT_WARNING)
+    if (level > REPORT_WARNING && strstr(event, "_over") == NULL) /* The end of a warning. */
         return;
     (void)detail;
     (void)snprintf(f->reported + used, sizeof f->reported - used, "%s %s-%d;", event, topic,

@@ -96,6 +96,8 @@ static void scarce_files_are_closed(void **state)
     assert_true(log_files_open(second));
     assert_int_equal(fixture_append_one(f, first), 1);
     assert_string_equal(f->reported, "files_scarce orders-1;");
+    simulated_executor_run_for(f->events, 130000);
+    assert_non_null(strstr(f->reported, "files_scarce_over"));
 }
 
 int main(void)

@@ -22,3 +22,11 @@ enum disk_level disk_level_of(uint64_t total_bytes, uint64_t free_bytes, enum di
         return DISK_FULL;
     return free_bytes < almost ? DISK_ALMOST_FULL : DISK_HAS_ROOM;
 }
+
+void disk_date(struct disk_dated *dated, uint64_t total_bytes, uint64_t free_bytes,
+               int64_t wall_clock_ms)
+{
+    enum disk_level level = disk_level_of(total_bytes, free_bytes, DISK_HAS_ROOM);
+    if (level != dated->level)
+        *dated = (struct disk_dated){level, wall_clock_ms};
+}

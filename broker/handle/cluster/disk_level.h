@@ -12,4 +12,13 @@ enum disk_level { DISK_HAS_ROOM, DISK_ALMOST_FULL, DISK_FULL };
  * is what it counted as until now: it stays so until a bit more is free. */
 enum disk_level disk_level_of(uint64_t total_bytes, uint64_t free_bytes, enum disk_level before);
 
+/* A level, and when it was first seen. */
+struct disk_dated {
+    enum disk_level level;
+    int64_t since_ms; /* Wall clock. */
+};
+
+void disk_date(struct disk_dated *dated, uint64_t total_bytes, uint64_t free_bytes,
+               int64_t wall_clock_ms);
+
 #endif
