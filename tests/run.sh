@@ -207,6 +207,10 @@ start_fuzz_targets() {
 start_script() {
     local settings=()
     [ -x "tests/$1.sh" ] && is_wanted "$1" || return 0
+    if [[ $1 == */upgrade && -z ${TOPICFS_OLD:-} ]] && ! git cat-file -e "$(cat tests/released.commit)" 2> /dev/null; then
+        echo "$1 is left out: this checkout has no history to build the last release from"
+        return
+    fi
     # Each builds a copy of the tree below $logs: with relative paths the compiler's cache serves both.
     [[ $1 != sim/planted* ]] || settings=(CCACHE_BASEDIR="$logs" CCACHE_NOHASHDIR=1 CFLAGS=-g1)
     start_test "$1" env "${settings[@]}" "tests/$1.sh"

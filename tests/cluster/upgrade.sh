@@ -2,14 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # A cluster of an older release is upgraded node by node while producers and groups work: no record and no committed
 # offset is lost, the metadata level rises with the last node, and clients are told by listener from then on.
-# $TOPICFS_OLD is the older program: run by hand, `TOPICFS_OLD=... bash tests/cluster/upgrade.sh`, because a clone holds
-# no older program.
+# $TOPICFS_OLD may name another older program than the last release.
 limit_seconds=500
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/clients.sh"
 
-[ -x "${TOPICFS_OLD:-}" ] || skip_all "$TEST_NAME: TOPICFS_OLD names no older program"
+. "$(dirname "$0")/../released.sh"
 new=$TOPICFS
 clients_build
 cluster_open 3

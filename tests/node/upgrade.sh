@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The data directory of one node of an older release opens whole, after a clean stop and after kill -9.
-# $TOPICFS_OLD is the older program: run by hand, `TOPICFS_OLD=... bash tests/node/upgrade.sh`.
+# $TOPICFS_OLD may name another older program than the last release.
+limit_seconds=300
 . "$(dirname "$0")/../harness.sh"
 needs kcat
-[ -x "${TOPICFS_OLD:-}" ] || skip_all "$TEST_NAME: TOPICFS_OLD names no older program"
+. "$(dirname "$0")/../released.sh"
 
 seq -f 'line %06g of a log that fills several segments' 100000 > "$TEST_DIR/lines"
 for ending in stop_node kill_node; do

@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: Apache-2.0
+# Sets $TOPICFS_OLD to the program of the last release, built once from this repository's history. Source it after harness.sh.
+
+released_build() (
+    set -e
+    mkdir "$TEST_DIR/released"
+    git -C "$source_root" archive "$release" | tar -x -C "$TEST_DIR/released"
+    cd "$TEST_DIR/released"
+    meson setup build -Ddebug=false -Dwerror=false
+    ninja -C build broker/daemon/topicfs
+    cp build/broker/daemon/topicfs "$TOPICFS_OLD.part"
+    mv "$TOPICFS_OLD.part" "$TOPICFS_OLD"
+)
+
+if [ -z "${TOPICFS_OLD:-}" ]; then
+    release=$(cat "$source_root/tests/released.commit")
+    git -C "$source_root" cat-file -e "$release" 2> /dev/null || skip_all "$TEST_NAME: this checkout lacks the history back to $release"
+    TOPICFS_OLD=${XDG_CACHE_HOME:-$HOME/.cache}/topicfs-tests/topicfs-$release
+    mkdir -p "${TOPICFS_OLD%/*}"
+    {
+        flock 9
+        "$TOPICFS_OLD" --help > /dev/null 2>&1 || released_build > "$TEST_DIR/released.log" 2>&1
+    } 9> "$TOPICFS_OLD.lock"
+    [ -x "$TOPICFS_OLD" ] || { tail -n 20 "$TEST_DIR/released.log"; fail "the release $release builds"; finish; }
+fi
