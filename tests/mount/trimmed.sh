@@ -70,12 +70,16 @@ check_equal 'positions of an open file stay' 0 $?
 # Positions that a program remembers over a restart of the node.
 check 'retention removes what they asked for' wait_for 5 trims sixth
 before=$(number)
+ship() { python3 "$source_root/tests/programs/ship.py" orders/0 "$TEST_DIR/registry" 2>&1; }
+check_equal 'a log shipper gets the record' sixth "$(ship)"
 cd / || exit 1
 stop_node
 start_node log.retention.check.interval.ms=100
 cd "$MOUNT" || exit 1
 check_equal 'after a restart the number is the same when positions are' "$before" "$(number)"
+check_equal 'the shipper sends nothing twice' '' "$(ship)"
 check 'another record goes' turn seventh
+check_equal 'the shipper gets the new record whole' seventh "$(ship)"
 check_not 'and new when they are not' [ "$(number)" = "$before" ]
 check_equal 'nothing was lost' seventh "$(cat orders/0)"
 cd / || exit 1

@@ -114,6 +114,11 @@ ship_by_logtail() {
     logtail -f 0 -o "$STATE/offset"
 }
 
+ship_by_inode() {
+    service_begin
+    python3 "$PROGRAMS/ship.py" 0 "$STATE/registry"
+}
+
 as_postgres() {
     (cd / && setpriv --reuid=postgres --regid=postgres --clear-groups "$postgres/$@")
 }
@@ -147,7 +152,7 @@ rotate_log() {
     logrotate -f -s "$SERVICE/state" "$SERVICE/conf"
 }
 export -f service_begin during_service fetch with_nginx with_python_server with_rsyslog say shipped \
-    ship_by_logtail as_postgres with_postgres rotate_log
+    ship_by_inode ship_by_logtail as_postgres with_postgres rotate_log
 
 make_topics
 run_table services.table

@@ -273,6 +273,55 @@ static void a_leader_that_went_is_replaced_and_catches_up(void **state)
     cluster_stop(cluster);
 }
 
+/* Reliability 68. A member sends the messages of a leader and of a candidate of a past term. */
+static void messages_of_an_old_term_change_nothing(void **state)
+{
+    (void)state;
+    struct cluster *cluster = cluster_start();
+    int first = wait_leader(cluster);
+    int64_t old_index = commit_some(cluster, 3);
+    raft_term old_term = engine_state(cluster->members[first].engine).term;
+    member_down(cluster, first);
+    int64_t index = commit_some(cluster, 3);
+    member_up(cluster, first);
+    wait_equal(cluster, index);
+    int leader = wait_leader(cluster);
+    struct carrier *carrier = transport_carrier(cluster->members[leader].transport);
+    uint64_t nothing = 0;
+    /* Accepted, it would replace an entry that the new leader has committed. */
+    struct raft_entry entry = {
+        .term = old_term, .type = RAFT_BARRIER, .buf = {&nothing, sizeof nothing}};
+    struct raft_message messages[] = {
+        {.type = RAFT_APPEND_ENTRIES,
+         .append_entries = {.term = old_term,
+                            .prev_log_index = (raft_index)old_index,
+                            .prev_log_term = old_term,
+                            .leader_commit = (raft_index)index + 100,
+                            .entries = &entry,
+                            .n_entries = 1}},
+        {.type = RAFT_REQUEST_VOTE,
+         .request_vote = {.version = 2,
+                          .term = old_term,
+                          .candidate_id = (raft_id)first + 1,
+                          .disrupt_leader = true}},
+    };
+    for (int i = 0; i < 4; i++) {
+        struct letter *letter;
+        int to = (leader + 1 + i / 2) % NODES;
+        messages[i % 2].server_id = (raft_id)to + 1;
+        messages[i % 2].server_address = cluster->members[to].address;
+        assert_int_equal(letter_new(&messages[i % 2], &letter), ERROR_NONE);
+        carrier->send(carrier, letter);
+    }
+    wait_equal(cluster, commit_some(cluster, 3)); /* On the same connections, behind them. */
+    for (int i = 0; i < NODES; i++) {
+        assert_true(engine_state(cluster->members[i].engine).term > old_term);
+        assert_int_equal(catalog_hash(cluster->members[i].catalog),
+                         catalog_hash(cluster->members[leader].catalog));
+    }
+    cluster_stop(cluster);
+}
+
 static void refreshed(struct engine_change *change)
 {
     change->link.next = NULL; /* The engine's own until now. */
@@ -440,6 +489,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(three_nodes_elect_and_replicate),
         cmocka_unit_test(a_leader_that_went_is_replaced_and_catches_up),
+        cmocka_unit_test(messages_of_an_old_term_change_nothing),
         cmocka_unit_test(a_member_whose_image_differs_takes_the_leaders),
         cmocka_unit_test(a_node_without_the_token_takes_no_part),
         cmocka_unit_test(closing_in_the_middle_of_connecting_leaves_nothing),
