@@ -52,6 +52,7 @@ TESTED_ELSEWHERE = {
     "broker/secure/https.c": TOKENS,
     "broker/secure/jaas.c": "by its users: tests/secure/plain_test.c",
     "broker/secure/tls_context.c": TLS,
+    "broker/secure/tls_gather.c": TLS,
     "broker/secure/tls_names.c": "openssl s_client asks for them: tests/hostile/tls.sh",
     "broker/secure/tls_nodes.c": "through what relays carry: tests/secure/tls_relay_test.c",
     "broker/secure/tls_store.c": TLS,

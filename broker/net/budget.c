@@ -3,6 +3,7 @@
 #include "net/budget.h"
 
 #include "base/report.h"
+#include "secure/tls_session.h"
 
 #include <malloc.h>
 
@@ -18,6 +19,7 @@ static size_t held_by(const struct connection *connection)
     if (!connection->is_client)
         return 0;
     return (connection->partial == NULL ? 0 : connection->partial->capacity) +
+           (connection->tls == NULL ? 0 : tls_session_unsent_bytes(connection->tls)) +
            connection->open_bytes + connection->answer_bytes +
            connection->exchange_count * sizeof(struct exchange);
 }

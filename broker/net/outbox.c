@@ -228,9 +228,12 @@ static enum error send_encrypted(struct connection *connection, const struct chu
 {
     size_t size = copy_records(connection);
     enum error error = ERROR_NONE;
+    /* Many clients that stop reading are to hold one record each. */
+    bool is_crowded = connection->is_client &&
+                      atomic_load(&connection->loop->net->client_count) >= NET_CLIENTS_FEW;
     for (size_t at = 0; at < size;) {
-        ssize_t result =
-            tls_session_send(connection->tls, connection->loop->scratch + at, size - at);
+        size_t part = is_crowded && size - at > TLS_RECORD_BYTES ? TLS_RECORD_BYTES : size - at;
+        ssize_t result = tls_session_send(connection->tls, connection->loop->scratch + at, part);
         if (!took(connection, result, &error))
             break;
         at += (size_t)result;
@@ -248,7 +251,7 @@ static enum error send_encrypted(struct connection *connection, const struct chu
     return error;
 }
 
-/* OpenSSL writes each record by itself. Corked, the socket joins them to full packets. */
+/* Corked, the socket joins the records of several calls to full packets. */
 static void cork(const struct connection *connection, int on)
 {
     (void)setsockopt(connection->descriptor, IPPROTO_TCP, TCP_CORK, &on, sizeof on);

@@ -15,6 +15,7 @@ secure_library = static_library('secure', files(
     'principal_rules.c',
     'scram.c',
     'tls_context.c',
+    'tls_gather.c',
     'tls_names.c',
     'tls_nodes.c',
     'tls_relay.c',

@@ -3,6 +3,7 @@
 #include "secure/tls_session.h"
 
 #include "base/memory.h"
+#include "secure/tls_gather.h"
 #include "secure/tls_store.h"
 
 #include <errno.h>
@@ -33,6 +34,8 @@ struct tls_session {
     bool failed;
     uint32_t records_sent; /* With the present key. */
     uint32_t key_records_max;
+    struct tls_gather gather;
+    size_t gathered_bytes; /* Of the caller: encrypted, and not yet reported as sent. */
 };
 
 /* The kernel may encrypt, but does not decrypt: before 6.14 it would end the connection of a client
@@ -102,6 +105,7 @@ void tls_session_free(struct tls_session *session)
         ERR_clear_error();
     }
     SSL_free(session->ssl);
+    tls_gather_done(&session->gather);
     OPENSSL_cleanse(session->secret, sizeof session->secret);
     memory_free(session);
 }
@@ -292,6 +296,32 @@ static void record_count(struct tls_session *session)
         session->records_sent = 0;
 }
 
+static ssize_t record_send(struct tls_session *session, const uint8_t *bytes, size_t size)
+{
+    size_t sent = 0;
+    int result = SSL_write_ex(session->ssl, bytes, size, &sent);
+    if (result == 1) {
+        record_count(session);
+        return (ssize_t)sent;
+    }
+    if (explain(session, result) == 0)
+        errno = EPIPE;
+    return -1;
+}
+
+/* False: the session has failed. */
+static bool records_gather(struct tls_session *session, const uint8_t *bytes, size_t size)
+{
+    while (session->gathered_bytes < size) {
+        ssize_t taken =
+            record_send(session, bytes + session->gathered_bytes, size - session->gathered_bytes);
+        if (taken < 0)
+            return errno == EAGAIN;
+        session->gathered_bytes += (size_t)taken;
+    }
+    return true;
+}
+
 ssize_t tls_session_send(struct tls_session *session, const void *bytes, size_t size)
 {
     /* OpenSSL would remember where the bytes are, and after a refusal send what is there by then,
@@ -299,17 +329,21 @@ ssize_t tls_session_send(struct tls_session *session, const void *bytes, size_t 
      * some that the kernel does not get. */
     if (tls_session_sends_files(session))
         return send(session->descriptor, bytes, size, MSG_NOSIGNAL);
-    size_t sent = 0;
     errors_forget();
-    int result = SSL_write_ex(session->ssl, bytes, size, &sent);
-    if (result == 1) {
-        record_count(session);
-        return (ssize_t)sent;
-    }
-    ssize_t meaning = explain(session, result);
-    if (meaning == 0)
-        errno = EPIPE;
-    return -1;
+    bool begins = session->gathered_bytes == 0 && session->gather.bytes == NULL &&
+                  size > TLS_RECORD_BYTES && tls_gather_begin(&session->gather, session->ssl, size);
+    if ((begins && !records_gather(session, bytes, size)) || !tls_gather_send(&session->gather))
+        return -1;
+    if (session->gathered_bytes == 0)
+        return record_send(session, bytes, size);
+    size_t sent = size < session->gathered_bytes ? size : session->gathered_bytes;
+    session->gathered_bytes -= sent;
+    return (ssize_t)sent;
+}
+
+size_t tls_session_unsent_bytes(const struct tls_session *session)
+{
+    return session->gather.capacity;
 }
 
 bool tls_session_sends_files(const struct tls_session *session)

@@ -42,8 +42,12 @@ ssize_t tls_session_receive(struct tls_session *session, void *to, size_t size);
 /* There is more to receive that the socket does not tell of. */
 bool tls_session_has_more(const struct tls_session *session);
 
-/* At most a record. After EAGAIN the same bytes have to be sent again, and may be more. */
+/* After EAGAIN the same bytes have to be sent again, and may be more. Until then the session keeps
+ * them all, encrypted. */
 ssize_t tls_session_send(struct tls_session *session, const void *bytes, size_t size);
+
+/* The memory that it keeps so, beyond one record. */
+size_t tls_session_unsent_bytes(const struct tls_session *session);
 
 /* The sending key is renewed after so many records; TLS_KEY_RECORDS_MAX unless set. */
 void tls_session_limit_key(struct tls_session *session, uint32_t records);

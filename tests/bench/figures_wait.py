@@ -2,6 +2,7 @@
 """Figures of waiting: for the monitor, for a busy disk, for stable storage, and for a node that was
 killed."""
 
+import atexit
 import os
 import pathlib
 import statistics
@@ -16,8 +17,10 @@ BUSY_GIB = 12
 
 
 def watched(bench: typing.Any) -> pathlib.Path:
-    """Where the node's table of holds is; it lies outside its folder, which is cleared."""
-    return bench.folder / "holds"
+    """Where the node's table of holds is; in memory: on the busy disk a store into it would wait."""
+    path = pathlib.Path(f"/dev/shm/topicfs-holds-{bench.run_id}")
+    atexit.register(path.unlink, missing_ok=True)
+    return path
 
 
 def hold_microseconds(bench: typing.Any, shape: dict[str, typing.Any]) -> float:

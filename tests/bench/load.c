@@ -271,6 +271,7 @@ static void open_connections(struct load *load)
         connection->index = i;
         connection->stream = stream_open(
             load_connect(&load->wish->places[i % load->wish->place_count]), load->wish->has_tls);
+        stream_read_ahead(&connection->stream);
         connection->due_ns = memory_of(load->wish->in_flight * sizeof *connection->due_ns);
         struct epoll_event event = {.events = EPOLLIN, .data.ptr = connection};
         if (epoll_ctl(load->epoll, EPOLL_CTL_ADD, connection->stream.socket, &event) != 0)

@@ -43,6 +43,17 @@ struct stream stream_open(int socket, bool has_tls)
     return stream;
 }
 
+void stream_read_ahead(const struct stream *stream)
+{
+    enum { AHEAD_BYTES = 120 << 10 };
+    if (stream->tls == NULL)
+        return;
+    BIO *ahead = BIO_new(BIO_f_buffer());
+    if (ahead == NULL || BIO_set_read_buffer_size(ahead, AHEAD_BYTES) != 1)
+        fail("make a buffer");
+    SSL_set0_rbio(stream->tls, BIO_push(ahead, BIO_new_socket(stream->socket, BIO_NOCLOSE)));
+}
+
 /* What a call of OpenSSL that moved nothing means. */
 static ssize_t explain(const struct stream *stream, int result)
 {
@@ -77,7 +88,8 @@ ssize_t stream_receive(const struct stream *stream, void *to, size_t size)
 
 bool stream_has_more(const struct stream *stream)
 {
-    return stream->tls != NULL && SSL_pending(stream->tls) > 0;
+    return stream->tls != NULL &&
+           (SSL_pending(stream->tls) > 0 || BIO_pending(SSL_get_rbio(stream->tls)) > 0);
 }
 
 void stream_close(struct stream *stream)

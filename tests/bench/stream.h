@@ -25,6 +25,10 @@ ssize_t stream_receive(const struct stream *stream, void *to, size_t size);
 /* Something was read from the socket and not taken yet: no event will tell of it. */
 bool stream_has_more(const struct stream *stream);
 
+/* Many records a read, as in clear. With two reads and a wait for each, the driver sets the pace.
+ */
+void stream_read_ahead(const struct stream *stream);
+
 void stream_close(struct stream *stream);
 
 #endif

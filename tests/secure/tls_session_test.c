@@ -183,7 +183,9 @@ static void bytes_come_as_they_were_sent(void **state)
         from[i] = (uint8_t)(i * 7 + i / 253);
     size_t sent = 0, got = 0;
     while (got < BYTES) {
-        size_t part = BYTES - sent < TLS_RECORD_BYTES ? BYTES - sent : TLS_RECORD_BYTES;
+        size_t most =
+            TLS_RECORD_BYTES * (1 + sent / TLS_RECORD_BYTES * 7 % 11); /* Gathered, or alone. */
+        size_t part = BYTES - sent < most ? BYTES - sent : most;
         ssize_t result = part == 0 ? 0 : tls_session_send(session, from + sent, part);
         assert_true(result >= 0 || errno == EAGAIN);
         sent += result > 0 ? (size_t)result : 0;
