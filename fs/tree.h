@@ -22,9 +22,10 @@ struct tree {
     struct mount_options options;
     struct inode_table inodes;
     struct inode *root;
-    struct list parked;       /* struct op. */
-    struct list open_files;   /* struct open_file. */
-    struct list transactions; /* struct tx: open files, and aborts under way. */
+    atomic_uint replies_deferred; /* Not sent yet: they need the session and their open files. */
+    struct list parked;           /* struct op. */
+    struct list open_files;       /* struct open_file. */
+    struct list transactions;     /* struct tx: open files, and aborts under way. */
     uint32_t open_file_count;
     uint32_t open_files_max; /* topicfs.mount.open.files.max. */
     struct list file_owners; /* struct file_owner. */

@@ -46,7 +46,8 @@ struct monitor {
 
     pthread_mutex_t inside;
     atomic_uintptr_t owner;   /* Marks the thread that is inside, 0 when none is. */
-    struct list tasks;        /* Guarded by inside, like the next three. */
+    struct list tasks;        /* Guarded by inside, as is all up to `pool`. */
+    struct list deferred;     /* Tasks for after this stay. */
     int wakes_owed;           /* Work submitted during this stay: threads to wake after it. */
     struct list writes;       /* Of executor_write, submitted during this stay. */
     struct list write_rounds; /* Under way, oldest first. */
@@ -108,9 +109,9 @@ void monitor_enter(struct monitor *monitor)
     atomic_store_explicit(&monitor->owner, this_thread(), memory_order_relaxed);
 }
 
-static void run_tasks(struct monitor *monitor)
+static void run_each(struct list *tasks)
 {
-    for (struct list *link; (link = list_take(&monitor->tasks)) != NULL;) {
+    for (struct list *link; (link = list_take(tasks)) != NULL;) {
         struct task *task = container_of(link, struct task, link);
         task->run(task);
     }
@@ -121,11 +122,20 @@ static void run_tasks(struct monitor *monitor)
 static void unlock_and_wake(struct monitor *monitor, int takers)
 {
     int wakes = monitor->wakes_owed - takers;
+    struct list deferred;
+    list_move(&monitor->deferred, &deferred);
     monitor->wakes_owed = 0;
     atomic_store_explicit(&monitor->owner, 0, memory_order_relaxed);
     unlock(&monitor->inside);
     for (; wakes > 0; wakes--)
         (void)pthread_cond_signal(&monitor->work_added);
+    run_each(&deferred);
+}
+
+void monitor_defer(struct monitor *monitor, struct task *task)
+{
+    ASSERT(monitor_is_inside(monitor));
+    list_push(&monitor->deferred, &task->link);
 }
 
 /* ---- writes ---- */
@@ -180,7 +190,7 @@ static void writes_run(struct monitor *monitor, int64_t now_ns)
 static void leave(struct monitor *monitor, int takers)
 {
     ASSERT(monitor_is_inside(monitor));
-    run_tasks(monitor);
+    run_each(&monitor->tasks);
     for (int rounds = 0; !list_empty(&monitor->writes); rounds++) {
         int64_t now_ns = monitor_monotonic_ns(&monitor->base);
         if (monitor->timer_thread == this_thread() || rounds == WRITE_ROUNDS_MAX ||
@@ -189,7 +199,7 @@ static void leave(struct monitor *monitor, int takers)
             break;
         }
         writes_run(monitor, now_ns);
-        run_tasks(monitor);
+        run_each(&monitor->tasks);
     }
     unlock_and_wake(monitor, takers);
 }
@@ -258,7 +268,7 @@ static void monitor_timer_stop(struct executor *executor, struct timer *timer)
 /* Notes that the control loop comes when the earliest is due, and says when that is; -1: never. */
 static int64_t timeout_tell(struct monitor *monitor)
 {
-    run_tasks(monitor); /* They may start or stop timers. */
+    run_each(&monitor->tasks); /* They may start or stop timers. */
     const struct timer *earliest = monitor->timers.root;
     monitor->told_ms = earliest == NULL ? INT64_MAX : earliest->due_ms;
     if (earliest == NULL)
@@ -286,7 +296,7 @@ static void fire_due(struct monitor *monitor)
             break;
         timer_heap_stop(&monitor->timers, timer);
         timer->fire(timer);
-        run_tasks(monitor);
+        run_each(&monitor->tasks);
     }
 }
 
@@ -455,6 +465,7 @@ enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t del
     monitor->threads_max = work_threads;
     monitor->told_ms = INT64_MAX;
     list_init(&monitor->tasks);
+    list_init(&monitor->deferred);
     list_init(&monitor->pending);
     list_init(&monitor->writes);
     list_init(&monitor->write_rounds);

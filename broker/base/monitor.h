@@ -30,7 +30,12 @@ struct executor *monitor_executor(struct monitor *monitor);
 void monitor_enter(struct monitor *monitor);
 void monitor_leave(struct monitor *monitor);
 
-/* Whether this thread is. */
+/* From inside: this thread runs the task as soon as it is outside. For calls that wake another
+ * thread, which may take this one's processor at once. The task neither waits nor enters the
+ * monitor. */
+void monitor_defer(struct monitor *monitor, struct task *task);
+
+/* Whether this thread is inside. */
 bool monitor_is_inside(struct monitor *monitor);
 
 /* Milliseconds until the earliest timer; 0 when due, -1 when there is none. Enters by itself. */

@@ -18,8 +18,9 @@ struct io_loop;
 enum exchange_state { EXCHANGE_WAITING, EXCHANGE_STARTED, EXCHANGE_ANSWERED };
 
 struct exchange {
-    struct list link; /* In the connection's queue. */
-    struct list step; /* In one list of the loop: to start, or done. */
+    struct list link;    /* In the connection's queue. */
+    struct list step;    /* In one list of the loop: to start, or done. */
+    struct task posting; /* Done on another thread: takes it to the mailbox. */
     struct io_loop *loop;
     struct connection *connection;
     enum exchange_state state;

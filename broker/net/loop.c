@@ -146,16 +146,24 @@ void loop_post_wake(struct io_loop *loop)
     (void)pthread_mutex_unlock(&loop->mutex);
 }
 
+static void exchange_post(struct task *task)
+{
+    struct exchange *exchange = container_of(task, struct exchange, posting);
+    struct io_loop *loop = exchange->loop;
+    (void)pthread_mutex_lock(&loop->mutex);
+    list_push(&loop->posted, &exchange->step);
+    mailbox_signal(loop);
+    (void)pthread_mutex_unlock(&loop->mutex);
+}
+
 void loop_exchange_done(struct io_loop *loop, struct exchange *exchange)
 {
     if (pthread_equal(pthread_self(), loop->self)) {
         list_push(&loop->done, &exchange->step);
         return;
     }
-    (void)pthread_mutex_lock(&loop->mutex);
-    list_push(&loop->posted, &exchange->step);
-    mailbox_signal(loop);
-    (void)pthread_mutex_unlock(&loop->mutex);
+    exchange->posting.run = exchange_post;
+    monitor_defer(loop->net->monitor, &exchange->posting);
 }
 
 /* ---- settling ---- */

@@ -296,6 +296,7 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
     }
     op_begin(&read->op, tree, request, reader->file->inode, "read");
     read->op.reply = read_reply;
+    read->op.replies_outside = true;
     read->op.cancel = read_cancel;
     read->op.release = read_release;
     read->op.is_interruptible = reader->follows;

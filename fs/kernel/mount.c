@@ -25,6 +25,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <time.h>
 #include <unistd.h>
@@ -416,7 +417,7 @@ static void store_tails(struct mount *mount)
 static bool waits_left(struct tree *tree)
 {
     monitor_enter(tree->monitor);
-    bool left = !list_empty(&tree->parked);
+    bool left = !list_empty(&tree->parked) || atomic_load(&tree->replies_deferred) > 0;
     monitor_leave(tree->monitor);
     return left;
 }
@@ -458,6 +459,8 @@ static void mount_end(struct mount *mount, bool leaves)
     monitor_enter(tree->monitor);
     op_cancel_all(tree);
     monitor_leave(tree->monitor); /* What was cancelled ends: it still looks at its open file. */
+    while (atomic_load(&tree->replies_deferred) > 0)
+        (void)sched_yield();
     monitor_enter(tree->monitor);
     ASSERT(list_empty(&tree->parked));
     while (!list_empty(&tree->open_files))

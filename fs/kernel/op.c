@@ -151,14 +151,28 @@ void op_complete(struct op *op, enum error error, const char *reason)
         op_answer(op);
 }
 
+static void reply_deferred(struct task *task)
+{
+    struct op *op = container_of(task, struct op, replying);
+    (void)op->reply(op);
+    atomic_fetch_sub(&op->tree->replies_deferred, 1);
+    op_unref(op);
+}
+
 void op_answer(struct op *op)
 {
     inode_unref(&op->tree->inodes, op->inode, 1);
-    if (atomic_fetch_or(&op->state, OP_COMPLETE) & OP_LEFT) {
-        op->inside = true;
-        (void)op->reply(op);
-        op_unref(op);
+    if (!(atomic_fetch_or(&op->state, OP_COMPLETE) & OP_LEFT))
+        return;
+    if (op->replies_outside) {
+        atomic_fetch_add(&op->tree->replies_deferred, 1);
+        op->replying.run = reply_deferred;
+        monitor_defer(op->tree->monitor, &op->replying);
+        return;
     }
+    op->inside = true;
+    (void)op->reply(op);
+    op_unref(op);
 }
 
 /* Looked at inside the monitor, which costs some microseconds: the threads for work that blocks may

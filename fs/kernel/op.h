@@ -44,9 +44,11 @@ struct op {
     bool is_interruptible;        /* Any signal ends it, as it does a read of a pipe. */
     bool complete;                /* Inside the monitor. */
     bool inside;                  /* `reply` is being called inside the monitor. */
-    struct timer interrupt;       /* Runs when a signal came that is no reason to end. */
-    atomic_uint state;            /* OP_COMPLETE, OP_LEFT. */
-    atomic_uint references;       /* The answer's and that of whatever is still under way. */
+    bool replies_outside;         /* Its `reply` needs no monitor, so it is deferred. */
+    struct task replying;
+    struct timer interrupt; /* Runs when a signal came that is no reason to end. */
+    atomic_uint state;      /* OP_COMPLETE, OP_LEFT. */
+    atomic_uint references; /* The answer's and that of whatever is still under way. */
     enum error error;
     int64_t started_ns;
     /* Answers the kernel from op->error and the results; called once, on any thread, inside the

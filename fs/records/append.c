@@ -218,6 +218,7 @@ static struct append_op *append_op_new(struct tree *tree, struct fuse_req *fuse,
     op->op.caller = file->caller;
     op->op.sized = op->op.inode;
     op->op.reply = reply;
+    op->op.replies_outside = fuse != NULL;
     op->op.cancel = append_cancel;
     op->op.release = append_release;
     op->grace.fire = append_grace_over;

@@ -387,6 +387,7 @@ static void read_start(struct read_op *read, struct tree *tree, struct fuse_req 
     op_begin(&read->op, tree, fuse, file->inode, read->rewrite == NULL ? "read" : "write");
     read->op.caller = file->caller;
     read->op.reply = read_reply;
+    read->op.replies_outside = true;
     read->op.cancel = read_cancel;
     read->op.release = read_release;
     read->file = file;

@@ -553,6 +553,26 @@ static void the_sleep_of_the_machine_counts(void **state)
     assert_int_equal(timeout_ms, 0);
 }
 
+static int deferred_runs;
+
+static void deferred_run(struct task *task)
+{
+    (void)task;
+    assert_false(monitor_is_inside(monitor));
+    deferred_runs++;
+}
+
+static void a_deferred_task_runs_outside(void **state)
+{
+    (void)state;
+    struct task task = {.run = deferred_run};
+    monitor_enter(monitor);
+    monitor_defer(monitor, &task);
+    assert_int_equal(deferred_runs, 0);
+    monitor_leave(monitor);
+    assert_int_equal(deferred_runs, 1);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -560,6 +580,7 @@ int main(void)
         CASE(threads_are_inside_one_at_a_time),
         CASE(tasks_run_in_order_when_the_poster_leaves),
         CASE(timers_fire_in_order_once_due),
+        CASE(a_deferred_task_runs_outside),
         CASE(a_timer_that_restarts_at_once_waits_for_the_next_run),
         CASE(serving_fires_what_is_due_and_asks_for_the_next),
         CASE(wake_comes_when_the_earliest_timer_moves_forward),

@@ -36,6 +36,11 @@ void monitor_leave(struct monitor *monitor)
     monitor->inside = false;
 }
 
+void monitor_defer(struct monitor *monitor, struct task *task)
+{
+    executor_post(monitor_executor(monitor), task);
+}
+
 /* ---- libfuse: answers are kept ---- */
 
 static int answered(struct fuse_req *request)
