@@ -482,6 +482,8 @@ static void fill_cache(struct partition_source *from, struct open_file *file, ui
     size_t wanted;
     const struct text_reader *reader = &file->reader;
     uint64_t next = reader->sequential ? reader->next_position : 0;
+    if (text_trail_has(&reader->trail, position))
+        next = position; /* The reader goes straight on. */
     if (text_cache_wanted(&file->cache, from->source.pool, position, size, next, &begin, &wanted) &&
         !from->is_elsewhere)
         partition_source_fill(from, file, begin, wanted);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Text around the place where an open file was read last, for programs that do not read straight
- * on: `tail -n` and `less` walk back in steps of 8 KiB, a shell's `read` goes back to the line end.
+ * on: `tail -n` and `less` walk back in steps of 8 KiB.
  * To find a place among the records costs a look-up and a scan; here it costs one for a whole
  * block.
  *

@@ -35,7 +35,7 @@ void text_trail_add(struct text_trail *trail, uint64_t position, const uint8_t *
 
 size_t text_trail_copy(const struct text_trail *trail, uint64_t position, uint8_t *out, size_t size)
 {
-    if (position < trail->begin || position >= trail->end)
+    if (!text_trail_has(trail, position))
         return 0;
     if (size > trail->end - position)
         size = (size_t)(trail->end - position);

@@ -5,6 +5,7 @@
 #ifndef FS_TEXT_TRAIL_H
 #define FS_TEXT_TRAIL_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -17,6 +18,11 @@ struct text_trail {
 
 /* Bytes that do not follow the last ones replace them. Without memory nothing is kept. */
 void text_trail_add(struct text_trail *trail, uint64_t position, const uint8_t *bytes, size_t size);
+
+static inline bool text_trail_has(const struct text_trail *trail, uint64_t position)
+{
+    return position >= trail->begin && position < trail->end;
+}
 
 /* Copies what is kept of the `size` bytes at `position`; gives how many. */
 size_t text_trail_copy(const struct text_trail *trail, uint64_t position, uint8_t *out,

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Several readers of one file while retention or compaction removes records: overtaken.py MOUNT VIEW HOW SEED.
+"""Several readers of one file while retention or compaction removes records: overtaken.py TOPIC VIEW HOW SEED.
 
 Each reader gets whole lines, once and in order, and every record that is left. It may step back as a shell's
 `read` does, or look at the end as `tail` does."""
@@ -21,7 +21,6 @@ class Topic:
     def __init__(self, path: Path, view: str, compacts: bool, chance: random.Random) -> None:
         self.path, self.view, self.compacts, self.chance = path, view, compacts, chance
         self.written = 0
-        path.mkdir()
         self.set('segment.ms', '1')
         self.set('min.cleanable.dirty.ratio', '0')
 
@@ -78,9 +77,9 @@ class Reader:
         assert os.pread(self.descriptor, 1, size) == b'', 'bytes behind the size'
 
 
-def main(mount: str, view: str, how: str, seed: str) -> None:
+def main(path: str, view: str, how: str, seed: str) -> None:
     chance = random.Random(int(seed))
-    topic = Topic(Path(mount, f'{how}{view}{seed}'), view, how == 'compaction', chance)
+    topic = Topic(Path(path), view, how == 'compaction', chance)
     topic.append(100)
     readers = [Reader(topic) for _ in range(3)]
     tail = Reader(topic)

@@ -9,7 +9,8 @@ start_node log.retention.check.interval.ms=20 log.cleaner.backoff.ms=20
 for view in . .kv .json; do
     for how in retention compaction; do
         for seed in $(seq "${SEEDS:-2}"); do
-            check "$view/0 under $how, seed $seed" python3 "$source_root/tests/mount/overtaken.py" "$MOUNT" $view $how "$seed"
+            mkdir "$MOUNT/$how$view$seed"
+            check "$view/0 under $how, seed $seed" python3 "$source_root/tests/mount/overtaken.py" "$MOUNT/$how$view$seed" $view $how "$seed"
         done
     done
 done
