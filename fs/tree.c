@@ -138,12 +138,34 @@ static bool is_being_added(struct tree *tree, const struct inode *inode)
  * file begins where the leader's does. */
 static void replica_leave(struct tree *tree, struct inode *inode)
 {
-    if (inode->based)
+    struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    if (known != NULL && known->replica == inode->partition) {
+        partition_unref(known->replica);
+        known->replica = NULL;
+        if (inode->open_files > 0)
+            known->epoch = -1; /* What a leader said is older than the replica. */
+    }
+    if (inode->based && (known == NULL || inode->open_files > 0))
         (void)remote_seed(tree, &inode->topic_id, inode->index, inode->anchor_offset,
                           inode->anchor_text);
     partition_unref(inode->partition);
     inode->partition = NULL;
     inode->local_shift = 0;
+}
+
+static bool replica_is_gone(const struct inode *inode)
+{
+    return inode->partition != NULL && partition_deleted(inode->partition);
+}
+
+void tree_leave_replicas(struct tree *tree)
+{
+    list_for_each(link, &tree->open_files)
+    {
+        struct inode *inode = container_of(link, struct open_file, link)->inode;
+        if (replica_is_gone(inode))
+            replica_leave(tree, inode);
+    }
 }
 
 /* How the replica's text positions differ from those the file had while it was read elsewhere.
@@ -181,9 +203,15 @@ static void measuring_resumed(struct log_lookup *lookup)
 /* Sets local_shift. False also while the disk is asked for it. */
 static bool replica_measure(struct tree *tree, struct inode *inode, struct partition *partition)
 {
-    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
     if (known == NULL)
         return true;
+    if (known->replica == partition) {
+        inode->local_shift = known->replica_shift;
+        return true;
+    }
+    tree_leave_replicas(tree);
+    known = remote_find(tree, &inode->topic_id, inode->index); /* It may have moved. */
     if (inode->measuring == NULL)
         inode->measuring = memory_allocate(sizeof *inode->measuring);
     struct measuring *measuring = inode->measuring;
@@ -192,6 +220,11 @@ static bool replica_measure(struct tree *tree, struct inode *inode, struct parti
     measuring->tree = tree;
     measuring->inode = inode;
     bool found = shift_find(tree, known, partition, &measuring->lookup, &inode->local_shift);
+    if (found) {
+        partition_unref(known->replica);
+        known->replica = partition_ref(partition);
+        known->replica_shift = inode->local_shift;
+    }
     if (!log_lookup_wait(&measuring->lookup, tree_executor(tree), measuring_resumed))
         inode_measuring_end(inode);
     return found;
@@ -199,7 +232,9 @@ static bool replica_measure(struct tree *tree, struct inode *inode, struct parti
 
 struct partition *inode_replica(struct tree *tree, struct inode *inode)
 {
-    if (inode->partition != NULL && partition_deleted(inode->partition))
+    if (replica_is_gone(inode))
+        tree_leave_replicas(tree); /* Open files first: their positions have to stay. */
+    if (replica_is_gone(inode))
         replica_leave(tree, inode);
     if (inode->partition == NULL && !is_being_added(tree, inode)) {
         struct partition *partition =

@@ -148,6 +148,9 @@ const struct inode *topic_around(const struct inode *inode);
  * being given one). Held by the inode: valid until the monitor is left. */
 struct partition *inode_replica(struct tree *tree, struct inode *inode);
 
+/* Open files whose replica was removed hand in their anchors. Before an anchor is used. */
+void tree_leave_replicas(struct tree *tree);
+
 /* For the few operations that are no ops and need a replica's log: while it is being opened or is
  * lent, the thread leaves the monitor and waits. Never on a pool thread. */
 void tree_block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t index);

@@ -66,12 +66,7 @@ static void anchor_take(struct tree *tree, const struct uuid *topic_id, int32_t 
     if (replica != NULL &&
         (partition_log(replica, &log) != ERROR_NONE || log_end_offset(log) < offset))
         return;
-    struct remote_partition *known = remote_seed(tree, topic_id, index, offset, text);
-    if (known == NULL || known->epoch >= 0 || known->anchor_offset >= offset)
-        return;
-    known->anchor_offset = offset;
-    known->anchor_text = text;
-    known->text_end = text;
+    (void)remote_seed(tree, topic_id, index, offset, text);
 }
 
 static void anchors_take(const struct past *past)

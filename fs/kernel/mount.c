@@ -466,6 +466,7 @@ static void mount_end(struct mount *mount, bool leaves)
     while (!list_empty(&tree->open_files))
         open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
     inode_table_release_partitions(&tree->inodes);
+    remotes_release_replicas(tree);
     monitor_leave(tree->monitor);
     if (mount->former != NULL)
         fuse_session_destroy(mount->former);

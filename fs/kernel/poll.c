@@ -6,6 +6,7 @@
 #include "fs/all/all_reader.h"
 #include "fs/kernel/fuse.h"
 #include "fs/kernel/ops.h"
+#include "fs/records/text_position.h"
 
 #include <poll.h>
 
@@ -47,9 +48,9 @@ static bool is_ready(struct tree *tree, struct open_file *file)
     if (is_within_a_record)
         return true;
     if (replica == NULL)
-        return known != NULL && known->text_end > text;
+        return known != NULL && text_is_before(text, known->text_end);
     return partition_log(replica, &log) == ERROR_NONE &&
-           log_view_end(log, tree_view(tree)) - (uint64_t)inode->local_shift > text;
+           text_is_before(text, log_view_end(log, tree_view(tree)) - (uint64_t)inode->local_shift);
 }
 
 static void stop_waiting(struct polled *polled)

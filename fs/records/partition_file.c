@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "fs/kept/kept.h"
 #include "fs/records/selector.h"
+#include "fs/records/text_position.h"
 #include "handle/broker.h"
 
 /* Around the position where a read came upon damage: it reads ahead less than that. */
@@ -251,7 +252,7 @@ static uint64_t remote_extent(struct tree *tree, struct inode *inode)
         return view_size(inode, known->text_end);
     if (!inode->based)
         fix_positions(tree, inode, known->text_start, known->log_start_offset);
-    return known->text_end > inode->text_base ? known->text_end - inode->text_base : 0;
+    return text_between(inode->text_base, known->text_end);
 }
 
 /* Where the file goes on if the replica goes. */
@@ -292,7 +293,7 @@ enum error partition_file_extent(struct tree *tree, struct inode *inode, uint64_
                       log_view_start(log, tree_view(tree)) - (uint64_t)inode->local_shift,
                       log_start_offset(log));
     text_end -= (uint64_t)inode->local_shift;
-    *ret_size = text_end > inode->text_base ? text_end - inode->text_base : 0;
+    *ret_size = text_between(inode->text_base, text_end);
     return ERROR_NONE;
 }
 
@@ -350,7 +351,7 @@ static enum error locate_attempt(struct partition_source *from, uint64_t *text_p
     uint64_t shift = (uint64_t)from->inode->local_shift;
     uint64_t start = log_view_start(log, tree_view(tree));
     uint64_t wanted = anchor_text(tree, log, from->source.anchor, *text_position + shift, lookup);
-    if ((int64_t)wanted < (int64_t)start)
+    if (text_is_before(wanted, start))
         wanted = start;
     error = log_lookup_is_pending(lookup)
                 ? ERROR_PENDING
@@ -397,13 +398,13 @@ static enum error locate_there(struct partition_source *from, uint64_t *text_pos
     from->given = false;
     from->at_end = from->piece == NULL;
     *text_position = from->found;
-    if (*text_position < from->text_start)
+    if (text_is_before(*text_position, from->text_start))
         *text_position = from->text_start;
     from->source.below_start =
         *text_position == from->text_start && from->wanted != from->text_start;
     if (from->at_end)
         return ERROR_NONE;
-    if (from->batch_text > *text_position)
+    if (text_is_before(*text_position, from->batch_text))
         return ERROR_CORRUPT_MESSAGE;
     ret_location->slice.file = &from->piece->file;
     ret_location->slice.size = from->piece->bytes.size;

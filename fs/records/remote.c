@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/records/text_position.h"
 #include "fs/tree.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
@@ -52,8 +53,23 @@ static struct remote_topic *topic_find(struct remotes *remotes, const struct uui
     return NULL;
 }
 
+static void replicas_release(struct remote_topic *topic)
+{
+    for (uint32_t i = 0; i < topic->count; i++) {
+        partition_unref(topic->partitions[i].replica);
+        topic->partitions[i].replica = NULL;
+    }
+}
+
+void remotes_release_replicas(struct tree *tree)
+{
+    list_for_each(link, &tree->remotes.topics)
+        replicas_release(container_of(link, struct remote_topic, link));
+}
+
 static void topic_free(struct remote_topic *topic)
 {
+    replicas_release(topic);
     list_remove(&topic->link);
     memory_free(topic->partitions);
     memory_free(topic);
@@ -124,6 +140,10 @@ struct remote_partition *remote_seed(struct tree *tree, const struct uuid *topic
                                      int64_t anchor_offset, uint64_t anchor_text)
 {
     struct remote_partition *found = remote_find(tree, topic_id, index);
+    if (found != NULL && found->epoch < 0 && found->anchor_offset < anchor_offset) {
+        found->anchor_offset = anchor_offset;
+        found->anchor_text = found->text_end = anchor_text;
+    }
     if (found != NULL)
         return found;
     struct remote_topic *topic = topic_get(tree, topic_id);
@@ -183,7 +203,7 @@ bool remote_error_passes(struct tree *tree, const struct uuid *topic_id, enum er
 
 static uint64_t to_ours(const struct remote_partition *known, int64_t theirs)
 {
-    return theirs < known->shift ? 0 : (uint64_t)(theirs - known->shift);
+    return (uint64_t)(theirs - known->shift);
 }
 
 static void partition_heard(struct tree *tree, struct remote_partition *known,
@@ -202,7 +222,7 @@ static void partition_heard(struct tree *tree, struct remote_partition *known,
     known->anchor_offset =
         tree_end_offset(tree, answer->high_watermark, answer->last_stable_offset);
     known->anchor_text = to_ours(known, answer->text_end);
-    if (known->text_end < known->anchor_text)
+    if (text_is_before(known->text_end, known->anchor_text))
         known->text_end = known->anchor_text;
     known->log_start_offset = answer->log_start_offset;
     known->high_watermark = answer->high_watermark;
@@ -316,6 +336,7 @@ static void call_gather(struct remote_call *call, const struct remote_look *look
 {
     struct tree *tree = call->tree;
     uint32_t count = 0, most = call->has_places ? 1 : CALL_PARTITIONS_MAX;
+    tree_leave_replicas(tree);
     for (uint32_t i = (uint32_t)look->index; i < topic->partition_count && count < most; i++) {
         struct catalog_partition partition;
         bool wanted =

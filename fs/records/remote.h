@@ -34,6 +34,10 @@ struct remote_partition {
     int64_t log_end_offset;
     int64_t log_size_bytes;
     int64_t max_timestamp; /* -1: no record. */
+    /* A replica that came to this node, counted, and its text positions less ours. They are
+     * measured once: retention may remove the anchor afterwards. */
+    struct partition *replica;
+    int64_t replica_shift;
 };
 
 struct remotes {
@@ -80,10 +84,13 @@ void remotes_done(struct tree *tree);
 /* NULL when nothing was ever heard. Valid until the monitor is left. */
 struct remote_partition *remote_find(struct tree *tree, const struct uuid *topic_id, int32_t index);
 
-/* The same, made when missing: of a partition whose replica this node has just lost, from what the
- * replica said last. NULL: out of memory. */
+/* The same, made when missing: from what a replica or the program before said last. Until a leader
+ * answers, the latest anchor counts. NULL: out of memory. */
 struct remote_partition *remote_seed(struct tree *tree, const struct uuid *topic_id, int32_t index,
                                      int64_t anchor_offset, uint64_t anchor_text);
+
+/* Before the partitions close. */
+void remotes_release_replicas(struct tree *tree);
 
 /* Whether it was looked at less than `age_ms` ago. */
 bool remote_is_fresh(struct tree *tree, const struct uuid *topic_id, int32_t index, int64_t age_ms);

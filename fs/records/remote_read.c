@@ -15,6 +15,7 @@
 #include "fs/kernel/op.h"
 #include "fs/records/file_count.h"
 #include "fs/records/rewrite.h"
+#include "fs/records/text_position.h"
 #include "handle/broker.h"
 #include "wire/api_text_read.h"
 #include "wire/call.h"
@@ -233,11 +234,10 @@ static enum error answer_take(struct read_op *read, bool *ret_again)
         read->ask_bytes = (int32_t)needed;
     from->given = true;
     from->found = from->wanted;
-    if (response->position >= read->shift)
+    if (response->position >= 0)
         from->found = (uint64_t)(response->position - read->shift) + from->wanted_anchor.line_bytes;
     from->batch_text = (uint64_t)(response->batch_position - read->shift);
-    from->text_start =
-        response->text_start < read->shift ? 0 : (uint64_t)(response->text_start - read->shift);
+    from->text_start = (uint64_t)(response->text_start - read->shift);
     return ERROR_NONE;
 }
 
@@ -441,9 +441,6 @@ void remote_rewrite(struct tree *tree, struct fuse_req *fuse, struct open_file *
 
 /* ---- counting ---- */
 
-/* Behind every file: all that is there is formatted, and dropped. */
-#define COUNT_POSITION (UINT64_C(1) << 62)
-
 static bool count_reply(struct op *op)
 {
     struct read_op *read = read_of(op);
@@ -487,7 +484,7 @@ void file_count_start(struct tree *tree, struct inode *inode, struct file_count 
     read->op.cancel = read_cancel;
     read->op.release = read_release;
     read->file = file;
-    read->position = COUNT_POSITION;
+    read->position = TEXT_POSITION_MAX; /* All that is there is formatted, and dropped. */
     read->block = block;
     read->size = 1;
     read->retry.fire = retry_due;

@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/records/text_position.h"
 #include "fs/views/raw.h"
 
 enum {
@@ -372,7 +373,7 @@ static enum error text_reader_locate(struct text_reader *reader, struct text_sou
         log_slice_release(&location.slice);
         return ERROR_NOT_FOUND;
     }
-    ASSERT(location.text_position <= text_position);
+    ASSERT(!text_is_before(text_position, location.text_position));
     if (text_position != reader->text_position)
         reader->marked_position = UINT64_MAX;
     reader->restarts = reader->restarts || source->below_start;
@@ -464,7 +465,7 @@ static enum error records_read(struct text_reader *reader, struct text_source *s
 
     if (!reader->sequential || position != reader->next_position) {
         text_reader_unlocate(reader, source->pool);
-        if (position > UINT64_MAX / 2 - source->base) {
+        if (position > TEXT_POSITION_MAX) {
             *ret_size = 0;
             return ERROR_NONE;
         }

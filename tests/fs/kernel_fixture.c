@@ -234,6 +234,7 @@ void kernel_umount(struct kernel *kernel)
     while (!list_empty(&tree->open_files))
         open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
     inode_table_release_partitions(&tree->inodes);
+    remotes_release_replicas(tree);
     monitor_leave(kernel->monitor);
     simulated_executor_run_until_idle(kernel->broker->executor);
     assert_int_equal(atomic_load(&tree->operations), 0);

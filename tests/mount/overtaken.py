@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Several readers of one file while retention or compaction removes records: overtaken.py TOPIC VIEW HOW SEED.
+"""Several readers of one file while retention or compaction removes records: overtaken.py TOPIC VIEW HOW SEED [COMMAND].
 
 Each reader gets whole lines, once and in order, and every record that is left. It may step back as a shell's
-`read` does, or look at the end as `tail` does."""
+`read` does, or look at the end as `tail` does. COMMAND runs before each round."""
 import os
 import random
 import re
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -77,13 +78,14 @@ class Reader:
         assert os.pread(self.descriptor, 1, size) == b'', 'bytes behind the size'
 
 
-def main(path: str, view: str, how: str, seed: str) -> None:
+def main(path: str, view: str, how: str, seed: str, command: str = 'true') -> None:
     chance = random.Random(int(seed))
     topic = Topic(Path(path), view, how == 'compaction', chance)
     topic.append(100)
     readers = [Reader(topic) for _ in range(3)]
     tail = Reader(topic)
     for _ in range(5):
+        subprocess.run(['bash', '-c', command], check=True)
         for _ in range(8):
             topic.append(chance.randrange(20, 300))
         for reader in readers:
