@@ -260,7 +260,7 @@ mkdir -p "$logs"
 : > "$results"
 export TOPICFS=$PWD/build-gcc/broker/daemon/topicfs TEST_LOGS=$logs
 # A report of any sanitizer fails its test. Tests of crashes fork, which the thread sanitizer must bear.
-export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 TSAN_OPTIONS=die_after_fork=0
+export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 TSAN_OPTIONS=die_after_fork=0:suppressions=$PWD/tests/tsan.suppressions
 export PATIENCE=3 # Several tests run at a time, and the machine may have other work.
 export CC_LD=mold # Hundreds of programs are linked, thrice: this one takes a tenth of the time.
 export CCACHE_DEPEND=1 # A file that is not in the cache is preprocessed once, not twice.

@@ -46,7 +46,11 @@ throttle() {
     local device number group=$TEST_CGROUP
     device=${disk_devices[$1]}
     number=$(lsblk -dno MAJ:MIN "$device" | tr -d ' ')
-    echo "$number $2" > "$group/blkio.throttle.write_iops_device"
+    if [ -e "$group/io.max" ]; then
+        echo "$number wiops=${2/#0/max}" > "$group/io.max"
+    else
+        echo "$number $2" > "$group/blkio.throttle.write_iops_device"
+    fi || return
     echo "$(pid_of "$1")" > "$group/cgroup.procs"
 }
 
@@ -63,6 +67,7 @@ fill_and_free follower "$follower"
 fill_and_free leader "$(leader_of port 0)"
 
 TEST_CGROUP=/sys/fs/cgroup/blkio/topicfs-test-$$
+! grep -qsw io /sys/fs/cgroup/cgroup.subtree_control || TEST_CGROUP=/sys/fs/cgroup/topicfs-test-$$ # Version 2.
 if mkdir "$TEST_CGROUP" 2> /dev/null && leader=$(leader_of port 0) && throttle "$leader" 5; then
     clients_work 2000 "while the leader's disk is slow" && pass "writers go on while the leader's disk is slow"
     throttle "$leader" 0
