@@ -380,7 +380,7 @@ enum error loop_init(struct io_loop *loop, struct net *net, uint32_t index)
     list_init(&loop->flushing);
     list_init(&loop->spare_exchanges);
     codec_context_init(&loop->codecs);
-    loop->scratch = memory_allocate_raw(LOOP_SCRATCH_BYTES);
+    loop->scratch = memory_allocate_raw(LOOP_ENCRYPTED_BYTES);
     if (loop->scratch == NULL)
         return ERROR_OUT_OF_MEMORY;
     if (uv_loop_init(&loop->uv) != 0)

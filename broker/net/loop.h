@@ -27,6 +27,9 @@ struct exchange;
 
 enum {
     LOOP_SCRATCH_BYTES = 64 * 1024,
+    /* The scratch's whole size, which only answers in TLS use. With their encrypted copy they fit a
+       second-level cache. */
+    LOOP_ENCRYPTED_BYTES = 192 * 1024,
     LOOP_SPARE_BUFFERS = 8,
     LOOP_SPARE_BUFFER_BYTES_MIN = 16 * 1024, /* The allocator is good at smaller ones. */
     LOOP_SPARE_BUFFER_BYTES_MAX = 1 << 20,

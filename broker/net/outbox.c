@@ -186,10 +186,11 @@ static enum error send_file(struct connection *connection, const struct chunk *c
 
 /* Copies what fits of a chunk behind `used` bytes of the scratch; fewer than that: it cannot be
  * read, or the kernel is to take it from the file. */
-static size_t copy_chunk(struct connection *connection, const struct chunk *chunk, size_t used)
+static size_t copy_chunk(struct connection *connection, const struct chunk *chunk, size_t used,
+                         size_t room)
 {
     uint8_t *to = connection->loop->scratch + used;
-    size_t wanted = LOOP_SCRATCH_BYTES - used;
+    size_t wanted = room - used;
     if (chunk->size < wanted)
         wanted = chunk->size;
     if (chunk->data != NULL) {
@@ -205,7 +206,7 @@ static size_t copy_chunk(struct connection *connection, const struct chunk *chun
 
 /* The beginning of what is owed, several records' worth: after a refusal it is the same again, as
  * TLS wants it. */
-static size_t copy_records(struct connection *connection)
+static size_t copy_records(struct connection *connection, size_t room)
 {
     size_t used = 0;
     list_for_each(link, &connection->exchanges)
@@ -215,7 +216,7 @@ static size_t copy_records(struct connection *connection)
             break;
         for (const struct chunk *chunk = exchange->outgoing.first; chunk != NULL;
              chunk = chunk->next) {
-            size_t copied = copy_chunk(connection, chunk, used);
+            size_t copied = copy_chunk(connection, chunk, used, room);
             used += copied;
             if (copied < chunk->size)
                 return used;
@@ -226,11 +227,12 @@ static size_t copy_records(struct connection *connection)
 
 static enum error send_encrypted(struct connection *connection, const struct chunk *first)
 {
-    size_t size = copy_records(connection);
-    enum error error = ERROR_NONE;
+
     /* Many clients that stop reading are to hold one record each. */
     bool is_crowded = connection->is_client &&
                       atomic_load(&connection->loop->net->client_count) >= NET_CLIENTS_FEW;
+    size_t size = copy_records(connection, is_crowded ? LOOP_SCRATCH_BYTES : LOOP_ENCRYPTED_BYTES);
+    enum error error = ERROR_NONE;
     for (size_t at = 0; at < size;) {
         size_t part = is_crowded && size - at > TLS_RECORD_BYTES ? TLS_RECORD_BYTES : size - at;
         ssize_t result = tls_session_send(connection->tls, connection->loop->scratch + at, part);
