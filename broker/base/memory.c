@@ -53,7 +53,15 @@ static void *noted(void *block)
 
 void *memory_allocate(size_t size)
 {
-    return refused() ? NULL : noted(calloc(1, size == 0 ? 1 : size));
+    /* Before glibc 2.41 calloc(3) passes over the thread's cache of small blocks, and takes a lock.
+     */
+    enum { CACHED_BYTES_MAX = 1032 };
+    if (size > CACHED_BYTES_MAX)
+        return refused() ? NULL : noted(calloc(1, size));
+    void *block = memory_allocate_raw(size);
+    if (block != NULL)
+        explicit_bzero(block, size); /* Of memset(3) the compiler would make calloc again. */
+    return block;
 }
 
 void *memory_allocate_raw(size_t size)

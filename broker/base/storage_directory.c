@@ -255,7 +255,9 @@ static enum error directory_write(struct storage_file *file, uint64_t at, const 
     struct iovec left[WRITE_PARTS_MAX];
     size_t used = 0;
     for (int left_count; (left_count = parts_left(parts, count, used, left)) > 0;) {
-        ssize_t put = pwritev(descriptor, left, left_count, (off_t)(at + used));
+        ssize_t put = left_count == 1
+                          ? pwrite(descriptor, left->iov_base, left->iov_len, (off_t)(at + used))
+                          : pwritev(descriptor, left, left_count, (off_t)(at + used));
         if (put < 0 && errno == EINTR)
             continue;
         if (put < 0)

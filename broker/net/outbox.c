@@ -138,9 +138,11 @@ static bool took(struct connection *connection, ssize_t result, enum error *ret_
 
 static ssize_t send_memory(struct connection *connection, struct gathered *gathered)
 {
+    int flags = MSG_NOSIGNAL | (gathered->file_follows ? MSG_MORE : 0);
+    if (gathered->count == 1)
+        return send(connection->descriptor, gathered->pieces->iov_base, gathered->size, flags);
     struct msghdr message = {.msg_iov = gathered->pieces, .msg_iovlen = gathered->count};
-    return sendmsg(connection->descriptor, &message,
-                   MSG_NOSIGNAL | (gathered->file_follows ? MSG_MORE : 0));
+    return sendmsg(connection->descriptor, &message, flags);
 }
 
 static enum error file_failed(const struct connection *connection, const char *what)
