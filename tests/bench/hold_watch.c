@@ -141,12 +141,13 @@ static void held(pthread_mutex_t *mutex)
 
 static void let_go(pthread_mutex_t *mutex)
 {
+    uint64_t until = now_ns(); /* Finding the row is not part of the hold. */
     struct row *row = row_of(mutex);
     uint64_t since =
         row == NULL ? 0 : atomic_load_explicit(&row->held_since_ns, memory_order_relaxed);
     if (since == 0)
         return;
-    uint64_t took = now_ns() - since;
+    uint64_t took = until - since;
     atomic_store_explicit(&row->held_since_ns, 0, memory_order_relaxed);
     atomic_fetch_add_explicit(&row->holds, 1, memory_order_relaxed);
     atomic_fetch_add_explicit(&row->total_ns, took, memory_order_relaxed);
