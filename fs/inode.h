@@ -128,6 +128,7 @@ struct inode {
     struct marks *marks;         /* NULL: none, or no memory for them. */
     int64_t *told_ends;          /* Of topics: see fs/kernel/notifier.h. */
     uint32_t told_count;
+    int64_t told_end;    /* The same of a replaced partition file. */
     int64_t modified_ms; /* When the text was seen to grow; 0: not looked at yet. */
     bool based;
     uint32_t open_files;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The root directory: topics, and the filesystem's own entries, which all begin with '.'. */
 #include "catalog/catalog.h"
+#include "fs/kernel/notifier.h"
 #include "fs/name.h"
 #include "fs/transactions/tx.h"
 #include "fs/tree.h"
@@ -69,6 +70,12 @@ static void root_lookup(struct node_op *op)
     }
     if (fixed_lookup(op, entries))
         return;
+    struct inode *replaced =
+        notifier_is_own_name(op->name) ? notifier_inode_named(op->op.tree, op->name) : NULL;
+    if (replaced != NULL) {
+        node_op_found(op, inode_ref(replaced));
+        return;
+    }
     const struct catalog_topic *topic = topic_named(op->op.tree, op->name);
     if (topic == NULL)
         node_op_done(op, ERROR_NOT_FOUND);

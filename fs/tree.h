@@ -33,9 +33,10 @@ struct tree {
     struct error_list errors;
     struct guard guard; /* Access rules. */
     struct lane_producer *producer;
-    struct registry *schemas; /* fs/schemas/registry.h */
-    struct growth *growth;    /* NULL: the kernel is not told. */
-    struct kept *kept;        /* For the next program; NULL: the mount ends with this one. */
+    struct registry *schemas;  /* fs/schemas/registry.h */
+    struct notifier *notifier; /* NULL: watchers are not told. */
+    struct growth *growth;     /* NULL: the kernel is not told. */
+    struct kept *kept;         /* For the next program; NULL: the mount ends with this one. */
     struct remotes remotes;
     struct block_pool blocks; /* Any thread. */
     int64_t started_ms;       /* Wall clock. */

@@ -113,7 +113,7 @@ int node_run(const struct settings *settings, struct background *background)
         error = background_redirect(background, settings->report_file, &node->failure);
     if (error == ERROR_NONE && settings->mount_point != NULL)
         error = mounter_new(&node->mounter, &node->failure);
-    if (error == ERROR_NONE && settings->mount_point != NULL && settings->mount_options.notifies)
+    if (error == ERROR_NONE && settings->mount_point != NULL)
         error = notifier_new(settings->mount_point, &node->notifier, &node->failure);
     if (error == ERROR_NONE)
         error = confine(settings, &node->failure);

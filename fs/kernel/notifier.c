@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "fs/kernel/companion.h"
+#include "fs/open_file.h"
 #include "fs/tree.h"
 #include "handle/broker.h"
 
@@ -11,6 +12,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/capability.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -22,12 +24,17 @@ enum {
     LOOK_MS = 200,
     FILES_MOST = 64, /* Told at a time; the others come next time. */
     NAME_BYTES = 512,
+    BLIND_LOOKS =
+        5, /* Without a replica growth is not seen: watchers are woken at every fifth look. */
 };
+
+#define REPLACED_PREFIX ".replaced-"
 
 struct notifier {
     struct companion process;
     struct tree *tree; /* NULL: it does not look. */
     struct timer timer;
+    uint32_t looks;
 };
 
 /* ---- in the process ---- */
@@ -80,6 +87,7 @@ void notifier_free(struct notifier *notifier)
 {
     if (notifier == NULL)
         return;
+    (void)kill(notifier->process.process, SIGKILL); /* It may wait for a mount that stays. */
     companion_end(&notifier->process);
     memory_free(notifier);
 }
@@ -112,6 +120,12 @@ static bool ends_make(struct tree *tree, struct inode *inode, const struct catal
     return true;
 }
 
+/* False: the process has not caught up. */
+static bool tell(const struct notifier *notifier, const char *name)
+{
+    return send(notifier->process.socket, name, strlen(name), MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
+}
+
 /* Tells of those partitions that have grown, `left` at most; gives how many more may be told. */
 static int topic_look(struct notifier *notifier, struct inode *inode, int left)
 {
@@ -124,20 +138,70 @@ static int topic_look(struct notifier *notifier, struct inode *inode, int left)
         int64_t end = end_of(tree, topic, i);
         if (end <= inode->told_ends[i])
             continue;
-        int size = snprintf(name, sizeof name, "%s/%u", inode->file_name, i);
-        if (send(notifier->process.socket, name, (size_t)size, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
-            return 0; /* It has not caught up: next time. */
+        (void)snprintf(name, sizeof name, "%s/%u", inode->file_name, i);
+        if (!tell(notifier, name))
+            return 0;
         inode->told_ends[i] = end;
         left--;
     }
     return left;
 }
 
+static const char *replaced_name(const struct inode *inode, char name[NAME_BYTES])
+{
+    (void)snprintf(name, NAME_BYTES, REPLACED_PREFIX "%llu", (unsigned long long)inode->generation);
+    return name;
+}
+
+bool notifier_is_own_name(const char *name)
+{
+    return strncmp(name, REPLACED_PREFIX, sizeof REPLACED_PREFIX - 1) == 0;
+}
+
+struct inode *notifier_inode_named(struct tree *tree, const char *name)
+{
+    list_for_each(link, &tree->open_files)
+    {
+        char own[NAME_BYTES];
+        struct inode *inode = container_of(link, struct open_file, link)->inode;
+        if (inode->replaced && strcmp(replaced_name(inode, own), name) == 0)
+            return inode;
+    }
+    return NULL;
+}
+
+/* False: no replaced inode is being read. */
+static bool replaced_look(struct notifier *notifier)
+{
+    struct tree *tree = notifier->tree;
+    bool found = false;
+    notifier->looks++;
+    list_for_each(link, &tree->open_files)
+    {
+        char name[NAME_BYTES];
+        const struct open_file *file = container_of(link, struct open_file, link);
+        struct inode *inode = file->inode;
+        const struct catalog_topic *topic =
+            inode->replaced && file->keeps_positions ? inode_topic(tree, inode) : NULL;
+        if (topic == NULL)
+            continue;
+        found = true;
+        int64_t end = end_of(tree, topic, (uint32_t)inode->index);
+        bool is_due = end < 0 ? notifier->looks % BLIND_LOOKS == 0 : end != inode->told_end;
+        if (is_due && tell(notifier, replaced_name(inode, name)))
+            inode->told_end = end;
+    }
+    return found;
+}
+
 static void look_due(struct timer *timer)
 {
     struct notifier *notifier = container_of(timer, struct notifier, timer);
     const struct inode_table *table = &notifier->tree->inodes;
-    int left = FILES_MOST;
+    bool for_all = notifier->tree->options.notifies;
+    if (replaced_look(notifier) || for_all)
+        notifier_wake(notifier);
+    int left = for_all ? FILES_MOST : 0;
     for (size_t i = 0; i < table->bucket_count && left > 0; i++) {
         list_for_each(link, &table->buckets[i])
         {
@@ -146,7 +210,12 @@ static void look_due(struct timer *timer)
                 left = topic_look(notifier, inode, left);
         }
     }
-    executor_timer_start(tree_executor(notifier->tree), timer, LOOK_MS);
+}
+
+void notifier_wake(struct notifier *notifier)
+{
+    if (notifier != NULL && !timer_running(&notifier->timer))
+        executor_timer_start(tree_executor(notifier->tree), &notifier->timer, LOOK_MS);
 }
 
 void notifier_start(struct notifier *notifier, struct tree *tree)
@@ -155,7 +224,8 @@ void notifier_start(struct notifier *notifier, struct tree *tree)
         return;
     notifier->tree = tree;
     notifier->timer.fire = look_due;
-    executor_timer_start(tree_executor(tree), &notifier->timer, LOOK_MS);
+    tree->notifier = notifier;
+    notifier_wake(notifier);
 }
 
 void notifier_stop(struct notifier *notifier)
@@ -163,5 +233,6 @@ void notifier_stop(struct notifier *notifier)
     if (notifier == NULL || notifier->tree == NULL)
         return;
     executor_timer_stop(tree_executor(notifier->tree), &notifier->timer);
+    notifier->tree->notifier = NULL;
     notifier->tree = NULL;
 }

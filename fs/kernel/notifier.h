@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* inotify(7) for records that did not come through the mount (-o inotify=on).
+/* inotify(7) for records that the kernel does not report by itself.
  *
  * The kernel tells watchers only of what is done through the mount itself. So a process beside the
  * node sets the time of partition files that have grown, as `touch -m` does, and watchers see
@@ -8,13 +8,21 @@
  *
  *   timer: partitions that have grown --path--> process: utimensat(2) --> kernel --> watchers
  *
- * Told are the files of topics whose directory the kernel knows, since nobody can watch others, and
- * of which this node has a replica; each at most five times a second. */
+ * With -o inotify=on this is done for the files of topics whose directory the kernel knows, since
+ * nobody can watch others, and of which this node has a replica; for each at most five times a
+ * second.
+ *
+ * It is always done for an open file whose name leads to a newer inode (partition_file_renew): the
+ * watch of a log shipper stays on the old one, and would miss even writes through the mount. The
+ * process reaches that inode by an unlisted name in the root. */
 #ifndef FS_NOTIFIER_H
 #define FS_NOTIFIER_H
 
 #include "base/error.h"
 
+#include <stdbool.h>
+
+struct inode;
 struct notifier;
 struct tree;
 
@@ -27,5 +35,12 @@ void notifier_free(struct notifier *notifier);
 /* From now on the tree's files are looked at. Inside the monitor; accepts NULL, like the next. */
 void notifier_start(struct notifier *notifier, struct tree *tree);
 void notifier_stop(struct notifier *notifier);
+
+/* An open inode was replaced. Inside the monitor; accepts NULL. */
+void notifier_wake(struct notifier *notifier);
+
+bool notifier_is_own_name(const char *name);
+/* The replaced inode of such a name, not referenced; NULL: there is none. Inside the monitor. */
+struct inode *notifier_inode_named(struct tree *tree, const char *name);
 
 #endif

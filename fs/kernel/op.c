@@ -9,6 +9,7 @@
 #include "fs/all/all_file.h"
 #include "fs/kernel/fuse.h"
 #include "fs/kernel/growth.h"
+#include "fs/kernel/notifier.h"
 #include "fs/kernel/ops.h"
 #include "fs/records/partition_file.h"
 #include "fs/records/writer.h"
@@ -307,7 +308,7 @@ static void found_looked(struct node_op *op)
 {
     if (op->found->class->is_selection)
         view_looked(op->found, &op->look);
-    if (inode_is_whole(op->found))
+    if (inode_is_whole(op->found) && !notifier_is_own_name(op->name))
         op->found = partition_file_renew(op->op.tree, op->found);
     guard_stat(op->op.tree, op->op.caller, op->found, &op->found_stat);
     if (op->found->class->follows ||

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "fs/kept/kept.h"
+#include "fs/kernel/notifier.h"
 #include "fs/records/selector.h"
 #include "fs/records/text_position.h"
 #include "handle/broker.h"
@@ -220,6 +221,7 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
         if (fresh == NULL)
             return inode; /* Its size counts what is gone, until there is memory. */
         fresh->based = true;
+        notifier_wake(tree->notifier);
         inode_unref(&tree->inodes, inode, 1);
         inode = fresh;
     }

@@ -3,9 +3,11 @@
 
 Each reader gets whole lines, once and in order, and every record that is left. It may step back as a shell's
 `read` does, or look at the end as `tail` does. COMMAND runs before each round."""
+import ctypes
 import os
 import random
 import re
+import select
 import subprocess
 import sys
 import time
@@ -78,12 +80,26 @@ class Reader:
         assert os.pread(self.descriptor, 1, size) == b'', 'bytes behind the size'
 
 
+class Watcher:
+    """inotify on the file, as a log shipper has it."""
+    IN_MODIFY = 2
+
+    def __init__(self, topic: Topic) -> None:
+        libc = ctypes.CDLL(None)
+        self.events = libc.inotify_init()
+        assert libc.inotify_add_watch(self.events, bytes(topic.path / topic.view / '0'), self.IN_MODIFY) >= 0
+
+    def take_events(self, seconds: int) -> bool:
+        return bool(select.select([self.events], [], [], seconds)[0] and os.read(self.events, 1 << 20))
+
+
 def main(path: str, view: str, how: str, seed: str, command: str = 'true') -> None:
     chance = random.Random(int(seed))
     topic = Topic(Path(path), view, how == 'compaction', chance)
     topic.append(100)
     readers = [Reader(topic) for _ in range(3)]
     tail = Reader(topic)
+    watcher = Watcher(topic)
     for _ in range(5):
         subprocess.run(['bash', '-c', command], check=True)
         for _ in range(8):
@@ -97,6 +113,10 @@ def main(path: str, view: str, how: str, seed: str, command: str = 'true') -> No
         topic.append(30)
         if not topic.compacts:
             tail.check_end()
+    (topic.path / view / '0').stat()  # The name leads to a new inode now.
+    watcher.take_events(0)
+    topic.append(1)
+    assert watcher.take_events(20), 'the watch is silent'
     for reader in readers:
         while reader.read_line():
             pass
