@@ -126,6 +126,7 @@ struct inode {
     uint64_t counted_base;
     struct range *counted_range; /* Of `all`: what was counted; may be NULL. */
     struct marks *marks;         /* NULL: none, or no memory for them. */
+    bool deleted_name_explained; /* Of topics: .errors says it once. */
     int64_t *told_ends;          /* Of topics: see fs/kernel/notifier.h. */
     uint32_t told_count;
     int64_t told_end;    /* The same of a replaced partition file. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A topic's directory: partitions by number, `.info`, `.config/`, and unlisted P@SEL views. */
 #include "catalog/catalog.h"
+#include "fs/access/guard.h"
 #include "fs/all/all_file.h"
 #include "fs/name.h"
 #include "fs/records/partition_file.h"
@@ -121,8 +122,24 @@ void partition_lookup(struct node_op *op, const struct inode_class *whole,
         partition_found(op, is_selection ? selection : whole, index);
 }
 
+/* /proc/PID/fd has that name for an open file whose inode was replaced (partition_file_renew). A
+ * program that relies on it stops reading, and says nothing. */
+static void deleted_name_explain(struct node_op *op)
+{
+    struct inode *topic = op->op.inode;
+    size_t digits = strspn(op->name, "0123456789");
+    if (digits == 0 || strcmp(op->name + digits, " (deleted)") != 0 ||
+        topic->deleted_name_explained)
+        return;
+    topic->deleted_name_explained = true;
+    guard_note(op->op.tree, op->op.caller, "lookup", topic->file_name, ERROR_NOT_FOUND,
+               "old records were removed, so /proc calls an open partition (deleted); it can "
+               "still be read. Fluent Bit stops there unless it has Inotify_Watcher false");
+}
+
 static void topic_lookup(struct node_op *op)
 {
+    deleted_name_explain(op);
     if (!fixed_lookup(op, entries) && !all_lookup(op, ".all", &all_class, &all_selection_class))
         partition_lookup(op, &partition_class, &view_class);
 }

@@ -67,6 +67,9 @@ assert os.pread(file, 99, size) == b"sixth\n"
 PYTHON
 check_equal 'positions of an open file stay' 0 $?
 
+check_not 'the name that /proc has for a file that was trimmed while open leads nowhere' test -e 'orders/0 (deleted)'
+check 'and .errors explains that' grep -q 'orders.*it can still be read.*Inotify_Watcher false' .errors
+
 # Positions that a program remembers over a restart of the node.
 check 'retention removes what they asked for' wait_for 5 trims sixth
 before=$(number)
