@@ -110,7 +110,9 @@ struct inode {
     /* Of partition files: counted; NULL: this node has no replica, or none to go by yet. Looked up
      * with inode_replica (fs/tree.h) whenever it is used: replicas come and go. */
     struct partition *partition;
-    int64_t local_shift; /* The replica's text positions less the file's; 0 unless it came late. */
+    bool has_base_offset; /* Not in an inode of the program before. */
+    int64_t base_offset;  /* The log start that text_base stands for. */
+    int64_t local_shift;  /* The replica's text positions less the file's; 0 unless it came late. */
     struct measuring *measuring; /* Owned; NULL unless that shift waits for the disk. */
     /* A place the replica had when it was last looked at: where the file goes on elsewhere. */
     int64_t anchor_offset;

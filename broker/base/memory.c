@@ -53,8 +53,7 @@ static void *noted(void *block)
 
 void *memory_allocate(size_t size)
 {
-    /* Before glibc 2.41 calloc(3) passes over the thread's cache of small blocks, and takes a lock.
-     */
+    /* Before glibc 2.41 calloc(3) skips the thread's cache of small blocks and takes a lock. */
     enum { CACHED_BYTES_MAX = 1032 };
     if (size > CACHED_BYTES_MAX)
         return refused() ? NULL : noted(calloc(1, size));

@@ -229,7 +229,6 @@ static size_t copy_records(struct connection *connection, size_t room)
 
 static enum error send_encrypted(struct connection *connection, const struct chunk *first)
 {
-
     /* Many clients that stop reading are to hold one record each. */
     bool is_crowded = connection->is_client &&
                       atomic_load(&connection->loop->net->client_count) >= NET_CLIENTS_FEW;

@@ -205,6 +205,8 @@ static void fix_positions(struct tree *tree, struct inode *inode, uint64_t text_
     inode->keeps_number = inode->based && is_read(tree, inode, false);
     inode->based = true;
     inode->text_base = text_start;
+    inode->has_base_offset = true;
+    inode->base_offset = start_offset;
     if (!inode->keeps_number)
         inode->number = number_of(tree, inode, text_start, start_offset);
 }
@@ -213,10 +215,15 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
 {
     uint64_t text_start;
     int64_t start_offset;
-    if (!inode->based || !partition_file_start(tree, inode, &text_start, &start_offset) ||
-        (text_start == inode->text_base && !inode->keeps_number))
+    if (!inode->based || !partition_file_start(tree, inode, &text_start, &start_offset))
         return inode;
-    if (text_start != inode->text_base && is_read(tree, inode, true)) {
+    /* Where retention removed the anchor, a new source of the text may start at the old position.
+     */
+    bool has_moved = text_start != inode->text_base ||
+                     (inode->has_base_offset && start_offset != inode->base_offset);
+    if (!has_moved && !inode->keeps_number)
+        return inode;
+    if (has_moved && is_read(tree, inode, true)) {
         struct inode *fresh = inode_renew(&tree->inodes, inode);
         if (fresh == NULL)
             return inode; /* Its size counts what is gone, until there is memory. */
@@ -224,6 +231,9 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
         notifier_wake(tree->notifier);
         inode_unref(&tree->inodes, inode, 1);
         inode = fresh;
+    } else if (has_moved) {
+        marks_clear(inode->marks);
+        inode->counted_size = 0;
     }
     fix_positions(tree, inode, text_start, start_offset);
     return inode;

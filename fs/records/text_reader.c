@@ -462,7 +462,6 @@ static void measure_end(struct text_reader *reader, const struct text_source *so
 static enum error records_read(struct text_reader *reader, struct text_source *source,
                                uint64_t position, uint8_t *out, size_t size, size_t *ret_size)
 {
-
     if (!reader->sequential || position != reader->next_position) {
         text_reader_unlocate(reader, source->pool);
         if (position > TEXT_POSITION_MAX) {

@@ -34,16 +34,29 @@ static void thin_out(struct marks *marks)
     marks->apart *= 2;
 }
 
-static void begin_at(struct marks *marks, uint64_t base)
+static void clear(struct marks *marks)
 {
-    if (marks->base == base)
-        return;
-    marks->base = base;
     marks->count = 0;
     marks->reach = 0;
     marks->start_offset = -1;
     marks->last_is_near = false;
     marks->apart = MARKS_APART_MIN;
+}
+
+static void begin_at(struct marks *marks, uint64_t base)
+{
+    if (marks->base != base)
+        clear(marks);
+    marks->base = base;
+}
+
+void marks_clear(struct marks *marks)
+{
+    if (marks == NULL)
+        return;
+    (void)pthread_mutex_lock(&marks->lock);
+    clear(marks);
+    (void)pthread_mutex_unlock(&marks->lock);
 }
 
 static void put_last(struct marks *marks, const struct mark *mark)

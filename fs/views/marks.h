@@ -40,6 +40,8 @@ struct marks *marks_new(void);
 /* Accepts NULL, like the others. */
 void marks_free(struct marks *marks);
 
+void marks_clear(struct marks *marks);
+
 /* The furthest mark is always kept, so that counting goes on where reading has ended.
  * `counted_from` is the offset of the mark where the reader began. */
 void marks_add(struct marks *marks, uint64_t base, int64_t counted_from, const struct mark *mark);

@@ -47,6 +47,26 @@ for view in . .kv; do
     done
 done
 
+# Nobody has the file open, or looks at it, while records are removed and its replica leaves.
+topic=$(mount_of 1)/unseen
+mkdir "$topic"
+echo 1 > "$topic/.config/segment.ms"
+[[ $(info_column unseen 0 3) != *1* ]] || move_replica "$topic"
+cat "$topic/.kv/0"
+move_replica "$topic"
+seq 1000 >> "$topic/0"
+number=$(stat -c %i "$topic/.kv/0")
+cat "$topic/.kv/0" > /dev/null
+echo 1 > "$topic/.config/retention.bytes"
+is_trimmed() { echo last >> "$topic/0" && [ "$(head -n 1 "$(mount_of "$(leader_of unseen 0)")/unseen/0")" = last ]; }
+check 'records are removed' wait_for 30 is_trimmed
+echo default > "$topic/.config/retention.bytes"
+move_replica "$topic"
+size_is_right() { [ "$(stat -c %s "$topic/.kv/0")" = "$(cat "$topic/.kv/0" | wc -c)" ]; }
+check 'without the replica its size is what can be read' wait_for 5 size_is_right
+check 'and its number is new' test "$(stat -c %i "$topic/.kv/0")" != "$number"
+rmdir "$topic"
+
 # The next leader has not compacted yet: its text begins before that of the first.
 mkdir "$(mount_of 1)/behind"
 replicas=$(info_column behind 0 3)
