@@ -371,9 +371,9 @@ static void raft_hand_over(struct connection *connection)
 static void encryption_begin(struct connection *connection)
 {
     if (connection->partial == NULL)
-        connection->tls =
-            tls_session_new_for_node(PEER_ANSWERING, connection->door->secret,
-                                     connection->door->certificates, connection->descriptor);
+        connection->tls = tls_session_new_for_node(
+            PEER_ANSWERING, connection->door->token, connection->door->secret,
+            connection->door->certificates, connection->descriptor);
     if (connection->tls == NULL) {
         connection_close(connection);
         return;

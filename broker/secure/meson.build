@@ -8,6 +8,7 @@ secure_library = static_library('secure', files(
     'jaas.c',
     'jwks.c',
     'jws.c',
+    'node_certificate.c',
     'oauth.c',
     'peer_handshake.c',
     'peer_token.c',

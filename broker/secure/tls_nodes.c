@@ -1,21 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TLS between nodes: no certificates, but a secret that both have for this one connection. Fresh
- * keys are agreed on all the same, so that a token which leaks later opens no recording.
+/* TLS between nodes. Certificates begin it, the cluster's own or the operator's. Then the secret of
+ * this one connection proves that the other end is the node that knew the token.
  *
- * Where the operator wants certificates of his own between nodes, they begin TLS, and the secret
- * proves that the other end of it is the node that knew the token. */
+ * Older nodes make no certificates, and use the secret as a pre-shared key. So it is always
+ * offered, under a name that tells a newer node to decline it. */
 #include "secure/tls_session.h"
+
+#include "secure/node_certificate.h"
 
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
 
+static const char secret_name[] = "topicfs, or certificates";
+
 static SSL_SESSION *session_of_secret(SSL *ssl)
 {
+    const struct tls_node_keys *keys = SSL_get_app_data(ssl);
     static const uint8_t suite[] = {0x13, 0x01}; /* TLS_AES_128_GCM_SHA256 */
     const SSL_CIPHER *cipher = SSL_CIPHER_find(ssl, suite);
     SSL_SESSION *session = SSL_SESSION_new();
     if (cipher != NULL && session != NULL &&
-        SSL_SESSION_set1_master_key(session, SSL_get_app_data(ssl), PEER_SECRET_BYTES) == 1 &&
+        SSL_SESSION_set1_master_key(session, keys->secret, PEER_SECRET_BYTES) == 1 &&
         SSL_SESSION_set_cipher(session, cipher) == 1 &&
         SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) == 1)
         return session;
@@ -26,18 +31,19 @@ static SSL_SESSION *session_of_secret(SSL *ssl)
 static int secret_use(SSL *ssl, const EVP_MD *digest, const uint8_t **ret_name, size_t *ret_size,
                       SSL_SESSION **ret_session)
 {
-    static const uint8_t name[] = "topicfs";
     (void)digest;
     *ret_session = session_of_secret(ssl);
-    *ret_name = name;
-    *ret_size = sizeof name - 1;
+    *ret_name = (const uint8_t *)secret_name;
+    *ret_size = sizeof secret_name - 1;
     return *ret_session != NULL;
 }
 
 static int secret_find(SSL *ssl, const uint8_t *name, size_t size, SSL_SESSION **ret_session)
 {
-    (void)name;
-    (void)size;
+    const struct tls_node_keys *keys = SSL_get_app_data(ssl);
+    *ret_session = NULL;
+    if (slice_equals_text(slice_from(name, size), secret_name))
+        return node_certificate_use(ssl, keys->token);
     *ret_session = session_of_secret(ssl);
     return *ret_session != NULL;
 }
@@ -64,12 +70,13 @@ static SSL_CTX *context_make(void)
     return NULL;
 }
 
-SSL *tls_nodes_session(const uint8_t *secret)
+SSL *tls_nodes_session(enum peer_side side, struct tls_node_keys *keys)
 {
     SSL_CTX *context = context_make();
     SSL *ssl = context == NULL ? NULL : SSL_new(context);
     SSL_CTX_free(context); /* The session keeps it. */
-    if (ssl != NULL && SSL_set_app_data(ssl, (void *)(uintptr_t)secret) != 1) {
+    if (ssl != NULL && (SSL_set_app_data(ssl, keys) != 1 ||
+                        (side == PEER_ASKING && !node_certificate_use(ssl, keys->token)))) {
         SSL_free(ssl);
         ssl = NULL;
     }

@@ -22,8 +22,8 @@ struct token_proof {
 };
 
 struct tls_session {
-    struct tls_context *context;       /* NULL: between nodes without certificates. */
-    uint8_t secret[PEER_SECRET_BYTES]; /* Of two nodes. */
+    struct tls_context *context; /* NULL: between nodes with the cluster's certificates. */
+    struct tls_node_keys keys;   /* Of two nodes. */
     struct token_proof proof;
     SSL *ssl;
     int descriptor;
@@ -67,7 +67,7 @@ struct tls_session *tls_session_new(struct tls_context *context, int descriptor)
     return session;
 }
 
-struct tls_session *tls_session_new_for_node(enum peer_side side,
+struct tls_session *tls_session_new_for_node(enum peer_side side, const struct peer_token *token,
                                              const uint8_t secret[PEER_SECRET_BYTES],
                                              struct tls_context *certificates, int descriptor)
 {
@@ -76,11 +76,12 @@ struct tls_session *tls_session_new_for_node(enum peer_side side,
         return NULL;
     session->descriptor = descriptor;
     session->key_records_max = TLS_KEY_RECORDS_MAX;
-    memcpy(session->secret, secret, PEER_SECRET_BYTES);
+    memcpy(session->keys.secret, secret, PEER_SECRET_BYTES);
+    session->keys.token = token;
     session->context = certificates;
-    session->proof = (struct token_proof){.is_wanted = certificates != NULL, .side = side};
+    session->proof = (struct token_proof){.is_wanted = true, .side = side};
     session->ssl = certificates != NULL ? tls_context_session(certificates)
-                                        : tls_nodes_session(session->secret);
+                                        : tls_nodes_session(side, &session->keys);
     if (session->ssl == NULL || SSL_set_fd(session->ssl, descriptor) != 1) {
         ERR_clear_error();
         tls_session_free(session);
@@ -106,7 +107,7 @@ void tls_session_free(struct tls_session *session)
     }
     SSL_free(session->ssl);
     tls_gather_done(&session->gather);
-    OPENSSL_cleanse(session->secret, sizeof session->secret);
+    OPENSSL_cleanse(session->keys.secret, sizeof session->keys.secret);
     memory_free(session);
 }
 
@@ -172,8 +173,8 @@ static enum tls_handshake proofs_exchange(struct tls_session *session, const cha
     struct token_proof *proof = &session->proof;
     uint8_t own[PEER_PROOF_BYTES], wanted[PEER_PROOF_BYTES];
     enum peer_side other = proof->side == PEER_ASKING ? PEER_ANSWERING : PEER_ASKING;
-    if (!tls_nodes_proof(session->ssl, proof->side, session->secret, own) ||
-        !tls_nodes_proof(session->ssl, other, session->secret, wanted)) {
+    if (!tls_nodes_proof(session->ssl, proof->side, session->keys.secret, own) ||
+        !tls_nodes_proof(session->ssl, other, session->keys.secret, wanted)) {
         *ret_reason = openssl_reason();
         return TLS_REFUSED;
     }
@@ -209,11 +210,9 @@ enum tls_handshake tls_session_handshake(struct tls_session *session, const char
     int result = SSL_do_handshake(session->ssl);
     if (result != 1)
         return wait_or_refuse(session, result, ret_reason);
-    /* A server may pass over the secret and show a certificate, which nobody here checks. */
-    if (session->context == NULL && SSL_session_reused(session->ssl) != 1) {
-        *ret_reason = "it began TLS without what the token gives: somebody stands between";
-        return TLS_REFUSED;
-    }
+    /* As a pre-shared key the secret has proved that already. */
+    if (session->context == NULL && SSL_session_reused(session->ssl) == 1)
+        session->proof.is_wanted = false;
     enum tls_handshake state =
         session->proof.is_wanted ? proofs_exchange(session, ret_reason) : TLS_HANDSHAKE_DONE;
     session->done = state == TLS_HANDSHAKE_DONE;

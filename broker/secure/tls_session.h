@@ -23,9 +23,9 @@ struct tls_session;
 struct tls_session *tls_session_new(struct tls_context *context, int descriptor);
 
 /* Between two nodes that have proved to each other to know the token: `secret` is theirs
- * (peer_secret_make). With a context both have to have certificates that the other trusts, too. It
- * may be NULL. NULL: out of memory. */
-struct tls_session *tls_session_new_for_node(enum peer_side side,
+ * (peer_secret_make). Both show certificates: those of the context, or with NULL the cluster's own.
+ * `token` is borrowed until the handshake is over. NULL: out of memory. */
+struct tls_session *tls_session_new_for_node(enum peer_side side, const struct peer_token *token,
                                              const uint8_t secret[PEER_SECRET_BYTES],
                                              struct tls_context *certificates, int descriptor);
 
@@ -63,8 +63,13 @@ enum error tls_session_principal(const struct tls_session *session,
 
 /* ---- for tls_session.c ---- */
 
-/* `secret` stays the caller's, and has to be there until the handshake is over. */
-SSL *tls_nodes_session(const uint8_t *secret);
+struct tls_node_keys {
+    const struct peer_token *token;
+    uint8_t secret[PEER_SECRET_BYTES];
+};
+
+/* `keys` stays the caller's, and has to be there until the handshake is over. */
+SSL *tls_nodes_session(enum peer_side side, struct tls_node_keys *keys);
 
 /* What `side` sends over a connection that began with certificates: who holds such a certificate
  * and sits between two nodes cannot make it. False: OpenSSL refuses. */

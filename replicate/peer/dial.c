@@ -248,8 +248,8 @@ static void dial_proved(struct dial *dial)
     }
     if (hello_secret(&dial->hello, secret) == ERROR_NONE)
         dial->tls = tls_session_new_for_node(
-            PEER_ASKING, secret, dial->hello.certifies ? dial->peers->options.certificates : NULL,
-            dial->descriptor);
+            PEER_ASKING, dial->hello.token, secret,
+            dial->hello.certifies ? dial->peers->options.certificates : NULL, dial->descriptor);
     if (dial->tls == NULL) {
         dial_fail(dial, ERROR_OUT_OF_MEMORY, "%s", error_text(ERROR_OUT_OF_MEMORY));
         return;

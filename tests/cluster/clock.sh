@@ -51,4 +51,10 @@ for number in "${NODES[@]}"; do jump "$number" +0; done
 clients_work 100 'at last'
 clients_end
 check 'no node was fenced for its wall clock' test -z "$(cat "$TEST_DIR"/[123]/node.log | grep event=node_fenced)"
+member_stop 1
+jump 1 -31536000
+member_launch_wrapped 1 "$cluster_list"
+member_await 1 || finish
+mkdir "$(mount_of 2)/later"
+check 'certificates between nodes hold with a clock that is a year behind' wait_for 30 test -e "$(mount_of 1)/later/0"
 finish

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""TLS 1.3 as nodes speak it after their proofs: no certificates, but a secret for this one connection. Python's own
+"""TLS 1.3 as older nodes speak it after their proofs: no certificates, but a secret for this one connection. Python's own
 ssl module knows such secrets from 3.13 on only, so this calls OpenSSL."""
 import ctypes
 import ctypes.util

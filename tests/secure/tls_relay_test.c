@@ -3,6 +3,7 @@
 #include "secure/tls_relay.h"
 
 #include "authority.h"
+#include "secure/node_certificate.h"
 
 #include <cmocka.h>
 #include <dirent.h>
@@ -14,9 +15,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+static const struct peer_token token = {.bytes = "the token of our cluster", .size = 32};
+static const struct peer_token other_token = {.bytes = "the token of another one", .size = 32};
+
 /* Both ends of the network, with their sessions. */
 struct ends {
     int asking, answering;
+    bool is_stranger; /* The asking one has another token. */
     struct tls_session *asker, *answerer;
     struct tls_context *asking_certificates, *answering_certificates; /* Or NULL. */
 };
@@ -30,9 +35,9 @@ static enum tls_handshake ends_open(struct ends *ends, uint8_t asking, uint8_t a
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
     ends->asking = pair[0];
     ends->answering = pair[1];
-    ends->asker = tls_session_new_for_node(PEER_ASKING, asking_secret, ends->asking_certificates,
-                                           ends->asking);
-    ends->answerer = tls_session_new_for_node(PEER_ANSWERING, answering_secret,
+    ends->asker = tls_session_new_for_node(PEER_ASKING, ends->is_stranger ? &other_token : &token,
+                                           asking_secret, ends->asking_certificates, ends->asking);
+    ends->answerer = tls_session_new_for_node(PEER_ANSWERING, &token, answering_secret,
                                               ends->answering_certificates, ends->answering);
     enum tls_handshake asked = TLS_HANDSHAKE_READS;
     enum tls_handshake answered = TLS_HANDSHAKE_READS;
@@ -60,6 +65,9 @@ static void another_secret_is_refused(void **state)
     struct ends ends = {0};
     assert_int_equal(ends_open(&ends, 1, 2), TLS_REFUSED);
     ends_close(&ends);
+    ends.is_stranger = true; /* Only its certificate tells. */
+    assert_int_equal(ends_open(&ends, 1, 1), TLS_REFUSED);
+    ends_close(&ends);
 }
 
 /* Somebody between two nodes passes their proofs on, and then begins TLS with a certificate of his
@@ -68,16 +76,17 @@ static void a_certificate_is_no_secret(void **state)
 {
     (void)state;
     uint8_t secret[PEER_SECRET_BYTES] = {7};
-    struct issued own = issue("/CN=node", NULL, 3600);
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
-    assert_int_equal(SSL_CTX_use_cert_and_key(context, own.certificate, own.key, NULL, 1), 1);
     SSL *between = SSL_new(context);
+    assert_true(node_certificate_use(between, &other_token));
+    SSL_set_verify(between, SSL_VERIFY_NONE, NULL);
     SSL_CTX_free(context);
     int pair[2];
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
     assert_int_equal(SSL_set_fd(between, pair[1]), 1);
     SSL_set_accept_state(between);
-    struct tls_session *asker = tls_session_new_for_node(PEER_ASKING, secret, NULL, pair[0]);
+    struct tls_session *asker =
+        tls_session_new_for_node(PEER_ASKING, &token, secret, NULL, pair[0]);
     enum tls_handshake asked = TLS_HANDSHAKE_READS;
     const char *reason = "";
     for (int i = 0; i < 100 && asked != TLS_HANDSHAKE_DONE && asked != TLS_REFUSED; i++) {
@@ -85,12 +94,11 @@ static void a_certificate_is_no_secret(void **state)
         (void)SSL_do_handshake(between);
     }
     assert_int_equal(asked, TLS_REFUSED);
-    assert_non_null(strstr(reason, "token"));
+    assert_non_null(strstr(reason, "signature"));
     tls_session_free(asker);
     SSL_free(between);
     (void)close(pair[0]);
     (void)close(pair[1]);
-    issued_done(&own);
 }
 
 /* ---- with certificates ---- */

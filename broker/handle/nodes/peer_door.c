@@ -136,6 +136,7 @@ void handle_peer_hello(struct request *request)
     }
     door_greet(door, body, &keeper->identity);
     door->encrypts = body->encrypts && keeper->all_encrypt != NULL;
+    door->token = keeper->token;
     door->certificates = door->encrypts && body->certifies ? keeper->certificates : NULL;
     if (peer_nonce_make(keeper->all_encrypt != NULL, door->transcript.answering_nonce) !=
         ERROR_NONE) {
