@@ -3,6 +3,7 @@
 #include "daemon/mount_point.h"
 
 #include "fs/kept/keeper.h"
+#include "fs/kernel/mount_point.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -69,7 +70,7 @@ enum error mount_point_check(const struct settings *settings, struct failure *fa
     if (keeper_look(path))
         return ERROR_NONE; /* It was checked before, and nobody answers there now. */
     if (stat(path, &status) != 0) {
-        if (errno == ENOTCONN)
+        if (mount_point_is_dead(errno))
             return ERROR_NONE;
         return failure_because(failure, ERROR_INVALID_CONFIG, "mount point %s: %s", path,
                                strerror(errno));
@@ -86,7 +87,7 @@ enum error mount_point_check(const struct settings *settings, struct failure *fa
                                "the data directory %s is inside the mount point %s", data, mount);
     int refused;
     /* A dead mount, of which the kernel still remembered the attributes. */
-    if (is_empty(path, &refused) || refused == ENOTCONN)
+    if (is_empty(path, &refused) || mount_point_is_dead(refused))
         return ERROR_NONE;
     if (refused != 0)
         return failure_because(failure, ERROR_INVALID_CONFIG, "mount point %s: %s", path,

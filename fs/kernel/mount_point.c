@@ -118,7 +118,7 @@ static enum error resolve(const char *path, char *ret_path, size_t size)
         memcpy(ret_path, copy, strlen(copy) + 1);
         return ERROR_NONE;
     }
-    if (errno != ENOTCONN)
+    if (!mount_point_is_dead(errno))
         return error_from_errno(errno);
     memcpy(copy, path, length + 1);
     while (length > 1 && copy[length - 1] == '/')
@@ -201,7 +201,7 @@ enum error mount_point_prepare(const char *path, bool covers, char *ret_path, si
         return failure_at(failure, ERROR_EXISTS, "something else is mounted on %s", ret_path);
     /* Not stat: the kernel may still remember a dead mount's attributes. */
     if (statx(AT_FDCWD, ret_path, AT_STATX_FORCE_SYNC, STATX_TYPE, &answer) == 0 ||
-        errno != ENOTCONN)
+        !mount_point_is_dead(errno))
         return failure_at(failure, ERROR_EXISTS, "a running topicfs is mounted on %s", ret_path);
     error = mount_point_detach(ret_path);
     if (error != ERROR_NONE)

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -13,6 +14,12 @@ struct mount_point {
     bool is_mounted;
     bool is_ours; /* Type fuse.topicfs. */
 };
+
+/* Whether a call failed so because the mount is dead, or died during the call. */
+static inline bool mount_point_is_dead(int errno_value)
+{
+    return errno_value == ENOTCONN || errno_value == ECONNABORTED;
+}
 
 /* Reads it from the text of /proc/self/mountinfo (proc(5)); `path` has no symbolic links and no
  * slash at its end. Pure. */
