@@ -216,8 +216,10 @@ void partition_make(struct node_op *op, const struct inode_class *whole)
         return;
     }
     if ((uint32_t)index != topic->partition_count && !op->by_maker) {
-        node_op_fail(op, ERROR_INVALID_PARTITIONS, "the next partition is %u",
-                     topic->partition_count);
+        node_op_fail(
+            op, ERROR_INVALID_PARTITIONS,
+            "the next partition is %u: to add several, write their total to .config/partitions",
+            topic->partition_count);
         return;
     }
     op->number = (uint64_t)index;

@@ -7,6 +7,8 @@ needs python3 tar
 start_node
 backup=$TEST_DIR/backup
 mkdir "$backup" "$MOUNT/orders"
+# cp goes by inode numbers. Here they rise, so that the settings come first.
+mount -t tmpfs backup "$backup" 2> /dev/null
 cd "$MOUNT" || exit 1
 # Twelve, so that names do not sort as numbers do; one stays empty, one holds a record larger than the default.
 echo 12 > orders/.config/partitions
@@ -27,7 +29,7 @@ is_restored() {
 
 check 'cp -r brings a topic out' cp -r orders "$backup/"
 check 'tar c too' tar cf "$backup/mount.tar" orders
-tar cf "$backup/disk.tar" -C "$backup" orders
+tar cf "$backup/disk.tar" --sort=name -C "$backup" orders
 check 'and the copy is whole' is_restored
 restores() {
     local words=$1
@@ -53,6 +55,13 @@ if command -v rsync > /dev/null; then
     check_equal 'and changes nothing' -1 "$(cat orders/.config/retention.ms)"
     mv "$backup/large" "$backup/orders/4"
 fi
+rmdir orders
+mkdir orders
+check_error 'a partition is refused before its turn' 'Invalid argument' cp "$backup/orders/11" orders/
+check 'with the way out' grep -q 'write their total to .config/partitions' .errors
+check 'the settings are copied first' cp -r "$backup/orders/.config" orders/
+check 'and then the partitions in any order' cp "$backup"/orders/{11..0} orders/
+check 'with the same result' is_restored
 rmdir orders
 mkdir orders
 check 'cp -r into a topic that was made before' cp -r "$backup/orders" .
