@@ -7,7 +7,7 @@
  *     PEER_PROOF    HMAC(token, "ask" | transcript)  ------>  compared in constant time
  *                   <------  HMAC(token, "answer" | transcript)
  *
- *   TLS 1.3, with a key that follows from token and transcript, when both hellos say so
+ *   TLS 1.3, bound to a secret from token and transcript, when both hellos say so
  *
  * The transcript is everything both have said: version, purpose, identities, target, address and
  * nonces, each with its length. The asking node proves first, so that whoever merely reaches the
@@ -72,8 +72,8 @@ enum error peer_proof_make(const struct peer_token *token, enum peer_side side,
 enum error peer_proof_check(const struct peer_token *token, enum peer_side side,
                             const struct peer_transcript *transcript, struct slice proof);
 
-/* What both sides know after the proofs and nobody else does: the key of the TLS that follows when
- * both want it. The nonces make it another one for each connection. OUT_OF_MEMORY. */
+/* What both sides know after the proofs and nobody else does: it vouches for the TLS that follows
+ * when both want it. The nonces make it another one for each connection. OUT_OF_MEMORY. */
 enum error peer_secret_make(const struct peer_token *token,
                             const struct peer_transcript *transcript,
                             uint8_t ret_secret[PEER_SECRET_BYTES]);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* OpenSSL sends each record with a system call of its own, which costs as much as encrypting it.
+/* OpenSSL sends each record with a system call of its own.
  * This filter before the socket collects several records for one call. It holds memory only until
  * they are sent. */
 #ifndef BROKER_SECURE_TLS_GATHER_H

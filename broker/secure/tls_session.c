@@ -210,7 +210,7 @@ enum tls_handshake tls_session_handshake(struct tls_session *session, const char
     int result = SSL_do_handshake(session->ssl);
     if (result != 1)
         return wait_or_refuse(session, result, ret_reason);
-    /* As a pre-shared key the secret has proved that already. */
+    /* As a pre-shared key the secret has proved the token already. */
     if (session->context == NULL && SSL_session_reused(session->ssl) == 1)
         session->proof.is_wanted = false;
     enum tls_handshake state =

@@ -24,8 +24,8 @@ enum {
     LOOK_MS = 200,
     FILES_MOST = 64, /* Told at a time; the others come next time. */
     NAME_BYTES = 512,
-    BLIND_LOOKS =
-        5, /* Without a replica growth is not seen: watchers are woken at every fifth look. */
+    /* Without a replica growth is not seen: watchers are woken at every fifth look. */
+    BLIND_LOOKS = 5,
 };
 
 #define REPLACED_PREFIX ".replaced-"

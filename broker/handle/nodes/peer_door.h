@@ -33,9 +33,9 @@ struct peer_door {
     int32_t peer_node_id; /* OPEN: the node's id, or PEER_GUEST. */
     struct peer_transcript transcript;
     bool encrypts;                            /* Both nodes can: what follows the proofs is TLS, */
-    struct tls_context *certificates;         /* which begins with these; NULL: without. */
+    struct tls_context *certificates;         /* which begins with these; NULL: the cluster's. */
     const struct peer_token *token;           /* The doorkeeper's. */
-    uint8_t secret[PEER_SECRET_BYTES];        /* OPEN: its key. */
+    uint8_t secret[PEER_SECRET_BYTES];        /* OPEN: proved inside TLS. */
     char address[PEER_ADDRESS_BYTES_MAX + 1]; /* What the peer calls itself, for Raft. */
     char refusal[PEER_REFUSAL_BYTES];         /* For the operator: why and what to do; "": none. */
 };
