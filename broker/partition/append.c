@@ -9,6 +9,10 @@
 /* A producer's timeout is meant for replication and may be 0: opening the log gets this long. */
 enum { HELD_MS_MIN = 1000 };
 
+/* How often a new leader defers a batch behind a gap. A producer that is not known may only have
+ * been idle for a day, and sarama retries three times. */
+enum { DEFERRALS_KNOWN = 5, DEFERRALS_UNKNOWN = 2 };
+
 /* A node without room hands its leaderships over: where another replica can take this one, the
  * producer is told to look for the next leader, and nothing fails. */
 static enum error answer_for(struct partition *partition, enum error error)
@@ -26,8 +30,11 @@ void append_complete(struct partition_append *append, enum error error)
     list_remove(&append->link);
     error = answer_for(append->partition, error);
     append->error = error;
-    if (error != ERROR_NONE)
+    if (error != ERROR_NONE) {
         append->base_offset = -1;
+        refusals_note(&append->partition->table->refusals, partition_index(append->partition),
+                      &append->facts.header, error);
+    }
     executor_timer_stop(executor, &append->timer);
     executor_post(executor, &append->task);
 }
@@ -117,6 +124,26 @@ void append_stored(struct partition_append *append, int64_t base_offset, int64_t
     settle(partition, append);
 }
 
+/* `error` is that of the producer's check. A new producer passes it with any sequence. */
+static bool overtakes_refused(struct partition *partition, const struct partition_append *append,
+                              enum error error)
+{
+    const struct batch_header *header = &append->facts.header;
+    struct partition_table *table = partition->table;
+    struct log_producer producer;
+    if (append->is_stored || !batch_has_producer(header) || header->base_sequence <= 0)
+        return false;
+    bool is_known = queue_find_producer(partition, header->producer_id, &producer);
+    if (is_known && error != ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER)
+        return false;
+    if (refusals_take(&table->refusals, partition->index, header))
+        return true;
+    return append->is_of_client &&
+           executor_monotonic_ms(table->options.executor) < partition->takeover_ends_ms &&
+           refusals_defer(&table->refusals, partition->index, header,
+                          is_known ? DEFERRALS_KNOWN : DEFERRALS_UNKNOWN);
+}
+
 /* Queues the batch, or recognises it as a repetition of one of the producer's last five, which may
  * be in the queue still: then both are answered together. */
 static enum error take(struct partition *partition, struct partition_append *append)
@@ -130,7 +157,11 @@ static enum error take(struct partition *partition, struct partition_append *app
     }
     if (error != ERROR_NONE)
         return error;
-    switch (queue_check_producer(partition, &append->facts.header, &duplicate, &error)) {
+    enum log_producer_verdict verdict =
+        queue_check_producer(partition, &append->facts.header, &duplicate, &error);
+    if (overtakes_refused(partition, append, error))
+        return ERROR_NOT_LEADER_OR_FOLLOWER; /* Clients send it again. */
+    switch (verdict) {
     case LOG_PRODUCER_REFUSE:
         return error;
     case LOG_PRODUCER_APPEND:
@@ -216,4 +247,12 @@ void partition_append_cancel(struct partition_append *append)
 {
     if (!list_empty(&append->link)) /* Else it is completed: its task is on the way. */
         append_complete(append, ERROR_INTERRUPTED);
+}
+
+void partition_table_refused(struct partition_table *table, int32_t partition_index,
+                             struct slice batch, enum error error)
+{
+    struct batch_header header;
+    if (batch_header_read(batch.data, batch.size, &header) == ERROR_NONE)
+        refusals_note(&table->refusals, partition_index, &header, error);
 }

@@ -11,6 +11,7 @@ partition_sources = files(
     'opening.c',
     'partition.c',
     'recovery.c',
+    'refusals.c',
     'renewal.c',
     'replica.c',
     'retention.c',

@@ -94,10 +94,10 @@ struct partition_append {
     bool is_stored; /* Copied from a log: what Produce does not take. */
     bool keeps_offsets;
     int64_t end_expected;
-    bool is_held; /* The room's own: it waits for the log. */
-    int8_t acks;  /* 0, 1, -1. */
-    int32_t
-        timeout_ms; /* acks=-1: then REQUEST_TIMED_OUT; the record may still become committed. */
+    bool is_of_client;  /* Not of a mount, which sends its batches in order whoever leads. */
+    bool is_held;       /* The room's own: it waits for the log. */
+    int8_t acks;        /* 0, 1, -1. */
+    int32_t timeout_ms; /* acks=-1: then REQUEST_TIMED_OUT; it may still be committed. */
     struct timer timer;
     /* Results. */
     enum error error;
@@ -115,6 +115,11 @@ struct partition_append {
  * (and, with durability fsync, acks 1 too: the record counts once it is on stable storage here)
  * when the commit rule holds. */
 void partition_append(struct partition *partition, struct partition_append *append);
+
+/* Tells of a batch that was refused before it came to partition_append, so that the producer's next
+ * one does not overtake it (refusals.h). `batch` may be any bytes. */
+void partition_table_refused(struct partition_table *table, int32_t partition_index,
+                             struct slice batch, enum error error);
 
 /* Gives up waiting (an interrupted queue); done comes with INTERRUPTED unless it already
  * completed. */

@@ -444,6 +444,12 @@ void queue_revoke(struct partition *partition, enum error error)
     queue_refuse(partition, error);
     if (queue->write != NULL)
         queue->revoked = error;
+    /* They are answered when the write ends. Their successors may come before that. */
+    list_for_each(link, &queue->running)
+    {
+        refusals_note(&partition->table->refusals, partition_index(partition),
+                      &batch_at(link)->facts.header, error);
+    }
     producer_state_clear(&queue->producers);
 }
 

@@ -7,6 +7,7 @@
 #include "log/cleaning.h"
 #include "log/producer_state.h"
 #include "partition/partition.h"
+#include "partition/refusals.h"
 
 struct table_topic;
 
@@ -147,6 +148,7 @@ struct partition {
                               counted. */
     struct log_sync sync;  /* The one under way. */
     struct work sync_work;
+    int64_t takeover_ends_ms; /* Until then clients may be coming from the last leader. */
     int64_t sync_begun_ms;
     bool syncing;
     struct log_queue queue;
@@ -278,6 +280,7 @@ struct partition_table {
     int64_t rests_again_ms; /* Files of idle logs are not closed again before: see upkeep.c. */
     int64_t files_told_ms;  /* Nor is the operator told again. */
     bool closing;
+    struct refusals refusals;
 };
 
 /* ---- marker.c ---- */

@@ -10,6 +10,9 @@
 #include "base/assertion.h"
 #include "base/report.h"
 
+/* librdkafka waits 60 s for a leader that hangs (socket.timeout.ms). */
+enum { TAKEOVER_MS = 90000 };
+
 void partition_tell(struct partition *partition, unsigned kinds)
 {
     list_for_each(link, &partition->news)
@@ -71,6 +74,14 @@ static void lead(struct partition *partition, bool same_epoch)
     }
 }
 
+/* Whether another node may have led before. */
+static bool takes_over(const struct partition *partition,
+                       const struct partition_assignment *assignment)
+{
+    bool followed = partition->role == PARTITION_FOLLOWER && partition->leader >= 0;
+    return followed || (assignment->leader_epoch > 0 && assignment->replica_count > 1);
+}
+
 static void take_fields(struct partition *partition, const struct partition_assignment *assignment)
 {
     partition->leader = assignment->leader;
@@ -114,6 +125,9 @@ enum error role_assign(struct partition *partition, const struct partition_assig
     }
     if (moved)
         feed_end(partition);
+    if (leads && !led && takes_over(partition, assignment))
+        partition->takeover_ends_ms =
+            executor_monotonic_ms(partition->table->options.executor) + TAKEOVER_MS;
     take_fields(partition, assignment);
     if (leads)
         lead(partition, led && same_epoch);

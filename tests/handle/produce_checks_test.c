@@ -428,6 +428,73 @@ static void sequences_wrap_to_zero(void **state)
     sequence(f, 0, 4, ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 
+static void sent_once(struct broker_fixture *f, int16_t epoch, int32_t base, enum error expected)
+{
+    struct buffer *batch = batch_make_idempotent(2, 7, epoch, base);
+    struct send send = send_of(batch);
+    assert_kafka_error(fixture_send(f, &send).error_code, expected);
+    buffer_unref(batch);
+}
+
+/* librdkafka takes the success of a batch for that of all before it: they would be lost. */
+static void a_new_producers_batch_does_not_overtake_a_refused_one(void **state)
+{
+    struct broker_fixture *f = *state;
+    sent_once(f, 0, 0, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    fixture_topic(f, "orders", 1);
+    sent_once(f, 0, 2, ERROR_NOT_LEADER_OR_FOLLOWER);
+    sent_once(f, 0, 4, ERROR_NOT_LEADER_OR_FOLLOWER);
+    for (int32_t base = 0; base <= 4; base += 2)
+        sent_once(f, 0, base, ERROR_NONE);
+    assert_int_equal(fixture_end_offset(f, "orders", 0), 6);
+}
+
+static void refused_while_fenced(struct broker_fixture *f, int16_t epoch, int32_t base)
+{
+    fixture_fence(f, 1, true);
+    sent_once(f, epoch, base, ERROR_NOT_LEADER_OR_FOLLOWER);
+    fixture_fence(f, 1, false);
+}
+
+static void refused_while_full(struct broker_fixture *f, int16_t epoch, int32_t base)
+{
+    partition_table_full(f->broker.partitions, true);
+    sent_once(f, epoch, base, ERROR_STORAGE);
+    partition_table_full(f->broker.partitions, false);
+}
+
+/* After OUT_OF_ORDER_SEQUENCE_NUMBER librdkafka sends stored batches again in a new epoch. */
+static void a_batch_behind_a_refused_one_is_to_be_sent_again(void **state)
+{
+    struct broker_fixture *f = *state;
+    void (*refusals[])(struct broker_fixture *, int16_t, int32_t) = {refused_while_fenced,
+                                                                     refused_while_full};
+    fixture_topic(f, "orders", 1);
+    for (int16_t epoch = 0; epoch < 2; epoch++) {
+        for (int32_t first = 0; first <= 6; first += 6) {
+            refusals[epoch](f, epoch, first);
+            sent_once(f, epoch, first + 2, ERROR_NOT_LEADER_OR_FOLLOWER);
+            sent_once(f, epoch, first + 4, ERROR_NOT_LEADER_OR_FOLLOWER);
+            for (int32_t base = first; base <= first + 4; base += 2)
+                sent_once(f, epoch, base, ERROR_NONE);
+        }
+    }
+    assert_int_equal(fixture_end_offset(f, "orders", 0), 24);
+}
+
+static void a_producer_that_gives_up_a_refused_batch_gets_kafkas_answer(void **state)
+{
+    struct broker_fixture *f = *state;
+    fixture_topic(f, "orders", 1);
+    refused_while_full(f, 0, 0);
+    sent_once(f, 0, 2, ERROR_NOT_LEADER_OR_FOLLOWER);
+    sent_once(f, 0, 2, ERROR_NONE);
+    refused_while_full(f, 0, 4);
+    refused_while_full(f, 0, 4);
+    sent_once(f, 0, 6, ERROR_NOT_LEADER_OR_FOLLOWER);
+    sent_once(f, 0, 6, ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -449,6 +516,9 @@ int main(void)
         WITH_BROKER(a_batch_larger_than_a_segment_is_refused),
         WITH_BROKER(producers_out_of_step_are_refused),
         WITH_BROKER(sequences_wrap_to_zero),
+        WITH_BROKER(a_new_producers_batch_does_not_overtake_a_refused_one),
+        WITH_BROKER(a_batch_behind_a_refused_one_is_to_be_sent_again),
+        WITH_BROKER(a_producer_that_gives_up_a_refused_batch_gets_kafkas_answer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

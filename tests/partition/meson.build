@@ -19,6 +19,7 @@ foreach name : [
     'opening_test',
     'partition_test',
     'recovery_test',
+    'refusals_test',
     'retention_test',
     'scrub_test',
     'table_test',

@@ -250,6 +250,7 @@ static void start_with(struct partition *partition, struct fixture_append *appen
     append->append = (struct partition_append){.buffer = append->batch,
                                                .batch = append->batch->data,
                                                .size = append->batch->size,
+                                               .is_of_client = true,
                                                .acks = acks,
                                                .timeout_ms = timeout_ms,
                                                .done = done};

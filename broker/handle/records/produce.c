@@ -379,6 +379,8 @@ static void part_start(struct produce_part *part)
         part->error =
             produce_enrolment_admit(produce->request, &produce->enrolled[part - produce->parts]);
     if (part->error != ERROR_NONE) {
+        partition_table_refused(produce->request->broker->partitions, part->answer->index,
+                                part->records, part->error);
         part_answer(part);
         return;
     }
@@ -387,6 +389,7 @@ static void part_start(struct produce_part *part)
         .batch = (uint8_t *)part->facts.header.bytes,
         .size = part->facts.header.size,
         .facts = part->facts,
+        .is_of_client = produce->request->requester.peer_node_id < 0,
         .acks = (int8_t)body->acks,
         .timeout_ms = body->timeout_ms < 0 ? 0 : body->timeout_ms,
         .done = append_done,
