@@ -237,16 +237,25 @@ const struct config_set *catalog_resource_config(const struct catalog *catalog,
     return image_config_find(catalog->image, resource, name);
 }
 
+void catalog_resource_first(
+    const struct catalog *catalog, enum catalog_resource resource, uint32_t most,
+    void (*each)(void *context, struct slice name, const struct config_set *kept), void *context)
+{
+    uint32_t first = image_config_first(catalog->image, resource);
+    for (uint32_t i = first; i < catalog->image->configs.count && i - first < most; i++) {
+        const struct resource_entry *entry = image_config_at(catalog->image, i);
+        if (entry->resource != resource)
+            return;
+        each(context, slice_from(entry->name, entry->name_size), entry->config);
+    }
+}
+
 void catalog_resource_each(const struct catalog *catalog, enum catalog_resource resource,
                            void (*each)(void *context, struct slice name,
                                         const struct config_set *kept),
                            void *context)
 {
-    for (uint32_t i = 0; i < catalog->image->configs.count; i++) {
-        const struct resource_entry *entry = image_config_at(catalog->image, i);
-        if (entry->resource == resource)
-            each(context, slice_from(entry->name, entry->name_size), entry->config);
-    }
+    catalog_resource_first(catalog, resource, UINT32_MAX, each, context);
 }
 
 int16_t catalog_feature_level(const struct catalog *catalog, struct slice feature)

@@ -167,6 +167,10 @@ void catalog_resource_each(const struct catalog *catalog, enum catalog_resource 
                            void (*each)(void *context, struct slice name,
                                         const struct config_set *kept),
                            void *context);
+/* The same for the first `most` of them. */
+void catalog_resource_first(
+    const struct catalog *catalog, enum catalog_resource resource, uint32_t most,
+    void (*each)(void *context, struct slice name, const struct config_set *kept), void *context);
 /* Every id below it has been given to a node at some time and is never given again. */
 int32_t catalog_node_id_next(const struct catalog *catalog);
 /* 0: not set. */

@@ -138,6 +138,13 @@ static bool config_search(const struct image *image, enum catalog_resource resou
     return false;
 }
 
+uint32_t image_config_first(const struct image *image, enum catalog_resource resource)
+{
+    uint32_t at;
+    (void)config_search(image, resource, SLICE_EMPTY, &at);
+    return at;
+}
+
 const struct config_set *image_config_find(const struct image *image,
                                            enum catalog_resource resource, struct slice name)
 {

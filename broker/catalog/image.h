@@ -164,6 +164,8 @@ void image_node_remove(struct image *image, int32_t id);
 
 const struct config_set *image_config_find(const struct image *image,
                                            enum catalog_resource resource, struct slice name);
+/* Where the entries of that kind begin. */
+uint32_t image_config_first(const struct image *image, enum catalog_resource resource);
 struct resource_entry *image_config_at(const struct image *image, uint32_t index);
 /* Takes `config` on success (NULL or empty: none). */
 enum error image_config_set(struct image *image, enum catalog_resource resource, struct slice name,

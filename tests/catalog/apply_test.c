@@ -166,6 +166,11 @@ static void security_keeps_data(void **state)
     catalog_resource_each(f->catalog, CATALOG_RESOURCE_ACL, add_name, names);
     catalog_resource_each(f->catalog, CATALOG_RESOURCE_USER, add_name, names);
     assert_string_equal(names, "topic:orders=1;");
+    rule = config_command(CATALOG_RESOURCE_ACL, "topic:audit", rules, 2);
+    assert_int_equal(apply(f, &rule).error, ERROR_NONE);
+    names[0] = '\0';
+    catalog_resource_first(f->catalog, CATALOG_RESOURCE_ACL, 1, add_name, names);
+    assert_string_equal(names, "topic:audit=2;");
     assert_int_equal(catalog_restore(f->catalog, bytes, size), ERROR_NONE);
     memory_free(bytes);
     const struct config_set *kept =

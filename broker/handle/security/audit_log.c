@@ -334,7 +334,7 @@ static bool is_wanted(const struct audit_log *log)
     bool has_users = false;
     if (log->is_forced || broker->access != NULL || (node != NULL && is_reached_by_others(node)))
         return true;
-    catalog_resource_each(broker->catalog, CATALOG_RESOURCE_USER, note_user, &has_users);
+    catalog_resource_first(broker->catalog, CATALOG_RESOURCE_USER, 1, note_user, &has_users);
     return has_users;
 }
 

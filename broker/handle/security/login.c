@@ -72,6 +72,9 @@ static enum error pretend(struct broker *broker, enum sasl_mechanism mechanism, 
                               ret_credential);
 }
 
+/* Anybody can begin a login, so its cost does not grow with the catalog. */
+enum { VOTERS_MAX = 15, USERS_SEARCHED_MAX = 256 };
+
 /* Boyer and Moore's majority vote, among the first users. */
 struct iterations_vote {
     enum sasl_mechanism mechanism;
@@ -81,7 +84,6 @@ struct iterations_vote {
 
 static void iterations_count(void *context, struct slice name, const struct config_set *kept)
 {
-    enum { VOTERS_MAX = 15 };
     struct iterations_vote *vote = context;
     struct credential credential;
     (void)name;
@@ -105,7 +107,8 @@ enum error login_credential(struct request *request, enum sasl_mechanism mechani
     const struct catalog *catalog = request->broker->catalog;
     struct credential known;
     struct iterations_vote vote = {.mechanism = mechanism, .iterations = CREDENTIAL_ITERATIONS};
-    catalog_resource_each(catalog, CATALOG_RESOURCE_USER, iterations_count, &vote);
+    catalog_resource_first(catalog, CATALOG_RESOURCE_USER, USERS_SEARCHED_MAX, iterations_count,
+                           &vote);
     enum error error = pretend(request->broker, mechanism, user, ret_credential);
     ret_credential->iterations = vote.iterations;
     const char *text = config_set_get(catalog_resource_config(catalog, CATALOG_RESOURCE_USER, user),
