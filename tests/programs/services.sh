@@ -138,12 +138,18 @@ log_file_mode = 0666
 log_line_prefix = ''
 log_statement = all
 log_checkpoints = off
+autovacuum = off
+max_logical_replication_workers = 0
 listen_addresses = ''
 unix_socket_directories = '$SERVICE'
 CONF
-    as_postgres pg_ctl -D "$SERVICE/data" -w start > /dev/null 2>&1
-    for statement; do as_postgres psql -qAt -h "$SERVICE" -d postgres -c "$statement"; done
-    as_postgres pg_ctl -D "$SERVICE/data" -w stop > /dev/null
+    # The log must be the same each time. A fast stop may kill a session that is just ending, and says so. The
+    # logging collector outlives pg_ctl: it inherits descriptor 3, so cat waits for it.
+    {
+        as_postgres pg_ctl -D "$SERVICE/data" -w start 3>&1 > /dev/null 2>&1
+        for statement; do as_postgres psql -qAt -h "$SERVICE" -d postgres -c "$statement"; done
+        as_postgres pg_ctl -D "$SERVICE/data" -m smart -w stop > /dev/null
+    } | cat
 }
 
 rotate_log() {
