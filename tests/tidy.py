@@ -71,7 +71,7 @@ MUTABLE_GLOBALS = {
     "broker/base/report.c": "anyone may report, before anything else is set up",
     "broker/base/report_output.c": "a process has one standard error",
     "fs/foreign/operations.c": "one cluster a process, for libfuse's operations",
-    "fs/kernel/op.c": "libfuse gives no room for a request's number: the thread that carries it out has it",
+    "fs/tree/op.c": "libfuse gives no room for a request's number: the thread that carries it out has it",
 }
 
 FILE_NAMES_REFUSED = {"util", "utils", "misc", "manager", "common", "helper", "helpers", "stuff"}

@@ -26,7 +26,7 @@
 enum { WRITTEN_MAX = 2 };
 
 /* What root's node still needs: ports below 1024; data and certificates of other users; the system
- * calls of whoever copies a topic back (fs/records/restore.h). */
+ * calls of whoever copies a topic back (fs/kinds/records/restore.h). */
 static const uint64_t rights_kept =
     UINT64_C(1) << CAP_NET_BIND_SERVICE | UINT64_C(1) << CAP_DAC_OVERRIDE |
     UINT64_C(1) << CAP_DAC_READ_SEARCH | UINT64_C(1) << CAP_SYS_PTRACE;

@@ -2,7 +2,7 @@
 /* Early refusals, while there is a terminal to tell. */
 #include "daemon/mount_point.h"
 
-#include "fs/kept/keeper.h"
+#include "fs/kernel/keeper.h"
 #include "fs/kernel/mount_point.h"
 
 #include <dirent.h>

@@ -28,7 +28,7 @@
 #include "daemon/token_keys.h"
 #include "fs/kernel/mount.h"
 #include "fs/kernel/mounter.h"
-#include "fs/kernel/notifier.h"
+#include "fs/kinds/records/notifier.h"
 #include "net/listener.h"
 #include "replicate/engine/engine.h"
 

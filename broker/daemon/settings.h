@@ -8,7 +8,7 @@
 #include "daemon/cluster_settings.h"
 #include "daemon/endpoint.h"
 #include "daemon/options.h"
-#include "fs/kernel/options.h"
+#include "fs/tree/options.h"
 #include "net/listener.h"
 
 enum { SETTINGS_TOLERATED_MAX = 8, SETTINGS_REASON_BYTES = 240 };

@@ -12,8 +12,8 @@ struct broker;
 enum { HEALTH_PARTITIONS_MAX = 1000 };
 
 /* "ok\n", or a line for each thing that is wrong, with at most `partitions_max` partitions one by
- * one. A line is "KIND: DETAILS", and KIND names no topic: fs/status/health_filter.h depends on
- * that. Inside the monitor. */
+ * one. A line is "KIND: DETAILS", and KIND names no topic: fs/kinds/status/health_filter.h depends
+ * on that. Inside the monitor. */
 void health_write(struct text *text, struct broker *broker, uint32_t partitions_max);
 
 #endif

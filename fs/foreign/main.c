@@ -2,7 +2,7 @@
 /* topicfs-mount: another Kafka cluster's topics as read-only files. */
 #include "fs/foreign/operations.h"
 
-#include "fs/kernel/options.h"
+#include "fs/tree/options.h"
 
 #include <argp.h>
 #include <stdlib.h>

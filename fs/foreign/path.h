@@ -4,9 +4,9 @@
 #ifndef FS_FOREIGN_PATH_H
 #define FS_FOREIGN_PATH_H
 
-#include "fs/name.h"
-#include "fs/records/selector.h"
-#include "fs/views/format.h"
+#include "fs/formats/format.h"
+#include "fs/formats/name.h"
+#include "fs/formats/selector.h"
 
 enum path_kind { PATH_ROOT, PATH_TOPIC, PATH_VIEW, PATH_FOLLOW, PATH_INFO, PATH_RECORDS };
 

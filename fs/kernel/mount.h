@@ -6,7 +6,7 @@
 #ifndef FS_MOUNT_H
 #define FS_MOUNT_H
 
-#include "fs/kernel/options.h"
+#include "fs/tree/options.h"
 
 #include "base/monitor.h"
 
@@ -36,7 +36,7 @@ struct mount_settings {
 };
 
 /* Mounts and starts answering, or goes on with the mount that the program before has left: its open
- * files are open still, and whoever waits is answered (fs/kept/kept.h). A mount that a killed node
+ * files are open still, and whoever waits is answered (fs/tree/kept.h). A mount that a killed node
  * left at `path` (ENOTCONN, of type fuse.topicfs) is detached first; EXISTS for anything else that
  * is mounted there; NOT_EMPTY for a directory with something in it, unless the option nonempty
  * covers that; NOT_FOUND, NOT_PERMITTED (with what to do about it in `failure`). */

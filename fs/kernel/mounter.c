@@ -3,11 +3,11 @@
 #include "fs/kernel/mounter.h"
 
 #include "base/memory.h"
-#include "fs/kept/keeper.h"
-#include "fs/kernel/companion.h"
 #include "fs/kernel/fuse.h"
+#include "fs/kernel/keeper.h"
 #include "fs/kernel/mount_point.h"
-#include "fs/kernel/parcel.h"
+#include "fs/process/companion.h"
+#include "fs/process/parcel.h"
 
 #include <limits.h>
 #include <poll.h>

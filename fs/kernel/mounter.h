@@ -4,7 +4,7 @@
  *   node --order--> mounter: prepares the point, mounts --/dev/fuse, opened--> node: serves
  *
  * It ends with the node (companion.h), unless the node has left the mount to it: then it keeps that
- * for the next node (fs/kept/keeper.h). A mount that nobody has taken stays, dead: in an empty
+ * for the next node (fs/kernel/keeper.h). A mount that nobody has taken stays, dead: in an empty
  * directory other programs would go on writing. */
 #ifndef FS_MOUNTER_H
 #define FS_MOUNTER_H

@@ -3,8 +3,8 @@
 #include "fs/kernel/ops.h"
 
 #include "base/assertion.h"
-#include "fs/records/append.h"
-#include "fs/records/partition_file.h"
+#include "fs/kinds/records/append.h"
+#include "fs/kinds/records/partition_file.h"
 
 #include <errno.h>
 #include <stdio.h>

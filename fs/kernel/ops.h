@@ -4,9 +4,9 @@
 #ifndef FS_OPS_H
 #define FS_OPS_H
 
-#include "fs/kept/kept.h"
 #include "fs/kernel/fuse.h"
-#include "fs/tree.h"
+#include "fs/tree/kept.h"
+#include "fs/tree/tree.h"
 
 /* How long the kernel may believe a name, and the attributes of a directory, in seconds. A stale
  * one is found out by ESTALE at its next use, on which the kernel looks the name up again. */
@@ -56,8 +56,8 @@ static inline int ops_reply_error(fuse_req_t request, enum error error)
     return fuse_reply_err(request, error_to_errno(error));
 }
 
-/* What is written to small files (fs/kernel/ops_value.c): a piece of the value; ftruncate(2) to
- * nothing; fsync(2), which takes the value as close(2) does; what is left at the last close. */
+/* What is written to small files (fs/kinds/values/ops_value.c): a piece of the value; ftruncate(2)
+ * to nothing; fsync(2), which takes the value as close(2) does; what is left at the last close. */
 void ops_value_write(fuse_req_t request, fuse_ino_t number, struct open_file *file,
                      struct slice piece, off_t position, bool appends);
 void ops_value_restart(struct open_file *file);

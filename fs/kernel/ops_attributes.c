@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Attributes of files and directories: what stat(2) says, and what chmod, chown, utimensat and
  * truncate may change. */
-#include "fs/all/all_file.h"
 #include "fs/kernel/ops.h"
-#include "fs/records/partition_file.h"
+#include "fs/kinds/all/all_file.h"
+#include "fs/kinds/records/partition_file.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One question, here and elsewhere. */
 #include "elsewhere_fixture.h"
-#include "fs/ask.h"
+#include "fs/tree/ask.h"
 #include "wire/api_list_groups.h"
 
 #include <cmocka.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which schema reads what another one has written: the rules of Avro's schema resolution. */
-#include "fs/schemas/avro.h"
+#include "fs/kinds/schemas/avro.h"
 
 #include <cmocka.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What is an Avro schema, and what is said of what is none. */
 #include "base/memory.h"
-#include "fs/schemas/avro.h"
+#include "fs/kinds/schemas/avro.h"
 
 #include <cmocka.h>
 

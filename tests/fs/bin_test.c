@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Values behind their lengths: written and read back, whatever requests they come in. */
-#include "fs/records/lines.h"
-#include "fs/views/format.h"
+#include "fs/formats/format.h"
+#include "fs/formats/lines.h"
 
 #include <cmocka.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What .errors shows. */
-#include "fs/status/errors.h"
+#include "fs/tree/errors.h"
 
 #include "base/report.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs of plain bytes, found eight at a time or one by one, and room for records. */
-#include "fs/views/format.h"
+#include "fs/formats/format.h"
 
 #include <cmocka.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Access rules on files: every kind of file has its row, and a user of the machine gets what a
  * Kafka client of that name gets, until the rule goes. */
-#include "fs/access/guard.h"
+#include "fs/tree/guard.h"
 
 #include "elsewhere_fixture.h"
 
@@ -90,7 +90,7 @@ static void everything_in_the_root_has_a_row(void **state)
         struct inode alone = {.class = entry->class};
         if (guard_row_of(&alone) != NULL)
             continue;
-        print_error("%s has no row in fs/access/guard_rows.c\n", entry->name);
+        print_error("%s has no row in fs/kinds/guard_rows.c\n", entry->name);
         missing++;
     }
     struct inode topic = {.class = &topic_class}, root = {.class = &root_class};

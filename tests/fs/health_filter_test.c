@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `.health` for a user who sees only the topic `open`. */
-#include "fs/status/health_filter.h"
+#include "fs/kinds/status/health_filter.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

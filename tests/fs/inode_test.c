@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The inode table: one inode a thing, numbers that come back, references that free. */
-#include "fs/inode.h"
+#include "fs/tree/inode.h"
 
 #include "base/memory.h"
 

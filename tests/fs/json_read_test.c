@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records as JSON in both directions: what kcat -J prints, and what it cannot. */
-#include "fs/views/format.h"
+#include "fs/formats/format.h"
 
 #include <cmocka.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Who may take a mount over, and when nobody does. A pipe stands for the device. */
-#include "fs/kept/keeper.h"
+#include "fs/kernel/keeper.h"
 
 #include <cmocka.h>
 #include <stdio.h>

@@ -208,7 +208,7 @@ void kernel_mount(struct kernel *kernel, struct broker_fixture *broker, const ch
 {
     struct mount_options parsed = mount_options_default(false);
     assert_int_equal(mount_options_parse(options, &parsed, NULL), ERROR_NONE);
-    /* Nobody: who cannot be looked at is taken for one that is being stopped (fs/records/writer.h).
+    /* Nobody: who cannot be looked at is taken for one that is being stopped (fs/process/writer.h).
      */
     *kernel = (struct kernel){.broker = broker, .caller = {.pid = INT32_MAX}};
     /* Workers read between two stays in the monitor, not in a work. The daemon's own guard judges

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lines of key and value, as PostgreSQL's COPY writes and reads them. */
-#include "fs/views/format.h"
+#include "fs/formats/format.h"
 
 #include <cmocka.h>
 #include <stdio.h>

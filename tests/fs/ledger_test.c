@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Memory that the next program reads: the last value of each key, whole, whatever ended this one.
  */
-#include "fs/kept/ledger.h"
+#include "fs/tree/ledger.h"
 
 #include "base/memory.h"
 

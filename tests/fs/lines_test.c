@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Cutting writes into lines: request edges, the kept rest, refused lines, refused memory. */
-#include "fs/records/lines.h"
+#include "fs/formats/lines.h"
 
 #include "base/memory.h"
 

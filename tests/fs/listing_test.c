@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Directory listings: every name as it was added; a refusal is remembered. */
-#include "fs/listing.h"
+#include "fs/formats/listing.h"
 
 #include "base/memory.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Marks are found from any position behind them, and their number is bounded. */
-#include "fs/views/marks.h"
+#include "fs/kinds/records/marks.h"
 
 #include <cmocka.h>
 #include <stdlib.h>

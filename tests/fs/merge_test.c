@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The order in which the records of several partitions come, and what is held meanwhile. */
-#include "fs/all/merge.h"
+#include "fs/kinds/all/merge.h"
 
 #include "base/memory.h"
 

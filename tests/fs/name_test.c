@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* File names: one thing, one name, in both directions. */
-#include "fs/name.h"
+#include "fs/formats/name.h"
 
 #include <cmocka.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* -o: every option, and refusals that name what they refuse. */
-#include "fs/kernel/options.h"
+#include "fs/tree/options.h"
 
 #include <cmocka.h>
 #include <string.h>

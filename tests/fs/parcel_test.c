@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Messages with open files, between two ends of a socket. */
-#include "fs/kernel/parcel.h"
+#include "fs/process/parcel.h"
 
 #include <cmocka.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Blocks are used again, newest first, and only so many are kept. */
-#include "fs/pool.h"
+#include "fs/tree/pool.h"
 
 #include "base/memory.h"
 

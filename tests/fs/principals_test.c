@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Users of the machine as principals: the file, passwd names, and name services that hang. */
-#include "fs/access/principals.h"
+#include "fs/tree/principals.h"
 
 #include <cmocka.h>
 #include <pthread.h>

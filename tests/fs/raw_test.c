@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Partitions copied as they are stored: out of the mount, and into another topic. */
-#include "fs/views/raw.h"
+#include "fs/formats/raw.h"
 
 #include "base/buffer.h"
 #include "base/memory.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a thread is creating, from what the kernel says of its system call. */
-#include "fs/records/restore.h"
+#include "fs/kinds/records/restore.h"
 
 #include <cmocka.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Two programs, one after the other, and a kernel that notices nothing: it names inodes and files
  * by the numbers of the first one. */
-#include "fs/kept/resume.h"
+#include "fs/tree/resume.h"
 
 #include "base/memory.h"
 #include "fs/kernel_fixture.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records of `_schemas`: those of Confluent's registry are read, and ours are such. */
 #include "base/memory.h"
-#include "fs/schemas/schema_record.h"
+#include "fs/kinds/schemas/schema_record.h"
 
 #include <cmocka.h>
 

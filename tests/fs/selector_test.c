@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Places in a partition as people write them. */
-#include "fs/records/selector.h"
+#include "fs/formats/selector.h"
 
 #include <cmocka.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lines of `.tx` as steps, right and wrong ones. */
-#include "fs/transactions/steps.h"
+#include "fs/kinds/transactions/steps.h"
 
 #include <cmocka.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which reads fill the block, and what is found in it. */
-#include "fs/records/text_cache.h"
+#include "fs/kinds/records/text_cache.h"
 
 #include <cmocka.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Batches in memory as a file: whole ones only. */
-#include "fs/records/text_piece.h"
+#include "fs/kinds/records/text_piece.h"
 #include "record/build.h"
 
 #include <setjmp.h>

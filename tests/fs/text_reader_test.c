@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reading the text view: any sizes, any places, moving starts, damage, refused memory. */
-#include "fs/records/text_reader.h"
+#include "fs/kinds/records/text_reader.h"
 
 #include "base/memory.h"
 #include "record/build.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A trail has the last bytes that were added, whatever pieces they came in. */
-#include "fs/records/text_trail.h"
+#include "fs/kinds/records/text_trail.h"
 
 #include <cmocka.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Collecting a value: pieces, starting over, what is refused. */
-#include "fs/value.h"
+#include "fs/formats/value.h"
 
 #include "base/memory.h"
 

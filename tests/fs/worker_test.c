@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `next` of a group whose coordinator is another node, while members come and go. */
 #include "elsewhere_fixture.h"
-#include "fs/work/membership.h"
-#include "fs/work/worker.h"
+#include "fs/kinds/work/membership.h"
+#include "fs/kinds/work/worker.h"
 #include "wire/api_offset_fetch.h"
 #include "wire/api_sync_group.h"
 

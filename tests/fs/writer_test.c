@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Telling a writer that was killed from one that ended. */
-#include "fs/records/writer.h"
+#include "fs/process/writer.h"
 
 #include <cmocka.h>
 #include <signal.h>

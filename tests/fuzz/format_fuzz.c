@@ -4,7 +4,7 @@
  *
  *   input: format (1 byte), the line */
 #include "base/assertion.h"
-#include "fs/views/format.h"
+#include "fs/formats/format.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

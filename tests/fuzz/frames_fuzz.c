@@ -6,8 +6,8 @@
  *   input: size of the requests (1 byte), the bytes */
 #include "base/assertion.h"
 #include "base/buffer.h"
-#include "fs/records/lines.h"
-#include "fs/views/raw.h"
+#include "fs/formats/lines.h"
+#include "fs/formats/raw.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,10 +5,10 @@
  *   input: limit (1 byte), then requests: size (1 byte), that many bytes */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/kernel/options.h"
-#include "fs/name.h"
-#include "fs/records/lines.h"
-#include "fs/records/selector.h"
+#include "fs/formats/lines.h"
+#include "fs/formats/name.h"
+#include "fs/formats/selector.h"
+#include "fs/tree/options.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

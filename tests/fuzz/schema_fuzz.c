@@ -3,7 +3,7 @@
  * itself, and its text is a schema again. */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/schemas/avro.h"
+#include "fs/kinds/schemas/avro.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the formats have in common. */
+#include "fs/formats/format.h"
+
+#include "base/memory.h"
+#include "base/typed_text.h"
+#include "record/batch.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { ROOM_BYTES_MIN = 1024, FIRST_PRINTABLE = 0x20 };
+
+enum error record_input_begin(struct record_input *input, size_t size)
+{
+    input->record = (struct record){.timestamp = TIMESTAMP_NONE, .headers = SLICE_EMPTY};
+    input->has_timestamp = false;
+    input->reason[0] = '\0';
+    if (input->room_size >= size)
+        return ERROR_NONE;
+    size_t wanted = input->room_size == 0 ? ROOM_BYTES_MIN : input->room_size * 2;
+    if (wanted < size)
+        wanted = size;
+    record_input_done(input);
+    input->room = memory_allocate_raw(wanted);
+    if (input->room == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    input->room_size = wanted;
+    return ERROR_NONE;
+}
+
+enum error record_input_refuse(struct record_input *input, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(input->reason, sizeof input->reason, format, arguments);
+    va_end(arguments);
+    return ERROR_MALFORMED;
+}
+
+enum error format_line_begin(const struct record_format *format, bool is_first, struct slice *line,
+                             struct record_input *input)
+{
+    /* Further down, raw bytes that look like a mark are more likely a binary key. */
+    if (is_first || !format->has_raw_bytes) {
+        if (typed_is_utf16(*line))
+            return record_input_refuse(input, TYPED_UTF16_PROBLEM);
+        *line = typed_without_mark(*line);
+    }
+    if (typed_trim(*line).size > 0)
+        return ERROR_NONE;
+    bool has_tab = line->size > 0 && memchr(line->data, '\t', line->size) != NULL;
+    return format->has_raw_bytes && has_tab ? ERROR_NONE : ERROR_NOT_FOUND;
+}
+
+void record_input_done(struct record_input *input)
+{
+    memory_free(input->room);
+    input->room = NULL;
+    input->room_size = 0;
+}
+
+/* Eight bytes at a time: a borrow out of a byte, and not into its sign bit, says that it was less
+ * than what was taken off it. */
+size_t plain_run(const uint8_t *at, size_t size, uint8_t quote)
+{
+    static const uint64_t ones = UINT64_MAX / 255, signs = UINT64_MAX / 255 * 128;
+    size_t run = 0;
+    for (; size - run >= sizeof(uint64_t); run += sizeof(uint64_t)) {
+        uint64_t word;
+        memcpy(&word, at + run, sizeof word);
+        uint64_t backslashes = word ^ ones * '\\', quotes = word ^ ones * quote;
+        uint64_t found = ((word - ones * FIRST_PRINTABLE) & ~word) |
+                         ((backslashes - ones) & ~backslashes) | ((quotes - ones) & ~quotes);
+        if (found & signs)
+            break;
+    }
+    while (run < size && at[run] >= FIRST_PRINTABLE && at[run] != '\\' && at[run] != quote)
+        run++;
+    return run;
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A format turns a record into bytes and bytes into records. That is all that sets the files of a
+ * view (`orders/.kv/0`, `orders/.json/0`) apart from those of values (`orders/0`): places, sizes,
+ * batches and leaders are the same, and so is the code that reads and appends (fs/records/).
+ *
+ *   batch -> record_walk -> write -> text_reader -> read(2)
+ *   write(2) -> lines -> read -> batch_builder -> batch
+ *
+ * Pure; any thread. */
+#ifndef FS_FORMAT_H
+#define FS_FORMAT_H
+
+#include "base/error.h"
+#include "base/text.h"
+#include "record/record.h"
+
+/* Where a record stands. */
+struct record_place {
+    const char *topic;
+    int32_t partition;
+    bool has_append_time; /* The node set its timestamp, not the client. */
+};
+
+/* A record that was written. A zeroed one is empty. */
+struct record_input {
+    struct record record; /* Its fields lie in `room` or in what was written; offset is not set. */
+    bool has_timestamp;   /* False: it is to be that of the write. */
+    uint8_t *room;
+    size_t room_size;
+    char reason[120]; /* Why it is no record. */
+};
+
+struct record_format {
+    /* How many times as long as its record a line may be: all of it escaped. */
+    uint32_t expansion;
+    uint32_t extra_bytes; /* What the format adds to a record's own bytes, at most. */
+    /* How long the record is that begins with `bytes`; 0: so few bytes do not say it, which are
+     * fewer than RECORD_HEAD_BYTES. NULL: a record is a line, and ends with its '\n'. */
+    uint64_t (*measure)(struct slice bytes);
+    /* The file has the log's batches and not records: fs/formats/raw.h. The next two are NULL then.
+     */
+    bool is_stored;
+    /* Tabs and bytes beyond ASCII stand for themselves, also at the start of a line. */
+    bool has_raw_bytes;
+    /* Adds the record, with its '\n' where it is a line. */
+    void (*write)(const struct record_place *place, const struct record *record, struct text *line);
+    /* The record of a line, which is without its '\n', or of the bytes that were measured. They
+     * stay while the record is used. MALFORMED with a reason; OUT_OF_MEMORY. */
+    enum error (*read)(struct slice line, struct record_input *input);
+};
+
+enum { RECORD_HEAD_BYTES = 64 };
+
+extern const struct record_format bin_format;  /* fs/formats/bin.c */
+extern const struct record_format kv_format;   /* fs/formats/kv.c */
+extern const struct record_format raw_format;  /* fs/formats/raw.c */
+extern const struct record_format json_format; /* fs/formats/json_write.c, json_read.c */
+
+/* An empty record, and `size` bytes of room. */
+enum error record_input_begin(struct record_input *input, size_t size);
+
+/* MALFORMED, with a printf-formatted reason. */
+enum error record_input_refuse(struct record_input *input, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Takes a byte order mark off a line that was written in a format of lines. `is_first`: of its
+ * open file. NOT_FOUND: the line is blank. MALFORMED with a reason: the file is UTF-16. */
+enum error format_line_begin(const struct record_format *format, bool is_first, struct slice *line,
+                             struct record_input *input);
+
+void record_input_done(struct record_input *input);
+
+/* How many bytes at the front stand for themselves: none is a control character, a backslash or
+ * `quote`. */
+size_t plain_run(const uint8_t *at, size_t size, uint8_t quote);
+
+static inline bool format_is_stored(const struct record_format *format)
+{
+    return format != NULL && format->is_stored;
+}
+
+#endif

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The halves of json_format. */
+#ifndef FS_JSON_H
+#define FS_JSON_H
+
+#include "fs/formats/format.h"
+
+/* See struct record_format. */
+enum error json_read(struct slice line, struct record_input *input);
+
+/* Where a record stood or is to go. */
+struct json_place {
+    struct slice topic; /* These two lie in input->room; null: not said. */
+    struct slice group;
+    int64_t partition; /* -1: not said. */
+    int64_t offset;
+    bool has_payload; /* Else the line is no record. */
+};
+
+/* Reads a line of `.tx`, which may have a group and no payload. */
+enum error json_place_read(struct slice line, struct record_input *input,
+                           struct json_place *ret_place);
+
+#endif

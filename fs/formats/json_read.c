@@ -1,0 +1,402 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A line of JSON as a record: what json_write.c and `kcat -J` write. Where a record stood is passed
+ * over (topic, partition, offset, tstype, broker); its key, payload, headers and ts are kept.
+ * Fields with other names are refused: a misspelt one would lose what it holds. */
+#include "fs/formats/json.h"
+
+#include "base/base64.h"
+#include "base/json.h"
+#include "fs/formats/selector.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { QUOTED_BYTES_MAX = 32, TIME_BYTES_MAX = 48 };
+
+/* As milliseconds this is in 1973; as seconds, in the year 5138. */
+#define FRACTIONAL_MS_MIN 1e11
+#define FRACTIONAL_MS_MAX 9e15 /* Up to here a double holds every whole number. */
+
+struct json_reader {
+    const uint8_t *at;
+    const uint8_t *end;
+    uint8_t *out; /* Where the next string is put. */
+    struct record_input *input;
+    struct json_place *place;
+};
+
+/* How much of it a reason may quote. */
+static int quoted_size(const uint8_t *at, const uint8_t *end)
+{
+    int size = 0;
+    while (size < QUOTED_BYTES_MAX && at + size < end && at[size] >= ' ' && at[size] <= '~')
+        size++;
+    return size;
+}
+
+static enum error refuse(struct json_reader *reader, const char *what)
+{
+    if (reader->at == reader->end)
+        return record_input_refuse(
+            reader->input, "%s is missing at the end: write each object on one line, as jq -c does",
+            what);
+    return record_input_refuse(reader->input, "%s is missing before %.*s", what,
+                               quoted_size(reader->at, reader->end), (const char *)reader->at);
+}
+
+static void blanks_skip(struct json_reader *reader)
+{
+    while (reader->at < reader->end &&
+           (*reader->at == ' ' || *reader->at == '\t' || *reader->at == '\r'))
+        reader->at++;
+}
+
+/* The character, and blanks around it. */
+static bool takes(struct json_reader *reader, char wanted)
+{
+    blanks_skip(reader);
+    if (reader->at == reader->end || *reader->at != (uint8_t)wanted)
+        return false;
+    reader->at++;
+    blanks_skip(reader);
+    return true;
+}
+
+static bool takes_null(struct json_reader *reader)
+{
+    bool is_null = reader->end - reader->at >= 4 && memcmp(reader->at, "null", 4) == 0;
+    reader->at += is_null ? 4 : 0;
+    return is_null;
+}
+
+/* ---- strings ---- */
+
+/* Bytes that are no UTF-8 are taken as they are: kcat writes them so. */
+static enum error string_read(struct json_reader *reader, struct slice *ret_string)
+{
+    const uint8_t *begin = reader->out;
+    blanks_skip(reader);
+    if (reader->at == reader->end || *reader->at != '"')
+        return refuse(reader, "a string");
+    reader->at++;
+    for (;;) {
+        size_t run = plain_run(reader->at, (size_t)(reader->end - reader->at), '"');
+        memcpy(reader->out, reader->at, run);
+        reader->out += run;
+        reader->at += run;
+        if (reader->at == reader->end)
+            return record_input_refuse(reader->input, "a string has no end");
+        uint8_t byte = *reader->at++;
+        if (byte == '"')
+            break;
+        if (byte != '\\')
+            return record_input_refuse(
+                reader->input, "a control character stands in a string: write \\u%04x", byte);
+        size_t size = json_escape_take(&reader->at, reader->end, reader->out);
+        if (size == 0)
+            return record_input_refuse(reader->input, "a backslash and what follows are no escape");
+        reader->out += size;
+    }
+    *ret_string = slice_from(begin, (size_t)(reader->out - begin));
+    return ERROR_NONE;
+}
+
+static enum error base64_string_read(struct json_reader *reader, struct slice *ret_bytes)
+{
+    size_t size;
+    struct slice text;
+    uint8_t *begin = reader->out;
+    enum error error = string_read(reader, &text);
+    if (error != ERROR_NONE)
+        return error;
+    if (!base64_decode(text, begin, text.size,
+                       &size)) /* In place: it is never ahead of what it reads. */
+        return record_input_refuse(reader->input, "a string is no base64");
+    reader->out = begin + size;
+    *ret_bytes = slice_from(begin, size);
+    return ERROR_NONE;
+}
+
+static bool is_at(const struct json_reader *reader, const char *characters)
+{
+    return reader->at < reader->end && *reader->at != '\0' &&
+           strchr(characters, *reader->at) != NULL;
+}
+
+static enum error number_read(struct json_reader *reader, const char *name, int64_t *ret_number)
+{
+    int64_t number = 0;
+    bool is_negative = reader->at < reader->end && *reader->at == '-';
+    reader->at += is_negative;
+    const uint8_t *begin = reader->at;
+    for (; reader->at < reader->end && *reader->at >= '0' && *reader->at <= '9'; reader->at++) {
+        if (__builtin_mul_overflow(number, 10, &number) ||
+            __builtin_add_overflow(number, *reader->at - '0', &number))
+            return record_input_refuse(reader->input, "%s is too large", name);
+    }
+    if (reader->at == begin || is_at(reader, ".eE"))
+        return record_input_refuse(reader->input, "%s is not a whole number without quotes", name);
+    *ret_number = is_negative ? -number : number;
+    return ERROR_NONE;
+}
+
+/* ---- fields ---- */
+
+/* A string, {"b64":"..."}, or for values null. */
+static enum error header_part_read(struct json_reader *reader, bool may_be_null,
+                                   struct slice *ret_part)
+{
+    struct slice name;
+    blanks_skip(reader);
+    *ret_part = SLICE_NULL;
+    if (may_be_null && takes_null(reader))
+        return ERROR_NONE;
+    if (reader->at < reader->end && !is_at(reader, "\"{"))
+        return record_input_refuse(
+            reader->input, "a name or value in headers is no string: jq's tostring makes one");
+    if (!takes(reader, '{'))
+        return string_read(reader, ret_part);
+    enum error error = string_read(reader, &name);
+    if (error == ERROR_NONE && (!slice_equals_text(name, "b64") || !takes(reader, ':')))
+        return record_input_refuse(reader->input, "an object in headers is not {\"b64\":\"...\"}");
+    if (error == ERROR_NONE)
+        error = base64_string_read(reader, ret_part);
+    if (error == ERROR_NONE && !takes(reader, '}'))
+        error = refuse(reader, "}");
+    return error;
+}
+
+/* ["name","value","name",null,...], {"name":"value",...} or null. They are put behind the strings'
+ * part of the room, as a batch has them. */
+static enum error headers_read(struct json_reader *reader, uint8_t *headers)
+{
+    struct record *record = &reader->input->record;
+    size_t size = 0;
+    if (takes_null(reader))
+        return ERROR_NONE;
+    bool is_object = takes(reader, '{');
+    if (!is_object && !takes(reader, '['))
+        return record_input_refuse(
+            reader->input, "headers is none of [\"name\",\"value\"], {\"name\":\"value\"}, null");
+    const char *closing = is_object ? "}" : "]";
+    bool is_over = takes(reader, closing[0]);
+    while (!is_over) {
+        struct slice key, value;
+        uint8_t *before = reader->out;
+        enum error error = header_part_read(reader, false, &key);
+        if (error == ERROR_NONE && !takes(reader, is_object ? ':' : ','))
+            error = refuse(reader, "the value of a header");
+        if (error == ERROR_NONE)
+            error = header_part_read(reader, true, &value);
+        if (error != ERROR_NONE)
+            return error;
+        size += record_header_write(headers + size, key, value);
+        record->header_count++;
+        reader->out = before;
+        is_over = takes(reader, closing[0]);
+        if (!is_over && !takes(reader, ','))
+            return refuse(reader, closing);
+    }
+    record->headers = slice_from(headers, size);
+    return ERROR_NONE;
+}
+
+enum field_kind {
+    FIELD_KEY,
+    FIELD_PAYLOAD,
+    FIELD_HEADERS,
+    FIELD_TIMESTAMP,
+    FIELD_TOPIC, /* From here on: where a record stood, or is to go. */
+    FIELD_PARTITION,
+    FIELD_OFFSET,
+    FIELD_GROUP,
+    FIELD_TIMESTAMP_TYPE,
+    FIELD_BROKER
+};
+
+static const struct field {
+    const char *name;
+    enum field_kind kind;
+    bool is_base64;
+} fields[] = {
+    {"topic", FIELD_TOPIC, false},     {"partition", FIELD_PARTITION, false},
+    {"offset", FIELD_OFFSET, false},   {"tstype", FIELD_TIMESTAMP_TYPE, false},
+    {"ts", FIELD_TIMESTAMP, false},    {"broker", FIELD_BROKER, false},
+    {"group", FIELD_GROUP, false},     {"headers", FIELD_HEADERS, false},
+    {"key", FIELD_KEY, false},         {"key_b64", FIELD_KEY, true},
+    {"payload", FIELD_PAYLOAD, false}, {"payload_b64", FIELD_PAYLOAD, true},
+};
+
+static const struct field *field_find(struct slice name)
+{
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
+        if (slice_equals_text(name, fields[i].name))
+            return &fields[i];
+    return NULL;
+}
+
+static enum error bytes_read(struct json_reader *reader, const struct field *field,
+                             struct slice *ret_bytes)
+{
+    *ret_bytes = SLICE_NULL;
+    if (takes_null(reader))
+        return ERROR_NONE;
+    if (reader->at < reader->end && *reader->at != '"')
+        return record_input_refuse(reader->input,
+                                   "%s is neither a string nor null: jq's tojson makes one of it",
+                                   field->name);
+    return field->is_base64 ? base64_string_read(reader, ret_bytes)
+                            : string_read(reader, ret_bytes);
+}
+
+/* A null says nothing: jq writes it for a field that its input lacks. */
+static enum error place_read(struct json_reader *reader, const struct field *field)
+{
+    int64_t number;
+    struct slice text;
+    struct json_place *place = reader->place;
+    if (takes_null(reader))
+        return ERROR_NONE;
+    if (field->kind == FIELD_PARTITION)
+        return number_read(reader, field->name, &place->partition);
+    if (field->kind == FIELD_OFFSET)
+        return number_read(reader, field->name, &place->offset);
+    if (field->kind == FIELD_BROKER)
+        return number_read(reader, field->name, &number);
+    if (!is_at(reader, "\""))
+        return record_input_refuse(reader->input, "%s is not a string in quotes", field->name);
+    return string_read(reader, field->kind == FIELD_TOPIC   ? &place->topic
+                               : field->kind == FIELD_GROUP ? &place->group
+                                                            : &text);
+}
+
+static enum error time_refuse(struct json_reader *reader)
+{
+    return record_input_refuse(reader->input, "ts is a whole number of milliseconds since 1970, or "
+                                              "a time in UTC such as \"2026-08-23T10:00:00Z\"");
+}
+
+/* A date as selectors have it. */
+static enum error date_read(struct json_reader *reader, int64_t *ret_ms)
+{
+    char text[TIME_BYTES_MAX];
+    struct slice date;
+    struct selector selector;
+    enum error error = string_read(reader, &date);
+    if (error != ERROR_NONE)
+        return error;
+    int size = snprintf(text, sizeof text, "@%.*s", SLICE_PRINT(date));
+    bool is_date = date.size > 4 && date.data[4] == '-' && (size_t)size == date.size + 1 &&
+                   (size_t)size < sizeof text;
+    if (!is_date || !selector_parse(text, 0, &selector))
+        return time_refuse(reader);
+    *ret_ms = selector.value;
+    return ERROR_NONE;
+}
+
+/* A whole number, or one with a fraction or an exponent, as jq's now*1000 gives. */
+static enum error milliseconds_read(struct json_reader *reader, int64_t *ret_ms)
+{
+    char text[TIME_BYTES_MAX];
+    char *end;
+    size_t size = 0;
+    struct json_reader ahead = *reader;
+    while (size < sizeof text - 1 && is_at(&ahead, "0123456789+-.eE"))
+        text[size++] = (char)*ahead.at++;
+    text[size] = '\0';
+    if (size == 0)
+        return time_refuse(reader);
+    if (strpbrk(text, ".eE") == NULL)
+        return number_read(reader, "ts", ret_ms);
+    double ms = strtod(text, &end);
+    if (*end != '\0' || ms < FRACTIONAL_MS_MIN || ms > FRACTIONAL_MS_MAX)
+        return time_refuse(reader);
+    reader->at = ahead.at;
+    *ret_ms = (int64_t)ms;
+    return ERROR_NONE;
+}
+
+static enum error value_read(struct json_reader *reader, const struct field *field,
+                             uint8_t *headers)
+{
+    struct record_input *input = reader->input;
+    enum error error;
+    switch (field->kind) {
+    case FIELD_KEY:
+        return bytes_read(reader, field, &input->record.key);
+    case FIELD_PAYLOAD:
+        return bytes_read(reader, field, &input->record.value);
+    case FIELD_HEADERS:
+        return headers_read(reader, headers);
+    case FIELD_TIMESTAMP:
+        if (takes_null(reader))
+            return ERROR_NONE;
+        input->has_timestamp = true;
+        error = is_at(reader, "\"") ? date_read(reader, &input->record.timestamp)
+                                    : milliseconds_read(reader, &input->record.timestamp);
+        if (error == ERROR_NONE && input->record.timestamp < -1)
+            error = record_input_refuse(input, "ts is before 1970");
+        return error;
+    default:
+        return place_read(reader, field);
+    }
+}
+
+enum error json_place_read(struct slice line, struct record_input *input,
+                           struct json_place *ret_place)
+{
+    /* Strings do not grow. A header's do by their lengths, which take no more bytes than quotes and
+     * commas, or than the strings. */
+    enum error error = record_input_begin(input, line.size * 3 + 1);
+    if (error != ERROR_NONE)
+        return error;
+    unsigned seen = 0;
+    uint8_t *headers = input->room + line.size;
+    struct json_reader reader = {line.data, line.data + line.size, input->room, input, ret_place};
+    *ret_place = (struct json_place){SLICE_NULL, SLICE_NULL, -1, -1, false};
+    if (takes(&reader, '['))
+        return record_input_refuse(input, "a line is one object, not an array: use jq -c '.[]'");
+    if (!takes(&reader, '{'))
+        return refuse(&reader, "{");
+    bool is_over = takes(&reader, '}');
+    while (!is_over) {
+        struct slice name;
+        uint8_t *before = reader.out;
+        error = string_read(&reader, &name);
+        if (error != ERROR_NONE)
+            return error;
+        const struct field *field = field_find(name);
+        if (field == NULL)
+            return record_input_refuse(input, "there is no field %.*s",
+                                       quoted_size(name.data, name.data + name.size),
+                                       (const char *)name.data);
+        if (field->kind < FIELD_TOPIC && (seen & 1U << field->kind) != 0)
+            return record_input_refuse(input, "%s is there twice", field->name);
+        seen |= 1U << field->kind;
+        reader.out = before;
+        if (!takes(&reader, ':'))
+            return refuse(&reader, ":");
+        error = value_read(&reader, field, headers);
+        if (error != ERROR_NONE)
+            return error;
+        is_over = takes(&reader, '}');
+        if (!is_over && !takes(&reader, ','))
+            return refuse(&reader, "}");
+    }
+    if (reader.at < reader.end)
+        return record_input_refuse(input, "something follows the object");
+    ret_place->has_payload = (seen & 1U << FIELD_PAYLOAD) != 0;
+    return ERROR_NONE;
+}
+
+enum error json_read(struct slice line, struct record_input *input)
+{
+    struct json_place place;
+    enum error error = json_place_read(line, input, &place);
+    if (error == ERROR_NONE && !slice_is_null(place.group))
+        error = record_input_refuse(input, "there is no field group");
+    if (error == ERROR_NONE && !place.has_payload)
+        error =
+            record_input_refuse(input, "payload is missing: null removes a compacted topic's key");
+    return error;
+}

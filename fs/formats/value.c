@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Collecting the pieces of a value. */
+#include "fs/formats/value.h"
+
+#include "base/typed_text.h"
+
+void value_reset(struct value *value)
+{
+    value->text.size = 0;
+    value->text.failed = false;
+    value->refused = ERROR_NONE;
+    value->is_lost = false;
+    value->begin = VALUE_ANYWHERE;
+}
+
+void value_refuse(struct value *value, enum error error)
+{
+    value->text.size = 0;
+    value->text.failed = false;
+    value->refused = error;
+}
+
+void value_interrupt(struct value *value, size_t size)
+{
+    value->text.size -= size;
+    value->refused = ERROR_INTERRUPTED;
+}
+
+static enum error refuse(struct value *value, enum error error)
+{
+    value_refuse(value, error);
+    return error;
+}
+
+static bool starts_over(const struct value *value, off_t position, bool appends)
+{
+    return !appends && (value->begin == VALUE_ANYWHERE || position <= value->begin);
+}
+
+bool value_stays_refused(const struct value *value, off_t position, bool appends)
+{
+    return value->refused != ERROR_NONE && value->refused != ERROR_INTERRUPTED &&
+           (value->has_lines || !starts_over(value, position, appends));
+}
+
+enum error value_add(struct value *value, off_t position, bool appends, struct slice piece)
+{
+    if (value_stays_refused(value, position, appends))
+        return value->refused;
+    if (starts_over(value, position, appends)) {
+        value_reset(value);
+        value->begin = position;
+    }
+    value->refused = ERROR_NONE;
+    size_t at = value->text.size;
+    if (!appends) {
+        if ((uint64_t)(position - value->begin) > at)
+            return refuse(value, ERROR_INVALID_REQUEST);
+        at = (size_t)(position - value->begin);
+    }
+    size_t bytes_max = value->bytes_max == 0 ? VALUE_TEXT_BYTES_MAX : value->bytes_max;
+    if (piece.size > bytes_max - at)
+        return refuse(value, ERROR_MESSAGE_TOO_LARGE);
+    value->text.size = at;
+    text_add_bytes(&value->text, piece.data, piece.size);
+    return value->text.failed ? refuse(value, ERROR_OUT_OF_MEMORY) : ERROR_NONE;
+}
+
+const char *value_find(struct slice text, enum value_kind kind, struct slice *ret_value)
+{
+    struct slice line = SLICE_EMPTY;
+    struct slice second;
+    struct typed_text reader =
+        typed_text_start(text, kind == VALUE_SETTING ? TYPED_SETTINGS : TYPED_DATA);
+    if (kind == VALUE_DOCUMENT) {
+        *ret_value = typed_without_mark(text);
+        return reader.problem;
+    }
+    bool has_line = typed_text_next(&reader, &line);
+    if (!has_line && reader.has_comment)
+        line = SLICE_NULL;
+    *ret_value = kind == VALUE_SETTING ? typed_without_comment(line) : line;
+    if (has_line && typed_text_next(&reader, &second))
+        return "a value is one line: open the file again to write another";
+    return reader.problem;
+}
+
+void value_done(struct value *value)
+{
+    text_done(&value->text);
+}

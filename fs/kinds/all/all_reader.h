@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One open `all` that is read: positions in the merged records.
+ *
+ *   read(2) --> window: the last bytes of the stream --> stream (fs/kinds/all/all_stream.h)
+ *
+ * Reading straight on is what it is good at. A read a little before or behind that (the page cache,
+ * a shell's `read`) finds its bytes in the window or goes on to them; one far before it begins the
+ * merge again.
+ *
+ * The file ends where the partitions ended at open(2): there a read gives nothing, once. Who reads
+ * on, as `tail -f` does, gets what has come since. A file that is followed waits instead. */
+#ifndef FS_ALL_READER_H
+#define FS_ALL_READER_H
+
+#include "fs/kinds/all/range.h"
+
+struct all_reader;
+
+/* Takes the range over. NULL: out of memory. Inside the monitor, like the others but
+ * all_reader_read.
+ */
+struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range);
+/* One of another life of the program, from what all_reader_keep has written down. */
+struct all_reader *all_reader_again(struct tree *tree, struct open_file *file, struct slice past);
+/* Writes down how far it has read; inside the monitor. */
+void all_reader_keep(struct all_reader *reader);
+/* No read is left. Accepts NULL. */
+void all_reader_close(struct all_reader *reader);
+
+/* Answers read(2). On a thread of the mount. */
+void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_reader *reader,
+                     size_t size, uint64_t position, bool waits);
+
+/* Whether a read would give something at once. */
+bool all_reader_is_ready(struct all_reader *reader);
+
+#endif

@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fetching what the merge needs, and a little ahead of it. */
+#include "fs/kinds/all/all_stream.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+
+enum {
+    FETCH_BYTES_LEAST = 16 << 10,
+    FETCH_BYTES_MOST = 256 << 10,
+    FETCHES_MOST = 16, /* At the same time, while the merge waits for all partitions. */
+};
+
+struct all_stream {
+    struct tree *tree;
+    struct inode *inode; /* One reference. */
+    struct all_stream_owner *owner;
+    struct place **places;
+    uint32_t places_open;
+    struct merge merge; /* While `merging` a thread of the pool uses it. */
+    bool merging;
+    bool closing;
+    struct task task;       /* Looks at what has come. */
+    size_t piece_bytes_max; /* The most that one fetch has brought. */
+    enum error error;       /* For good. */
+    /* The read under way. */
+    bool reading;
+    uint8_t *out;
+    size_t wanted;
+    size_t got;
+    struct work work;
+    struct timer timer; /* Ends it when nothing comes. */
+    uint8_t *free_buffer;
+};
+
+/* ---- the end ---- */
+
+static void free_if_over(struct all_stream *stream)
+{
+    struct tree *tree = stream->tree;
+    if (!stream->closing || stream->places_open > 0 || stream->merging)
+        return;
+    merge_done(&stream->merge);
+    memory_free(stream->free_buffer);
+    memory_free(stream->places);
+    inode_unref(&tree->inodes, stream->inode, 1);
+    memory_free(stream);
+    atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
+}
+
+static void place_ended(struct place *place)
+{
+    struct all_stream *stream = place->owner;
+    memory_free(place);
+    stream->places_open--;
+    free_if_over(stream);
+}
+
+void all_stream_close(struct all_stream *stream, uint8_t *free_buffer)
+{
+    if (stream == NULL) {
+        memory_free(free_buffer);
+        return;
+    }
+    list_remove(&stream->task.link);
+    executor_timer_stop(tree_executor(stream->tree), &stream->timer);
+    stream->reading = false;
+    stream->free_buffer = free_buffer;
+    uint32_t count = stream->places_open;
+    stream->places_open++; /* Ours: it stays until all were told. */
+    for (uint32_t i = 0; i < count; i++)
+        place_end(stream->places[i]);
+    stream->closing = true;
+    stream->places_open--;
+    free_if_over(stream);
+}
+
+/* ---- fetching ---- */
+
+/* What has come goes to the merge. */
+static void places_feed(struct all_stream *stream)
+{
+    for (uint32_t i = 0; i < stream->merge.count; i++) {
+        struct place *place = stream->places[i];
+        size_t before = stream->merge.bytes;
+        bool is_new = !list_empty(&place->jobs) ||
+                      (place_is_over(place) && !stream->merge.sources[i].is_last);
+        if (place_is_busy(place) || !is_new)
+            continue;
+        merge_feed(&stream->merge, i, &place->jobs, place_is_over(place));
+        if (stream->merge.bytes - before > stream->piece_bytes_max)
+            stream->piece_bytes_max = stream->merge.bytes - before;
+    }
+}
+
+/* Those that are needed last are fetched again when their turn comes. */
+static void places_make_room(struct all_stream *stream)
+{
+    uint32_t index;
+    if (stream->merge.bytes <= STREAM_BYTES_MAX)
+        return;
+    for (uint32_t i = 0; i < stream->merge.count; i++)
+        stream->merge.sources[i].is_kept = place_is_busy(stream->places[i]);
+    while (stream->merge.bytes > STREAM_BYTES_MAX && merge_drop(&stream->merge, &index))
+        stream->places[index]->next = stream->merge.sources[index].offset;
+}
+
+/* Whether more jobs are fetched while there are some. */
+static bool has_room_ahead(const struct all_stream *stream, const struct merge_source *source)
+{
+    return stream->merge.waiting == 0 && source->bytes > 0 &&
+           source->bytes < FETCH_BYTES_MOST / 2 && stream->merge.bytes < STREAM_BYTES_MAX / 4;
+}
+
+static void places_fetch(struct all_stream *stream)
+{
+    struct merge *merge = &stream->merge;
+    uint32_t busy = 0, most = FETCHES_MOST;
+    if (stream->piece_bytes_max > STREAM_BYTES_MAX / FETCHES_MOST)
+        most = 1 + (uint32_t)(STREAM_BYTES_MAX / stream->piece_bytes_max);
+    for (uint32_t i = 0; i < merge->count; i++)
+        busy += place_is_busy(stream->places[i]);
+    for (uint32_t i = 0; i < merge->count && (busy < most || merge->as_they_come); i++) {
+        struct place *place = stream->places[i];
+        if (place_is_busy(place) ||
+            !(merge_needs(merge, i) || has_room_ahead(stream, &merge->sources[i])))
+            continue;
+        place_fetch(place);
+        busy += place_is_busy(place);
+    }
+}
+
+/* Has stream_step called from a clean stack, once for all that comes meanwhile. */
+static void step_soon(struct all_stream *stream)
+{
+    if (!stream->merging && list_empty(&stream->task.link))
+        executor_post(tree_executor(stream->tree), &stream->task);
+}
+
+static void place_arrived(struct place *place)
+{
+    struct all_stream *stream = place->owner;
+    if (place->error != ERROR_NONE)
+        stream->error = place->error;
+    if (!stream->closing)
+        step_soon(stream);
+}
+
+/* ---- reading ---- */
+
+static void read_end(struct all_stream *stream, enum error error)
+{
+    executor_timer_stop(tree_executor(stream->tree), &stream->timer);
+    stream->reading = false;
+    stream->owner->read(stream->owner, stream->got, stream->got > 0 ? ERROR_NONE : error);
+}
+
+static void merge_run(struct work *work)
+{
+    struct all_stream *stream = container_of(work, struct all_stream, work);
+    uint8_t *out = stream->out == NULL ? NULL : stream->out + stream->got;
+    stream->got += merge_take(&stream->merge, out, stream->wanted - stream->got);
+}
+
+static void stream_step(struct all_stream *stream);
+
+static void merge_ran(struct work *work)
+{
+    struct all_stream *stream = container_of(work, struct all_stream, work);
+    stream->merging = false;
+    if (stream->closing)
+        free_if_over(stream);
+    else
+        stream_step(stream);
+}
+
+static void timed_out(struct timer *timer)
+{
+    struct all_stream *stream = container_of(timer, struct all_stream, timer);
+    if (stream->reading && !stream->merging)
+        read_end(stream, ERROR_REQUEST_TIMED_OUT);
+}
+
+/* Looks what is there and what is missing. Not while the merge runs. */
+static void stream_step(struct all_stream *stream)
+{
+    struct merge *merge = &stream->merge;
+    struct executor *executor = tree_executor(stream->tree);
+    places_feed(stream);
+    places_make_room(stream);
+    places_fetch(stream);
+    if (!stream->reading)
+        return;
+    if (stream->got == stream->wanted) {
+        read_end(stream, ERROR_NONE);
+    } else if (merge_is_ready(merge)) {
+        stream->merging = true;
+        stream->work = (struct work){.run = merge_run, .done = merge_ran};
+        executor_work(executor, &stream->work);
+    } else if (stream->error != ERROR_NONE || merge_is_over(merge) ||
+               (merge->as_they_come && stream->got > 0)) {
+        read_end(stream, stream->error);
+    } else if (!merge->as_they_come) { /* Whatever comes begins the time anew. */
+        executor_timer_start(executor, &stream->timer, stream->tree->options.write_timeout_ms);
+    }
+}
+
+static void step_due(struct task *task)
+{
+    struct all_stream *stream = container_of(task, struct all_stream, task);
+    if (stream->merging)
+        return; /* It is looked at when the merge is done. */
+    places_feed(stream);
+    if (stream->owner->arrived != NULL)
+        stream->owner->arrived(stream->owner);
+    stream_step(stream); /* The owner may close the stream. */
+}
+
+void all_stream_read(struct all_stream *stream, uint8_t *out, size_t size)
+{
+    ASSERT(!stream->reading);
+    stream->reading = true;
+    stream->out = out;
+    stream->wanted = size;
+    stream->got = 0;
+    step_soon(stream);
+}
+
+bool all_stream_edges(const struct all_stream *stream, struct edge *ret_edges)
+{
+    if (stream->merging || stream->merge.job != NULL)
+        return false;
+    for (uint32_t i = 0; i < stream->merge.count; i++)
+        ret_edges[i].from = stream->merge.sources[i].next;
+    return true;
+}
+
+bool all_stream_is_over(const struct all_stream *stream)
+{
+    return !stream->merging && merge_is_over(&stream->merge);
+}
+
+bool all_stream_is_ready(struct all_stream *stream)
+{
+    return stream->error != ERROR_NONE || stream->merging || merge_is_ready(&stream->merge);
+}
+
+/* ---- making it ---- */
+
+static struct place *place_new(struct all_stream *stream, uint32_t index, const struct edge *edge)
+{
+    const struct inode *topic = topic_around(stream->inode);
+    struct place *place = memory_allocate(sizeof *place);
+    if (place == NULL)
+        return NULL;
+    place_init(place, stream->tree);
+    place->owner = stream;
+    place->caller = stream->owner->caller;
+    place->topic_id = topic->topic_id;
+    place->topic = inode_name(topic);
+    place->partition = (int32_t)index;
+    place->next = edge->from;
+    place->end = edge->to;
+    place->is_known = true;
+    place->format = stream->inode->class->format;
+    place->fetch_bytes = FETCH_BYTES_MOST;
+    if (stream->merge.count > STREAM_BYTES_MAX / 4 / FETCH_BYTES_MOST)
+        place->fetch_bytes = STREAM_BYTES_MAX / 4 / (int32_t)stream->merge.count;
+    if (place->fetch_bytes < FETCH_BYTES_LEAST)
+        place->fetch_bytes = FETCH_BYTES_LEAST;
+    place->arrived = place_arrived;
+    place->ended = place_ended;
+    return place;
+}
+
+struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const struct range *range,
+                                  bool as_they_come, struct all_stream_owner *owner)
+{
+    struct all_stream *stream = memory_allocate(sizeof *stream);
+    if (stream == NULL)
+        return NULL;
+    stream->tree = tree;
+    stream->owner = owner;
+    stream->inode = inode_ref(inode);
+    stream->timer.fire = timed_out;
+    stream->task.run = step_due;
+    list_init(&stream->task.link);
+    atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
+    stream->places = memory_allocate_array(range->count, sizeof *stream->places);
+    bool whole = stream->places != NULL && merge_init(&stream->merge, range->count) == ERROR_NONE;
+    for (uint32_t i = 0; whole && i < range->count; i++) {
+        stream->merge.sources[i].next = range->each[i].from;
+        stream->places[i] = place_new(stream, i, &range->each[i]);
+        whole = stream->places[i] != NULL;
+        stream->places_open += whole;
+    }
+    if (!whole) {
+        all_stream_close(stream, NULL);
+        return NULL;
+    }
+    stream->merge.skip = range->skip;
+    stream->merge.as_they_come = as_they_come;
+    stream_step(stream);
+    return stream;
+}

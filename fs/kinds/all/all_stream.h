@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The merged records of a topic's partitions as one stream of bytes, fetched from their leaders.
+ *
+ *   places (fs/kinds/work/place.h) --jobs--> merge --lines--> all_stream_read's buffer
+ *        '--<-- fetched when the merge needs them, or there is room for more --'
+ *
+ * What is held stays below STREAM_BYTES_MAX and a few fetches, however many partitions there are
+ * and however large their records. Inside the monitor; lines are copied by a thread of the pool. */
+#ifndef FS_ALL_STREAM_H
+#define FS_ALL_STREAM_H
+
+#include "fs/kinds/all/merge.h"
+#include "fs/kinds/all/range.h"
+
+enum { STREAM_BYTES_MAX = 8 << 20 };
+
+struct all_stream;
+
+struct all_stream_owner {
+    const struct principal *caller; /* Who reads: see fs/tree/ask.h. */
+    /* A read has ended: `got` bytes are in its buffer. Fewer than wanted: the stream is over, or as
+     * they come there are no more just now, or `error` says why. Never from inside all_stream_read.
+     */
+    void (*read)(struct all_stream_owner *owner, size_t got, enum error error);
+    /* Records have come. May be NULL. */
+    void (*arrived)(struct all_stream_owner *owner);
+};
+
+/* Reads the partitions of `inode`'s topic within the range, in the format of its class. With
+ * `as_they_come` nothing is waited for but the next record of any partition, and the range has no
+ * end. NULL: out of memory. */
+struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const struct range *range,
+                                  bool as_they_come, struct all_stream_owner *owner);
+
+/* One at a time. `out` (NULL: passes over the bytes) stays until the read has ended. */
+void all_stream_read(struct all_stream *stream, uint8_t *out, size_t size);
+
+/* How far the partitions were read: the `from` of each edge, for as many as the stream has. False:
+ * a line is being given. */
+bool all_stream_edges(const struct all_stream *stream, struct edge *ret_edges);
+
+/* Whether everything in the range was given. */
+bool all_stream_is_over(const struct all_stream *stream);
+
+/* Whether a read would give something at once. */
+bool all_stream_is_ready(struct all_stream *stream);
+
+/* Frees it when nothing is under way. The owner hears nothing more. `free_buffer` is freed last: a
+ * read may still write to it. Accepts NULL. */
+void all_stream_close(struct all_stream *stream, uint8_t *free_buffer);
+
+#endif

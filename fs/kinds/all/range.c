@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Places in all partitions, asked of their leaders. */
+#include "fs/kinds/all/range.h"
+
+#include "base/memory.h"
+#include "fs/formats/selector.h"
+#include "fs/kinds/records/partition_file.h"
+#include "handle/broker.h"
+#include "wire/api_text_stat.h"
+
+#include <stdio.h>
+
+/* What the name says: "all", "all@SEL", ".all@SEL:SEL". Without a place it is everything, and of a
+ * file that is followed what comes next. */
+static void selectors_of(struct tree *tree, const struct inode *inode, struct selector *ret_from,
+                         struct selector *ret_to)
+{
+    bool has_end = false;
+    const char *text = strchr(inode->name, '@');
+    *ret_from = (struct selector){inode->class->follows ? SELECTOR_END : SELECTOR_START, 0};
+    *ret_to = (struct selector){SELECTOR_END, 0};
+    if (text != NULL) /* It was checked when the name was looked up. */
+        (void)selector_parse_range(text + 1, executor_wall_clock_ms(tree_executor(tree)), ret_from,
+                                   ret_to, &has_end);
+    if (!has_end)
+        *ret_to = (struct selector){SELECTOR_END, 0};
+}
+
+bool range_name_check(struct node_op *op, const char *text)
+{
+    struct selector from, to = {SELECTOR_END, 0};
+    bool has_end;
+    int64_t now_ms = executor_wall_clock_ms(tree_executor(op->op.tree));
+    op->op.verb = "open"; /* Nobody makes such a name by mistake: its user wants to know. */
+    if (!selector_parse_range(text, now_ms, &from, &to, &has_end))
+        node_op_fail(op, ERROR_NOT_FOUND,
+                     "not a selector for all partitions: use @-N from the end, @start, @end, @-1h, "
+                     "@2026-08-23T10:00:00Z, or from one time to another: @-2h:-1h");
+    else if (from.kind == SELECTOR_OFFSET || (has_end && to.kind == SELECTOR_OFFSET))
+        node_op_fail(op, ERROR_NOT_FOUND,
+                     "each partition counts its own offsets: name a time (@-1h) or a number of "
+                     "records before the end (@-100), or read one partition: 0@%s",
+                     text);
+    else if (has_end && (to.kind == SELECTOR_BACKWARD ||
+                         (from.kind == SELECTOR_BACKWARD && to.kind != SELECTOR_END)))
+        node_op_fail(op, ERROR_NOT_FOUND,
+                     "@-N counts from the end of the topic and cannot be part of a range: use two "
+                     "times, such as @-2h:-1h");
+    else
+        return true;
+    return false;
+}
+
+void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
+               void (*done)(struct node_op *op))
+{
+    struct selector from, to;
+    struct tree *tree = op->op.tree;
+    const struct catalog_topic *topic = inode_topic(tree, inode);
+    if (topic == NULL) {
+        node_op_done(op, ERROR_STALE);
+        return;
+    }
+    if (!leader_stats_make(op, topic->partition_count))
+        return;
+    for (uint32_t i = 0; i < topic->partition_count; i++) {
+        op->stats.each[i].topic_id = topic->id;
+        op->stats.each[i].index = (int32_t)i;
+    }
+    selectors_of(tree, inode, &from, &to);
+    op->stats.places[0] = place_elsewhere(&from);
+    op->stats.places[1] = place_elsewhere(&to);
+    op->stats.place_count = 2;
+    leader_stats_gather(op, timeout_ms, done);
+}
+
+static enum error answer_error(struct node_op *op, const struct leader_stat *stat)
+{
+    enum error error = stat->error;
+    if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION || error == ERROR_UNKNOWN_TOPIC_ID)
+        return ERROR_STALE;
+    if (error == ERROR_NONE || remote_error_passes(op->op.tree, &stat->topic_id, error))
+        error = ERROR_REQUEST_TIMED_OUT;
+    (void)snprintf(
+        op->reason, sizeof op->reason,
+        "the leader of partition %d did not say where it ends (%s): see .health, or read "
+        "the other partitions one by one",
+        stat->index, error_text(stat->error));
+    return error;
+}
+
+struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret_error)
+{
+    struct selector from, to;
+    uint32_t count = op->stats.count;
+    struct range *range = memory_allocate(sizeof *range + count * sizeof range->each[0]);
+    *ret_error = range == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    if (range == NULL)
+        return NULL;
+    uint64_t offsets = 0;
+    selectors_of(op->op.tree, inode, &from, &to);
+    range->count = count;
+    range->has_end = to.kind != SELECTOR_END;
+    range->newest_ms = -1;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct text_stat_response_partition_answer *answer = op->stats.each[i].answer;
+        if (answer == NULL || answer->places_count != 2) {
+            *ret_error = answer_error(op, &op->stats.each[i]);
+            memory_free(range);
+            return NULL;
+        }
+        const struct text_stat_response_place_answer *begin = &answer->places[0];
+        const struct text_stat_response_place_answer *end = &answer->places[1];
+        range->each[i] = (struct edge){begin->offset, end->offset};
+        if (answer->max_timestamp > range->newest_ms)
+            range->newest_ms = answer->max_timestamp;
+        if (end->offset <= begin->offset) {
+            range->each[i].to = begin->offset;
+            continue;
+        }
+        offsets += (uint64_t)(end->offset - begin->offset);
+        range->text_bytes += (uint64_t)(end->position - begin->position);
+    }
+    if (from.kind == SELECTOR_BACKWARD && offsets > (uint64_t)from.value)
+        range->skip = offsets - (uint64_t)from.value;
+    return range;
+}

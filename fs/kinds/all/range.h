@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* From where to where the partitions of a topic are read together. A place means the same for all
+ * of them: a time, the start, the end. `-N` are the last N offsets in merged order:
+ *
+ *   all@-100      from 100 before the end in each partition, but the first (100 * partitions - 100)
+ *
+ * Leaders are asked for all of it: range_ask, then range_new when the answers are there. */
+#ifndef FS_RANGE_H
+#define FS_RANGE_H
+
+#include "fs/tree/tree.h"
+
+struct edge {
+    int64_t from; /* Offsets. */
+    int64_t to;
+};
+
+struct range {
+    uint64_t text_bytes; /* Of values with a '\n' each; too many with `skip`. */
+    uint64_t skip;       /* Offsets to pass over first. */
+    int64_t newest_ms;   /* Of the newest record; -1: there is none. */
+    bool has_end;        /* It was named, and is not where the partitions end now. */
+    uint32_t count;
+    struct edge each[];
+};
+
+/* Whether SEL means something for all partitions; the reason goes to the op, which is then
+ * complete.
+ */
+bool range_name_check(struct node_op *op, const char *selector);
+
+/* Asks the leaders of the topic's partitions for the places that the inode's name says. `done`
+ * comes once, perhaps from inside; not when the op has completed for want of memory. */
+void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
+               void (*done)(struct node_op *op));
+
+/* What they answered; the caller frees it. NULL: *ret_error says why, op->reason of which
+ * partition. */
+struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret_error);
+
+#endif

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How large a file with a format is (fs/formats/format.h). Nobody knows before its records have
+ * been gone through, wherever they are: that is a read of what lies behind the end. Marks make the
+ * next count begin near the last one's end. Part of fs/kinds/records/remote_read.c. */
+#ifndef FS_FILE_COUNT_H
+#define FS_FILE_COUNT_H
+
+#include "base/error.h"
+
+#include <stdint.h>
+
+struct inode;
+struct read_op;
+struct tree;
+
+struct file_count {
+    struct read_op *read; /* Under way; NULL otherwise. */
+    enum error error;     /* Results. */
+    uint64_t size;
+    void (*done)(struct file_count *count);
+};
+
+/* `done` comes once, perhaps from inside, unless the count is stopped. Inside the monitor. */
+void file_count_start(struct tree *tree, struct inode *inode, struct file_count *count);
+/* Accepts one that is not under way. */
+void file_count_stop(struct file_count *count);
+
+#endif

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A bounded number of marks, evenly apart. */
+#include "fs/kinds/records/marks.h"
+
+#include "base/memory.h"
+
+#include <string.h>
+
+struct marks *marks_new(void)
+{
+    struct marks *marks = memory_allocate(sizeof *marks);
+    if (marks == NULL)
+        return NULL;
+    (void)pthread_mutex_init(&marks->lock, NULL); /* Cannot fail with default attributes. */
+    marks->start_offset = -1;
+    marks->apart = MARKS_APART_MIN;
+    return marks;
+}
+
+void marks_free(struct marks *marks)
+{
+    if (marks == NULL)
+        return;
+    (void)pthread_mutex_destroy(&marks->lock);
+    memory_free(marks);
+}
+
+/* Every second one goes. */
+static void thin_out(struct marks *marks)
+{
+    for (uint32_t i = 0; i < marks->count / 2; i++)
+        marks->each[i] = marks->each[i * 2 + 1];
+    marks->count /= 2;
+    marks->apart *= 2;
+}
+
+static void clear(struct marks *marks)
+{
+    marks->count = 0;
+    marks->reach = 0;
+    marks->start_offset = -1;
+    marks->last_is_near = false;
+    marks->apart = MARKS_APART_MIN;
+}
+
+static void begin_at(struct marks *marks, uint64_t base)
+{
+    if (marks->base != base)
+        clear(marks);
+    marks->base = base;
+}
+
+void marks_clear(struct marks *marks)
+{
+    if (marks == NULL)
+        return;
+    (void)pthread_mutex_lock(&marks->lock);
+    clear(marks);
+    (void)pthread_mutex_unlock(&marks->lock);
+}
+
+static void put_last(struct marks *marks, const struct mark *mark)
+{
+    if (marks->count == MARKS_MAX)
+        thin_out(marks);
+    marks->each[marks->count++] = *mark;
+    marks->last_is_near = false;
+}
+
+static uint64_t last_position(const struct marks *marks)
+{
+    return marks->count == 0 ? 0 : marks->each[marks->count - 1].position;
+}
+
+static uint32_t count_before(const struct marks *marks, int64_t offset)
+{
+    uint32_t count = 0;
+    while (count < marks->count && marks->each[count].offset < offset)
+        count++;
+    return count;
+}
+
+void marks_add(struct marks *marks, uint64_t base, int64_t counted_from, const struct mark *mark)
+{
+    if (marks == NULL)
+        return;
+    (void)pthread_mutex_lock(&marks->lock);
+    begin_at(marks, base);
+    if (counted_from >= marks->start_offset && mark->position > last_position(marks)) {
+        marks->count -= marks->last_is_near;
+        bool is_near = mark->position < last_position(marks) + marks->apart;
+        put_last(marks, mark);
+        marks->last_is_near = is_near;
+    }
+    (void)pthread_mutex_unlock(&marks->lock);
+}
+
+uint64_t marks_reach(struct marks *marks, uint64_t base, uint64_t position)
+{
+    if (marks == NULL)
+        return position;
+    (void)pthread_mutex_lock(&marks->lock);
+    begin_at(marks, base);
+    if (position > marks->reach)
+        marks->reach = position;
+    position = marks->reach;
+    (void)pthread_mutex_unlock(&marks->lock);
+    return position;
+}
+
+struct mark marks_first_left(struct marks *marks, uint64_t base, const struct mark *start)
+{
+    struct mark first = *start;
+    if (marks == NULL)
+        return first;
+    (void)pthread_mutex_lock(&marks->lock);
+    begin_at(marks, base);
+    uint32_t gone = count_before(marks, start->offset);
+    if (gone < marks->count) {
+        first = marks->each[gone];
+    } else {
+        first.position = marks->reach > start->position ? marks->reach : start->position;
+        marks->count = 0;
+        marks->start_offset = start->offset;
+        put_last(marks, &first);
+    }
+    (void)pthread_mutex_unlock(&marks->lock);
+    return first;
+}
+
+void marks_start(struct marks *marks, uint64_t base, const struct mark *mark)
+{
+    if (marks == NULL)
+        return;
+    (void)pthread_mutex_lock(&marks->lock);
+    begin_at(marks, base);
+    if (marks->count == MARKS_MAX)
+        thin_out(marks);
+    uint32_t gone = count_before(marks, mark->offset + 1), left = marks->count - gone;
+    memmove(marks->each + 1, marks->each + gone, left * sizeof *mark);
+    marks->each[0] = *mark;
+    marks->count = left + 1;
+    marks->last_is_near = marks->last_is_near && left > 0;
+    (void)pthread_mutex_unlock(&marks->lock);
+}
+
+void marks_restart(struct marks *marks, uint64_t base, const struct mark *mark)
+{
+    if (marks == NULL)
+        return;
+    (void)pthread_mutex_lock(&marks->lock);
+    begin_at(marks, base);
+    while (marks->count > 0 && marks->each[marks->count - 1].position >= mark->position)
+        marks->count--;
+    put_last(marks, mark);
+    (void)pthread_mutex_unlock(&marks->lock);
+}
+
+void marks_find(struct marks *marks, uint64_t base, uint64_t position, struct mark *ret_mark)
+{
+    if (marks == NULL)
+        return;
+    (void)pthread_mutex_lock(&marks->lock);
+    uint32_t low = 0, high = marks->base == base ? marks->count : 0;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (marks->each[middle].position <= position)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    if (low > 0)
+        *ret_mark = marks->each[low - 1];
+    (void)pthread_mutex_unlock(&marks->lock);
+}

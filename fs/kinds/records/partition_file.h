@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Partition files: extent, opening and reading of `topic/N` and of the views `topic/N@SEL`. */
+#ifndef FS_PARTITION_FILE_H
+#define FS_PARTITION_FILE_H
+
+#include "fs/tree/tree.h"
+
+/* A directory with a topic's partitions (fs/kinds/topic.c): the look-up of N or N@SEL, as an inode
+ * of one of the classes, and the list of all N. Without `whole` N is N@end. The topic is there. */
+void partition_lookup(struct node_op *op, const struct inode_class *whole,
+                      const struct inode_class *selection);
+void partitions_list(struct node_op *op);
+
+/* touch N: adds partition N, which must be the next, but for whoever puts a copy of the topic back
+ * in whatever order: then those before it are added too. */
+void partition_make(struct node_op *op, const struct inode_class *whole);
+
+/* Whether SEL is a place or a range. */
+bool view_name_valid(struct tree *tree, const char *selector);
+
+/* Where the partition begins now, in the file's text. False while that is not known. Inside the
+ * monitor. */
+bool partition_file_start(struct tree *tree, struct inode *inode, uint64_t *ret_text,
+                          int64_t *ret_offset);
+
+/* The inode that a fresh look-up of a partition file's name gives, in place of `inode`, whose
+ * reference is taken over. When the log's start has moved since the positions were fixed, they are
+ * fixed anew, so that the size is what can be read; whoever reads the file keeps `inode` and with
+ * it his positions. The number is then another one, unless somebody reads the file: `tail -F` would
+ * begin again. Inside the monitor. */
+struct inode *partition_file_renew(struct tree *tree, struct inode *inode);
+
+/* Whether somebody reads the file, or counts it. Inside the monitor. */
+bool partition_file_is_read(struct tree *tree, const struct inode *inode);
+
+/* False for a moment after the node started: it does not know yet which of its replica's records
+ * are committed, and would show too few. A node that is cut off from the others shows what it knows
+ * soon. Inside the monitor. */
+bool partition_file_is_settled(struct tree *tree, struct inode *inode);
+
+/* Where an open file begins and ends in the text view, after node_op_look. Inside the monitor. */
+enum error partition_file_open(struct tree *tree, struct open_file *file);
+
+enum {
+    /* How old what a leader said may be when a file is looked at, and how long it is waited for:
+     * longer than a dead leader takes to be replaced, shorter than anybody waits for `ls`. */
+    PARTITION_STAT_AGE_MS = 500,
+    PARTITION_STAT_WAIT_MS = 3000,
+};
+
+/* Where an open file's reader gets batches from: this node's replica, or what its leader sent. */
+struct partition_source {
+    struct text_source source;
+    struct tree *tree;
+    struct inode *inode;
+    bool is_elsewhere; /* Only what was given is looked at, and the monitor is not entered. */
+    bool given;        /* The next seven say what is behind `wanted`. */
+    uint64_t text_end; /* Of this node's replica, when it was looked at last. */
+    uint64_t wanted;   /* Text position: what was given, and what is to be asked for; */
+    struct text_anchor wanted_anchor; /* the same among the records. */
+    uint64_t found;                   /* Where that is by now. */
+    struct text_piece *piece;         /* Owned; NULL: `wanted` is the end. */
+    uint64_t batch_text;
+    uint64_t text_start;
+    bool at_end;
+    bool starved; /* Result: reading goes on once the leader was asked for `wanted`, or the log is
+                     here. */
+};
+void partition_source_init(struct partition_source *from, struct tree *tree,
+                           struct open_file *file);
+
+/* As text_reader_read, under file->reading; starved it gives what there was before. Outside the
+ * monitor. */
+enum error partition_source_read(struct partition_source *from, struct open_file *file,
+                                 uint64_t position, uint8_t *out, size_t size, size_t *ret_size);
+
+/* Fills file->cache with `size` bytes from `position` on, or fewer; what goes wrong is told by the
+ * read that wants them. Under file->reading. */
+void partition_source_fill(struct partition_source *from, struct open_file *file, uint64_t position,
+                           size_t size);
+
+/* A read came upon a damaged batch at or soon behind that text position: if it is this node's
+ * replica that is damaged, that is seen to. Outside the monitor. */
+void partition_file_suspect(struct tree *tree, struct inode *inode, uint64_t text_position);
+
+/* Of views: their places, to look for; the search in this node's replica; what was found. */
+void view_places(struct tree *tree, const struct inode *inode, struct remote_look *look);
+enum error view_places_find(struct tree *tree, struct inode *inode, struct remote_look *look,
+                            struct log_lookup *lookup);
+void view_looked(struct inode *inode, const struct remote_look *look);
+
+/* The place a selector means, for a leader elsewhere to find. */
+struct selector;
+struct remote_place place_elsewhere(const struct selector *selector);
+
+/* A file with a format was gone through from where it begins now. Inside the monitor. */
+void partition_file_counted(struct inode *inode, uint64_t size);
+
+/* Starts CreatePartitions on behalf of the op; false when the op is complete already. */
+bool topic_grow(struct node_op *op, const char *topic, int32_t count,
+                void (*answered)(struct node_op *op));
+
+#endif

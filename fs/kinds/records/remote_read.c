@@ -1,0 +1,508 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads that go to the leader.
+ *
+ *   ask --> TextRead --> walk (pool thread) --> answer, or ask for what is behind
+ *    '-- no leader, another one, no answer: look where it is, again, until timeo
+ *
+ * A file that is followed has no end: there the read waits until the partition has grown, and walks
+ * again. */
+#include "fs/kinds/records/remote_read.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+#include "fs/kernel/fuse.h"
+#include "fs/kinds/records/file_count.h"
+#include "fs/kinds/records/rewrite.h"
+#include "fs/kinds/records/text_position.h"
+#include "fs/tree/kept.h"
+#include "fs/tree/op.h"
+#include "handle/broker.h"
+#include "wire/api_text_read.h"
+#include "wire/call.h"
+
+enum {
+    ASK_BYTES_FIRST = 256 << 10,
+    ASK_BYTES_MOST = 4 << 20,
+    BATCH_BYTES_MAX = 128 << 20,
+    CALL_TIMEOUT_MS = 5000,
+    RETRY_MS = 20,
+    FOLLOW_MS = 5,       /* How often a leader elsewhere is asked for the next record: at first, */
+    FOLLOW_MOST_MS = 50, /* and of a quiet partition. */
+};
+
+struct read_op {
+    struct op op;
+    struct open_file *file; /* Held (open_file_hold) while the pool thread walks. */
+    uint64_t position;
+    uint8_t *block;
+    size_t used;
+    size_t size;
+    int64_t deadline_ms;
+    int32_t ask_bytes; /* At least: the first batch is that large, or there is no text in less. */
+    enum error error;
+    struct partition_source from;
+    struct remote_look look;
+    struct timer retry;
+    struct call call;
+    bool calling;
+    int64_t shift;  /* In the epoch that was asked. */
+    uint64_t asked; /* The text position that was. */
+    struct text_read_request body;
+    struct work work;
+    struct log_lookup lookup; /* For the log of a replica here. */
+    struct rewrite *rewrite;  /* Owned: compared with what was read. NULL: read(2). */
+    bool waits;               /* At the end of a file that is followed. */
+    struct partition_wait wait;
+    struct partition *waited; /* Counted, while it is waited for. */
+    int64_t follow_ms;        /* Until a leader elsewhere is asked next. */
+    struct file_count *count; /* Who wants to know where the file ends; NULL: nobody. */
+};
+
+static void read_ask(struct read_op *read);
+
+static struct read_op *read_of(struct op *op)
+{
+    return container_of(op, struct read_op, op);
+}
+
+static void read_end(struct read_op *read, enum error error)
+{
+    const struct rewrite *rewrite = read->rewrite;
+    if (read->used > 0)
+        error = ERROR_NONE;
+    if (error == ERROR_NONE && rewrite != NULL)
+        error = rewrite_compare(read->file, rewrite, rewrite->bytes,
+                                slice_from(read->block, read->used));
+    op_complete(&read->op, error, error == ERROR_NOT_PERMITTED ? REWRITE_REASON : NULL);
+}
+
+/* ---- walking ---- */
+
+static void walk_run(struct work *work)
+{
+    struct read_op *read = container_of(work, struct read_op, work);
+    size_t got = 0;
+    read->error = partition_source_read(&read->from, read->file, read->position + read->used,
+                                        read->block + read->used, read->size - read->used, &got);
+    if (read->error == ERROR_NONE)
+        read->used += got;
+}
+
+/* What was sent held no text (control batches, emptied ones): more is asked for. */
+static bool read_widen(struct read_op *read)
+{
+    if (read->body.max_bytes > BATCH_BYTES_MAX / 2)
+        return false;
+    read->ask_bytes = read->body.max_bytes * 2;
+    return true;
+}
+
+static void read_walk(struct read_op *read);
+
+static void wait_end(struct read_op *read)
+{
+    if (read->waited == NULL)
+        return;
+    partition_wait_remove(&read->wait);
+    partition_unref(read->waited);
+    read->waited = NULL;
+}
+
+static void has_grown(struct task *task)
+{
+    struct read_op *read = container_of(task, struct read_op, wait.task);
+    read->wait.posted = false;
+    read->op.started_ns = executor_monotonic_ns(tree_executor(read->op.tree));
+    wait_end(read);
+    read_walk(read);
+}
+
+/* The end of a file that is followed. What came since it was seen is read at once. */
+static void read_wait(struct read_op *read)
+{
+    struct log *log;
+    struct tree *tree = read->op.tree;
+    struct partition *replica = inode_replica(tree, read->op.inode);
+    if (replica == NULL) {
+        read->op.started_ns = executor_monotonic_ns(tree_executor(tree));
+        executor_timer_start(tree_executor(tree), &read->retry, read->follow_ms);
+        read->follow_ms =
+            read->follow_ms * 2 < FOLLOW_MOST_MS ? read->follow_ms * 2 : FOLLOW_MOST_MS;
+    } else if (partition_log(replica, &log) == ERROR_NONE &&
+               log_view_end(log, tree_view(tree)) > read->from.text_end) {
+        read_walk(read);
+    } else {
+        read->waited = partition_ref(replica);
+        partition_wait_add(replica, &read->wait);
+    }
+}
+
+static void walk_done(struct work *work)
+{
+    struct read_op *read = container_of(work, struct read_op, work);
+    open_file_release(read->op.tree, read->file);
+    if (!read->op.complete) {
+        bool more = read->error == ERROR_NONE && read->used < read->size;
+        bool is_at_end = more && read->used == 0 && !read->from.starved;
+        if (more && read->from.source.paused)
+            read_walk(read);
+        else if (is_at_end && read->waits && open_file_follows(read->file))
+            read_wait(read);
+        else if (!more || !read->from.starved)
+            read_end(read, read->error);
+        else if (read->from.is_elsewhere && read->from.wanted == read->asked && !read_widen(read))
+            read_end(read, ERROR_CORRUPT_MESSAGE);
+        else
+            read_ask(read);
+    }
+    op_unref(&read->op);
+}
+
+static void read_walk(struct read_op *read)
+{
+    struct tree *tree = read->op.tree;
+    if (read->count != NULL || read->waits) /* It may take long: the time is for each step. */
+        read->deadline_ms =
+            executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+    open_file_hold(read->file);
+    atomic_fetch_add_explicit(&read->op.references, 1, memory_order_relaxed);
+    read->work.run = walk_run;
+    read->work.done = walk_done;
+    executor_work(tree_executor(tree), &read->work);
+}
+
+/* ---- asking ---- */
+
+static void retry_due(struct timer *timer)
+{
+    read_ask(container_of(timer, struct read_op, retry));
+}
+
+static void look_done(struct remote_look *look)
+{
+    struct read_op *read = container_of(look, struct read_op, look);
+    if (look->error == ERROR_NONE)
+        read_ask(read);
+    else
+        read_end(read, look->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : look->error);
+}
+
+static void read_look(struct read_op *read)
+{
+    struct executor *executor = tree_executor(read->op.tree);
+    const struct inode *inode = read->op.inode;
+    int64_t left_ms = read->deadline_ms - executor_monotonic_ms(executor);
+    read->look = (struct remote_look){.topic_id = inode->topic_id,
+                                      .index = inode->index,
+                                      .timeout_ms = left_ms < 0 ? 0 : left_ms,
+                                      .done = look_done};
+    remote_look_start(read->op.tree, &read->look);
+}
+
+/* Another epoch has another text: it is looked at before it is asked again. */
+static void read_failed(struct read_op *read, enum error error)
+{
+    struct tree *tree = read->op.tree;
+    if (!remote_error_passes(tree, &read->op.inode->topic_id, error)) {
+        read_end(read, error == ERROR_UNKNOWN_TOPIC_ID || error == ERROR_UNKNOWN_TOPIC_OR_PARTITION
+                           ? ERROR_STALE
+                           : error);
+    } else if (executor_monotonic_ms(tree_executor(tree)) >= read->deadline_ms) {
+        read_end(read, ERROR_REQUEST_TIMED_OUT);
+    } else {
+        remote_forget_age(tree, &read->op.inode->topic_id, read->op.inode->index);
+        executor_timer_start(tree_executor(tree), &read->retry, RETRY_MS);
+    }
+}
+
+/* What the leader sent, as what is behind `wanted`. */
+static enum error answer_take(struct read_op *read, bool *ret_again)
+{
+    const struct text_read_response *response = read->call.response;
+    size_t needed = 0;
+    struct partition_source *from = &read->from;
+    enum error error = error_from_kafka(response->error_code);
+    *ret_again = false;
+    if (error == ERROR_NONE)
+        error = text_piece_new(read->call.frame, response->records.data, &from->piece, &needed);
+    if (error != ERROR_NONE)
+        return error;
+    if (needed > BATCH_BYTES_MAX)
+        return ERROR_CORRUPT_MESSAGE;
+    *ret_again = needed > 0;
+    if (needed > 0)
+        read->ask_bytes = (int32_t)needed;
+    from->given = true;
+    from->found = from->wanted;
+    if (response->position >= 0)
+        from->found = (uint64_t)(response->position - read->shift) + from->wanted_anchor.line_bytes;
+    from->batch_text = (uint64_t)(response->batch_position - read->shift);
+    from->text_start = (uint64_t)(response->text_start - read->shift);
+    return ERROR_NONE;
+}
+
+static void read_answered(struct call *call)
+{
+    struct read_op *read = container_of(call, struct read_op, call);
+    bool again = false;
+    read->calling = false;
+    if (!read->op.complete) {
+        enum error error = call->error == ERROR_NONE ? answer_take(read, &again) : call->error;
+        if (error == ERROR_TOPIC_AUTHORIZATION_FAILED &&
+            guard_allows(read->op.tree, read->op.caller, read->op.inode, NEED_READ))
+            error = ERROR_LEADER_NOT_AVAILABLE; /* It has not heard of the rule yet. */
+        if (error != ERROR_NONE)
+            read_failed(read, error);
+        else if (again)
+            read_ask(read);
+        else
+            read_walk(read);
+    }
+    call_done(call);
+    op_unref(&read->op);
+}
+
+static void call_begin(struct read_op *read, const struct remote_partition *known, int32_t leader)
+{
+    struct tree *tree = read->op.tree;
+    const struct inode *inode = read->op.inode;
+    struct open_file *file = read->file;
+    call_init(&read->call, tree->broker->caller, api_find(API_TEXT_READ), leader, CALL_READ,
+              CALL_TIMEOUT_MS);
+    int64_t position = (int64_t)read->from.wanted + known->shift;
+    if (file->ask_bytes == 0)
+        file->ask_bytes = ASK_BYTES_FIRST;
+    read->shift = known->shift;
+    read->asked = read->from.wanted;
+    text_read_request_init(&read->body);
+    read->body.topic_id = inode->topic_id;
+    read->body.partition_index = inode->index;
+    read->body.leader_epoch = known->epoch;
+    read->body.read_uncommitted = tree->options.read_uncommitted;
+    read->body.position = position < 0 ? 0 : position;
+    read->body.offset = read->from.wanted_anchor.offset;
+    read->body.max_bytes = read->ask_bytes > file->ask_bytes ? read->ask_bytes : file->ask_bytes;
+    if (file->ask_bytes < ASK_BYTES_MOST)
+        file->ask_bytes *= 2;
+    read->call.body = &read->body;
+    if (read->op.caller != NULL)
+        read->call.user = slice_of(read->op.caller->name);
+    read->call.done = read_answered;
+    read->calling = true;
+    atomic_fetch_add_explicit(&read->op.references, 1, memory_order_relaxed);
+    call_start(tree_executor(tree), &read->call);
+}
+
+static void log_awaited(struct log_lookup *lookup)
+{
+    read_ask(container_of(lookup, struct read_op, lookup));
+}
+
+static void read_here(struct read_op *read)
+{
+    enum error error = partition_await(read->op.inode->partition, &read->lookup);
+    if (log_lookup_wait(&read->lookup, tree_executor(read->op.tree), log_awaited))
+        return;
+    if (error == ERROR_NONE)
+        read_walk(read);
+    else
+        read_end(read, error);
+}
+
+static void read_ask(struct read_op *read)
+{
+    struct tree *tree = read->op.tree;
+    struct inode *inode = read->op.inode;
+    struct catalog_partition partition;
+    const struct catalog_topic *topic = inode_topic(tree, inode);
+    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    text_piece_free(read->from.piece);
+    read->from.piece = NULL;
+    read->from.given = false;
+    if (known != NULL)
+        read->from.source.end_offset =
+            tree_end_offset(tree, known->high_watermark, known->last_stable_offset);
+    if (topic == NULL ||
+        !catalog_partition_find(tree->broker->catalog, topic, inode->index, &partition)) {
+        read_end(read, ERROR_STALE);
+        return;
+    }
+    read->from.is_elsewhere = inode_replica(tree, inode) == NULL;
+    if (!read->from.is_elsewhere) /* It has come meanwhile. */
+        read_here(read);
+    else if (partition.leader == tree->broker->node_id)
+        read_failed(read, ERROR_LEADER_NOT_AVAILABLE); /* Its replica is not ready yet. */
+    else if (known == NULL || known->epoch < partition.leader_epoch || partition.leader < 0)
+        read_look(read);
+    else
+        call_begin(read, known, partition.leader);
+}
+
+/* ---- the operation, on behalf of a program ---- */
+
+static void read_cancel(struct op *op)
+{
+    struct read_op *read = read_of(op);
+    wait_end(read);
+    executor_timer_stop(tree_executor(op->tree), &read->retry);
+    remote_look_stop(&read->look);
+    log_lookup_end(&read->lookup);
+    if (read->calling)
+        call_cancel(&read->call);
+    op_complete(op, ERROR_INTERRUPTED, NULL);
+}
+
+static bool read_reply(struct op *op)
+{
+    struct read_op *read = read_of(op);
+    if (op->error != ERROR_NONE)
+        return fuse_reply_err(op->fuse, error_to_errno(op->error)) == 0;
+    if (read->rewrite != NULL)
+        return fuse_reply_write(op->fuse, read->rewrite->size) == 0;
+    if (read->used == 0 && !read->waits && open_file_follows(read->file))
+        return fuse_reply_err(op->fuse, EAGAIN) == 0;
+    kept_mark(op->tree, read->file);
+    return fuse_reply_buf(op->fuse, (const char *)read->block, read->used) == 0;
+}
+
+static void read_release(struct op *op)
+{
+    struct read_op *read = read_of(op);
+    block_pool_give(&op->tree->blocks, read->block);
+    text_piece_free(read->from.piece);
+    memory_free(read->rewrite);
+    memory_free(read);
+}
+
+/* `read` is zeroed but for its rewrite; NULL when out of memory. */
+static void read_start(struct read_op *read, struct tree *tree, struct fuse_req *fuse,
+                       struct open_file *file, uint64_t position, uint8_t *block, size_t used,
+                       size_t size, const struct partition_source *starved)
+{
+    if (read == NULL) {
+        block_pool_give(&tree->blocks, block);
+        (void)fuse_reply_err(fuse, ENOMEM);
+        return;
+    }
+    op_begin(&read->op, tree, fuse, file->inode, read->rewrite == NULL ? "read" : "write");
+    read->op.caller = file->caller;
+    read->op.reply = read_reply;
+    read->op.replies_outside = true;
+    read->op.cancel = read_cancel;
+    read->op.release = read_release;
+    read->file = file;
+    read->position = position;
+    read->block = block;
+    read->used = used;
+    read->size = size;
+    read->retry.fire = retry_due;
+    read->follow_ms = FOLLOW_MS;
+    read->op.is_interruptible = open_file_follows(file);
+    list_init(&read->wait.link);
+    list_init(&read->wait.task.link);
+    read->wait.task.run = has_grown;
+    partition_source_init(&read->from, tree, file);
+    read->from.wanted = starved->wanted;
+    read->from.wanted_anchor = starved->wanted_anchor;
+    read->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+    monitor_enter(tree->monitor);
+    op_enter(&read->op);
+    read_ask(read);
+    monitor_leave(tree->monitor);
+    op_settle(&read->op);
+}
+
+void remote_read(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                 uint64_t position, uint8_t *block, size_t used, size_t size,
+                 const struct partition_source *starved, bool waits)
+{
+    struct read_op *read = memory_allocate(sizeof *read);
+    if (read != NULL)
+        read->waits = waits;
+    read_start(read, tree, fuse, file, position, block, used, size, starved);
+}
+
+void remote_rewrite(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                    const struct rewrite *rewrite, const uint8_t *bytes, uint8_t *block,
+                    size_t used, const struct partition_source *starved)
+{
+    struct read_op *read = memory_allocate(sizeof *read);
+    struct rewrite *copy = read == NULL ? NULL : memory_allocate_raw(sizeof *copy + rewrite->size);
+    if (copy == NULL) {
+        memory_free(read);
+        read = NULL;
+    } else {
+        *copy = *rewrite;
+        memcpy(copy->bytes, bytes, rewrite->size);
+        read->rewrite = copy;
+    }
+    read_start(read, tree, fuse, file, rewrite->position, block, used, rewrite->size, starved);
+}
+
+/* ---- counting ---- */
+
+static bool count_reply(struct op *op)
+{
+    struct read_op *read = read_of(op);
+    struct file_count *count = read->count;
+    uint64_t size = op->error == ERROR_NONE ? read->file->reader.output_position : 0;
+    /* Removed records still count, or `tail -f` would see a truncation. */
+    if (!op->inode->class->is_selection)
+        size = marks_reach(op->inode->marks, read->file->text_base, size);
+    open_file_free(op->tree, read->file);
+    if (count == NULL)
+        return true;
+    count->read = NULL;
+    count->error = op->error;
+    count->size = size;
+    count->done(count);
+    return true;
+}
+
+void file_count_start(struct tree *tree, struct inode *inode, struct file_count *count)
+{
+    struct open_file *file = NULL;
+    struct read_op *read = memory_allocate(sizeof *read);
+    uint8_t *block = block_pool_take(&tree->blocks); /* Nothing is put there. */
+    enum error error = ERROR_OUT_OF_MEMORY;
+    if (read != NULL && block != NULL)
+        error = open_file_new(tree, inode, 0, &file);
+    if (error == ERROR_NONE)
+        error = partition_file_open(tree, file);
+    if (error != ERROR_NONE) {
+        open_file_free(tree, file);
+        block_pool_give(&tree->blocks, block);
+        memory_free(read);
+        *count = (struct file_count){.error = error, .done = count->done};
+        count->done(count);
+        return;
+    }
+    file->keeps_positions = true;
+
+    op_begin(&read->op, tree, NULL, inode, NULL);
+    read->op.reply = count_reply;
+    read->op.cancel = read_cancel;
+    read->op.release = read_release;
+    read->file = file;
+    read->position = TEXT_POSITION_MAX; /* All that is there is formatted, and dropped. */
+    read->block = block;
+    read->size = 1;
+    read->retry.fire = retry_due;
+    read->count = count;
+    count->read = read;
+    partition_source_init(&read->from, tree, file);
+
+    op_enter(&read->op);
+    read_walk(read);
+    op_settle(&read->op);
+}
+
+void file_count_stop(struct file_count *count)
+{
+    struct read_op *read = count->read;
+    if (read == NULL)
+        return;
+    count->read = NULL;
+    read->count = NULL;
+    read_cancel(&read->op);
+}

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Comparing what is written below the end with the records there. */
+#include "fs/kinds/records/rewrite.h"
+
+#include "base/memory.h"
+#include "fs/kernel/ops.h"
+#include "fs/kinds/records/remote_read.h"
+
+bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t position,
+                         uint64_t *ret_end)
+{
+    if (position == atomic_load(&file->written_to) || position == atomic_load(&file->end_told))
+        return false;
+    *ret_end = 0;
+    monitor_enter(tree->monitor);
+    tree_block_for_log(tree, &file->inode->topic_id, file->inode->index);
+    bool known = inode_alive(tree, file->inode) &&
+                 partition_file_extent(tree, file->inode, ret_end) == ERROR_NONE;
+    bool is_counted = position > 0 && position == file->inode->counted_size;
+    monitor_leave(tree->monitor);
+    if (file->inode->class->format != NULL) /* The extent is that of values. */
+        return known && *ret_end > 0 && !is_counted;
+    return known && position < *ret_end;
+}
+
+enum error rewrite_compare(struct open_file *file, const struct rewrite *rewrite,
+                           const uint8_t *bytes, struct slice there)
+{
+    if (there.size != rewrite->size || memcmp(there.data, bytes, there.size) != 0)
+        return ERROR_NOT_PERMITTED;
+    if (rewrite->position + rewrite->size == rewrite->end)
+        atomic_store(&file->end_told, rewrite->end);
+    return ERROR_NONE;
+}
+
+void rewrite_write(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                   struct slice bytes, uint64_t position, uint64_t end)
+{
+    size_t got;
+    struct partition_source from;
+    /* A comparison would tell the stored bytes to a user who may not read them. */
+    if (file->inode->class->format != NULL || !guard_file_allows(tree, file, NEED_READ)) {
+        ops_refuse(fuse, file->inode->kernel_number, "write", NULL, ERROR_NOT_PERMITTED,
+                   REWRITE_REASON);
+        return;
+    }
+    struct rewrite rewrite = {.position = position, .end = end, .size = bytes.size};
+    if (rewrite.size > end - position)
+        rewrite.size = (size_t)(end - position);
+    if (rewrite.size > tree->blocks.block_size)
+        rewrite.size = tree->blocks.block_size;
+    uint8_t *block = block_pool_take(&tree->blocks);
+    if (block == NULL) {
+        (void)fuse_reply_err(fuse, ENOMEM);
+        return;
+    }
+    partition_source_init(&from, tree, file);
+    enum error error = partition_source_read(&from, file, position, block, rewrite.size, &got);
+    if (error == ERROR_NONE && from.starved) {
+        remote_rewrite(tree, fuse, file, &rewrite, bytes.data, block, got, &from);
+        return;
+    }
+    if (error == ERROR_NONE)
+        error = rewrite_compare(file, &rewrite, bytes.data, slice_from(block, got));
+    block_pool_give(&tree->blocks, block);
+    if (error == ERROR_NONE)
+        (void)fuse_reply_write(fuse, rewrite.size);
+    else
+        ops_refuse(fuse, file->inode->kernel_number, "write", NULL, error,
+                   error == ERROR_NOT_PERMITTED ? REWRITE_REASON : NULL);
+}

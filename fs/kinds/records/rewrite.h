@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Writes below the end of a partition file, as `rsync --inplace`, `dd conv=notrunc` and programs
+ * that open for reading and writing do them.
+ *
+ *   O_APPEND                                              appended
+ *   at the end, also as open(2) or lseek(2) told it       appended, whatever others added since
+ *   on from the file's own last write                     appended, the same
+ *   anywhere else: the bytes that stand there             nothing changes, and the write succeeds
+ *                  others                                 NOT_PERMITTED: records do not change
+ *
+ * Nothing is compared in files with a format (fs/formats/format.h), or for a user who may not read:
+ * all such writes are refused. */
+#ifndef FS_REWRITE_H
+#define FS_REWRITE_H
+
+#include "fs/kinds/records/partition_file.h"
+
+struct fuse_req;
+
+/* A write of which `size` bytes lie below the end. */
+struct rewrite {
+    uint64_t position;
+    uint64_t end; /* The file's, when the write came. */
+    size_t size;
+    uint8_t bytes[]; /* A copy, where the records come from another node. */
+};
+
+/* Whether a write without O_APPEND at `position` falls on records; *ret_end is the file's end then.
+ * Outside the monitor. */
+bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t position,
+                         uint64_t *ret_end);
+
+/* Answers such a write: with as many bytes as lie below the end, so that its writer goes on there.
+ * Outside the monitor. */
+void rewrite_write(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                   struct slice bytes, uint64_t position, uint64_t end);
+
+/* Compares with what stands there: NONE or NOT_PERMITTED. Any thread. */
+enum error rewrite_compare(struct open_file *file, const struct rewrite *rewrite,
+                           const uint8_t *bytes, struct slice there);
+
+#define REWRITE_REASON                                                                             \
+    "append only: this write would change stored records; write with >> (O_APPEND) "               \
+    "to add records"
+
+#endif

@@ -1,0 +1,536 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The read path of partition files: bulk reads of the segment, values copied out, no call per
+ * record and no look-up while the reading is sequential. */
+#include "fs/kinds/records/text_reader.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+#include "fs/formats/raw.h"
+#include "fs/kinds/records/text_position.h"
+
+enum {
+    /* What one read of the segment asks for: small enough to stay in the second-level cache until
+     * its values are copied, large enough that the call does not count. */
+    READER_PIECE_BYTES = 256 << 10,
+    /* Of lines that are dropped, until whoever reads may be stopped: some ten milliseconds. */
+    READER_PAUSE_BYTES = 16 << 20,
+};
+
+static void window_free(struct text_reader *reader, struct block_pool *pool)
+{
+    if (reader->window_capacity == pool->block_size)
+        block_pool_give(pool, reader->window);
+    else
+        memory_free(reader->window);
+    reader->window = NULL;
+    reader->window_capacity = 0;
+    reader->window_begin = 0;
+    reader->window_end = 0;
+}
+
+static void slice_release(struct text_reader *reader)
+{
+    log_slice_release(&reader->slice);
+    text_piece_free(reader->piece);
+    reader->piece = NULL;
+    reader->located = false;
+}
+
+/* Forgets the place in the segment; the position stays. */
+static void text_reader_unlocate(struct text_reader *reader, struct block_pool *pool)
+{
+    if (reader->walking)
+        record_walk_done(&reader->walk);
+    if (reader->located)
+        slice_release(reader);
+    window_free(reader, pool);
+    reader->walking = false;
+    reader->newline_due = false;
+    reader->next_offset = -1;
+    reader->value = SLICE_EMPTY;
+    reader->skip_bytes = 0;
+    text_done(&reader->line);
+}
+
+void text_reader_done(struct text_reader *reader, struct block_pool *pool)
+{
+    text_reader_unlocate(reader, pool);
+    text_trail_done(&reader->trail);
+    *reader = (struct text_reader){0};
+}
+
+/* A window with room for `size` bytes, what was not parsed yet moved to its front. */
+static enum error window_reserve(struct text_reader *reader, struct block_pool *pool, size_t size)
+{
+    size_t held = reader->window_end - reader->window_begin;
+    if (reader->window_capacity >= size) {
+        if (held > 0 && reader->window_begin > 0)
+            memmove(reader->window, reader->window + reader->window_begin, held);
+    } else {
+        bool pooled = size <= pool->block_size;
+        uint8_t *window = pooled ? block_pool_take(pool) : memory_allocate_raw(size);
+        if (window == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        if (held > 0)
+            memcpy(window, reader->window + reader->window_begin, held);
+        window_free(reader, pool);
+        reader->window = window;
+        reader->window_capacity = pooled ? pool->block_size : size;
+    }
+    reader->window_begin = 0;
+    reader->window_end = held;
+    return ERROR_NONE;
+}
+
+/* Makes the next `size` bytes of the segment lie in the window. */
+static enum error window_need(struct text_reader *reader, struct block_pool *pool, size_t size)
+{
+    size_t held = reader->window_end - reader->window_begin;
+    if (held >= size)
+        return ERROR_NONE;
+    if (size - held > reader->slice.size)
+        return ERROR_CORRUPT_MESSAGE;
+    enum error error = window_reserve(reader, pool, size);
+    if (error != ERROR_NONE)
+        return error;
+    size_t wanted = size - held > READER_PIECE_BYTES ? size - held : READER_PIECE_BYTES;
+    if (wanted > reader->slice.size)
+        wanted = reader->slice.size;
+    if (wanted > reader->window_capacity - reader->window_end)
+        wanted = reader->window_capacity - reader->window_end;
+    size_t got = 0;
+    error = storage_read(reader->slice.file, reader->slice.position,
+                         reader->window + reader->window_end, wanted, &got);
+    if (error != ERROR_NONE)
+        return error;
+    reader->window_end += got;
+    reader->slice.position += got;
+    reader->slice.size -= got;
+    return reader->window_end >= size ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
+}
+
+/* At the log's first record, after the reader's place was removed. A reader that stands before that
+ * record's position gets it all the same, and has positions of its own from then on. */
+static void restart(struct text_reader *reader, const struct text_source *source, int64_t offset)
+{
+    if (reader->measures)
+        reader->output_position = 0; /* It was a distance, from a start that has moved again. */
+    bool seeks = reader->output_position < reader->next_position;
+    uint64_t wanted = seeks ? reader->next_position : reader->output_position;
+    reader->restarts = false;
+    reader->log_start = (struct mark){reader->output_position, reader->text_position, offset};
+    reader->first_left = marks_first_left(source->marks, source->base, &reader->log_start);
+    bool is_known = reader->first_left.offset == offset;
+    bool is_shared = is_known && (seeks ? reader->first_left.position <= wanted
+                                        : reader->first_left.position == wanted);
+    reader->measures = seeks && !is_known;
+    reader->counted_from = offset;
+    reader->latest = (struct mark){0};
+    reader->marked_position = is_shared ? reader->first_left.position : UINT64_MAX;
+    reader->output_position = is_shared          ? reader->first_left.position
+                              : reader->measures ? 0
+                                                 : wanted;
+}
+
+static void mark_share(struct text_reader *reader, const struct text_source *source)
+{
+    (void)marks_reach(source->marks, source->base, reader->output_position + reader->value.size);
+    marks_add(source->marks, source->base, reader->counted_from, &reader->latest);
+}
+
+/* Where a record begins. */
+static void mark_leave(struct text_reader *reader, const struct text_source *source, int64_t offset)
+{
+    if (reader->restarts)
+        restart(reader, source, offset);
+    if (reader->marked_position == UINT64_MAX)
+        return;
+    reader->latest = (struct mark){reader->output_position, reader->text_position, offset};
+    if (reader->output_position < reader->marked_position + MARKS_APART_MIN)
+        return;
+    mark_share(reader, source);
+    reader->marked_position = reader->output_position;
+}
+
+/* The first offset that is not read. */
+static int64_t limit_of(const struct text_reader *reader, const struct text_source *source)
+{
+    return reader->measures && !reader->restarts ? reader->first_left.offset : source->limit_offset;
+}
+
+/* The batch under way as `.raw` shows it, unless it lies before the place that was looked for. */
+static enum error stored_begin(struct text_reader *reader, struct text_source *source,
+                               const struct batch_header *header)
+{
+    struct record record;
+    uint64_t text_bytes = 0;
+    while (record_walk_next(&reader->walk, &record))
+        text_bytes += record.value.size + 1;
+    enum error error = reader->walk.error;
+    record_walk_done(&reader->walk);
+    reader->walking = false;
+    if (error == ERROR_NONE && header->base_offset >= limit_of(reader, source))
+        error = ERROR_NOT_FOUND;
+    if (error != ERROR_NONE)
+        return error;
+    reader->next_offset = reader->batch_end;
+    if (reader->skip_bytes >= text_bytes) { /* Also one without records. */
+        reader->skip_bytes -= text_bytes;
+        return ERROR_NONE;
+    }
+    reader->text_position -= reader->skip_bytes;
+    reader->skip_bytes = 0;
+    mark_leave(reader, source, header->base_offset);
+    reader->text_position += text_bytes;
+    uint8_t *batch = reader->window + reader->window_begin - header->size;
+    raw_show(batch, header->size);
+    reader->shown_offset = reader->batch_end;
+    reader->value = slice_from(batch, header->size);
+    reader->newline_due = true;
+    return ERROR_NONE;
+}
+
+/* What lies free at the end of a partition. NOT_FOUND: nothing does. */
+static enum error gap_begin(struct text_reader *reader, const struct text_source *source)
+{
+    uint8_t gap[BATCH_HEADER_BYTES];
+    int64_t begin = reader->shown_offset;
+    if (begin < 0 || begin >= source->end_offset || source->limit_offset != INT64_MAX ||
+        reader->measures)
+        return ERROR_NOT_FOUND;
+    reader->shown_offset = raw_show_gap(begin, source->end_offset, gap);
+    reader->line.size = 0;
+    text_add_bytes(&reader->line, gap, sizeof gap);
+    if (reader->line.failed)
+        return ERROR_OUT_OF_MEMORY;
+    reader->value = slice_from(reader->line.bytes, reader->line.size);
+    reader->newline_due = true;
+    reader->marked_position = UINT64_MAX; /* What comes next may cover it. */
+    return ERROR_NONE;
+}
+
+/* Starts the next batch of the slice. NOT_FOUND: the slice is used up. */
+static enum error batch_start(struct text_reader *reader, struct text_source *source)
+{
+    struct block_pool *pool = source->pool;
+    if (reader->window_end == reader->window_begin && reader->slice.size == 0)
+        return ERROR_NOT_FOUND;
+    enum error error = window_need(reader, pool, BATCH_HEADER_BYTES);
+    struct batch_header header;
+    if (error == ERROR_NONE)
+        error =
+            batch_header_peek(reader->window + reader->window_begin, BATCH_HEADER_BYTES, &header);
+    if (error == ERROR_NONE)
+        error = window_need(reader, pool, header.size);
+    if (error != ERROR_NONE)
+        return error;
+    const uint8_t *bytes = reader->window + reader->window_begin;
+    error = batch_header_read(bytes, header.size, &header);
+    if (error == ERROR_NONE && !batch_crc_valid(bytes, header.size))
+        error = ERROR_CORRUPT_MESSAGE;
+    if (error != ERROR_NONE)
+        return error;
+    reader->window_begin += header.size;
+    reader->batch_end = batch_last_offset(&header) + 1;
+    if (batch_is_control(&header)) {
+        reader->next_offset = reader->batch_end;
+        return ERROR_NONE; /* No line; the next round takes the next batch. */
+    }
+    error = record_walk_init(&reader->walk, &header, source->codecs, CODEC_DECOMPRESSED_BYTES_MAX);
+    if (error == ERROR_NONE)
+        reader->walking = true;
+    else
+        record_walk_done(&reader->walk);
+    if (error == ERROR_NONE && format_is_stored(source->format))
+        return stored_begin(reader, source, &header);
+    return error;
+}
+
+/* Copies from the value at hand, then its '\n', dropping what is to be skipped. */
+static size_t value_copy(struct text_reader *reader, uint8_t *out, size_t size)
+{
+    if (reader->skip_bytes > 0) {
+        size_t drop = reader->value.size;
+        if (drop > reader->skip_bytes)
+            drop = (size_t)reader->skip_bytes;
+        reader->value.data += drop;
+        reader->value.size -= drop;
+        reader->skip_bytes -= drop;
+        reader->line_bytes += drop;
+        if (reader->skip_bytes > 0) {
+            reader->newline_due = false;
+            reader->skip_bytes--;
+            return 0;
+        }
+    }
+    size_t copied = reader->value.size < size ? reader->value.size : size;
+    if (copied > 0) {
+        memcpy(out, reader->value.data, copied);
+        reader->value.data += copied;
+        reader->value.size -= copied;
+        reader->line_bytes += copied;
+    }
+    if (reader->value.size == 0 && copied < size) {
+        out[copied++] = '\n';
+        reader->newline_due = false;
+    }
+    return copied;
+}
+
+/* The record as its format has it, unless it lies before the place that was looked for. */
+static enum error line_begin(struct text_reader *reader, struct text_source *source,
+                             const struct record *record)
+{
+    uint64_t text_bytes = record->value.size + 1;
+    if (reader->skip_bytes >= text_bytes) {
+        reader->skip_bytes -= text_bytes;
+        return ERROR_NONE;
+    }
+    reader->skip_bytes = 0;
+    mark_leave(reader, source, record->offset);
+    reader->line.size = 0;
+    source->place.has_append_time = reader->walk.has_append_timestamp;
+    source->format->write(&source->place, record, &reader->line);
+    if (reader->line.failed) {
+        reader->next_offset = record->offset;
+        return ERROR_OUT_OF_MEMORY;
+    }
+    reader->text_position += text_bytes;
+    reader->value = slice_from(reader->line.bytes, reader->line.size);
+    reader->newline_due = true;
+    return ERROR_NONE;
+}
+
+/* Copies from the line at hand, dropping what lies before the position that is read. */
+static size_t line_copy(struct text_reader *reader, uint8_t *out, size_t size)
+{
+    size_t dropped = 0;
+    if (reader->measures) {
+        dropped = reader->value.size;
+    } else if (reader->output_position < reader->next_position) {
+        uint64_t before = reader->next_position - reader->output_position;
+        dropped = before < reader->value.size ? (size_t)before : reader->value.size;
+    }
+    size_t copied = reader->value.size - dropped < size ? reader->value.size - dropped : size;
+    if (copied > 0)
+        memcpy(out, reader->value.data + dropped, copied);
+    reader->value.data += dropped + copied;
+    reader->value.size -= dropped + copied;
+    reader->output_position += dropped + copied;
+    reader->newline_due = reader->value.size > 0;
+    return copied;
+}
+
+/* Copies the records of the batch under way until it or the room ends. */
+static enum error batch_copy(struct text_reader *reader, struct text_source *source, uint8_t *out,
+                             size_t size, size_t *ret_size)
+{
+    size_t used = 0;
+    while (used < size) {
+        if (!reader->newline_due) {
+            struct record record;
+            if (!record_walk_next(&reader->walk, &record)) {
+                enum error error = reader->walk.error;
+                record_walk_done(&reader->walk);
+                reader->walking = false;
+                reader->next_offset = reader->batch_end;
+                *ret_size = used;
+                return error;
+            }
+            if (record.offset >= limit_of(reader, source)) {
+                *ret_size = used;
+                return ERROR_NOT_FOUND;
+            }
+            reader->next_offset = record.offset + 1;
+            reader->line_bytes = 0;
+            if (source->format == NULL) {
+                reader->value = slice_is_null(record.value) ? SLICE_EMPTY : record.value;
+                reader->newline_due = true;
+            } else {
+                enum error error = line_begin(reader, source, &record);
+                *ret_size = used;
+                if (error != ERROR_NONE)
+                    return error;
+            }
+        }
+        used += source->format == NULL ? value_copy(reader, out + used, size - used)
+                                       : line_copy(reader, out + used, size - used);
+    }
+    *ret_size = used;
+    return ERROR_NONE;
+}
+
+/* Finds text_position anew. NOT_FOUND at the end. */
+static enum error text_reader_locate(struct text_reader *reader, struct text_source *source)
+{
+    struct log_text_location location = {0};
+    uint64_t text_position;
+    source->anchor = &reader->anchor;
+    enum error error = source->locate(source, reader->text_position, &location, &text_position);
+    if (error != ERROR_NONE)
+        return error;
+    if (location.slice.size == 0) {
+        log_slice_release(&location.slice);
+        return ERROR_NOT_FOUND;
+    }
+    ASSERT(!text_is_before(text_position, location.text_position));
+    if (text_position != reader->text_position)
+        reader->marked_position = UINT64_MAX;
+    reader->restarts = reader->restarts || source->below_start;
+    reader->text_position = text_position;
+    reader->skip_bytes = text_position - location.text_position;
+    reader->slice = location.slice;
+    reader->piece = source->piece;
+    source->piece = NULL;
+    reader->located = true;
+    return ERROR_NONE;
+}
+
+/* One step: more text, or the next batch, or the next slice. NOT_FOUND at the end. */
+static enum error text_reader_step(struct text_reader *reader, struct text_source *source,
+                                   uint8_t *out, size_t size, size_t *ret_size)
+{
+    *ret_size = 0;
+    if (format_is_stored(source->format) && reader->newline_due) {
+        *ret_size = line_copy(reader, out, size);
+        return ERROR_NONE;
+    }
+    if (!reader->located) {
+        enum error error = text_reader_locate(reader, source);
+        return error == ERROR_NOT_FOUND && format_is_stored(source->format)
+                   ? gap_begin(reader, source)
+                   : error;
+    }
+    if (reader->walking)
+        return batch_copy(reader, source, out, size, ret_size);
+    enum error error = batch_start(reader, source);
+    if (error == ERROR_NOT_FOUND) {
+        slice_release(reader);
+        /* A look-up that lands behind what there is would never end. */
+        return reader->skip_bytes > 0 ? ERROR_CORRUPT_MESSAGE : ERROR_NONE;
+    }
+    return error;
+}
+
+/* What was given out so far, as a place among the records. */
+static void anchor_note(struct text_reader *reader)
+{
+    if (reader->skip_bytes > 0 || reader->next_offset < 0)
+        return;
+    reader->anchor.offset = reader->next_offset - (reader->newline_due ? 1 : 0);
+    reader->anchor.line_bytes = reader->newline_due ? reader->line_bytes : 0;
+}
+
+/* Begins anew at `position`. */
+static void begin_at(struct text_reader *reader, const struct mark *mark, uint64_t position)
+{
+    reader->sequential = true;
+    reader->text_position = mark->text;
+    reader->next_position = position;
+    reader->output_position = mark->position;
+    reader->marked_position = mark->position;
+    reader->latest = (struct mark){0};
+    reader->counted_from = mark->offset;
+    reader->restarts = false;
+    reader->measures = false;
+    reader->shown_offset = mark->offset;
+    reader->anchor = (struct text_anchor){.offset = mark->offset, .moves = UINT32_MAX};
+}
+
+static void text_reader_place(struct text_reader *reader, const struct text_source *source,
+                              uint64_t position)
+{
+    struct mark mark = {.position = 0, .text = source->base, .offset = source->first_offset};
+    if (source->format != NULL)
+        marks_find(source->marks, source->base, position, &mark);
+    else if (position > 0)
+        mark = (struct mark){.position = position, .text = source->base + position, .offset = -1};
+    begin_at(reader, &mark, position);
+}
+
+/* The log's first record gets its mark, and the read begins again. */
+static void measure_end(struct text_reader *reader, const struct text_source *source)
+{
+    uint64_t end = reader->first_left.position, distance = reader->output_position;
+    reader->log_start.position = end > distance ? end - distance : 0;
+    if (!reader->restarts)
+        marks_start(source->marks, source->base, &reader->log_start);
+    text_reader_unlocate(reader, source->pool);
+    text_reader_place(reader, source, reader->next_position);
+}
+
+static enum error records_read(struct text_reader *reader, struct text_source *source,
+                               uint64_t position, uint8_t *out, size_t size, size_t *ret_size)
+{
+    if (!reader->sequential || position != reader->next_position) {
+        text_reader_unlocate(reader, source->pool);
+        if (position > TEXT_POSITION_MAX) {
+            *ret_size = 0;
+            return ERROR_NONE;
+        }
+        text_reader_place(reader, source, position);
+    }
+    size_t used = 0;
+    enum error error = ERROR_NONE;
+    uint64_t pause_position = reader->output_position + READER_PAUSE_BYTES;
+    while (used < size && error == ERROR_NONE && !source->paused) {
+        size_t added;
+        error = text_reader_step(reader, source, out + used, size - used, &added);
+        if (error == ERROR_NOT_FOUND && reader->measures) {
+            measure_end(reader, source);
+            error = ERROR_NONE;
+        }
+        used += added;
+        if (source->format == NULL)
+            reader->text_position += added;
+        source->paused = used == 0 && reader->output_position > pause_position;
+        if (reader->located)
+            anchor_note(reader);
+    }
+    reader->next_position = position + used;
+    if (source->format != NULL && !reader->measures)
+        mark_share(reader, source);
+    if (error != ERROR_NONE)
+        text_reader_unlocate(reader,
+                             source->pool); /* The end too: an idle reader holds no block. */
+    if (error == ERROR_NOT_FOUND || used > 0)
+        error = ERROR_NONE;
+    if (error == ERROR_NONE)
+        *ret_size = used;
+    return error;
+}
+
+enum error text_reader_read(struct text_reader *reader, struct text_source *source,
+                            uint64_t position, uint8_t *out, size_t size, size_t *ret_size)
+{
+    /* A program that rewinds wants the file as it is now. */
+    size_t again = position == 0 ? 0 : text_trail_copy(&reader->trail, position, out, size);
+    size_t fresh = 0;
+    source->paused = false;
+    if (again < size) {
+        enum error error =
+            records_read(reader, source, position + again, out + again, size - again, &fresh);
+        text_trail_add(&reader->trail, position + again, out + again, fresh);
+        if (error != ERROR_NONE && again == 0)
+            return error;
+    }
+    *ret_size = again + fresh;
+    return ERROR_NONE;
+}
+
+void text_reader_resume(struct text_reader *reader, const struct mark *mark)
+{
+    begin_at(reader, mark, mark->position);
+    reader->marked_position = UINT64_MAX; /* Its positions may have been its own. */
+}
+
+bool text_reader_mark(const struct text_reader *reader, struct mark *ret_mark)
+{
+    bool is_begun = reader->located && reader->next_offset >= 0;
+    *ret_mark = (struct mark){
+        .position = reader->output_position + reader->value.size,
+        .text = reader->text_position,
+        .offset = is_begun ? reader->next_offset : reader->anchor.offset,
+    };
+    return reader->sequential;
+}

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reading a partition's records as bytes through one open file: values, each with a '\n' behind it,
+ * or what a format makes of whole records (fs/formats/format.h).
+ *
+ *   segment file   [ batch | batch | batch ....... | batch ]      slice: what is still to be read
+ *                          |<- window ->|                         read in large pieces, checked
+ *                            value, value, value                  walk: where the last read ended
+ *
+ * A read that begins where the last one ended goes on without a look-up. Such a reader is anchored
+ * to the records, not to positions: when retention removes the head below it, it goes on at the new
+ * log start, once, without a gap in what it returns (filesystem.md 0.5, 3.5); when compaction takes
+ * records out before or around it, at the next record that is left. Every batch's CRC is
+ * checked: damage is an error, never data. One thread at a time, outside the monitor.
+ *
+ * Partitions are searched by the text of values. A format's records are longer there than here, and
+ * nobody knows by how much: marks (fs/kinds/records/marks.h) say which record a position is near,
+ * and what lies between is formatted and dropped. */
+#ifndef FS_TEXT_READER_H
+#define FS_TEXT_READER_H
+
+#include "fs/formats/format.h"
+#include "fs/kinds/records/marks.h"
+#include "fs/kinds/records/text_piece.h"
+#include "fs/tree/pool.h"
+
+#include "fs/kinds/records/text_trail.h"
+#include "log/log.h"
+#include "record/walk.h"
+
+/* A place among the records: compaction moves positions in the text, offsets stay. */
+struct text_anchor {
+    int64_t offset;      /* -1: not known. */
+    uint64_t line_bytes; /* Of that record's line, given out already. */
+    uint32_t moves;      /* log_text_moves when its text position was right. */
+};
+
+struct text_reader {
+    bool sequential;           /* next_position and text_position mean something: */
+    uint64_t next_position;    /* where in the file the last read ended, and */
+    uint64_t text_position;    /* where in the text view that is, */
+    struct text_anchor anchor; /* and among the records. */
+    bool located;              /* The slice and what follows belong to text_position. */
+    struct log_slice slice;    /* Not read into the window yet. */
+    struct text_piece *piece;  /* Owned: what the slice lies in, when it came from another node. */
+    uint64_t skip_bytes;       /* Of text before text_position, still to be dropped. */
+    uint8_t *window; /* Bytes of whole batches; window_begin .. window_end not parsed yet. */
+    size_t window_capacity;
+    size_t window_begin;
+    size_t window_end;
+    bool walking;
+    struct record_walk walk;
+    int64_t batch_end;   /* The offset behind the batch that is walked. */
+    int64_t next_offset; /* Behind the last record that was begun; -1: none was yet. */
+    struct slice value;  /* Of the record being given out. */
+    uint64_t line_bytes; /* Of its line, given out or dropped. */
+    bool newline_due;    /* Its '\n' was not given out yet. */
+    struct text_trail trail;
+
+    /* Of a format; text_position is then that of the next record to be begun. */
+    struct text line;         /* The record's; `value` is what is left of it. */
+    uint64_t output_position; /* In the file, of the next byte of a line: below next_position lines
+                                 are dropped. At the end it says how large the file is. */
+    uint64_t marked_position; /* Of the last mark; UINT64_MAX: positions here are no longer those
+                                 that others count. */
+    int64_t shown_offset;     /* Of stored batches: behind the last one given out; -1: none was. */
+    struct mark latest;       /* Of the record that was begun last, while positions are shared. */
+    int64_t counted_from;     /* The offset of the mark where it began. */
+    bool restarts;            /* Its place is gone: the next record is the log's first. */
+    /* The position of the log's first record is found by the distance to the first mark left. */
+    bool measures;
+    struct mark log_start, first_left;
+};
+
+/* Where a reader gets places from. */
+struct text_source {
+    struct block_pool *pool;
+    struct codec_context *codecs;
+    uint64_t base;        /* The text position of position 0. */
+    int64_t first_offset; /* Of position 0, where that is a place the user named; -1: log start. */
+    int64_t limit_offset; /* Where it ends; INT64_MAX: with the partition. */
+    int64_t end_offset;   /* Of the partition, as seen by `locate`. */
+    const struct record_format *format; /* NULL: values. */
+    struct record_place place;          /* For the format. */
+    struct marks *marks;                /* For the format; may be NULL. */
+
+    /* Set by `locate`: the place was below the log start, where reading goes on. */
+    bool below_start;
+    /* Result: there is much to drop before `position`, and the same read goes on with it. */
+    bool paused;
+    /* For `locate`: what text_position was among the records. It sets `moves`. */
+    struct text_anchor *anchor;
+    /* Set by `locate` when the slice lies in it: the reader takes it over. */
+    struct text_piece *piece;
+    /* Finds `text_position`, or where the anchor is by now when compaction moved it, or the log
+     * start when that is later: *ret_text_position is which. */
+    enum error (*locate)(struct text_source *source, uint64_t text_position,
+                         struct log_text_location *ret_location, uint64_t *ret_text_position);
+};
+
+/* Fills `out` from `position` of the file; fewer bytes only at the end or before damage. An error
+ * comes only when there is nothing before it. */
+enum error text_reader_read(struct text_reader *reader, struct text_source *source,
+                            uint64_t position, uint8_t *out, size_t size, size_t *ret_size);
+
+/* Of a format: where the next record begins for this reader. False: it has read nothing. */
+bool text_reader_mark(const struct text_reader *reader, struct mark *ret_mark);
+
+/* Of a format: a zeroed reader goes on at what text_reader_mark said of another. */
+void text_reader_resume(struct text_reader *reader, const struct mark *mark);
+
+/* Gives everything back; a zeroed reader again. */
+void text_reader_done(struct text_reader *reader, struct block_pool *pool);
+
+#endif

@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The root directory: topics, and the filesystem's own entries, which all begin with '.'. */
+#include "catalog/catalog.h"
+#include "fs/formats/name.h"
+#include "fs/kinds/records/notifier.h"
+#include "fs/kinds/transactions/tx.h"
+#include "fs/tree/tree.h"
+#include "handle/broker.h"
+#include "wire/api_create_topics.h"
+#include "wire/api_delete_topics.h"
+#include "wire/api_text_stat.h"
+
+enum {
+    CREATE_TOPICS_VERSION = 7,
+    DELETE_TOPICS_VERSION = 5, /* By name, with a message. */
+    ADMIN_TIMEOUT_MS = 30000,
+};
+
+static const struct fixed_entry entries[] = {
+    {".acls", &acls_class, true},        {".brokers", &brokers_class, false},
+    {".cluster", &cluster_class, false}, {".config", &node_config_class, false},
+    {".errors", &errors_class, false},   {".groups", &groups_class, false},
+    {".health", &health_class, false},   {".help", &help_class, false},
+    {".metrics", &metrics_class, true},  {".schemas", &schemas_class, true},
+    {".trash", &trash_class, true},      {".tx", &tx_class, true},
+    {".users", &users_class, true},      {NULL, NULL, false},
+};
+
+static struct inode *topic_inode(struct tree *tree, struct inode *root,
+                                 const struct catalog_topic *topic)
+{
+    char file_name[FILE_NAME_BYTES_MAX + 1];
+    name_of_topic(topic->name, file_name);
+    struct inode_key key = {&topic_class, root, &topic->id, -1, slice_of(topic->name), file_name};
+    return inode_get(&tree->inodes, &key);
+}
+
+static const struct catalog_topic *topic_named(const struct tree *tree, const char *file_name)
+{
+    char name[FILE_NAME_BYTES_MAX + 1];
+    if (!name_to_topic(file_name, name))
+        return NULL;
+    return catalog_topic_find(tree->broker->catalog, slice_of(name));
+}
+
+static struct inode *root_entry(struct tree *tree, struct inode *root, const char *name)
+{
+    const struct catalog_topic *topic = topic_named(tree, name);
+    return topic != NULL ? topic_inode(tree, root, topic) : fixed_inode(tree, root, entries, name);
+}
+
+const struct fixed_entry *root_entries(void)
+{
+    return entries;
+}
+
+/* Where access rules hold each user has a file of his own failures. */
+static struct inode *own_errors(struct node_op *op)
+{
+    struct inode_key key = {
+        &own_errors_class, op->op.inode, NULL, -1, slice_of(op->op.caller->name), op->name};
+    return inode_get(&op->op.tree->inodes, &key);
+}
+
+static void root_lookup(struct node_op *op)
+{
+    if (op->op.caller != NULL && strcmp(op->name, ".errors") == 0) {
+        node_op_found(op, own_errors(op));
+        return;
+    }
+    if (fixed_lookup(op, entries))
+        return;
+    struct inode *replaced =
+        notifier_is_own_name(op->name) ? notifier_inode_named(op->op.tree, op->name) : NULL;
+    if (replaced != NULL) {
+        node_op_found(op, inode_ref(replaced));
+        return;
+    }
+    const struct catalog_topic *topic = topic_named(op->op.tree, op->name);
+    if (topic == NULL)
+        node_op_done(op, ERROR_NOT_FOUND);
+    else
+        node_op_found(op, topic_inode(op->op.tree, op->op.inode, topic));
+}
+
+static void root_list(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    const struct catalog *catalog = tree->broker->catalog;
+    const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL);
+    for (; topic != NULL; topic = catalog_topic_next(catalog, slice_of(topic->name))) {
+        char file_name[FILE_NAME_BYTES_MAX + 1];
+        if (topic->internal && !tree->options.internal_shown)
+            continue;
+        name_of_topic(topic->name, file_name);
+        listing_add(&op->listing, true, file_name);
+    }
+    fixed_list(op, entries);
+    node_op_done(op, ERROR_NONE);
+}
+
+/* False when the op was refused: no topic can be made under that name. */
+static bool topic_name_allowed(struct node_op *op, char name[FILE_NAME_BYTES_MAX + 1])
+{
+    if (op->name[0] == '.') {
+        node_op_fail(op, ERROR_INVALID_TOPIC, "names that begin with '.' are reserved; use %%2E%s",
+                     op->name + 1);
+        return false;
+    }
+    if (name_to_topic(op->name, name) && topic_name_valid(slice_of(name)))
+        return true;
+    if (strlen(op->name) > TOPIC_NAME_BYTES_MAX) {
+        node_op_fail(op, ERROR_NAME_TOO_LONG, "a topic name has at most %d characters",
+                     TOPIC_NAME_BYTES_MAX);
+        return false;
+    }
+    node_op_fail(op, ERROR_INVALID_TOPIC,
+                 "a topic name is 1 to 249 of a-z A-Z 0-9 '.' '_' '-', and not '.' or '..'");
+    return false;
+}
+
+static void topic_created(struct node_op *op)
+{
+    const struct create_topics_response *response = op->ask.request.response;
+    if (response->topics_count != 1) {
+        node_op_done(op, ERROR_UNKNOWN_SERVER);
+        return;
+    }
+    if (node_op_creation_refused(op, response->topics[0].error_code,
+                                 response->topics[0].error_message))
+        return;
+    const struct catalog_topic *topic =
+        catalog_topic_find(op->op.tree->broker->catalog, response->topics[0].name);
+    if (topic == NULL) {
+        node_op_done(op, ERROR_NOT_FOUND); /* Deleted again already. */
+        return;
+    }
+    struct inode *made = topic_inode(op->op.tree, op->op.inode, topic);
+    if (made != NULL)
+        atomic_store(&made->maker, op->thread);
+    node_op_found(op, made);
+}
+
+/* mkdir: CreateTopics with the node's default partition count and replication factor. */
+static void root_make_directory(struct node_op *op)
+{
+    char name[FILE_NAME_BYTES_MAX + 1];
+    if (!topic_name_allowed(op, name))
+        return;
+    if (!node_op_request(op, API_CREATE_TOPICS, CREATE_TOPICS_VERSION))
+        return;
+    struct create_topics_request *body = op->ask.request.body;
+    body->topics = arena_allocate_array(&op->ask.request.arena, 1, sizeof body->topics[0]);
+    struct slice copy = arena_copy(&op->ask.request.arena, slice_of(name));
+    if (body->topics == NULL || slice_is_null(copy)) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    create_topics_request_creatable_topic_init(&body->topics[0]);
+    body->topics_count = 1;
+    body->topics[0].name = copy;
+    body->topics[0].num_partitions = -1;
+    body->topics[0].replication_factor = -1;
+    body->topics[0].assignments = WIRE_EMPTY;
+    body->topics[0].configs = WIRE_EMPTY;
+    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    node_op_start(op, topic_created);
+}
+
+/* What somebody who is new here tries first: echo record > /mnt/kafka/orders. */
+static void root_make_file(struct node_op *op)
+{
+    node_op_fail(op, ERROR_NOT_PERMITTED,
+                 "a topic is a directory and its partitions are the files: mkdir it, then write "
+                 "to %s/0",
+                 op->name);
+}
+
+static void topic_removed(struct node_op *op)
+{
+    const struct delete_topics_response *response = op->ask.request.response;
+    if (response->responses_count != 1)
+        node_op_done(op, ERROR_UNKNOWN_SERVER);
+    else if (!node_op_refused(op, response->responses[0].error_code,
+                              response->responses[0].error_message))
+        node_op_done(op, ERROR_NONE);
+}
+
+void topic_delete(struct node_op *op)
+{
+    if (!node_op_request(op, API_DELETE_TOPICS, DELETE_TOPICS_VERSION))
+        return;
+    struct delete_topics_request *body = op->ask.request.body;
+    body->topic_names =
+        arena_allocate_array(&op->ask.request.arena, 1, sizeof body->topic_names[0]);
+    struct slice copy = arena_copy(&op->ask.request.arena, slice_of(op->topic_name));
+    if (body->topic_names == NULL || slice_is_null(copy)) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    body->topic_names[0] = copy;
+    body->topic_names_count = 1;
+    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    op->ask.request.requester.program = slice_of(op->program);
+    node_op_start(op, topic_removed);
+}
+
+static void emptiness_known(struct node_op *op)
+{
+    for (uint32_t i = 0; i < op->stats.count; i++) {
+        const struct leader_stat *stat = &op->stats.each[i];
+        if (stat->answer == NULL) {
+            node_op_fail(op, stat->error,
+                         "cannot tell whether partition %d is empty: its leader does not answer",
+                         stat->index);
+            return;
+        }
+        if (stat->answer->log_end_offset > stat->answer->log_start_offset) {
+            node_op_fail(op, ERROR_NOT_EMPTY,
+                         "partition %d has records, and the mount's option rmdir=empty keeps such "
+                         "topics; kafka-topics --delete deletes them",
+                         stat->index);
+            return;
+        }
+    }
+    topic_delete(op);
+}
+
+static void topic_delete_empty(struct node_op *op, const struct catalog_topic *topic)
+{
+    if (!leader_stats_make(op, topic->partition_count))
+        return;
+    for (uint32_t i = 0; i < topic->partition_count; i++) {
+        op->stats.each[i].topic_id = topic->id;
+        op->stats.each[i].index = (int32_t)i;
+    }
+    leader_stats_gather(op, op->op.tree->options.write_timeout_ms, emptiness_known);
+}
+
+/* rmdir: DeleteTopics, records and all (filesystem.md 3.3; cgroupfs is the precedent), into
+ * .trash/; unless the mount was made with rmdir=empty. */
+static void root_remove_directory(struct node_op *op)
+{
+    char *name = op->topic_name;
+    if (op->name[0] == '.') {
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "this directory is part of the mount and cannot be removed");
+        return;
+    }
+    if (!name_to_topic(op->name, name)) {
+        node_op_done(op, ERROR_NOT_FOUND);
+        return;
+    }
+    const struct catalog_topic *topic =
+        catalog_topic_find(op->op.tree->broker->catalog, slice_of(name));
+    if (topic != NULL && topic->internal) {
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "internal topics cannot be deleted: groups would lose their offsets");
+        return;
+    }
+    if (topic != NULL && op->op.tree->options.removes_empty_only)
+        topic_delete_empty(op, topic);
+    else
+        topic_delete(op);
+}
+
+const struct inode_class root_class = {
+    .name = "root",
+    .mode = S_IFDIR | 0777,
+    .lookup = root_lookup,
+    .list = root_list,
+    .entry = root_entry,
+    .make_directory = root_make_directory,
+    .make_file = root_make_file,
+    .remove_directory = root_remove_directory,
+};

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* .help: the manual on one page. */
+#include "fs/tree/tree.h"
+
+/* In parts: a C string of more than 4095 bytes is not portable. */
+static const char topics_part[] =
+    "topicfs: topics as directories, partitions as files, consumer groups as offset files\n"
+    "\n"
+    "  mkdir orders                        make a topic; rmdir orders deletes it\n"
+    "  mv .trash/orders@* orders           bring it back within a day; see .trash/.list\n"
+    "  touch orders/1                      add partition 1, the next one\n"
+    "  echo hello >> orders/0              append a record; every line is one\n"
+    "  cat orders/0; tail -f orders/0      read records; follow them\n"
+    "  grep ERROR */[0-9]*                 search all topics\n"
+    "  cat orders/0@-100                   the last 100 offsets; also 0@1500, 0@1500:1600,\n"
+    "                                      0@-1h, 0@2026-08-23T10:00:00Z, 0@start, 0@end\n"
+    "  cat orders/.follow/0                wait for new records; also .follow/.json/0\n"
+    "  cat orders/.all                     all partitions by timestamp; also .json/all@-10m,\n"
+    "                                      .kv/all@-100, .follow/all; >> chooses\n"
+    "                                      the partition as Kafka's clients do\n"
+    "  cat orders/.kv/0                    keys and values, a tab between; >> appends such lines\n"
+    "  cat orders/.json/0                  whole records, as kcat -J prints them; >> appends\n"
+    "  cp photo.jpg orders/.blob/0         a file as one record; .bin/0 has values of any bytes,\n"
+    "                                      each prefixed with its length\n"
+    "  cp -r orders /backup/               save a topic; cp -r /backup/orders . brings it back\n"
+    "  cp orders/.raw/0 saved              a partition with its offsets, for an empty new/.raw/0\n";
+
+static const char others_part[] =
+    "  cat orders/.info                    leader, replicas, in-sync replicas, offsets and\n"
+    "                                      size of each partition, and the lag of each replica\n"
+    "  echo 3 > orders/.config/replication.factor    set the number of replicas\n"
+    "  cat orders/.config/retention.ms     a topic's configuration; echo VALUE > sets it,\n"
+    "                                      echo default > puts the default back\n"
+    "  cat .groups/billing/orders/0        the offset group billing has committed\n"
+    "  echo start > .groups/billing/orders/0    commit another: N, start, end, +N, -N, @-1h,\n"
+    "                                      @2026-08-23T10:00:00Z, @MILLISECONDS; none forgets it\n"
+    "  mkdir, rmdir .groups/billing        make and delete a group\n"
+    "  cat .groups/billing/.lag            lag and consumers; also .state, .members,\n"
+    "                                      .protocol, .coordinator\n"
+    "  cat order.avsc > .schemas/orders-value/new    the next version of an Avro schema, if it\n"
+    "                                      fits the last one; cat .schemas/*/latest shows them\n"
+    "  cat FILE > .users/ann/password      make a SASL user; rmdir removes the user\n"
+    "  while read job; do ...; done < .groups/work/orders/next    shells share a topic's records\n"
+    "  exec 5> .tx                         begin a transaction: write .json lines with a topic,\n"
+    "                                      and group offsets; read there to process exactly once\n"
+    "  echo commit >&5                     make all of it visible at once; abort discards it\n"
+    "  cat .health                         ok, or what is wrong: which node or disk, since when,\n"
+    "                                      what to do, and the affected partitions\n"
+    "  cat .metrics                        metrics for Prometheus\n"
+    "  cat .brokers/2/state                a node; also host, port, rack, version, disk, uptime,\n"
+    "                                      leaders, replicas\n"
+    "  echo drain > .brokers/2/.ctl        move its replicas away; also undrain, remove\n"
+    "  cat .cluster/quorum                 the members of the metadata quorum; also\n"
+    "                                      controller, id, version, features, topics, partitions\n"
+    "  cat .cluster/token                  how far a change of the cluster's token is\n"
+    "  cat .cluster/racks                  what the loss of each rack would do\n"
+    "  cat .cluster/events                 what happened, newest last\n"
+    "  tail .errors                        why operations failed, newest last; tail -f .errors &\n"
+    "                                      shows each failure as it happens\n"
+    "  getfattr -d -m user.kafka orders/0  offsets, leader and replicas of a file\n";
+
+static const char notes_part[] =
+    "\n"
+    "Every node's mount shows the same, wherever leaders and replicas are. A node without a\n"
+    "majority of the cluster says so in .health; it still reads the committed records it has.\n"
+    "A write(2) that returns has been acknowledged as the mount's option acks says (default all).\n"
+    "A line that was not ended by a newline becomes a record at close or fsync. Files are append\n"
+    "only: write with >>; > is refused. Topics whose names begin with '.' are shown as %2E...\n";
+
+static void help_render(struct node_op *op)
+{
+    text_add_bytes(&op->text, topics_part, sizeof topics_part - 1);
+    text_add_bytes(&op->text, others_part, sizeof others_part - 1);
+    text_add_bytes(&op->text, notes_part, sizeof notes_part - 1);
+    node_op_done(op, ERROR_NONE);
+}
+
+const struct inode_class help_class = {
+    .name = "help",
+    .mode = S_IFREG | 0444,
+    .render = help_render,
+};

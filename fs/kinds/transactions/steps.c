@@ -1,0 +1,316 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lines into steps. */
+#include "fs/kinds/transactions/steps.h"
+
+#include "base/memory.h"
+#include "base/typed_text.h"
+#include "fs/formats/json.h"
+#include "record/partitioner.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+/* Lives for one write. */
+struct cutter {
+    struct steps *steps;
+    struct record_input *input;
+    struct step_topics *topics;
+    uint32_t turn;
+    int64_t now_ms;
+};
+
+__attribute__((format(printf, 3, 4))) static enum error
+refuse(struct cutter *cutter, enum error error, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(cutter->input->reason, sizeof cutter->input->reason, format, arguments);
+    va_end(arguments);
+    return error;
+}
+
+static void step_free(struct step *step)
+{
+    batch_builder_done(&step->builder);
+    buffer_unref(step->batch);
+    memory_free(step);
+}
+
+/* With copies of the names. */
+static struct step *step_new(enum step_kind kind, struct slice group, struct slice topic)
+{
+    struct step *step = memory_allocate(sizeof *step + group.size + topic.size);
+    if (step == NULL)
+        return NULL;
+    step->kind = kind;
+    if (group.size > 0)
+        memcpy(step->names, group.data, group.size);
+    if (topic.size > 0)
+        memcpy(step->names + group.size, topic.data, topic.size);
+    step->group = slice_from(step->names, group.size);
+    step->topic = slice_from(step->names + group.size, topic.size);
+    return step;
+}
+
+/* NULL: the error says why. */
+static struct step *step_add(struct cutter *cutter, enum step_kind kind, struct slice group,
+                             struct slice topic, enum error *ret_error)
+{
+    if (cutter->steps->count == STEPS_MAX) {
+        *ret_error = refuse(cutter, ERROR_MESSAGE_TOO_LARGE,
+                            "one write has at most %d partitions, batches and offsets", STEPS_MAX);
+        return NULL;
+    }
+    struct step *step = step_new(kind, group, topic);
+    if (step == NULL) {
+        *ret_error = ERROR_OUT_OF_MEMORY;
+        return NULL;
+    }
+    list_push(&cutter->steps->list, &step->link);
+    cutter->steps->count++;
+    return step;
+}
+
+/* ---- records ---- */
+
+static enum error batch_end(struct step *step)
+{
+    step->record_count = step->builder.record_count;
+    return batch_builder_finish(&step->builder, NULL, &step->batch);
+}
+
+/* The batch of that partition that records are added to. */
+static struct step *batch_find(const struct cutter *cutter, const struct uuid *topic_id,
+                               int32_t partition)
+{
+    list_for_each(link, &cutter->steps->list)
+    {
+        struct step *step = container_of(link, struct step, link);
+        if (step->kind == STEP_BATCH && step->batch == NULL && step->partition == partition &&
+            uuid_equals(&step->topic_id, topic_id))
+            return step;
+    }
+    return NULL;
+}
+
+static enum error batch_begin(struct cutter *cutter, const struct step_topic *topic,
+                              int32_t partition, struct step **ret_step)
+{
+    enum error error = ERROR_NONE;
+    struct batch_options options = batch_options_default();
+    struct step *step = step_add(cutter, STEP_BATCH, SLICE_EMPTY, SLICE_EMPTY, &error);
+    if (step == NULL)
+        return error;
+    options.is_transactional = true;
+    options.size_bytes_max = (size_t)topic->batch_bytes_max;
+    batch_builder_init(&step->builder, &options);
+    step->topic_id = topic->id;
+    step->partition = partition;
+    *ret_step = step;
+    return ERROR_NONE;
+}
+
+static enum error partition_choose(struct cutter *cutter, const struct json_place *place,
+                                   const struct step_topic *topic, int32_t *ret_partition)
+{
+    struct slice key = cutter->input->record.key;
+    if (place->partition >= topic->partition_count)
+        return refuse(cutter, ERROR_UNKNOWN_TOPIC_OR_PARTITION, "%.*s has no partition %lld",
+                      (int)place->topic.size, (const char *)place->topic.data,
+                      (long long)place->partition);
+    if (place->partition >= 0)
+        *ret_partition = (int32_t)place->partition;
+    else if (slice_is_null(key))
+        *ret_partition = (int32_t)(cutter->turn % topic->partition_count);
+    else
+        *ret_partition = partition_of_key(key, topic->partition_count);
+    return ERROR_NONE;
+}
+
+static enum error record_take(struct cutter *cutter, const struct json_place *place)
+{
+    int32_t partition = -1;
+    struct step_topic topic;
+    struct record record = cutter->input->record;
+    if (!place->has_payload)
+        return refuse(cutter, ERROR_MALFORMED, "payload is missing: it is a string or null");
+    if (!cutter->topics->find(cutter->topics, place->topic, &topic))
+        return refuse(cutter, ERROR_UNKNOWN_TOPIC_OR_PARTITION,
+                      "there is no topic %.*s to write to", (int)place->topic.size,
+                      (const char *)place->topic.data);
+    enum error error = partition_choose(cutter, place, &topic, &partition);
+    if (error != ERROR_NONE)
+        return error;
+    if (!cutter->input->has_timestamp)
+        record.timestamp = cutter->now_ms;
+    struct step *step = batch_find(cutter, &topic.id, partition);
+    if (step != NULL) {
+        record.offset = step->builder.record_count;
+        error = batch_builder_append(&step->builder, &record);
+        if (error == ERROR_NONE && batch_builder_size(&step->builder) >= STEP_BATCH_BYTES)
+            return batch_end(step);
+        if (error != ERROR_TOO_LARGE)
+            return error;
+        error = batch_end(step); /* It goes into the next one. */
+    }
+    if (error == ERROR_NONE)
+        error = batch_begin(cutter, &topic, partition, &step);
+    if (error != ERROR_NONE)
+        return error;
+    record.offset = 0;
+    error = batch_builder_append(&step->builder, &record);
+    return error == ERROR_TOO_LARGE ? refuse(cutter, ERROR_MESSAGE_TOO_LARGE,
+                                             "the record is larger than max.message.bytes")
+                                    : error;
+}
+
+/* ---- offsets ---- */
+
+static enum error offset_take(struct cutter *cutter, const struct json_place *place)
+{
+    enum error error = ERROR_NONE;
+    if (place->has_payload)
+        return refuse(cutter, ERROR_MALFORMED, "a line is a record or has a group, not both");
+    if (place->partition < 0 && place->offset < 0) {
+        (void)step_add(cutter, STEP_READ, place->group, place->topic, &error);
+        return error;
+    }
+    if (place->partition < 0 || place->partition > INT32_MAX || place->offset < 0)
+        return refuse(cutter, ERROR_MALFORMED,
+                      "a group's line has a partition and an offset, or neither: then it is read");
+    list_for_each(link, &cutter->steps->list)
+    {
+        struct step *step = container_of(link, struct step, link);
+        if (step->kind == STEP_OFFSET && step->partition == place->partition &&
+            slice_equals(step->group, place->group) && slice_equals(step->topic, place->topic)) {
+            step->offset = place->offset;
+            return ERROR_NONE;
+        }
+    }
+    struct step *step = step_add(cutter, STEP_OFFSET, place->group, place->topic, &error);
+    if (step == NULL)
+        return error;
+    step->partition = (int32_t)place->partition;
+    step->offset = place->offset;
+    return ERROR_NONE;
+}
+
+/* ---- lines ---- */
+
+bool steps_line_ends(struct slice line)
+{
+    line = typed_trim(typed_without_mark(line));
+    return slice_equals_text(line, "commit") || slice_equals_text(line, "abort");
+}
+
+static enum error line_take(struct cutter *cutter, struct slice line, bool *ret_ends)
+{
+    struct json_place place;
+    enum error error = format_line_begin(&json_format, false, &line, cutter->input);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    *ret_ends = steps_line_ends(line);
+    if (*ret_ends) {
+        enum step_kind kind = typed_trim(line).data[0] == 'c' ? STEP_COMMIT : STEP_ABORT;
+        (void)step_add(cutter, kind, SLICE_EMPTY, SLICE_EMPTY, &error);
+        return error;
+    }
+    error = json_place_read(line, cutter->input, &place);
+    if (error == ERROR_MALFORMED && typed_has_inner_return(line))
+        return record_input_refuse(cutter->input, TYPED_RETURN_PROBLEM);
+    if (error != ERROR_NONE)
+        return error;
+    if (slice_is_null(place.topic))
+        return refuse(cutter, ERROR_MALFORMED, "topic is missing: a string");
+    return slice_is_null(place.group) ? record_take(cutter, &place) : offset_take(cutter, &place);
+}
+
+/* Also of a write whose lines were not all looked at. */
+static bool last_line_ends(struct slice bytes)
+{
+    struct slice text = typed_trim(bytes);
+    if (text.size == 0)
+        return false;
+    const uint8_t *end = text.data + text.size;
+    const uint8_t *newline = memrchr(text.data, '\n', text.size);
+    const uint8_t *begin = newline == NULL ? text.data : newline + 1;
+    return memchr(end, '\n', (size_t)(bytes.data + bytes.size - end)) != NULL &&
+           steps_line_ends(slice_from(begin, (size_t)(end - begin)));
+}
+
+static enum error batches_end(struct steps *steps)
+{
+    enum error error = ERROR_NONE;
+    list_for_each(link, &steps->list)
+    {
+        struct step *step = container_of(link, struct step, link);
+        if (error == ERROR_NONE && step->kind == STEP_BATCH && step->batch == NULL)
+            error = batch_end(step);
+    }
+    return error;
+}
+
+void steps_cut(struct steps *ret_steps, struct lines *lines, struct record_input *input,
+               struct slice bytes, struct step_topics *topics, uint32_t turn, int64_t now_ms)
+{
+    struct slice line;
+    struct lines_cut cut;
+    struct lines previous = {0};
+    bool ends = false;
+    uint32_t count = 0;
+    struct cutter cutter = {ret_steps, input, topics, turn, now_ms};
+    *ret_steps = (struct steps){.error = ERROR_NONE};
+    list_init(&ret_steps->list);
+    input->reason[0] = '\0';
+    lines_cut_start(&cut, lines, bytes, STEP_LINE_BYTES_MAX);
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && !ends) {
+        error = lines_cut_next(&cut, &line);
+        if (error == ERROR_NONE) {
+            count++;
+            error = line_take(&cutter, line, &ends);
+        }
+    }
+    bool is_whole = error == ERROR_NOT_FOUND; /* No line is left: what is, is kept. */
+    if (is_whole || error == ERROR_NONE)
+        error = batches_end(ret_steps);
+    ret_steps->accepted = is_whole ? bytes.size : cut.taken;
+    ret_steps->ends = ends || last_line_ends(bytes);
+    if (error == ERROR_NONE)
+        error = lines_cut_finish(&cut, is_whole, &previous);
+    lines_done(&previous);
+    if (error == ERROR_NONE)
+        return;
+    (void)snprintf(ret_steps->reason, sizeof ret_steps->reason, "line %u of the write: %s", count,
+                   input->reason[0] != '\0' ? input->reason : error_text(error));
+    steps_done(ret_steps);
+    ret_steps->error = error;
+    cut.taken = 0; /* The transaction is lost: nothing of the write counts. */
+    lines_cut_refuse(&cut, error);
+}
+
+bool steps_put_offset(struct steps *steps, struct membership *member, struct slice group,
+                      struct slice topic, int32_t partition, int64_t offset)
+{
+    struct step *step = step_new(STEP_OFFSET, group, topic);
+    if (step == NULL)
+        return false;
+    step->member = member;
+    step->partition = partition;
+    step->offset = offset;
+    list_push(steps->list.next, &step->link); /* Before the first one. */
+    return true;
+}
+
+void steps_drop_first(struct steps *steps)
+{
+    struct list *link = list_take(&steps->list);
+    if (link != NULL)
+        step_free(container_of(link, struct step, link));
+}
+
+void steps_done(struct steps *steps)
+{
+    while (!list_empty(&steps->list))
+        steps_drop_first(steps);
+}

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* .trash/: deleted topics, to be read, brought back (mv .trash/orders@TIME orders) or deleted for
+ * good (rmdir). Not listed in the root: `find -delete` and `rm -r` are not to empty it, and `cp -r`
+ * and `tar` not to copy it. */
+#include "handle/topics/trash.h"
+#include "fs/formats/name.h"
+#include "fs/tree/tree.h"
+#include "handle/broker.h"
+#include "wire/api_restore_topic.h"
+
+#include <stdio.h>
+
+enum { RESTORE_TIMEOUT_MS = 30000 };
+
+/* ---- .trash/.list ---- */
+
+static bool add_line(void *context, const struct catalog_topic *topic)
+{
+    struct node_op *op = context;
+    char name[FILE_NAME_BYTES_MAX + 1], deleted[TIME_TEXT_BYTES], until[TIME_TEXT_BYTES];
+    name_of_topic(topic->name, name);
+    text_add(&op->text, "%s\t%s\t%s\t%s\n", name, text_time(topic->deleted_ms, deleted),
+             text_time(trash_until_ms(op->op.tree->broker, topic), until), topic->deleted_by);
+    return true;
+}
+
+static void list_render(struct node_op *op)
+{
+    text_add(&op->text, "topic\tdeleted\tkept until\tby\n");
+    catalog_trash_each(op->op.tree->broker->catalog, add_line, op);
+    node_op_done(op, ERROR_NONE);
+}
+
+static const struct inode_class list_class = {
+    .name = "trash-list",
+    .mode = S_IFREG | 0444,
+    .render = list_render,
+};
+
+/* ---- .trash/ ---- */
+
+static const struct fixed_entry entries[] = {
+    {".list", &list_class, true},
+    {NULL, NULL, false},
+};
+
+static const struct catalog_topic *topic_in_trash(const struct tree *tree, const char *file_name)
+{
+    char name[FILE_NAME_BYTES_MAX + 1];
+    if (!name_to_topic(file_name, name))
+        return NULL;
+    return catalog_trash_find(tree->broker->catalog, slice_of(name));
+}
+
+static void trash_lookup(struct node_op *op)
+{
+    if (fixed_lookup(op, entries))
+        return;
+    const struct catalog_topic *topic = topic_in_trash(op->op.tree, op->name);
+    if (topic == NULL) {
+        node_op_done(op, ERROR_NOT_FOUND);
+        return;
+    }
+    struct inode_key key = {&trash_topic_class,    op->op.inode, &topic->id, -1,
+                            slice_of(topic->name), op->name};
+    node_op_found(op, inode_get(&op->op.tree->inodes, &key));
+}
+
+static bool list_one(void *context, const struct catalog_topic *topic)
+{
+    struct node_op *op = context;
+    char name[FILE_NAME_BYTES_MAX + 1];
+    name_of_topic(topic->name, name);
+    listing_add(&op->listing, true, name);
+    return true;
+}
+
+static void trash_list(struct node_op *op)
+{
+    catalog_trash_each(op->op.tree->broker->catalog, list_one, op);
+    node_op_done(op, ERROR_NONE);
+}
+
+static void trash_remove_directory(struct node_op *op)
+{
+    if (topic_in_trash(op->op.tree, op->name) == NULL || !name_to_topic(op->name, op->topic_name))
+        node_op_done(op, ERROR_NOT_FOUND);
+    else
+        topic_delete(op);
+}
+
+/* ---- mv .trash/orders@TIME orders ---- */
+
+static void topic_restored(struct node_op *op)
+{
+    const struct restore_topic_response *response = op->ask.request.response;
+    if (!node_op_refused(op, response->error_code, response->error_message))
+        node_op_done(op, ERROR_NONE);
+}
+
+/* The name as the root has it. `mv .trash/orders@TIME .` leaves the time out. */
+static bool new_name(struct node_op *op, char ret_name[FILE_NAME_BYTES_MAX + 1])
+{
+    if (!name_to_topic(op->moves_to, ret_name))
+        return false;
+    char *time = strcmp(op->moves_to, op->name) == 0 ? strrchr(ret_name, '@') : NULL;
+    if (time != NULL)
+        *time = '\0';
+    return topic_name_valid(slice_of(ret_name));
+}
+
+static void trash_move(struct node_op *op)
+{
+    char name[FILE_NAME_BYTES_MAX + 1], in_trash[FILE_NAME_BYTES_MAX + 1];
+    if (topic_in_trash(op->op.tree, op->name) == NULL || !name_to_topic(op->name, in_trash)) {
+        node_op_done(op, ERROR_NOT_FOUND);
+        return;
+    }
+    /* mv(1) moves into a directory that is there. */
+    if (op->moves_into != op->op.tree->root) {
+        node_op_fail(op, ERROR_TOPIC_ALREADY_EXISTS,
+                     "a topic is restored into the root of the mount, under an unused name: mv it "
+                     "to another name");
+        return;
+    }
+    if (!new_name(op, name)) {
+        node_op_fail(op, ERROR_INVALID_TOPIC, "%s is not a valid topic name", op->moves_to);
+        return;
+    }
+    if (!node_op_request(op, API_RESTORE_TOPIC, 0))
+        return;
+    struct restore_topic_request *body = op->ask.request.body;
+    body->in_trash = arena_copy(&op->ask.request.arena, slice_of(in_trash));
+    body->name = arena_copy(&op->ask.request.arena, slice_of(name));
+    body->timeout_ms = RESTORE_TIMEOUT_MS;
+    op->ask.request.requester.program = slice_of(op->program);
+    if (slice_is_null(body->in_trash) || slice_is_null(body->name))
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    else
+        node_op_start(op, topic_restored);
+}
+
+const struct inode_class trash_class = {
+    .name = "trash",
+    .mode = S_IFDIR | 0777,
+    .lookup = trash_lookup,
+    .list = trash_list,
+    .remove_directory = trash_remove_directory,
+    .move = trash_move,
+};

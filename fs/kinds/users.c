@@ -1,0 +1,333 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Users as directories: `echo secret > .users/ann/password` makes ann or gives her another
+ * password, `rmdir .users/ann` removes her; `quota` holds her clients at a rate. Nobody but the
+ * mount's owner gets in, so that a new node has its first user before any client can log in. */
+#include "base/typed_text.h"
+#include "catalog/catalog.h"
+#include "fs/formats/name.h"
+#include "fs/tree/tree.h"
+#include "handle/broker.h"
+#include "handle/security/quota_entity.h"
+#include "handle/security/user_password.h"
+#include "wire/api_alter_client_quotas.h"
+#include "wire/api_alter_user_scram_credentials.h"
+
+#include <stdlib.h>
+
+enum { PASSWORD_BYTES_MAX = 1024 };
+
+static const enum sasl_mechanism mechanisms[] = {SASL_SCRAM_SHA_512, SASL_SCRAM_SHA_256};
+enum { MECHANISMS = sizeof mechanisms / sizeof mechanisms[0] };
+
+static const struct config_set *user_kept(const struct tree *tree, struct slice user)
+{
+    return catalog_resource_config(tree->broker->catalog, CATALOG_RESOURCE_USER, user);
+}
+
+/* True when the op was completed. */
+static bool change_refused(struct node_op *op)
+{
+    const struct alter_user_scram_credentials_response *response = op->ask.request.response;
+    if (response->results_count == 1)
+        return node_op_refused(op, response->results[0].error_code,
+                               response->results[0].error_message);
+    node_op_done(op, ERROR_UNKNOWN_SERVER);
+    return true;
+}
+
+/* ---- .users/USER/password ---- */
+
+static void password_store_next(struct node_op *op);
+
+static void password_stored(struct node_op *op)
+{
+    if (!change_refused(op))
+        password_store_next(op);
+}
+
+/* One mechanism a request: Kafka refuses a request that names a user twice. op->number of them are
+ * done. */
+static void password_store_next(struct node_op *op)
+{
+    if (op->number == MECHANISMS) {
+        secret_wipe((void *)(uintptr_t)op->input.data, op->input.size);
+        node_op_done(op, ERROR_NONE);
+        return;
+    }
+    enum sasl_mechanism mechanism = mechanisms[op->number++];
+    if (!node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0))
+        return;
+    if (user_password_fill(op->ask.request.body, &op->ask.request.arena,
+                           inode_name(op->op.inode->parent), mechanism, op->input) != ERROR_NONE)
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    else
+        node_op_start(op, password_stored);
+}
+
+static void password_store(struct node_op *op)
+{
+    const char *reason;
+    enum error error =
+        user_change_problem(op->op.tree->broker, inode_name(op->op.inode->parent), &reason);
+    if (error != ERROR_NONE)
+        node_op_fail(op, error, "%s", reason);
+    else if (op->input.size == 0 || op->input.size > PASSWORD_BYTES_MAX)
+        node_op_fail(op, ERROR_INVALID_REQUEST, "a password has 1 to %d bytes", PASSWORD_BYTES_MAX);
+    else if (op->only_checks)
+        node_op_done(op, ERROR_NONE);
+    else
+        password_store_next(op);
+}
+
+static const struct inode_class password_class = {
+    .name = "user-password",
+    .mode = S_IFREG | 0200,
+    .value_kind = VALUE_PASSWORD,
+    .needs_controller = true,
+    .store = password_store,
+};
+
+/* ---- .users/USER/mechanisms ---- */
+
+static void mechanisms_render(struct node_op *op)
+{
+    const struct config_set *kept = user_kept(op->op.tree, inode_name(op->op.inode->parent));
+    for (size_t i = 0; i < MECHANISMS; i++)
+        if (config_set_get(kept, sasl_mechanism_name(mechanisms[i])) != NULL)
+            text_add(&op->text, "%s\n", sasl_mechanism_name(mechanisms[i]));
+    node_op_done(op, ERROR_NONE);
+}
+
+static const struct inode_class mechanisms_class = {
+    .name = "user-mechanisms",
+    .mode = S_IFREG | 0400,
+    .render = mechanisms_render,
+};
+
+/* ---- .users/USER/quota ---- */
+
+/* One line, as kafka-configs takes it: "producer_byte_rate=1048576,request_percentage=50". */
+static void quota_render(struct node_op *op)
+{
+    struct slice user = inode_name(op->op.inode->parent);
+    struct quota_entity entity = {.has = {[QUOTA_USER] = true}, .names = {[QUOTA_USER] = user}};
+    char name[QUOTA_ENTITY_BYTES];
+    const struct config_set *kept =
+        !quota_name_is_valid(user)
+            ? NULL
+            : catalog_resource_config(op->op.tree->broker->catalog, CATALOG_RESOURCE_QUOTA,
+                                      quota_entity_format(&entity, name));
+    const char *between = "";
+    for (int i = 0; i < QUOTA_KEYS; i++) {
+        const char *value = config_set_get(kept, quota_keys[i].name);
+        if (value == NULL)
+            continue;
+        text_add(&op->text, "%s%s=%s", between, quota_keys[i].name, value);
+        between = ",";
+    }
+    text_add(&op->text, "\n");
+    node_op_done(op, ERROR_NONE);
+}
+
+static void quota_stored(struct node_op *op)
+{
+    const struct alter_client_quotas_response *response = op->ask.request.response;
+    if (response->entries_count != 1)
+        node_op_done(op, ERROR_UNKNOWN_SERVER);
+    else if (!node_op_refused(op, response->entries[0].error_code,
+                              response->entries[0].error_message))
+        node_op_done(op, ERROR_NONE);
+}
+
+/* "KEY=NUMBER" */
+static bool quota_parse(struct slice text, struct alter_client_quotas_request_op_data *ret_change)
+{
+    const uint8_t *sign = text.size == 0 ? NULL : memchr(text.data, '=', text.size);
+    if (sign == NULL)
+        return false;
+    char *end;
+    ret_change->key = typed_trim(slice_from(text.data, (size_t)(sign - text.data)));
+    ret_change->value = strtod((const char *)sign + 1, &end);
+    return end != (const char *)sign + 1 && end == (const char *)text.data + text.size;
+}
+
+/* What is set, and that the other keys are not. False: the line is wrong. */
+static bool quota_changes(const char *line, struct alter_client_quotas_request_op_data *changes,
+                          uint32_t *ret_count)
+{
+    struct slice one;
+    uint32_t count = 0;
+    bool is_set[QUOTA_KEYS + 1] = {false};
+    while (config_list_next(&line, &one)) {
+        if (count == QUOTA_KEYS || !quota_parse(one, &changes[count]))
+            return false;
+        is_set[quota_key_find(changes[count++].key)] = true;
+    }
+    for (int i = 0; i < QUOTA_KEYS; i++)
+        if (!is_set[i] && !quota_keys[i].of_address)
+            changes[count++] = (struct alter_client_quotas_request_op_data){
+                .key = slice_of(quota_keys[i].name), .remove = true};
+    *ret_count = count;
+    return true;
+}
+
+static void quota_store(struct node_op *op)
+{
+    if (!node_op_request(op, API_ALTER_CLIENT_QUOTAS, 1))
+        return;
+    struct arena *arena = &op->ask.request.arena;
+    struct alter_client_quotas_request *body = op->ask.request.body;
+    struct alter_client_quotas_request_entry_data *entry = arena_allocate(arena, sizeof *entry);
+    struct alter_client_quotas_request_entity_data *entity = arena_allocate(arena, sizeof *entity);
+    struct alter_client_quotas_request_op_data *changes =
+        arena_allocate_array(arena, 2 * QUOTA_KEYS, sizeof *changes);
+    struct slice user = arena_copy(arena, inode_name(op->op.inode->parent));
+    struct slice line = arena_copy(arena, op->input);
+    if (entry == NULL || entity == NULL || changes == NULL || slice_is_null(user) ||
+        slice_is_null(line)) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    if (!quota_changes((const char *)line.data, changes, &entry->ops_count)) {
+        node_op_fail(op, ERROR_INVALID_REQUEST,
+                     "a quota is KEY=NUMBER, several with commas: producer_byte_rate=1048576");
+        return;
+    }
+    entity->entity_type = slice_of(quota_part_name(QUOTA_USER));
+    entity->entity_name = user;
+    entry->entity = entity;
+    entry->entity_count = 1;
+    entry->ops = changes;
+    body->entries = entry;
+    body->entries_count = 1;
+    body->validate_only = op->only_checks;
+    node_op_start(op, quota_stored);
+}
+
+static const struct inode_class quota_class = {
+    .name = "user-quota",
+    .mode = S_IFREG | 0600,
+    .render = quota_render,
+    .needs_controller = true,
+    .store = quota_store,
+};
+
+/* ---- .users/USER/ ---- */
+
+static const struct fixed_entry entries[] = {
+    {"mechanisms", &mechanisms_class, false},
+    {"password", &password_class, false},
+    {"quota", &quota_class, false},
+    {NULL, NULL, false},
+};
+
+static void user_lookup(struct node_op *op)
+{
+    if (!fixed_lookup(op, entries))
+        node_op_done(op, ERROR_NOT_FOUND);
+}
+
+static void user_list(struct node_op *op)
+{
+    fixed_list(op, entries);
+    node_op_done(op, ERROR_NONE);
+}
+
+static struct inode *user_entry(struct tree *tree, struct inode *directory, const char *name)
+{
+    return fixed_inode(tree, directory, entries, name);
+}
+
+static const struct inode_class user_class = {
+    .name = "user",
+    .mode = S_IFDIR | 0700,
+    .lookup = user_lookup,
+    .list = user_list,
+    .entry = user_entry,
+};
+
+/* ---- .users/ ---- */
+
+static struct inode *user_inode(struct tree *tree, struct inode *directory, const char *file_name)
+{
+    char name[FILE_NAME_BYTES_MAX + 1];
+    size_t size;
+    if (!name_to_group(file_name, name, &size) || size == 0)
+        return NULL;
+    struct inode_key key = {&user_class, directory, NULL, -1, slice_from(name, size), file_name};
+    return inode_get(&tree->inodes, &key);
+}
+
+/* Whoever has no password yet is there by name, so that he can be given one. */
+static void users_lookup(struct node_op *op)
+{
+    char name[FILE_NAME_BYTES_MAX + 1];
+    size_t size;
+    if (!name_to_group(op->name, name, &size) || size == 0)
+        node_op_done(op, ERROR_NOT_FOUND);
+    else
+        node_op_found(op, user_inode(op->op.tree, op->op.inode, op->name));
+}
+
+static void add_user(void *context, struct slice name, const struct config_set *kept)
+{
+    (void)kept;
+    char file_name[FILE_NAME_BYTES_MAX + 1];
+    if (name_of_group(name, file_name))
+        listing_add(context, true, file_name);
+}
+
+static void users_list(struct node_op *op)
+{
+    catalog_resource_each(op->op.tree->broker->catalog, CATALOG_RESOURCE_USER, add_user,
+                          &op->listing);
+    node_op_done(op, ERROR_NONE);
+}
+
+static void user_remove_next(struct node_op *op);
+
+static void user_removed(struct node_op *op)
+{
+    if (!change_refused(op))
+        user_remove_next(op);
+}
+
+static void user_remove_next(struct node_op *op)
+{
+    char name[FILE_NAME_BYTES_MAX + 1];
+    size_t size;
+    if (!name_to_group(op->name, name, &size) || size == 0) {
+        node_op_done(op, ERROR_NOT_FOUND);
+        return;
+    }
+    const struct config_set *kept = user_kept(op->op.tree, slice_from(name, size));
+    size_t at = 0;
+    while (at < MECHANISMS && config_set_get(kept, sasl_mechanism_name(mechanisms[at])) == NULL)
+        at++;
+    if (at == MECHANISMS) {
+        node_op_done(op, op->has_ask ? ERROR_NONE : ERROR_NOT_FOUND);
+        return;
+    }
+    if (!node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0))
+        return;
+    struct alter_user_scram_credentials_request *body = op->ask.request.body;
+    body->deletions = arena_allocate(&op->ask.request.arena, sizeof *body->deletions);
+    struct slice copy = arena_copy(&op->ask.request.arena, slice_from(name, size));
+    if (body->deletions == NULL || slice_is_null(copy)) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    body->deletions[0].name = copy;
+    body->deletions[0].mechanism = (int8_t)mechanisms[at];
+    body->deletions_count = 1;
+    node_op_start(op, user_removed);
+}
+
+const struct inode_class users_class = {
+    .name = "users",
+    .mode = S_IFDIR | 0700,
+    .lookup = users_lookup,
+    .list = users_list,
+    .entry = user_inode,
+    .remove_directory = user_remove_next,
+};

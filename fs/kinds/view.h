@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The views of a topic: directories with its partitions in one format each. */
+#ifndef FS_VIEW_H
+#define FS_VIEW_H
+
+#include "fs/tree/inode.h"
+
+struct view {
+    struct inode_class directory;     /* TOPIC/.kv */
+    struct inode_class file;          /* TOPIC/.kv/N */
+    struct inode_class selection;     /* TOPIC/.kv/N@SEL */
+    struct inode_class all;           /* TOPIC/.kv/all */
+    struct inode_class all_selection; /* TOPIC/.kv/all@SEL */
+    struct inode_class follow;        /* TOPIC/.follow/.kv */
+    struct inode_class followed;      /* TOPIC/.follow/.kv/N, N@SEL */
+    struct inode_class followed_all;  /* TOPIC/.follow/.kv/all, all@SEL */
+};
+
+extern const struct view bin_view;
+extern const struct view kv_view;
+extern const struct view json_view;
+extern const struct view raw_view;
+
+extern const struct inode_class blob_directory_class; /* TOPIC/.blob */
+
+/* The class of a partition's file beside a file of all partitions: of `.kv/all` that of `.kv/N`. */
+const struct inode_class *view_part_class(const struct inode_class *all);
+
+#endif

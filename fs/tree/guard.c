@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decisions by the table, and what a refusal says. */
+#include "fs/tree/guard.h"
+
+#include "base/memory.h"
+#include "fs/formats/name.h"
+#include "fs/kernel/fuse.h"
+#include "fs/kinds/groups/group_files.h"
+#include "fs/tree/tree.h"
+#include "handle/security/access.h"
+#include "handle/security/audit.h"
+#include "secure/acl_line.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+enum { GROUPS_MAX = 256, WAITING_LOOK_MS = 10 };
+
+/* ---- who ---- */
+
+struct principal *guard_user(struct tree *tree, struct fuse_req *request)
+{
+    gid_t groups[GROUPS_MAX + 1];
+    size_t count = 0;
+    const struct fuse_ctx *caller = fuse_req_ctx(request);
+    struct principals *principals = tree->guard.principals;
+    if (principals == NULL)
+        return NULL;
+    if (principals_have_groups(principals)) {
+        groups[count++] = caller->gid;
+        int more = fuse_req_getgroups(request, GROUPS_MAX, groups + 1);
+        if (more > 0)
+            count += (size_t)(more < GROUPS_MAX ? more : GROUPS_MAX);
+    }
+    return principals_find(principals, caller->uid, groups, count);
+}
+
+struct principal *guard_caller(struct tree *tree, struct fuse_req *request)
+{
+    uid_t uid = fuse_req_ctx(request)->uid;
+    bool is_free = !tree->options.root_squash && (uid == 0 || uid == tree->uid);
+    return !tree->guard.holds || is_free ? NULL : guard_user(tree, request);
+}
+
+/* ---- what ---- */
+
+static const struct guard_row *row_find(const char *class_name)
+{
+    for (size_t i = 0; i < guard_row_count; i++)
+        if (strcmp(guard_rows[i].class_name, class_name) == 0)
+            return &guard_rows[i];
+    return NULL;
+}
+
+const struct guard_row *guard_row_of(const struct inode *inode)
+{
+    const struct guard_row *row = NULL;
+    for (; row == NULL && inode != NULL; inode = inode->parent)
+        row = row_find(inode->class->name);
+    return row;
+}
+
+/* The topic or group that an inode is, or lies in; null: none. */
+static struct slice name_around(const struct inode *inode, enum acl_resource resource)
+{
+    if (resource == ACL_CLUSTER)
+        return slice_of(ACL_CLUSTER_NAME);
+    for (; inode != NULL; inode = inode->parent) {
+        bool is_topic = inode->class == &topic_class || inode->class == &group_topic_class ||
+                        inode->class == &trash_topic_class;
+        if (resource == ACL_TOPIC ? is_topic : inode->class == &group_class)
+            return inode_name(inode);
+    }
+    return SLICE_NULL;
+}
+
+static bool is_met(struct tree *tree, const struct principal *caller, const struct inode *inode,
+                   const struct guard_demand *demand)
+{
+    struct slice name = name_around(inode, demand->resource);
+    return !slice_is_null(name) && access_allows_user(tree->broker, slice_of(caller->name),
+                                                      demand->operation, demand->resource, name);
+}
+
+/* The first demand that the caller does not meet; NULL: it is allowed. */
+static const struct guard_demand *demand_unmet(struct tree *tree, const struct principal *caller,
+                                               const struct inode *inode, enum need need)
+{
+    static const struct guard_demand everything = {ACL_CLUSTER, ACL_ALL};
+    const struct guard_row *row = guard_row_of(inode);
+    if (row == NULL) /* The root has one. */
+        return &everything;
+    for (int i = 0; i < GUARD_DEMANDS_MAX; i++) {
+        const struct guard_demand *demand = &row->demands[need][i];
+        if (demand->resource != 0 && !is_met(tree, caller, inode, demand))
+            return demand;
+    }
+    return NULL;
+}
+
+bool guard_allows(struct tree *tree, const struct principal *caller, const struct inode *inode,
+                  enum need need)
+{
+    return caller == NULL || demand_unmet(tree, caller, inode, need) == NULL;
+}
+
+bool guard_sees_topic(struct tree *tree, const struct principal *caller,
+                      const struct catalog_topic *topic)
+{
+    return caller == NULL || access_allows_user(tree->broker, slice_of(caller->name), ACL_DESCRIBE,
+                                                ACL_TOPIC, slice_of(topic->name));
+}
+
+bool guard_sees_cluster(struct tree *tree, const struct principal *caller)
+{
+    return caller == NULL || access_allows_user(tree->broker, slice_of(caller->name), ACL_DESCRIBE,
+                                                ACL_CLUSTER, SLICE_NULL);
+}
+
+struct guard_totals guard_totals(struct tree *tree, const struct principal *caller, int32_t node_id)
+{
+    struct guard_totals totals = {0};
+    const struct catalog *catalog = tree->broker->catalog;
+    const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL);
+    for (; topic != NULL; topic = catalog_topic_next(catalog, slice_of(topic->name))) {
+        if (!guard_sees_topic(tree, caller, topic))
+            continue;
+        totals.topics++;
+        totals.partitions += topic->partition_count;
+        for (uint32_t i = 0; node_id >= 0 && i < topic->partition_count; i++) {
+            struct catalog_partition partition;
+            if (!catalog_partition_find(catalog, topic, (int32_t)i, &partition))
+                continue;
+            totals.leaders += partition.leader == node_id;
+            for (uint32_t k = 0; k < partition.replica_count; k++)
+                totals.replicas += partition.replicas[k] == node_id;
+        }
+    }
+    return totals;
+}
+
+bool guard_file_allows(struct tree *tree, struct open_file *file, enum need need)
+{
+    if (file->caller == NULL)
+        return true;
+    atomic_uint_fast64_t *known = need == NEED_READ ? &file->may_read : &file->may_write;
+    uint64_t generation = access_generation(tree->broker);
+    if (atomic_load(known) == generation)
+        return true;
+    monitor_enter(tree->monitor);
+    bool allowed = guard_allows(tree, file->caller, file->inode, need);
+    monitor_leave(tree->monitor);
+    if (allowed)
+        atomic_store(known, generation);
+    return allowed;
+}
+
+/* ---- refusals ---- */
+
+static enum error error_about(enum acl_resource resource)
+{
+    return resource == ACL_TOPIC   ? ERROR_TOPIC_AUTHORIZATION_FAILED
+           : resource == ACL_GROUP ? ERROR_GROUP_AUTHORIZATION_FAILED
+                                   : ERROR_CLUSTER_AUTHORIZATION_FAILED;
+}
+
+/* A user who may see neither the resource nor the rules does not learn whether a rule names it. */
+static void explain(struct tree *tree, const struct principal *caller,
+                    const struct guard_demand *demand, struct slice name,
+                    char ret_reason[GUARD_REASON_BYTES])
+{
+    struct text line = {0};
+    struct acl_pattern pattern = {demand->resource, ACL_LITERAL, name};
+    struct acl_rule rule = {ACL_ALLOW, demand->operation, slice_of("*"), slice_of(caller->name)};
+    int size = -1;
+    bool may_know = name.size > 0 && (guard_sees_cluster(tree, caller) ||
+                                      access_allows_user(tree->broker, rule.principal, ACL_DESCRIBE,
+                                                         demand->resource, name));
+    if (may_know && access_denies_user(tree->broker, rule.principal, demand->operation,
+                                       demand->resource, name)) {
+        (void)snprintf(ret_reason, GUARD_REASON_BYTES,
+                       "a DENY rule forbids %s to %s, whatever other rules allow; the owner of the "
+                       "mount finds it in .acls",
+                       acl_word_name(ACL_WORD_OPERATION, (int)demand->operation), caller->name);
+        return;
+    }
+    if (name.size > 0)
+        acl_line_format(&pattern, &rule, ACL_LINE_QUOTED, &line);
+    if (line.size > 0 && !line.failed)
+        size = snprintf(ret_reason, GUARD_REASON_BYTES,
+                        "no access rule allows it to %s; this one does%s: echo '%s' > .acls",
+                        caller->name, may_know ? "" : ", unless a DENY rule applies", line.bytes);
+    text_done(&line);
+    if (size < 0 || size >= GUARD_REASON_BYTES) /* Half a command would be no help. */
+        (void)snprintf(ret_reason, GUARD_REASON_BYTES, "no access rule allows it to %s",
+                       caller->name);
+}
+
+enum error guard_check(struct tree *tree, const struct principal *caller, const struct inode *inode,
+                       enum need need, char ret_reason[GUARD_REASON_BYTES])
+{
+    const struct guard_demand *unmet =
+        caller == NULL ? NULL : demand_unmet(tree, caller, inode, need);
+    if (unmet == NULL)
+        return ERROR_NONE;
+    explain(tree, caller, unmet, name_around(inode, unmet->resource), ret_reason);
+    return guard_allows(tree, caller, inode, NEED_SEE) ? error_about(unmet->resource)
+                                                       : ERROR_NOT_FOUND;
+}
+
+/* What a request is about that makes or removes a name in a directory. */
+static struct slice name_asked(const struct op *op, enum acl_resource resource, char *out)
+{
+    size_t size;
+    if (op->name == NULL)
+        return SLICE_NULL;
+    if (resource == ACL_TOPIC && op->inode->class == &root_class && name_to_topic(op->name, out))
+        return slice_of(out);
+    if (resource == ACL_GROUP && op->inode->class == &groups_class &&
+        name_to_group(op->name, out, &size))
+        return slice_from(out, size);
+    return SLICE_NULL;
+}
+
+const char *guard_explain(const struct op *op, char ret_reason[GUARD_REASON_BYTES])
+{
+    char name[FILE_NAME_BYTES_MAX + 1];
+    for (uint32_t i = 0; i < access_row_count && op->asked != NULL; i++) {
+        const struct access_row *row = &access_rows[i];
+        if (row->api != op->asked->key || row->resource == 0 ||
+            error_about(row->resource) != op->error)
+            continue;
+        struct guard_demand demand = {row->resource, row->operation};
+        struct slice found = name_asked(op, row->resource, name);
+        if (slice_is_null(found))
+            found = name_around(op->inode, row->resource);
+        explain(op->tree, op->caller, &demand, found, ret_reason);
+        return ret_reason;
+    }
+    return NULL;
+}
+
+void guard_note(struct tree *tree, struct principal *caller, const char *verb, const char *path,
+                enum error error, const char *reason)
+{
+    int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
+    errors_add(&tree->errors, now_ms, verb, path, error, reason);
+    if (caller == NULL)
+        return;
+    errors_add(&caller->errors, now_ms, verb, path, error, reason);
+    if (error_to_errno(error) == EACCES)
+        audit_tell(tree->broker, &(struct audit_event){.principal = slice_of(caller->name),
+                                                       .host = slice_of(ACCESS_LOCAL_HOST),
+                                                       .operation = verb,
+                                                       .resource_type = "FILE",
+                                                       .resource = slice_of(path),
+                                                       .outcome = error});
+}
+
+/* ---- attributes ---- */
+
+/* Those of the owner stay; the others' are the caller's. */
+void guard_stat(struct tree *tree, const struct principal *caller, struct inode *inode,
+                struct stat *ret_stat)
+{
+    mode_t allowed = 0;
+    inode_stat(tree, inode, ret_stat);
+    if (caller == NULL)
+        return;
+    mode_t mode = ret_stat->st_mode;
+    bool is_directory = S_ISDIR(mode);
+    if (guard_allows(tree, caller, inode, is_directory ? NEED_LIST : NEED_READ))
+        allowed |= is_directory ? 05 : 04;
+    else if (inode->class->size != NULL) /* The length of a value is part of the value. */
+        ret_stat->st_size = 0;
+    if ((mode & 0200) && guard_allows(tree, caller, inode, is_directory ? NEED_CHANGE : NEED_WRITE))
+        allowed |= 02;
+    allowed &= mode >> 6;
+    ret_stat->st_mode = (mode & ~(mode_t)077) | allowed << 3 | allowed;
+}
+
+/* ---- rules that change ---- */
+
+/* The first reader that waits for records which he may no longer read. */
+static struct op *reader_outlawed(struct tree *tree)
+{
+    list_for_each(link, &tree->parked)
+    {
+        struct op *op = container_of(link, struct op, link);
+        if (op->is_interruptible && !guard_allows(tree, op->caller, op->inode, NEED_READ))
+            return op;
+    }
+    return NULL;
+}
+
+static void look_at_readers(struct timer *timer)
+{
+    struct guard *guard = container_of(timer, struct guard, timer);
+    struct tree *tree = container_of(guard, struct tree, guard);
+    for (struct op *op; (op = reader_outlawed(tree)) != NULL;)
+        op->cancel(op); /* Which completes it; op_complete says why. */
+}
+
+/* Many may change one after the other. */
+static void rules_changed(struct catalog_watcher *watcher, enum catalog_resource resource,
+                          struct slice name)
+{
+    struct guard *guard = container_of(watcher, struct guard, watcher);
+    struct tree *tree = container_of(guard, struct tree, guard);
+    (void)name;
+    if (resource == CATALOG_RESOURCE_ACL && guard->timer.slot == NULL)
+        executor_timer_start(tree_executor(tree), &guard->timer, WAITING_LOOK_MS);
+}
+
+void guard_start(struct tree *tree, struct principals *principals, bool holds)
+{
+    struct guard *guard = &tree->guard;
+    *guard = (struct guard){.principals = principals,
+                            .holds = holds,
+                            .watcher = {.config_changed = rules_changed},
+                            .timer = {.fire = look_at_readers}};
+    if (holds)
+        catalog_watch(tree->broker->catalog, &guard->watcher);
+}
+
+void guard_stop(struct tree *tree)
+{
+    struct guard *guard = &tree->guard;
+    if (guard->holds) {
+        executor_timer_stop(tree_executor(tree), &guard->timer);
+        catalog_unwatch(tree->broker->catalog, &guard->watcher);
+    }
+    guard->holds = false;
+    guard->principals = NULL;
+}

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The inode table: chained buckets that double with what they hold. */
+#include "fs/tree/inode.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+#include "fs/kinds/records/lane.h"
+#include "fs/kinds/records/marks.h"
+#include "fs/tree/kept.h"
+
+#include <stdio.h>
+
+static uint64_t hash_bytes(uint64_t hash, const void *bytes, size_t size)
+{
+    const uint8_t *at = bytes;
+    for (size_t i = 0; i < size; i++)
+        hash = (hash ^ at[i]) * UINT64_C(0x100000001b3);
+    return hash;
+}
+
+/* splitmix64's; never 0 nor the root's. */
+static uint64_t mix(uint64_t hash)
+{
+    hash ^= hash >> 30;
+    hash *= UINT64_C(0xbf58476d1ce4e5b9);
+    hash ^= hash >> 27;
+    hash *= UINT64_C(0x94d049bb133111eb);
+    hash ^= hash >> 31;
+    return hash <= INODE_ROOT_NUMBER ? hash + 2 : hash;
+}
+
+uint64_t inode_number_in(const struct inode *inode, uint64_t life)
+{
+    return life == 0 ? inode->identity : mix(inode->identity + life);
+}
+
+/* FNV-1a with a final mix: equal on every node and in every life. */
+static uint64_t hash_identity(const struct inode_key *key, const struct uuid *topic_id)
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    uint64_t parent = key->parent == NULL ? 0 : key->parent->identity;
+    hash = hash_bytes(hash, key->class->name, strlen(key->class->name) + 1);
+    hash = hash_bytes(hash, topic_id->bytes, sizeof topic_id->bytes);
+    if (uuid_is_zero(topic_id))
+        hash = hash_bytes(hash, &parent, sizeof parent);
+    hash = hash_bytes(hash, key->name.data, key->name.size);
+    return mix(hash);
+}
+
+static struct list *buckets_new(size_t count)
+{
+    struct list *buckets = memory_allocate_array(count, sizeof buckets[0]);
+    for (size_t i = 0; buckets != NULL && i < count; i++)
+        list_init(&buckets[i]);
+    return buckets;
+}
+
+enum error inode_table_init(struct inode_table *table)
+{
+    struct list *buckets = buckets_new(INODE_BUCKETS_MIN);
+    if (buckets == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    *table = (struct inode_table){.buckets = buckets, .bucket_count = INODE_BUCKETS_MIN};
+    return ERROR_NONE;
+}
+
+void inode_measuring_end(struct inode *inode)
+{
+    if (inode->measuring != NULL)
+        log_lookup_end(&inode->measuring->lookup);
+    memory_free(inode->measuring);
+    inode->measuring = NULL;
+}
+
+static void inode_free(struct inode *inode)
+{
+    lane_free(inode->lane);
+    marks_free(inode->marks);
+    inode_measuring_end(inode);
+    partition_unref(inode->partition);
+    memory_free(inode->counted_range);
+    memory_free(inode->told_ends);
+    memory_free(inode->error);
+    memory_free(inode->file_name);
+    memory_free(inode->name);
+    memory_free(inode);
+}
+
+void inode_table_release_partitions(struct inode_table *table)
+{
+    for (size_t i = 0; i < table->bucket_count; i++) {
+        list_for_each(link, &table->buckets[i])
+        {
+            struct inode *inode = container_of(link, struct inode, bucket);
+            inode_measuring_end(inode);
+            partition_unref(inode->partition);
+            inode->partition = NULL;
+        }
+    }
+}
+
+void inode_table_done(struct inode_table *table)
+{
+    for (size_t i = 0; i < table->bucket_count; i++)
+        list_for_each_safe(link, &table->buckets[i])
+            inode_free(container_of(link, struct inode, bucket));
+    memory_free(table->buckets);
+    *table = (struct inode_table){0};
+}
+
+/* Keeps chains short; when memory is refused they stay long. */
+static void inode_table_grow(struct inode_table *table)
+{
+    struct list *buckets = buckets_new(table->bucket_count * 2);
+    if (buckets == NULL)
+        return;
+    size_t mask = table->bucket_count * 2 - 1;
+    for (size_t i = 0; i < table->bucket_count; i++) {
+        struct list *link;
+        while ((link = list_take(&table->buckets[i])) != NULL) {
+            struct inode *inode = container_of(link, struct inode, bucket);
+            list_push(&buckets[inode->identity & mask], link);
+        }
+    }
+    memory_free(table->buckets);
+    table->buckets = buckets;
+    table->bucket_count *= 2;
+}
+
+static bool inode_is(const struct inode *inode, const struct inode_key *key,
+                     const struct uuid *topic_id, uint64_t identity)
+{
+    return inode->identity == identity && inode->class == key->class &&
+           inode->parent == key->parent && uuid_equals(&inode->topic_id, topic_id) &&
+           inode->name_size == key->name.size &&
+           memcmp(inode->name, key->name.data, key->name.size) == 0;
+}
+
+/* Of several the last one made: when the kernel forgot the one that names led to, it takes its
+ * place again. */
+static struct inode *inode_find(struct inode_table *table, const struct inode_key *key,
+                                const struct uuid *topic_id, uint64_t identity)
+{
+    struct inode *found = NULL;
+    list_for_each(link, &table->buckets[identity & (table->bucket_count - 1)])
+    {
+        struct inode *inode = container_of(link, struct inode, bucket);
+        if (!inode_is(inode, key, topic_id, identity))
+            continue;
+        if (!inode->replaced)
+            return inode;
+        if (found == NULL || inode->generation > found->generation)
+            found = inode;
+    }
+    if (found != NULL)
+        found->replaced = false;
+    return found;
+}
+
+/* Makes an inode with one reference, which is found from now on. NULL when out of memory. */
+static struct inode *inode_new(struct inode_table *table, const struct inode_key *key,
+                               const struct uuid *topic_id, uint64_t identity)
+{
+    struct inode *inode = memory_allocate(sizeof *inode);
+    if (inode == NULL)
+        return NULL;
+    const char *file_name = key->file_name;
+    inode->name = memory_copy_text(key->name.data, key->name.size);
+    if (file_name == NULL)
+        file_name = inode->name;
+    if (file_name != NULL)
+        inode->file_name = memory_copy_text(file_name, strlen(file_name));
+    if (inode->name == NULL || inode->file_name == NULL) {
+        inode_free(inode);
+        return NULL;
+    }
+    inode->name_size = key->name.size;
+    inode->class = key->class;
+    inode->identity = identity;
+    inode->number = identity;
+    if (++table->generation == 0)
+        table->generation = 1;
+    inode->generation = table->generation;
+    inode->kernel_number =
+        key->parent == NULL ? INODE_ROOT_NUMBER : kernel_number(table->life, inode);
+    inode->topic_id = *topic_id;
+    inode->index = key->index;
+    inode->references = 1;
+    if (key->parent != NULL)
+        inode->parent = inode_ref(key->parent);
+    if (table->count >= table->bucket_count)
+        inode_table_grow(table);
+    list_push(&table->buckets[identity & (table->bucket_count - 1)], &inode->bucket);
+    table->count++;
+    return inode;
+}
+
+struct inode *inode_get(struct inode_table *table, const struct inode_key *key)
+{
+    const struct uuid none = UUID_ZERO;
+    const struct uuid *topic_id = key->topic_id;
+    if (topic_id == NULL)
+        topic_id = key->parent == NULL ? &none : &key->parent->topic_id;
+    uint64_t identity = key->parent == NULL ? INODE_ROOT_NUMBER : hash_identity(key, topic_id);
+    struct inode *inode = inode_find(table, key, topic_id, identity);
+    return inode != NULL ? inode_ref(inode) : inode_new(table, key, topic_id, identity);
+}
+
+struct inode *inode_renew(struct inode_table *table, struct inode *inode)
+{
+    struct inode_key key = {inode->class, inode->parent,     NULL,
+                            inode->index, inode_name(inode), inode->file_name};
+    struct inode *fresh = inode_new(table, &key, &inode->topic_id, inode->identity);
+    if (fresh == NULL)
+        return NULL;
+    fresh->number = inode->number;
+    fresh->first = inode_ref(inode->first != NULL ? inode->first : inode);
+    inode->replaced = true;
+    return fresh;
+}
+
+struct inode *inode_ref(struct inode *inode)
+{
+    ASSERT(inode->references > 0);
+    inode->references++;
+    return inode;
+}
+
+void inode_unref(struct inode_table *table, struct inode *inode, uint64_t count)
+{
+    while (inode != NULL) {
+        ASSERT(inode->references >= count);
+        inode->references -= count;
+        if (inode->references > 0)
+            return;
+        struct inode *parent = inode->parent;
+        inode_unref(table, inode->first, 1); /* It has no `first` itself. */
+        list_remove(&inode->bucket);
+        kept_inode_gone(table->kept, inode);
+        ASSERT(table->count > 0);
+        table->count--;
+        inode_free(inode);
+        inode = parent;
+        count = 1;
+    }
+}
+
+const char *inode_path(const struct inode *inode, char *out, size_t size)
+{
+    const struct inode *chain[16];
+    size_t depth = 0;
+    for (; inode != NULL && inode->parent != NULL && depth < 16; inode = inode->parent)
+        chain[depth++] = inode;
+    size_t used = 0;
+    out[0] = '\0';
+    while (depth > 0 && used < size) {
+        depth--;
+        int added = snprintf(out + used, size - used, "%s%s", chain[depth]->file_name,
+                             depth > 0 ? "/" : "");
+        used += added < 0 ? 0 : (size_t)added;
+    }
+    return out;
+}

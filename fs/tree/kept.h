@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the next program needs to go on where this one ended: written down while it runs, since
+ * nobody tells kill -9 when it comes (ledger.h). fs/tree/resume.c reads it.
+ *
+ *   the kernel is given a directory, a file is opened --> its name, its numbers
+ *   write(2), and a line is left unended              --> the line, before the answer
+ *   a batch gets its numbers                          --> these, until write(2) is answered
+ *
+ * Numbers that the kernel knows inodes and open files by are addresses, with the life of the
+ * program in front: those of another life are looked up.
+ *
+ * Everything here accepts a tree that keeps nothing. Any thread, except where said. */
+#ifndef FS_KEPT_H
+#define FS_KEPT_H
+
+#include "fs/tree/ledger.h"
+
+#include <sys/types.h>
+
+struct inode;
+struct inode_table;
+struct kept;
+struct lines;
+struct open_file;
+struct tree;
+
+enum { KERNEL_NUMBER_LIFE_SHIFT = 48 /* Addresses of programs are below. */ };
+#define KERNEL_NUMBER_ADDRESS ((UINT64_C(1) << KERNEL_NUMBER_LIFE_SHIFT) - 1)
+
+/* The number of this life; 0 when nothing is kept. */
+uint64_t kernel_number(uint64_t life, const void *address);
+
+/* `ledger` is taken over. NULL: out of memory. */
+struct kept *kept_new(struct ledger *ledger);
+/* Accepts NULL. */
+void kept_free(struct kept *kept);
+struct ledger *kept_ledger(struct kept *kept);
+uint64_t kept_life(const struct kept *kept);
+
+/* ---- numbers of another life ---- */
+
+/* What they stand for now. An inode or a file that could not be found again is gone for good: it
+ * answers ESTALE. */
+struct inode *kept_inode_of(const struct kept *kept, uint64_t number);
+struct open_file *kept_file_of(const struct kept *kept, uint64_t number);
+
+/* For fs/tree/resume.c, which fills them. */
+struct former_table *kept_inodes(struct kept *kept);
+struct former_table *kept_files(struct kept *kept);
+void kept_numbers_left(struct kept *kept);
+
+/* ---- writing down ---- */
+
+/* The first request of the connection; null when no program before has had it. */
+void kept_first_request(struct kept *kept, struct slice request);
+struct slice kept_first_request_left(const struct kept *kept);
+
+/* A directory that the kernel is being given. */
+void kept_directory(struct tree *tree, struct inode *inode);
+/* It is freed. Inside the monitor. */
+void kept_inode_gone(struct kept *kept, const struct inode *inode);
+/* A place in the partition is known anew. Inside the monitor. */
+void kept_anchor(struct kept *kept, const struct inode *inode);
+
+/* Inside the monitor. */
+void kept_open(struct tree *tree, struct open_file *file);
+void kept_close(struct tree *tree, const struct open_file *file);
+
+/* A write(2) has been carried out: `accepted` bytes, the line begun is as it is now. Under
+ * file->writing, before the answer. */
+void kept_write(struct tree *tree, struct open_file *file, const struct lines *lines,
+                uint64_t request, size_t accepted);
+
+/* Whether the program before has carried out this write(2), and only its answer was lost. */
+bool kept_was_written(const struct open_file *file, uint64_t request, size_t *ret_accepted);
+
+/* A small file's value, and the key of a blob's record, are as they are now. Under file->writing.
+ */
+void kept_value(struct tree *tree, const struct open_file *file);
+void kept_key(struct tree *tree, const struct open_file *file);
+
+/* The numbers of a batch of a write(2), before it is sent. */
+struct kept_number {
+    int32_t partition;
+    uint32_t ordinal; /* Of the write's batches for that partition. */
+    int64_t producer_id;
+    int32_t sequence;
+    int16_t producer_epoch;
+};
+void kept_number(struct tree *tree, uint64_t request, const struct kept_number *number);
+/* Those that the program before gave it: partition and ordinal say whose. False: none. */
+bool kept_number_again(const struct kept *kept, uint64_t request, struct kept_number *number);
+/* Where its first batch went; else *ret_partition stays. */
+bool kept_partition_again(const struct kept *kept, uint64_t request, int32_t *ret_partition);
+/* The write was answered. */
+void kept_answered(struct tree *tree, uint64_t request);
+
+/* struct kept_work and the member's id; struct kept_tx and its names; struct range; struct mark. */
+void kept_work(struct kept *kept, uint64_t file, const void *value, size_t size,
+               struct slice member);
+void kept_tx(struct kept *kept, uint64_t file, const void *value, size_t size, struct slice names);
+void kept_range(struct kept *kept, uint64_t file, struct slice range);
+/* Where the reader of a format is. */
+void kept_mark(struct tree *tree, struct open_file *file);
+
+/* Somebody waits in poll(2). */
+void kept_poll(struct kept *kept, uint64_t file, uint64_t poll_handle);
+
+#endif

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One file operation under way: it owns the one answer that the kernel is owed.
+ *
+ *   worker thread      op_begin -> monitor_enter -> work -> monitor_leave -> op_settle
+ *                                                    |                           |
+ *   completed in that stay:  op_complete             '---------------> reply here, outside
+ *   completed later:         op_complete ... reply there, inside the monitor, by whoever runs it
+ *
+ * An op that is not complete when its thread leaves is parked: the kernel's interrupt finds it in
+ * tree->parked. The kernel interrupts for any signal, and only once: an op goes on waiting, as a
+ * call on a local file does, and is cancelled as soon as a signal is to end its caller. A daemon
+ * that ignored that would leave processes nobody can kill (filesystem.md 0.7). */
+#ifndef FS_OP_H
+#define FS_OP_H
+
+#include "fs/formats/listing.h"
+#include "fs/kinds/records/file_count.h"
+#include "fs/kinds/records/remote.h"
+#include "fs/kinds/records/restore.h"
+#include "fs/kinds/status/leader_stats.h"
+#include "fs/process/writer.h"
+#include "fs/tree/ask.h"
+#include "fs/tree/guard.h"
+#include "fs/tree/inode.h"
+#include "fs/tree/open_file.h"
+
+#include <stdatomic.h>
+
+struct fuse_req;
+
+struct op {
+    struct list link; /* In tree->parked until complete. */
+    struct tree *tree;
+    struct fuse_req *fuse;
+    uint64_t request;    /* The kernel's number for it; 0: it has none. */
+    bool is_again;       /* See op_asked_again. */
+    struct inode *inode; /* Referenced until complete. */
+    struct inode *sized; /* The answer may raise the size that the kernel knows of it; or NULL. */
+    /* For whom: see fs/tree/guard.h. NULL: he may do everything. */
+    struct principal *caller;
+    const struct principal *user; /* Who changes something, for the audit; NULL: not known. */
+    const struct api *asked;      /* The last request made for it; NULL: none. */
+    const char *verb;             /* "write", "mkdir": for .errors. */
+    const char *name;             /* The entry's name in a directory op, else NULL. */
+    bool is_interruptible;        /* Any signal ends it, as it does a read of a pipe. */
+    bool complete;                /* Inside the monitor. */
+    bool inside;                  /* `reply` is being called inside the monitor. */
+    bool replies_outside;         /* Its `reply` needs no monitor, so it is deferred. */
+    bool is_late;                 /* It stores after close(2) has returned; set before op_enter. */
+    struct late_store late;
+    struct task replying;
+    struct timer interrupt; /* Runs when a signal came that is no reason to end. */
+    atomic_uint state;      /* OP_COMPLETE, OP_LEFT. */
+    atomic_uint references; /* The answer's and that of whatever is still under way. */
+    enum error error;
+    int64_t started_ns;
+    /* Answers the kernel from op->error and the results; called once, on any thread, inside the
+     * monitor or outside. Returns false when the kernel no longer wanted it. */
+    bool (*reply)(struct op *op);
+    /* Inside the monitor, on a parked op: makes it complete soon, at once when tree->closing. Comes
+     * when the caller is being stopped, and for what is left when the mount closes. */
+    void (*cancel)(struct op *op);
+    /* Frees the struct that embeds the op, when the last reference goes. */
+    void (*release)(struct op *op);
+};
+
+/* The number of the request that this thread begins to carry out, which libfuse does not tell; it
+ * is the same when the kernel asks another program again. */
+void op_ask(uint64_t request, bool is_again);
+uint64_t op_asked(void);
+/* It was asked of another program, which may have carried it out. */
+bool op_asked_again(void);
+
+/* Fills the common part. Outside the monitor. */
+void op_begin(struct op *op, struct tree *tree, struct fuse_req *fuse, struct inode *inode,
+              const char *verb);
+
+/* Inside the monitor, first thing: parks it and takes the inode reference. */
+void op_enter(struct op *op);
+
+/* Inside the monitor, exactly once. `reason` (NULL: the error's own text) goes to .errors. */
+void op_complete(struct op *op, enum error error, const char *reason);
+
+/* The end of op_complete, unless growth_defers. Inside the monitor. */
+void op_answer(struct op *op);
+
+/* Outside the monitor, last thing the worker does: replies if complete, else leaves the op parked
+ * with its interrupt registered. The op is not the caller's afterwards. */
+void op_settle(struct op *op);
+
+void op_unref(struct op *op);
+
+/* Ends the wait of every parked op (the mount is going). Inside the monitor. */
+void op_cancel_all(struct tree *tree);
+
+/* ---- operations on names, directories and small files ---- */
+
+struct node_op {
+    struct op op;
+    char name[256];
+    struct text text;       /* render's result. */
+    struct listing listing; /* list's result. */
+    struct slice input;     /* store's input; lies in input_text. */
+    struct text input_text;
+    struct inode *found;  /* lookup's and make's result: one reference. */
+    struct inode **finds; /* Set: that alone is wanted, and nobody is asked. */
+    struct stat found_stat;
+    struct open_file *file;          /* Being opened or read; may be NULL. */
+    int flags;                       /* open(2)'s. */
+    uid_t uid;                       /* Who opens. */
+    pid_t thread;                    /* Who makes a directory, or opens. */
+    const struct inode_class *makes; /* See partition_make. */
+    bool by_maker;                   /* See restore_is_by_maker. */
+    bool only_checks;       /* store: says what it would be refused for, and changes nothing. */
+    bool may_go_on;         /* The check is of a write(2): more may follow. */
+    enum creation creation; /* Of a lookup: see restore_creation. */
+    void (*emptied)(struct node_op *op);                    /* See restore_need_empty. */
+    enum emptiness emptiness;                               /* The same. */
+    void (*opens)(struct node_op *op, struct inode *inode); /* Set: what was found is opened too. */
+    char topic_name[256];                                   /* What is deleted, */
+    char program[WRITER_TEXT_BYTES + 16]; /* and who deletes it, for the cluster's events. */
+    char moves_to[256];                   /* The new name of a rename, */
+    const struct inode *moves_into;       /* and its directory; only compared. */
+    char reason[200];                     /* Why it failed, "" : the error says it. */
+    uint64_t number;                      /* For the class. */
+    int64_t value;                        /* The same. */
+    struct ask ask;                       /* The request under way, or answered. */
+    bool has_ask;
+    void (*answered)(struct node_op *op);
+    struct list asks; /* Of a gathering: see node_op_gather_add. */
+    uint32_t asks_running;
+    void (*gathered)(struct node_op *op);
+    struct leader_stats stats;
+    void (*replied)(
+        struct node_op *op); /* These two: see group_ask (fs/kinds/groups/group_files.h). */
+    void (*restart)(struct node_op *op);
+    struct remote_look look; /* See node_op_look. */
+    void (*looked)(struct node_op *op);
+    struct file_count count;
+    struct all_count *count_all; /* See fs/kinds/all/all_file.h. */
+    struct inode *settling;      /* Whose partition is waited for; the op's own or `found`. */
+    struct timer retry;          /* See node_op_again. */
+    struct log_lookup lookup;    /* For node_op_look. */
+    int64_t look_age_ms;         /* The same. */
+    bool makes_log;              /* The same: a replica here gets its log, if it has none. */
+    void (*again)(struct node_op *op);
+    void (*start)(struct node_op *op); /* These two: see ops_run_for. */
+    enum need need;
+    int64_t retry_until_ms; /* Monotonic; 0: nothing was retried yet. */
+    int64_t cut_off_ms; /* Monotonic: since when a group's files find the node cut off; 0: not. */
+};
+
+/* Zeroed, begun; NULL when out of memory (then ENOMEM was answered). `fuse` may be NULL. */
+struct node_op *node_op_new(struct tree *tree, struct fuse_req *fuse, struct inode *inode,
+                            const char *verb, bool (*reply)(struct op *op));
+
+static inline struct node_op *node_op_of(struct op *op)
+{
+    return container_of(op, struct node_op, op);
+}
+
+/* Completion: with the found inode (its reference is taken over; NULL means out of memory); with an
+ * error; with an error and a printf-formatted reason. */
+void node_op_found(struct node_op *op, struct inode *found);
+void node_op_done(struct node_op *op, enum error error);
+void node_op_fail(struct node_op *op, enum error error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* A handler call on behalf of the op: prepare, fill ask.request.body, start; `answered` then comes
+ * inside the monitor with the response, unless the op was interrupted. The body is zeroed, with
+ * the defaults of its message. False: out of memory, and the op is complete. */
+bool node_op_request(struct node_op *op, int16_t api_key, int16_t version);
+void node_op_start(struct node_op *op, void (*answered)(struct node_op *op));
+
+/* The same of any node, this one included; `answered` comes without a response too: ask.error. */
+void node_op_ask(struct node_op *op, int32_t node_id, int64_t timeout_ms,
+                 void (*answered)(struct node_op *op));
+
+/* Several at once: add each (NULL: out of memory, and the op is complete), fill its body, gather.
+ * `gathered` comes when each has an answer or an error; at once when there is none. Answers stay in
+ * op->asks until they are cleared or the op ends; more may be gathered. */
+void node_op_gather_clear(struct node_op *op);
+struct ask *node_op_gather_add(struct node_op *op, int16_t api_key, int16_t version,
+                               int32_t node_id);
+void node_op_gather(struct node_op *op, int64_t timeout_ms, void (*gathered)(struct node_op *op));
+
+/* Runs `again` after a while, unless the op is interrupted before. */
+void node_op_again(struct node_op *op, int64_t delay_ms, void (*again)(struct node_op *op));
+
+/* Has the partition behind an inode looked at, unless this node has a replica of it or it was
+ * looked at less than `age_ms` ago, then runs `looked`: at once, or later. op->look.error says what
+ * came of it; what was known before is still known. The logs here of a partition or a topic
+ * are open then, and the places of a view are found. */
+void node_op_look(struct node_op *op, struct inode *inode, int64_t age_ms, int64_t timeout_ms,
+                  void (*looked)(struct node_op *op));
+
+/* The same for a caller that only needs the log of this node's replica, if there is one. */
+void node_op_await_log(struct node_op *op, struct inode *inode, void (*looked)(struct node_op *op));
+
+/* Completes with a Kafka error code of a response; its message is the reason. Nothing happens and
+ * false is returned when the code is 0. */
+bool node_op_refused(struct node_op *op, int16_t error_code, struct slice message);
+
+/* The same for what adds partitions: a policy it violates is the quota (EDQUOT). */
+bool node_op_creation_refused(struct node_op *op, int16_t error_code, struct slice message);
+
+#endif

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which Kafka principals the users of this machine are.
+ *
+ *   uid, gids --> the file of principals: "uid 1000 User:billing", "gid 200 User:ops"
+ *             '-> the passwd name: "User:ann"       neither: "User:ANONYMOUS"
+ *
+ * Name services may take seconds to answer. A thread of its own asks them; who asks for a user for
+ * the first time waits for it a moment, and is nobody until the answer has come. The file is read
+ * again when it changes; while it is wrong or missing the last map stays in force. Any thread;
+ * outside the monitor, except where said. */
+#ifndef FS_ACCESS_PRINCIPALS_H
+#define FS_ACCESS_PRINCIPALS_H
+
+#include "base/error.h"
+#include "base/list.h"
+#include "fs/tree/errors.h"
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+/* Stays where it is until principals_free: open files and operations point to it. */
+struct principal {
+    struct list link;
+    struct error_list errors; /* What failed for this user, for `.errors`. Inside the monitor. */
+    char name[];              /* "User:ann" */
+};
+
+struct principals;
+
+enum { PRINCIPAL_NAME_BYTES = 256 };
+
+/* The passwd name of a user. False: there is none. */
+typedef bool principals_passwd(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES]);
+
+struct principals_file {
+    const char *path;  /* NULL: every user has his passwd name. */
+    bool is_named;     /* By the configuration, so it must exist. The default path need not. */
+    bool earlier_data; /* Release 0.1 made the data directory: what it took keeps its meaning. */
+};
+
+/* `passwd` NULL: the system's. INVALID_CONFIG: a line of the file is wrong, or it cannot be read.
+ */
+enum error principals_new(struct principals_file file, principals_passwd *passwd,
+                          struct principals **ret_principals, struct failure *failure);
+/* Accepts NULL. */
+void principals_free(struct principals *principals);
+
+/* Whether groups have principals, so that it is worth finding out a caller's. */
+bool principals_have_groups(struct principals *principals);
+
+/* Never NULL. The first of the groups that has a line counts, after the user's own line. */
+struct principal *principals_find(struct principals *principals, uid_t uid, const gid_t *groups,
+                                  size_t group_count);
+
+/* One that was found before, by its name. Inside the monitor, too: it waits for nobody. */
+struct principal *principals_named(struct principals *principals, const char *name);
+
+#endif

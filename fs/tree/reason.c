@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reasons that name the cause, the limit and the way out. */
+#include "fs/tree/reason.h"
+
+#include "fs/kinds/records/append.h"
+#include "fs/tree/tree.h"
+#include "handle/broker.h"
+#include "handle/cluster/cluster_cause.h"
+
+#include <stdio.h>
+
+_Static_assert((int)REASON_BYTES == (int)CLUSTER_CAUSE_BYTES, "causes are reasons");
+
+/* "node 2 (b:9092) and node 3 (c:9092)": those of the replicas that the controller finds away. */
+static uint32_t name_away(const struct catalog *catalog, const struct catalog_partition *partition,
+                          char *out, size_t size)
+{
+    uint32_t count = 0;
+    size_t used = 0;
+    out[0] = '\0';
+    for (uint32_t i = 0; i < partition->replica_count; i++) {
+        const struct catalog_node *node = catalog_node_find(catalog, partition->replicas[i]);
+        if (node != NULL && !node->fenced)
+            continue;
+        if (used < size)
+            used += (size_t)snprintf(out + used, size - used, "%snode %d%s%s",
+                                     count > 0 ? ", " : "", partition->replicas[i],
+                                     node == NULL ? "" : " at ", node == NULL ? "" : node->host);
+        count++;
+    }
+    return count;
+}
+
+/* The partition is not led, or not by enough. */
+static const char *reason_of_partition(struct tree *tree, const struct inode *inode,
+                                       enum error error, char out[REASON_BYTES])
+{
+    char away[200];
+    struct catalog_partition partition;
+    const struct catalog *catalog = tree->broker->catalog;
+    const struct catalog_topic *topic = inode_topic(tree, inode);
+    if (topic == NULL || !catalog_partition_find(catalog, topic, inode->index, &partition))
+        return NULL;
+    uint32_t away_count = name_away(catalog, &partition, away, sizeof away);
+    const struct catalog_node *leader = catalog_node_find(catalog, partition.leader);
+    if (error == ERROR_NOT_ENOUGH_REPLICAS || error == ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND)
+        (void)snprintf(out, REASON_BYTES,
+                       "%u of %u replicas are in sync, fewer than min.insync.replicas; away: %s: "
+                       "start them, or see .health",
+                       partition.isr_count, partition.replica_count,
+                       away_count > 0 ? away : "none");
+    else if (partition.leader < 0)
+        (void)snprintf(
+            out, REASON_BYTES,
+            "no node leads the partition: all eligible replicas are down (%s): start one",
+            away_count > 0 ? away : "or damaged, see .health");
+    else if (partition.leader == tree->broker->node_id)
+        (void)snprintf(out, REASON_BYTES,
+                       "its records were not acknowledged within %lld s (mount option timeo); "
+                       "replicas that are away: %s; see .health",
+                       (long long)tree->options.write_timeout_ms / 1000,
+                       away_count > 0 ? away : "none");
+    else
+        (void)snprintf(out, REASON_BYTES,
+                       "its leader, node %d at %s, did not answer within %lld s (mount option "
+                       "timeo): check that it runs; see .health",
+                       partition.leader, leader == NULL ? "?" : leader->host,
+                       (long long)tree->options.write_timeout_ms / 1000);
+    return out;
+}
+
+static bool disks_are_full(struct tree *tree, const struct inode *inode, char out[REASON_BYTES])
+{
+    struct catalog_partition partition;
+    const struct catalog *catalog = tree->broker->catalog;
+    const struct catalog_topic *topic = inode_topic(tree, inode);
+    return topic != NULL && catalog_partition_find(catalog, topic, inode->index, &partition) &&
+           cluster_cause_replicas(tree->broker, &partition, out);
+}
+
+/* What only other nodes can give. */
+static bool is_absence(enum error error)
+{
+    switch (error) {
+    case ERROR_LEADER_NOT_AVAILABLE:
+    case ERROR_NOT_LEADER_OR_FOLLOWER:
+    case ERROR_REQUEST_TIMED_OUT:
+    case ERROR_NETWORK:
+    case ERROR_NOT_CONTROLLER:
+    case ERROR_COORDINATOR_NOT_AVAILABLE:
+    case ERROR_FENCED_LEADER_EPOCH:
+    case ERROR_UNKNOWN_LEADER_EPOCH:
+    case ERROR_NOT_ENOUGH_REPLICAS:
+    case ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+        return true;
+    default:
+        return false;
+    }
+}
+
+const char *reason_of(struct tree *tree, const struct inode *inode, enum error error,
+                      char out[REASON_BYTES])
+{
+    const struct broker *broker = tree->broker;
+    bool is_partition = inode->class->is_partition || inode->class->is_blob;
+    if (is_absence(error) && cluster_cause_no_controller(broker, out))
+        return out;
+    if (is_absence(error))
+        return is_partition ? reason_of_partition(tree, inode, error, out) : NULL;
+    if (error == ERROR_MESSAGE_TOO_LARGE && is_partition) {
+        struct append_settings settings = append_settings_of(tree, inode);
+        (void)snprintf(out, REASON_BYTES,
+                       "a record may have %zu bytes here, as max.message.bytes is %d: "
+                       "echo NUMBER > %s/.config/max.message.bytes allows longer ones",
+                       append_line_bytes_max(&settings, NULL), settings.batch_bytes_max,
+                       topic_around(inode)->file_name);
+        return out;
+    }
+    /* As another node answered: of its own disk this one knows more. */
+    if (error == ERROR_STORAGE && is_partition && disks_are_full(tree, inode, out))
+        return out;
+    if (error == ERROR_DISK_FULL) {
+        (void)snprintf(
+            out, REASON_BYTES,
+            "no space left on the disk of %s: free some, add a disk, or keep records for "
+            "less time: echo MILLISECONDS > TOPIC/.config/retention.ms",
+            broker->data_directory);
+        return out;
+    }
+    return NULL;
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What lies in the ledger: for kept.c, which writes it, and resume.c, which reads it.
+ *
+ * The program that reads may be newer or older than the one that wrote. So each struct begins with
+ * its size, new fields come at its end only, where 0 has to mean "not known", and no kind is ever
+ * given another meaning. What is longer than a struct lies behind it. */
+#ifndef FS_KEPT_VALUES_H
+#define FS_KEPT_VALUES_H
+
+#include "base/slice.h"
+
+#include <stdbool.h>
+#include <sys/types.h>
+
+enum kept_kind {
+    KEPT_FIRST_REQUEST = 1, /* The kernel's bytes; the id is 0. */
+    /* By the number of an inode: */
+    KEPT_INODE,  /* struct kept_inode, its name behind it. */
+    KEPT_ANCHOR, /* struct kept_anchor. */
+    /* By that of an open file: */
+    KEPT_FILE,  /* struct kept_file, the name of its caller behind it. */
+    KEPT_TEXT,  /* What reading a small file gives. */
+    KEPT_WRITE, /* struct kept_write: its last write(2). */
+    KEPT_LINE,  /* The line that it has left unended. */
+    KEPT_VALUE, /* struct kept_value, what was written to a small file behind it. */
+    KEPT_KEY,   /* Of a blob's record. */
+    KEPT_POLL,  /* The kernel's handle, 8 bytes. */
+    KEPT_RANGE, /* Of `all`: struct range (fs/kinds/all/range.h). */
+    KEPT_WORK,  /* struct kept_work, the member's id behind it. */
+    KEPT_TX,    /* struct kept_tx, the names of its group and topic behind it. */
+    KEPT_MARK,  /* struct mark: where a reader of a format is. */
+    KEPT_FILE_KINDS_END,
+    /* By that of a request: */
+    KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
+};
+
+struct kept_inode {
+    uint32_t size;
+    uint32_t generation;
+    uint64_t parent;
+    uint64_t number; /* What stat(2) says. */
+    uint8_t topic_id[16];
+    uint64_t text_base;
+    uint8_t is_based;
+    uint8_t keeps_number;
+    uint8_t is_partition; /* The next one and the anchor mean something. */
+    int32_t index;
+    char class_name[24];
+};
+
+struct kept_anchor {
+    uint32_t size;
+    uint32_t unused;
+    int64_t offset;
+    uint64_t text;
+};
+
+struct kept_file {
+    uint32_t size;
+    uid_t uid;
+    uint64_t inode;
+    pid_t opener;
+    uint8_t is_writable;
+    uint8_t keeps_positions;
+    uint8_t is_rendered;
+    uint8_t is_restored;
+    uint64_t text_base;
+    int64_t first_offset;
+    int64_t limit_offset;
+    uint64_t end_told;
+};
+
+struct kept_write {
+    uint32_t size;
+    pid_t cut_writer;
+    uint64_t request;  /* That is carried out, */
+    uint64_t accepted; /* with this result. */
+    uint64_t written_to;
+    uint64_t line_count;
+    int64_t restored_to;
+    uint64_t blob_begin;
+    uint8_t is_refusing; /* What follows of a line. */
+};
+
+struct kept_work {
+    uint32_t size;
+    int32_t partition; /* Of the record under way; -1: there is none. */
+    int64_t offset;
+    uint64_t begin; /* Where in the file it begins, */
+    uint64_t given; /* and how much of its line was read. */
+};
+
+struct kept_tx {
+    uint32_t size;
+    uint32_t group_bytes; /* Of its reader; 0: it has none. */
+    uint8_t is_begun;
+};
+
+struct kept_value {
+    uint32_t size;
+    uint8_t is_refused;
+    int64_t begin;
+};
+
+/* Copies as much as both sides know, and gives what lies behind the struct. Null: it is none. */
+static inline struct slice kept_read(struct slice value, void *ret_struct, size_t size)
+{
+    uint32_t written;
+    memset(ret_struct, 0, size);
+    if (value.size < sizeof written)
+        return SLICE_NULL;
+    memcpy(&written, value.data, sizeof written);
+    if (written < sizeof written || written > value.size)
+        return SLICE_NULL;
+    memcpy(ret_struct, value.data, written < size ? written : size);
+    return slice_from(value.data + written, value.size - written);
+}
+
+#endif
