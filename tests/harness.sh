@@ -25,6 +25,9 @@
 #   start_node [KEY=VALUE...]     a node on $TEST_DIR/data, mounted at $MOUNT, serving $BOOTSTRAP (127.0.0.1:$PORT);
 #                                 sets $NODE_PID. node_options=(-o ...) and mount=no (no mount) are looked at.
 #                                 After stop_node or kill_node it starts again on the same data and port.
+#   use_service_rights            from now on $TOPICFS runs with the user and the capabilities of topicfs.service, and
+#                                 with allow_other. Needs root, and TEST_LOGS=/tmp before the harness is read. Call it
+#                                 before the first start_node and the first cd; again after setting another $TOPICFS
 #   stop_node                     SIGTERM; fails unless the node ends by itself, with status 0, within 20 s
 #   kill_node                     kill -9; the dead mount is left for the next start_node, as after a crash
 #   wait_for SECONDS COMMAND...   repeats COMMAND until it succeeds; fails at the deadline. The only sleep there is.
@@ -238,6 +241,42 @@ start_node() {
     finish
 }
 
+# Prints the capabilities of a key of the unit as setpriv takes them: -all,+sys_admin.
+unit_capabilities() {
+    sed -n "s/^$1=/-all /p" "$source_root/examples/debian/topicfs.service" | sed 's/ CAP_/,+/g' | tr '[:upper:]' '[:lower:]'
+}
+
+use_service_rights() {
+    local user program enter='' ambient
+    needs setpriv unshare
+    [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root, to be the user of the service"
+    # Without the package the user does not exist: any other unprivileged one does as well.
+    user=$(id -u "$(sed -n 's/^User=//p' "$source_root/examples/debian/topicfs.service")" 2> /dev/null) || user=61001
+    # Only udev opens /dev/fuse to all users. Without it the node gets a device file in a mount namespace of
+    # its own, and its mount reaches the test through a shared $TEST_DIR.
+    if [ "$(stat -c %a /dev/fuse)" != 666 ]; then
+        if ! mountpoint -q "$TEST_DIR"; then
+            mount --bind "$TEST_DIR" "$TEST_DIR" && mount --make-shared "$TEST_DIR"
+            mkdir "$TEST_DIR/dev" && mount -t tmpfs dev "$TEST_DIR/dev" && mknod -m 666 "$TEST_DIR/dev/fuse" c 10 229
+        fi
+        enter="unshare --mount --propagation unchanged sh -c \
+            'mount --make-rslave /dev && mount --bind \"\$0\" /dev/fuse && exec \"\$@\"' '$TEST_DIR/dev/fuse'"
+    fi
+    chmod 755 "$TEST_DIR"
+    [ -e "$TEST_DIR/data" ] || install -d -o "$user" -g "$user" "$TEST_DIR/data" "$MOUNT"
+    program=$(mktemp -d "$TEST_DIR/program.XXXXXX") # The build directory may be closed to other users.
+    chmod 755 "$program"
+    cp "$TOPICFS" "$program/topicfs"
+    ambient=$(unit_capabilities AmbientCapabilities)
+    TOPICFS=$program/start
+    cat > "$TOPICFS" << SCRIPT
+#!/bin/sh
+exec $enter setpriv --reuid=$user --regid=$user --clear-groups --no-new-privs --inh-caps=$ambient \\
+    --ambient-caps=$ambient --bounding-set=$(unit_capabilities CapabilityBoundingSet) '$program/topicfs' -o allow_other "\$@"
+SCRIPT
+    chmod 755 "$TOPICFS"
+}
+
 node_ended() {
     ! node_runs
 }
@@ -273,6 +312,7 @@ clean_up() {
         awk -v dir="$TEST_DIR/" 'index($2, dir) == 1 { print $2 }' /proc/self/mounts | sort -r |
             while read -r point; do fusermount3 -uz "$point" 2> /dev/null || umount -l "$point"; done
     fi
+    ! mountpoint -q "$TEST_DIR" || umount -l "$TEST_DIR" # See use_service_rights.
     [ -z "${PORT_RESERVATION:-}" ] || rmdir "$PORT_RESERVATION" 2> /dev/null
     if [ "$status" -eq 143 ]; then
         checks_failed=$((checks_failed + 1)) # The limit: whoever set it says so.

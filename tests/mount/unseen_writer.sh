@@ -61,22 +61,8 @@ values_stay_whole() {
     check_equal "$1: no record was deleted" 100 "$(wc -l < "$topic/0")"
 }
 
-# The build directory may be closed to other users.
-cp "$TOPICFS" "$TEST_DIR/topicfs"
-chmod 755 "$TEST_DIR"
-install -d -o 61001 -g 61001 "$TEST_DIR/data" "$MOUNT"
-node_options=(-o allow_other)
-TOPICFS=$TEST_DIR/start
-
-# The user and the rights of topicfs.service. /dev/fuse may be closed to that user on a test machine.
-rights=-all,+sys_admin
-[ "$(stat -c %a /dev/fuse)" = 666 ] || rights+=,+dac_override
-cat > "$TOPICFS" << SCRIPT
-#!/bin/sh
-exec setpriv --reuid=61001 --regid=61001 --clear-groups --no-new-privs --inh-caps=$rights \\
-    --ambient-caps=$rights --bounding-set=$rights "$TEST_DIR/topicfs" "\$@"
-SCRIPT
-chmod 755 "$TOPICFS"
+program=$TOPICFS
+use_service_rights
 start_node log.retention.check.interval.ms=100
 values_stay_whole service
 as_writer 'exec 5> service/.config/retention.ms; printf 9 >&5; kill -9 $$' 2> /dev/null
@@ -86,9 +72,10 @@ stop_node
 
 # A node in a pid namespace of its own is told the pid 0 for every caller.
 rm -r "$TEST_DIR/data"
+node_options=(-o allow_other)
 cat > "$TOPICFS" << SCRIPT
 #!/bin/sh
-exec unshare --pid --fork --kill-child "$TEST_DIR/topicfs" "\$@"
+exec unshare --pid --fork --kill-child "$program" "\$@"
 SCRIPT
 users=127.0.0.1:$PORT users_reservation=$PORT_RESERVATION
 trap 'rmdir "$users_reservation"; clean_up' EXIT
