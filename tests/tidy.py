@@ -40,22 +40,24 @@ MAY_INCLUDE = {
     "secure": {"base", "catalog"},
     "handle": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "secure"},
+    "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "handle"},
     # Each loop owns the codec contexts its connections decompress with.
     "net": {"base", "record", "wire", "secure", "handle"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle"},
     # Looks at everything below it and changes nothing. Leaders elsewhere are asked in wire's structs.
-    "page": {"base", "wire", "partition", "catalog", "group", "handle"},
+    "page": {"base", "wire", "partition", "catalog", "group", "handle", "client"},
     # A file operation is the handler call a request would be, with the request's own structs; reads of
     # committed bytes go to the log without a loop.
-    "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "page"},
+    "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
+           "page"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
-               "secure", "handle", "net", "replicate", "fs", "page"},
+               "secure", "handle", "client", "net", "replicate", "fs", "page"},
 }
 
 # Rooms that run in the simulator: no thread, lock, clock, socket or file but through the seams.
 SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "catalog", "handle",
-             "replicate/core", "replicate/recovery"}
+             "client", "replicate/core", "replicate/recovery"}
 OUTSIDE_WORLD = re.compile(
     r"#include <(pthread|threads|time|unistd|fcntl|dirent|poll|uv|raft|semaphore|signal"
     r"|sys/(socket|stat|time|mman|uio|epoll|random|eventfd|file)|netinet/\w+|arpa/\w+)(\.h|/.*)>")

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The error list's three columns as functions, and the text that travels with a failure. */
+/* The error list's columns as functions, and the text that travels with a failure. */
 #include "base/error.h"
 
 #include "base/assertion.h"
@@ -14,10 +14,12 @@ struct error_row {
     const char *text;
     int errno_value;
     int16_t kafka;
+    bool is_retriable;
 };
 
 static const struct error_row rows[ERROR_COUNT] = {
-#define ERROR_ROW(name, kafka, errno_value, text) {#name, text, errno_value, kafka},
+#define ERROR_ROW(name, kafka, errno_value, retriable, text)                                       \
+    {#name, text, errno_value, kafka, retriable},
     ERROR_LIST(ERROR_ROW)
 #undef ERROR_ROW
 };
@@ -55,6 +57,11 @@ const char *error_text(enum error error)
 const char *error_name(enum error error)
 {
     return row_of(error)->name;
+}
+
+bool error_is_retriable(enum error error)
+{
+    return row_of(error)->is_retriable;
 }
 
 enum error error_from_errno(int errno_value)

@@ -15,6 +15,6 @@ page_library = static_library('page', files(
     'status_page.c',
     'token_change.c',
 ),
-    include_directories: root_include, dependencies: [handle_dep, threads])
+    include_directories: root_include, dependencies: [client_dep, threads])
 page_dep = declare_dependency(link_with: page_library, include_directories: root_include,
-    dependencies: [handle_dep, threads])
+    dependencies: [client_dep, threads])

@@ -1,0 +1,8 @@
+client_library = static_library('client', files(
+    'produce.c',
+    'request.c',
+    'target.c',
+),
+    include_directories: root_include, dependencies: handle_dep)
+client_dep = declare_dependency(link_with: client_library, include_directories: root_include,
+    dependencies: handle_dep)

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Builds the body of a Produce and reads its response. */
+#include "client/produce.h"
+
+/* Names topics by id, and the leader adds the partition to a transaction by itself (KIP-890). */
+enum { PRODUCE_VERSION = 13 };
+
+enum error client_produce_init(struct client_request *request, struct broker *broker,
+                               struct slice user, const struct client_produce *produce)
+{
+    enum error error = client_request_init(request, broker, user, API_PRODUCE, PRODUCE_VERSION);
+    if (error != ERROR_NONE)
+        return error;
+    struct produce_request *body = request->body;
+    struct produce_request_topic_produce_data *topic =
+        arena_allocate(&request->arena, sizeof *topic);
+    struct produce_request_partition_produce_data *partition =
+        arena_allocate(&request->arena, sizeof *partition);
+    if (topic == NULL || partition == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    produce_request_partition_produce_data_init(partition);
+    partition->index = produce->partition;
+    partition->records.data = produce->batch;
+    produce_request_topic_produce_data_init(topic);
+    topic->topic_id = produce->topic_id;
+    topic->partition_data = partition;
+    topic->partition_data_count = 1;
+    body->transactional_id = produce->transactional_id;
+    body->acks = produce->acks;
+    if (body->acks == 0)
+        body->acks = 1;
+    body->topic_data = topic;
+    body->topic_data_count = 1;
+    request->target = client_to_leader(produce->topic_id, produce->partition);
+    request->channel = CALL_PRODUCE;
+    request->grace_ms = CLIENT_GRACE_MS;
+    request->prepare = client_produce_prepare;
+    request->error_of = client_produce_error;
+    return ERROR_NONE;
+}
+
+enum error client_produce_prepare(struct client_request *request, int32_t wait_ms)
+{
+    struct produce_request *body = request->body;
+    body->timeout_ms = wait_ms;
+    return ERROR_NONE;
+}
+
+const struct produce_response_partition_produce_response *
+client_produce_answer(const struct client_request *request)
+{
+    const struct produce_request *body = request->body;
+    const struct produce_response *response = request->response;
+    if (response == NULL || response->responses_count != 1 ||
+        response->responses[0].partition_responses_count != 1)
+        return NULL;
+    const struct produce_response_partition_produce_response *answer =
+        &response->responses[0].partition_responses[0];
+    return answer->index == body->topic_data[0].partition_data[0].index ? answer : NULL;
+}
+
+enum error client_produce_error(struct client_request *request)
+{
+    const struct produce_response_partition_produce_response *answer =
+        client_produce_answer(request);
+    return answer == NULL ? ERROR_NETWORK : error_from_kafka(answer->error_code);
+}

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A Produce request of one batch for one partition. Inside the monitor. */
+#ifndef BROKER_CLIENT_PRODUCE_H
+#define BROKER_CLIENT_PRODUCE_H
+
+#include "client/request.h"
+#include "wire/api_produce.h"
+
+struct client_produce {
+    struct uuid topic_id;
+    int32_t partition;
+    struct slice batch; /* Borrowed until done. A local leader writes the offset into it. */
+    int16_t acks;       /* 0 is sent as 1, because every request needs an answer. */
+    struct slice transactional_id; /* Null: none. Borrowed until done. */
+};
+
+/* client_request_init, and sets the body, target, channel, grace_ms, prepare and error_of. */
+enum error client_produce_init(struct client_request *request, struct broker *broker,
+                               struct slice user, const struct client_produce *produce);
+
+/* The default callbacks, for a caller that wraps them. */
+enum error client_produce_prepare(struct client_request *request, int32_t wait_ms);
+enum error client_produce_error(struct client_request *request);
+
+/* The leader's answer for the partition, never NULL after a success. */
+const struct produce_response_partition_produce_response *
+client_produce_answer(const struct client_request *request);
+
+#endif
