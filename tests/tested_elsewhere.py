@@ -51,6 +51,7 @@ TESTED_ELSEWHERE = {
     "broker/catalog/image_trash.c": IMAGE,
     "broker/catalog/topic_name.c": "names are part of tests/catalog/catalog_test.c",
     "broker/secure/super_users.c": "against Kafka itself: tests/kafka/super_users",
+    "broker/base/regex.c": "through its users: tests/base/pattern_test.c and tests/secure/principal_rules_test.c",
     "broker/secure/java_pattern.c": "against Java itself: tests/kafka/principal_rules",
     "broker/secure/certificate_subject.c": TLS,
     "broker/secure/https.c": TOKENS,

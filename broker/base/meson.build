@@ -10,6 +10,7 @@ base_sources = files(
     'monitor.c',
     'pattern.c',
     'rate_limit.c',
+    'regex.c',
     'report.c',
     'report_output.c',
     'shortage.c',
@@ -24,6 +25,6 @@ base_sources = files(
     'base64.c',
 )
 base_library = static_library('base', base_sources,
-    include_directories: root_include, dependencies: [isal, threads])
+    include_directories: root_include, dependencies: [isal, pcre2, threads])
 base_dep = declare_dependency(link_with: base_library, include_directories: root_include,
-    dependencies: [isal, threads])
+    dependencies: [isal, pcre2, threads])

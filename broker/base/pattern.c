@@ -1,460 +1,282 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A pattern becomes a small program; matching follows all its threads at once, a character at a
- * time (Thompson). Jumps are relative, so that a piece of program can be copied and moved. */
+/* Rewrites a pattern of RE2 for PCRE2. Only known syntax is written out, so a client reaches none
+ * of PCRE2's references, lookaround, recursion or verbs. PCRE2 checks ranges and counts. */
 #include "base/pattern.h"
 
 #include "base/memory.h"
+#include "base/regex.h"
+#include "base/text.h"
 
-#include <string.h>
+#include <ctype.h>
 
-enum { STEPS_MAX = 2000, RANGES_MAX = 2000, DEPTH_MAX = 100, REPEAT_MAX = 1000 };
-enum { CODE_POINT_MAX = 0x10ffff };
+enum { TEXT_BYTES_MAX = 32 << 10, DEPTH_MAX = 100, REPEAT_MAX = 1000, WEIGHT_MAX = 2000 };
+enum { BACKTRACK_STEPS = 2000, BACKTRACK_STEPS_PER_BYTE = 4 };
+enum { DFA_WORK_MAX = 8 << 20, DFA_STATES_MAX = 2048 }; /* Work is states * states * bytes. */
 
-enum operation { ONE_OF, SPLIT, JUMP, AT_START, AT_END, MATCHED };
-
-struct step {
-    uint8_t operation;
-    bool negated;   /* ONE_OF: none of the ranges. */
-    bool folds;     /* Letters of ASCII in either case. */
-    int16_t first;  /* Of the ranges; of a jump: how far. */
-    int16_t second; /* How many; SPLIT: how far the other thread goes. */
-};
-
-struct range {
-    uint32_t low, high;
-};
+#define DIGITS "0123456789"
+#define HEXADECIMAL DIGITS "abcdefABCDEF"
 
 struct pattern {
-    struct step steps[STEPS_MAX];
-    struct range ranges[RANGES_MAX];
-    int step_count, range_count;
-    uint32_t round;
-    uint32_t seen[STEPS_MAX]; /* The round in which a thread came there. */
-    int16_t threads[2][STEPS_MAX];
-    int16_t stack[STEPS_MAX + 1];
+    pcre2_code *code;
+    pcre2_match_context *limits;
 };
 
-struct parser {
-    struct pattern *pattern;
-    const uint8_t *at, *end;
-    int depth;
-    bool folds, dot_is_any;
-    bool failed;
+struct translation {
+    const char *at; /* In UTF-8, with a NUL at `end`. */
+    const char *end;
+    struct text out;
+    uint32_t depth;
+    size_t weights[DEPTH_MAX + 1]; /* The characters in each open group, with repeats unrolled. */
+    bool is_refused;
 };
 
-/* ---- characters ---- */
-
-/* What is no UTF-8 is its own byte. */
-static uint32_t take_character(const uint8_t **at, const uint8_t *end)
+static bool take(struct translation *in, const char *text)
 {
-    uint8_t lead = *(*at)++;
-    int more = lead < 0xc2 ? 0 : lead < 0xe0 ? 1 : lead < 0xf0 ? 2 : lead < 0xf5 ? 3 : 0;
-    if (more == 0 || end - *at < more)
-        return lead;
-    uint32_t character = lead & (0x3fu >> more);
-    for (int i = 0; i < more; i++) {
-        if (((*at)[i] & 0xc0) != 0x80)
-            return lead;
-        character = character << 6 | ((*at)[i] & 0x3f);
+    bool is_next = strncmp(in->at, text, strlen(text)) == 0;
+    in->at += is_next ? strlen(text) : 0;
+    return is_next;
+}
+
+static void copy(struct translation *in, size_t size)
+{
+    text_add_bytes(&in->out, in->at, size);
+    in->at += size;
+}
+
+/* Adds the bytes as valid UTF-8, which PCRE2 insists on. */
+static void utf8_add(struct text *out, struct slice bytes)
+{
+    for (size_t at = 0, size; at < bytes.size; at += size) {
+        uint8_t lead = bytes.data[at];
+        size = lead < 0xc0 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
+        if (size <= bytes.size - at && text_is_utf8(slice_from(bytes.data + at, size))) {
+            text_add_bytes(out, bytes.data + at, size);
+        } else {
+            text_add(out, "%c%c", 0xc0 | lead >> 6, 0x80 | (lead & 0x3f));
+            size = 1;
+        }
     }
-    *at += more;
-    return character;
 }
 
-static bool in_ranges(const struct pattern *pattern, const struct step *step, uint32_t character)
+/* ---- characters and classes ---- */
+
+static void add_literal(struct translation *in)
 {
-    for (int i = step->first; i < step->first + step->second; i++) {
-        if (character >= pattern->ranges[i].low && character <= pattern->ranges[i].high)
-            return true;
+    size_t size = 1;
+    while ((in->at[size] & 0xc0) == 0x80)
+        size++;
+    if (size == 1)
+        text_add(&in->out, "\\x%02x", (unsigned)*in->at++);
+    else
+        copy(in, size);
+}
+
+/* One character, plain or escaped. */
+static void add_character(struct translation *in)
+{
+    bool is_escaped = take(in, "\\");
+    uint8_t first = in->at == in->end ? 0 : (uint8_t)*in->at;
+    if (in->at < in->end && (!is_escaped || (first < 0x80 && !isalnum(first)))) {
+        add_literal(in);
+    } else if (take(in, "v")) { /* PCRE2 reads it as a class. */
+        text_add(&in->out, "\\x0b");
+    } else if (first != 0 && strchr("tnrfa", first) != NULL) {
+        text_add(&in->out, "\\%c", *in->at++);
+    } else if (take(in, "x{")) {
+        text_add(&in->out, "\\x{");
+        copy(in, strspn(in->at, HEXADECIMAL));
+        text_add(&in->out, "}");
+        in->is_refused |= !take(in, "}");
+    } else if (take(in, "x") && strspn(in->at, HEXADECIMAL) >= 2) {
+        text_add(&in->out, "\\x");
+        copy(in, 2);
+    } else {
+        in->is_refused = true;
     }
-    return false;
 }
 
-static bool fits(const struct pattern *pattern, const struct step *step, uint32_t character)
+/* PCRE2's \s has the vertical tab too. */
+static bool add_named_class(struct translation *in, bool is_in_class)
 {
-    uint32_t letter = character | 0x20;
-    bool has_case = step->folds && letter >= 'a' && letter <= 'z' && character < 0x80;
-    bool found = in_ranges(pattern, step, character) ||
-                 (has_case && in_ranges(pattern, step, character ^ 0x20));
-    return found != step->negated;
-}
-
-/* ---- the program ---- */
-
-static bool has_room(struct parser *parser, int count)
-{
-    parser->failed = parser->failed || parser->pattern->step_count + count > STEPS_MAX;
-    return !parser->failed;
-}
-
-static void insert(struct parser *parser, int at, struct step step)
-{
-    struct pattern *pattern = parser->pattern;
-    if (!has_room(parser, 1))
-        return;
-    memmove(&pattern->steps[at + 1], &pattern->steps[at],
-            (size_t)(pattern->step_count - at) * sizeof step);
-    pattern->steps[at] = step;
-    pattern->step_count++;
-}
-
-static void append(struct parser *parser, struct step step)
-{
-    insert(parser, parser->pattern->step_count, step);
-}
-
-static void append_copy(struct parser *parser, int at, int size)
-{
-    struct pattern *pattern = parser->pattern;
-    if (!has_room(parser, size))
-        return;
-    memcpy(&pattern->steps[pattern->step_count], &pattern->steps[at],
-           (size_t)size * sizeof(struct step));
-    pattern->step_count += size;
-}
-
-static void add_range(struct parser *parser, uint32_t low, uint32_t high)
-{
-    struct pattern *pattern = parser->pattern;
-    parser->failed = parser->failed || low > high || pattern->range_count == RANGES_MAX;
-    if (!parser->failed)
-        pattern->ranges[pattern->range_count++] = (struct range){low, high};
-}
-
-/* Of all ranges since `first`. */
-static void append_one_of(struct parser *parser, int first, bool negated)
-{
-    append(parser, (struct step){.operation = ONE_OF,
-                                 .negated = negated,
-                                 .folds = parser->folds,
-                                 .first = (int16_t)first,
-                                 .second = (int16_t)(parser->pattern->range_count - first)});
-}
-
-/* ---- parsing ---- */
-
-static bool take(struct parser *parser, const char *text)
-{
-    size_t size = strlen(text);
-    if ((size_t)(parser->end - parser->at) < size || memcmp(parser->at, text, size) != 0)
-        return false;
-    parser->at += size;
-    return true;
-}
-
-static const struct {
-    char letter;
-    const char *ranges; /* Pairs of first and last. */
-} classes[] = {{'d', "09"}, {'w', "09AZ__az"}, {'s', "\t\n\f\r  "}};
-
-/* \d and such; with `outside` what is not among them. */
-static bool add_class(struct parser *parser, uint8_t letter)
-{
-    bool outside = letter >= 'A' && letter <= 'Z';
+    static const char *const classes[][2] = {{"\\d", "\\d"},           {"\\D", "\\D"},
+                                             {"\\w", "\\w"},           {"\\W", "\\W"},
+                                             {"\\s", "\\t\\n\\f\\r "}, {"\\S", "\\S\\x0b"}};
     for (size_t i = 0; i < sizeof classes / sizeof classes[0]; i++) {
-        if (classes[i].letter != (letter | 0x20))
-            continue;
-        uint32_t next = 0;
-        for (const char *pair = classes[i].ranges; *pair != '\0'; pair += 2) {
-            if (!outside)
-                add_range(parser, (uint8_t)pair[0], (uint8_t)pair[1]);
-            else if ((uint8_t)pair[0] > next)
-                add_range(parser, next, (uint8_t)pair[0] - 1u);
-            next = (uint8_t)pair[1] + 1u;
+        if (take(in, classes[i][0])) {
+            text_add(&in->out, is_in_class || strlen(classes[i][1]) == 2 ? "%s" : "[%s]",
+                     classes[i][1]);
+            return true;
         }
-        if (outside)
-            add_range(parser, next, CODE_POINT_MAX);
-        return true;
     }
     return false;
 }
 
-static int hex_digit(uint8_t byte)
+/* Behind "[". A ']' at the start is a member. */
+static void add_class(struct translation *in)
 {
-    uint8_t letter = byte | 0x20;
-    return byte >= '0' && byte <= '9'       ? byte - '0'
-           : letter >= 'a' && letter <= 'f' ? letter - 87
-                                            : -1;
-}
-
-/* Behind "\x": two digits, or any number in braces. */
-static uint32_t take_hex(struct parser *parser)
-{
-    bool braces = take(parser, "{");
-    uint32_t value = 0;
-    int digits = 0;
-    while (parser->at < parser->end && (braces || digits < 2) && value <= CODE_POINT_MAX &&
-           hex_digit(*parser->at) >= 0) {
-        value = value << 4 | (uint32_t)hex_digit(*parser->at++);
-        digits++;
-    }
-    if ((braces && !take(parser, "}")) || digits == 0 || (!braces && digits != 2) ||
-        value > CODE_POINT_MAX)
-        parser->failed = true;
-    return value;
-}
-
-/* The character that an escape stands for. */
-static uint32_t take_escaped(struct parser *parser)
-{
-    static const char letters[] = "tnrfva", characters[] = "\t\n\r\f\v\a";
-    uint32_t character = take_character(&parser->at, parser->end);
-    if (character == 'x')
-        return take_hex(parser);
-    const char *found = character < 0x80 ? strchr(letters, (int)character) : NULL;
-    if (found != NULL && *found != '\0')
-        return (uint8_t)characters[found - letters];
-    uint32_t letter = character | 0x20;
-    if ((letter >= 'a' && letter <= 'z') || (character >= '0' && character <= '9') ||
-        character >= 0x80)
-        parser->failed = true;
-    return character;
-}
-
-static uint32_t take_member(struct parser *parser)
-{
-    bool escaped = take(parser, "\\");
-    if (parser->at == parser->end) {
-        parser->failed = true;
-        return 0;
-    }
-    return escaped ? take_escaped(parser) : take_character(&parser->at, parser->end);
-}
-
-static void take_set(struct parser *parser)
-{
-    int first = parser->pattern->range_count;
-    bool negated = take(parser, "^");
-    bool begins = true;
-    while (!parser->failed && (begins || !take(parser, "]"))) {
-        begins = false; /* A ']' at the start is itself. */
-        parser->failed = take(parser, "[:");
-        if (parser->end - parser->at > 1 && *parser->at == '\\' &&
-            add_class(parser, parser->at[1])) {
-            parser->at += 2;
+    text_add(&in->out, "[%s", take(in, "^") ? "^" : "");
+    do {
+        in->is_refused |= take(in, "[:");
+        if (add_named_class(in, true))
             continue;
+        add_character(in);
+        if (in->at[0] == '-' && in->at[1] != ']') {
+            copy(in, 1);
+            add_character(in);
         }
-        uint32_t low = take_member(parser);
-        uint32_t high = low;
-        if (parser->end - parser->at > 1 && parser->at[0] == '-' && parser->at[1] != ']') {
-            parser->at++;
-            high = take_member(parser);
-        }
-        add_range(parser, low, high);
-    }
-    append_one_of(parser, first, negated);
+    } while (!in->is_refused && !take(in, "]"));
+    text_add(&in->out, "]");
 }
 
-static void take_alternatives(struct parser *parser);
+/* ---- repeats and groups ---- */
 
-/* Behind "(": flags, a name, or nothing special. */
-static void take_group(struct parser *parser)
+/* The size of the repeat that comes next, or 0. Braces other than {2}, {2,} and {2,5} are text. */
+static size_t repeat_size(const char *at)
 {
-    bool folds = parser->folds, dot_is_any = parser->dot_is_any;
-    if (take(parser, "?P<") || take(parser, "?<")) {
-        while (parser->at < parser->end && *parser->at != '>')
-            parser->at++;
-        parser->failed = parser->failed || !take(parser, ">");
-    } else if (take(parser, "?")) {
-        bool on = true;
-        while (parser->at < parser->end && *parser->at != ':' && *parser->at != ')') {
-            uint8_t flag = *parser->at++;
-            if (flag == '-')
-                on = false;
-            else if (flag == 'i')
-                parser->folds = on;
-            else if (flag == 's')
-                parser->dot_is_any = on;
-            else
-                parser->failed = true;
-        }
-        if (take(parser, ")"))
-            return; /* To the end of the group around it. */
-        parser->failed = parser->failed || !take(parser, ":");
-    }
-    take_alternatives(parser);
-    parser->failed = parser->failed || !take(parser, ")");
-    parser->folds = folds;
-    parser->dot_is_any = dot_is_any;
+    if (*at != '{')
+        return *at == '*' || *at == '+' || *at == '?';
+    size_t size = 1 + strspn(at + 1, DIGITS);
+    if (size > 1 && at[size] == ',')
+        size += 1 + strspn(at + size + 1, DIGITS);
+    return size > 1 && at[size] == '}' ? size + 1 : 0;
 }
 
-static void append_character(struct parser *parser, uint32_t character)
+/* Ends an item of that weight, with its repeat if it has one. */
+static void add_repeat(struct translation *in, size_t weight)
 {
-    int first = parser->pattern->range_count;
-    add_range(parser, character, character);
-    append_one_of(parser, first, false);
-}
-
-static void take_escape(struct parser *parser)
-{
-    int first = parser->pattern->range_count;
-    if (parser->at == parser->end) {
-        parser->failed = true;
-    } else if (add_class(parser, *parser->at)) {
-        parser->at++;
-        append_one_of(parser, first, false);
-    } else if (take(parser, "A")) {
-        append(parser, (struct step){.operation = AT_START});
-    } else if (take(parser, "z")) {
-        append(parser, (struct step){.operation = AT_END});
-    } else {
-        append_character(parser, take_escaped(parser));
+    size_t size = repeat_size(in->at), times = 1;
+    for (size_t i = 0, count = 0; i < size && times <= REPEAT_MAX; i++) {
+        count = isdigit((uint8_t)in->at[i]) ? count * 10 + (size_t)(in->at[i] - '0') : 0;
+        times = count > times ? count : times;
     }
-}
-
-static void take_atom(struct parser *parser)
-{
-    if (take(parser, "(")) {
-        take_group(parser);
-    } else if (take(parser, "[")) {
-        take_set(parser);
-    } else if (take(parser, "\\")) {
-        take_escape(parser);
-    } else if (take(parser, "^")) {
-        append(parser, (struct step){.operation = AT_START});
-    } else if (take(parser, "$")) {
-        append(parser, (struct step){.operation = AT_END});
-    } else if (take(parser, ".")) {
-        int first = parser->pattern->range_count;
-        if (!parser->dot_is_any)
-            add_range(parser, '\n', '\n');
-        append_one_of(parser, first, true);
-    } else if (strchr("*+?", *parser->at) != NULL) {
-        parser->failed = true; /* Nothing to repeat. */
-    } else {
-        append_character(parser, take_character(&parser->at, parser->end));
-    }
-}
-
-static int take_number(struct parser *parser)
-{
-    int number = -1;
-    while (parser->at < parser->end && *parser->at >= '0' && *parser->at <= '9' &&
-           number <= REPEAT_MAX)
-        number = (number < 0 ? 0 : number * 10) + *parser->at++ - '0';
-    return number;
-}
-
-/* "{2}", "{2,}", "{2,5}"; anything else in braces is text. max -1: without end. */
-static bool take_counts(struct parser *parser, int *ret_min, int *ret_max)
-{
-    const uint8_t *start = parser->at;
-    if (!take(parser, "{"))
-        return false;
-    *ret_min = take_number(parser);
-    *ret_max = *ret_min;
-    if (take(parser, ","))
-        *ret_max = take_number(parser);
-    if (*ret_min < 0 || !take(parser, "}")) {
-        parser->at = start;
-        return false;
-    }
-    if (*ret_min > REPEAT_MAX || *ret_max > REPEAT_MAX || (*ret_max >= 0 && *ret_max < *ret_min))
-        parser->failed = true;
-    return true;
-}
-
-static bool take_repetition(struct parser *parser, int *ret_min, int *ret_max)
-{
-    *ret_min = 0;
-    *ret_max = -1;
-    if (take(parser, "*"))
-        return true;
-    if (take(parser, "?")) {
-        *ret_max = 1;
-        return true;
-    }
-    if (take(parser, "+")) {
-        *ret_min = 1;
-        return true;
-    }
-    return take_counts(parser, ret_min, ret_max);
-}
-
-/* The piece from `start` to the end of the program, `min` to `max` times. */
-static void repeat(struct parser *parser, int start, int min, int max)
-{
-    struct pattern *pattern = parser->pattern;
-    int size = pattern->step_count - start;
-    struct step around = {.operation = SPLIT, .first = 1, .second = (int16_t)(size + 1)};
-    for (int i = 1; i < min; i++)
-        append_copy(parser, start, size);
-    if (min > 0 && max < 0)
-        append(parser, (struct step){.operation = SPLIT, .first = (int16_t)-size, .second = 1});
-    for (int i = min; min > 0 && i < max; i++) {
-        append(parser, around);
-        append_copy(parser, start, size);
-    }
-    if (min > 0)
+    in->weights[in->depth] += weight * times;
+    in->is_refused |= times > REPEAT_MAX || in->weights[in->depth] > WEIGHT_MAX;
+    if (size == 0)
         return;
-    if (max == 0) {
-        pattern->step_count = start;
-        return;
-    }
-    around.second = (int16_t)(size + (max < 0 ? 2 : 1));
-    insert(parser, start, around);
-    if (max < 0)
-        append(parser, (struct step){.operation = JUMP, .first = (int16_t)(-size - 1)});
-    for (int i = 1; i < max; i++)
-        append_copy(parser, start, size + 1);
+    copy(in, size);
+    (void)take(in, "?"); /* A lazy repeat matches the same whole texts. */
+    in->is_refused |= repeat_size(in->at) > 0;
 }
 
-static void take_sequence(struct parser *parser)
+/* Behind "(". No group captures, so names are dropped. */
+static void add_group(struct translation *in)
 {
-    while (!parser->failed && parser->at < parser->end && *parser->at != '|' &&
-           *parser->at != ')') {
-        int start = parser->pattern->step_count;
-        int min, max;
-        if (take(parser, "\\Q")) { /* Text as it is. */
-            while (parser->at < parser->end && !take(parser, "\\E"))
-                append_character(parser, take_character(&parser->at, parser->end));
-            continue;
+    text_add(&in->out, "(?");
+    if (take(in, "?P<") || take(in, "?<")) {
+        in->is_refused |= *in->at == '=' || *in->at == '!';
+        in->at += strcspn(in->at, ">");
+        in->is_refused |= !take(in, ">");
+    } else if (take(in, "?")) {
+        copy(in, strspn(in->at, "is-"));
+        if (take(in, ")")) {
+            text_add(&in->out, ")(?:)"); /* PCRE2 cannot repeat the flags themselves. */
+            add_repeat(in, 0);
+            return;
         }
-        take_atom(parser);
-        if (parser->failed || !take_repetition(parser, &min, &max))
-            continue;
-        repeat(parser, start, min, max);
-        (void)take(parser, "?"); /* As few as possible: the same to a match of the whole. */
-        if (take_repetition(parser, &min, &max))
-            parser->failed = true;
+        in->is_refused |= !take(in, ":");
+    }
+    text_add(&in->out, ":");
+    in->weights[++in->depth] = 0;
+    in->is_refused |= in->depth == DEPTH_MAX;
+}
+
+/* Something that matches one character. */
+static void add_single(struct translation *in)
+{
+    if (take(in, "["))
+        add_class(in);
+    else if (*in->at == '.')
+        copy(in, 1);
+    else if (!add_named_class(in, false))
+        add_character(in);
+}
+
+static void add_repeated_single(struct translation *in)
+{
+    const char *begin = in->at;
+    add_single(in);
+    /* For x+ the DFA keeps a state for each count, and for xx* only one. */
+    if (!in->is_refused && *in->at == '+') {
+        in->at = begin;
+        add_single(in);
+        size_t sign = in->out.size;
+        add_repeat(in, 1);
+        if (!in->out.failed)
+            in->out.bytes[sign] = '*';
+    } else {
+        add_repeat(in, 1);
     }
 }
 
-static void take_alternatives(struct parser *parser)
+static void add_item(struct translation *in)
 {
-    struct pattern *pattern = parser->pattern;
-    int last_jump = -1; /* Each names the one before until all know the end. */
-    if (++parser->depth > DEPTH_MAX)
-        parser->failed = true;
-    for (int start = pattern->step_count;; start = pattern->step_count) {
-        take_sequence(parser);
-        if (parser->failed || !take(parser, "|"))
-            break;
-        int size = pattern->step_count - start;
-        insert(parser, start, (struct step){SPLIT, .first = 1, .second = (int16_t)(size + 2)});
-        append(parser, (struct step){.operation = JUMP, .first = (int16_t)last_jump});
-        last_jump = pattern->step_count - 1;
+    if (take(in, "\\Q")) {
+        size_t count = 0;
+        for (; in->at < in->end && !take(in, "\\E"); count++)
+            add_literal(in);
+        if (count > 0) { /* A repeat takes the last character only. */
+            in->weights[in->depth] += count - 1;
+            add_repeat(in, 1);
+        }
+    } else if (take(in, "(")) {
+        add_group(in);
+    } else if (*in->at == ')' && in->depth > 0) {
+        copy(in, 1);
+        in->depth--;
+        add_repeat(in, in->weights[in->depth + 1]);
+    } else if (take(in, "^") || take(in, "\\A")) {
+        text_add(&in->out, "(?:\\A)");
+        add_repeat(in, 1);
+    } else if (take(in, "$") || take(in, "\\z")) {
+        text_add(&in->out, "(?:\\z)");
+        add_repeat(in, 1);
+    } else if (*in->at == '|') {
+        copy(in, 1);
+    } else if (repeat_size(in->at) == 1 || *in->at == ')') {
+        in->is_refused = true;
+    } else {
+        add_repeated_single(in);
     }
-    while (!parser->failed && last_jump >= 0) {
-        struct step *jump = &pattern->steps[last_jump];
-        int before = jump->first;
-        jump->first = (int16_t)(pattern->step_count - last_jump);
-        last_jump = before;
-    }
-    parser->depth--;
+}
+
+/* ---- compiling and matching ---- */
+
+static enum error compile(struct slice text, pcre2_code **ret_code)
+{
+    char why[REGEX_WHY_BYTES];
+    struct text source = {0};
+    utf8_add(&source, text);
+    struct translation in = {.at = source.size == 0 ? "" : source.bytes};
+    in.end = in.at + source.size;
+    text_add(&in.out, "(*LF)(?:");
+    while (!source.failed && !in.is_refused && in.at < in.end)
+        add_item(&in);
+    text_add(&in.out, ")\\z");
+    enum error error = ERROR_INVALID_REGULAR_EXPRESSION;
+    /* A possessive repeat scans the text without counting steps, and the DFA recurses for it. */
+    if (source.failed || in.out.failed)
+        error = ERROR_OUT_OF_MEMORY;
+    else if (!in.is_refused && in.depth == 0)
+        error = regex_compile(slice_from(in.out.bytes, in.out.size), PCRE2_NO_AUTO_POSSESS,
+                              ret_code, why);
+    text_done(&in.out);
+    text_done(&source);
+    return error;
 }
 
 enum error pattern_new(struct slice text, struct pattern **ret_pattern)
 {
+    if (text.size > TEXT_BYTES_MAX)
+        return ERROR_INVALID_REGULAR_EXPRESSION;
     struct pattern *pattern = memory_allocate(sizeof *pattern);
     if (pattern == NULL)
         return ERROR_OUT_OF_MEMORY;
-    struct parser parser = {.pattern = pattern, .at = text.data, .end = text.data + text.size};
-    take_alternatives(&parser);
-    append(&parser, (struct step){.operation = MATCHED});
-    if (parser.failed || parser.at != parser.end) {
-        memory_free(pattern);
-        return ERROR_INVALID_REGULAR_EXPRESSION;
+    pattern->limits = regex_limits_new(BACKTRACK_STEPS);
+    enum error error =
+        pattern->limits == NULL ? ERROR_OUT_OF_MEMORY : compile(text, &pattern->code);
+    if (error != ERROR_NONE) {
+        pattern_free(pattern);
+        return error;
     }
     *ret_pattern = pattern;
     return ERROR_NONE;
@@ -462,70 +284,38 @@ enum error pattern_new(struct slice text, struct pattern **ret_pattern)
 
 void pattern_free(struct pattern *pattern)
 {
+    if (pattern == NULL)
+        return;
+    pcre2_code_free(pattern->code);
+    pcre2_match_context_free(pattern->limits);
     memory_free(pattern);
 }
 
-/* ---- matching ---- */
-
-struct place {
-    bool at_start, at_end;
-};
-
-static void visit(struct pattern *pattern, int step, int *depth)
+/* Backtracking is quick for usual patterns, but gives up on harmless ones such as (\w+\.?)+-dlq.
+ * The DFA decides those. */
+static enum error match_utf8(struct pattern *pattern, struct slice text, bool *ret_matches)
 {
-    if (pattern->seen[step] == pattern->round)
-        return;
-    pattern->seen[step] = pattern->round;
-    pattern->stack[(*depth)++] = (int16_t)step;
+    size_t steps = BACKTRACK_STEPS + BACKTRACK_STEPS_PER_BYTE * text.size;
+    (void)pcre2_set_match_limit(pattern->limits, steps > UINT32_MAX ? UINT32_MAX : (uint32_t)steps);
+    enum error error = regex_match(pattern->code, pattern->limits, text, ret_matches);
+    if (error != ERROR_TOO_LARGE)
+        return error;
+    uint32_t states = DFA_STATES_MAX;
+    while (states > 8 && (size_t)states * states * (text.size + 1) > DFA_WORK_MAX)
+        states -= states / 8;
+    error = regex_match_dfa(pattern->code, states, text, ret_matches);
+    return error == ERROR_TOO_LARGE ? ERROR_INVALID_REGULAR_EXPRESSION : error;
 }
 
-/* Follows a thread to all characters it may wait for next, and to the end. */
-static int follow(struct pattern *pattern, int start, struct place place, int16_t *threads,
-                  int count)
+enum error pattern_match(struct pattern *pattern, struct slice text, bool *ret_matches)
 {
-    int depth = 0;
-    visit(pattern, start, &depth);
-    while (depth > 0) {
-        int at = pattern->stack[--depth];
-        const struct step *step = &pattern->steps[at];
-        bool passes = (step->operation == AT_START && place.at_start) ||
-                      (step->operation == AT_END && place.at_end);
-        if (step->operation == ONE_OF || step->operation == MATCHED)
-            threads[count++] = (int16_t)at;
-        if (step->operation == SPLIT || step->operation == JUMP)
-            visit(pattern, at + step->first, &depth);
-        if (step->operation == SPLIT)
-            visit(pattern, at + step->second, &depth);
-        if (passes)
-            visit(pattern, at + 1, &depth);
-    }
-    return count;
-}
-
-bool pattern_matches(struct pattern *pattern, struct slice text)
-{
-    const uint8_t *at = text.data, *end = text.data + text.size;
-    int16_t *now = pattern->threads[0], *next = pattern->threads[1];
-    pattern->round++;
-    int count = follow(pattern, 0, (struct place){true, at == end}, now, 0);
-    while (at < end && count > 0) {
-        uint32_t character = take_character(&at, end);
-        int next_count = 0;
-        pattern->round++;
-        for (int i = 0; i < count; i++) {
-            const struct step *step = &pattern->steps[now[i]];
-            if (step->operation == ONE_OF && fits(pattern, step, character))
-                next_count =
-                    follow(pattern, now[i] + 1, (struct place){false, at == end}, next, next_count);
-        }
-        int16_t *last = now;
-        now = next;
-        next = last;
-        count = next_count;
-    }
-    for (int i = 0; i < count; i++) {
-        if (pattern->steps[now[i]].operation == MATCHED)
-            return at == end;
-    }
-    return false;
+    if (text_is_utf8(text))
+        return match_utf8(pattern, text, ret_matches);
+    struct text valid = {0};
+    utf8_add(&valid, text);
+    enum error error = valid.failed
+                           ? ERROR_OUT_OF_MEMORY
+                           : match_utf8(pattern, slice_from(valid.bytes, valid.size), ret_matches);
+    text_done(&valid);
+    return error;
 }

@@ -30,6 +30,6 @@ secure_library = static_library('secure', files(
     'tls_settings.c',
     'tls_store.c',
 ),
-    include_directories: root_include, dependencies: [base_dep, catalog_dep, openssl, pcre2, threads])
+    include_directories: root_include, dependencies: [base_dep, catalog_dep, openssl, threads])
 secure_dep = declare_dependency(link_with: secure_library, include_directories: root_include,
     dependencies: [base_dep, catalog_dep, openssl, threads])

@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rules and their patterns. A replacement is kept in PCRE2's spelling. */
-#define PCRE2_CODE_UNIT_WIDTH 8
 #include "secure/principal_rules.h"
 
 #include "base/memory.h"
+#include "base/regex.h"
 #include "secure/java_pattern.h"
 
 #include <ctype.h>
-#include <pcre2.h>
 #include <stdio.h>
 #include <string.h>
 
-enum { GROUP_NAME_BYTES = 129, WHY_BYTES = 120 };
+enum { GROUP_NAME_BYTES = 129 };
 enum { MATCH_STEPS_MAX = 1000000 }; /* A subject that takes a pattern longer is refused. */
 
 /* How the case of a name is changed: PCRE2 does it letter by letter, and Java has exceptions. */
@@ -112,29 +111,17 @@ static bool translate(struct slice replacement, enum principal_naming naming, st
     return true;
 }
 
-/* INVALID_CONFIG: `ret_why` says why. */
-static enum error compile(struct slice pattern, pcre2_code **ret_code, char ret_why[WHY_BYTES])
-{
-    int code = 0;
-    PCRE2_SIZE at = 0;
-    *ret_code = pcre2_compile(pattern.data, pattern.size, PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C,
-                              &code, &at, NULL);
-    if (*ret_code != NULL)
-        return ERROR_NONE;
-    (void)pcre2_get_error_message(code, (PCRE2_UCHAR *)ret_why, WHY_BYTES);
-    return code == PCRE2_ERROR_HEAP_FAILED ? ERROR_OUT_OF_MEMORY : ERROR_INVALID_CONFIG;
-}
-
-static enum error compile_java(struct slice pattern, pcre2_code **ret_code, char ret_why[WHY_BYTES])
+static enum error compile_java(struct slice pattern, pcre2_code **ret_code,
+                               char ret_why[REGEX_WHY_BYTES])
 {
     struct text translated = {0};
     text_add(&translated, "(*ANY)"); /* For Java, too, not only LF ends a line. */
     const char *why = java_pattern_translate(pattern, &translated);
-    enum error error = translated.failed ? ERROR_OUT_OF_MEMORY : ERROR_INVALID_CONFIG;
+    enum error error = translated.failed ? ERROR_OUT_OF_MEMORY : ERROR_INVALID_REGULAR_EXPRESSION;
     if (why != NULL)
-        (void)snprintf(ret_why, WHY_BYTES, "%s", why);
+        (void)snprintf(ret_why, REGEX_WHY_BYTES, "%s", why);
     else if (!translated.failed)
-        error = compile(slice_from(translated.bytes, translated.size), ret_code, ret_why);
+        error = regex_compile(slice_from(translated.bytes, translated.size), 0, ret_code, ret_why);
     text_done(&translated);
     return error;
 }
@@ -148,12 +135,12 @@ static enum error parse_rule(const char **at, enum principal_naming naming, stru
     const char *end = pattern_end == NULL ? NULL : part_end(pattern_end + 1);
     if (end == NULL)
         return refuse(failure, pattern, "is not RULE:PATTERN/REPLACEMENT/, with L or U behind it");
-    char why[WHY_BYTES] = "";
+    char why[REGEX_WHY_BYTES] = "";
     struct slice source = slice_from(pattern, (size_t)(pattern_end - pattern));
     enum error error = naming == NAMING_KAFKA ? compile_java(source, &rule->pattern, why)
-                                              : compile(source, &rule->pattern, why);
+                                              : regex_compile(source, 0, &rule->pattern, why);
     if (error != ERROR_NONE)
-        return error == ERROR_INVALID_CONFIG ? refuse(failure, pattern, why) : error;
+        return error == ERROR_INVALID_REGULAR_EXPRESSION ? refuse(failure, pattern, why) : error;
     if (!translate(slice_from(pattern_end + 1, (size_t)(end - pattern_end - 1)), naming, rule))
         return refuse(failure, pattern, "a $ names no group; write \\$ for the sign itself");
     if (rule->replacement.failed)
@@ -207,16 +194,14 @@ enum error principal_rules_parse(const char *text, enum principal_naming naming,
     struct principal_rules *rules = memory_allocate(sizeof *rules);
     if (rules == NULL)
         return ERROR_OUT_OF_MEMORY;
-    char why[WHY_BYTES];
+    char why[REGEX_WHY_BYTES];
     rules->naming = naming;
-    rules->limits = pcre2_match_context_create(NULL);
-    enum error error = rules->limits == NULL
-                           ? ERROR_OUT_OF_MEMORY
-                           : compile(slice_of(cases[naming].pattern), &rules->everything, why);
-    if (error == ERROR_NONE) {
-        (void)pcre2_set_match_limit(rules->limits, MATCH_STEPS_MAX);
+    rules->limits = regex_limits_new(MATCH_STEPS_MAX);
+    enum error error = rules->limits == NULL ? ERROR_OUT_OF_MEMORY
+                                             : regex_compile(slice_of(cases[naming].pattern), 0,
+                                                             &rules->everything, why);
+    if (error == ERROR_NONE)
         error = parse_all(rules, text, failure);
-    }
     if (error != ERROR_NONE) {
         principal_rules_free(rules);
         return error;
@@ -243,18 +228,9 @@ void principal_rules_free(struct principal_rules *rules)
 static enum error matches(const struct principal_rules *rules, const struct rule *rule,
                           const char *subject, bool *ret_matches)
 {
-    pcre2_match_data *data = pcre2_match_data_create_from_pattern(rule->pattern, NULL);
-    if (data == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    int result = pcre2_match(rule->pattern, (PCRE2_SPTR)subject, strlen(subject), 0,
-                             PCRE2_ANCHORED | PCRE2_ENDANCHORED, data, rules->limits);
-    pcre2_match_data_free(data);
-    *ret_matches = result >= 0;
-    if (result == PCRE2_ERROR_NOMEMORY)
-        return ERROR_OUT_OF_MEMORY;
+    enum error error = regex_match(rule->pattern, rules->limits, slice_of(subject), ret_matches);
     /* Without a verdict the next rule must not be tried: it would give another name. */
-    bool is_decided = result >= 0 || result == PCRE2_ERROR_NOMATCH;
-    return is_decided || rules->naming == NAMING_EARLIER ? ERROR_NONE : ERROR_TOO_LARGE;
+    return error == ERROR_TOO_LARGE && rules->naming == NAMING_EARLIER ? ERROR_NONE : error;
 }
 
 static enum error replace(const struct principal_rules *rules, const pcre2_code *pattern,

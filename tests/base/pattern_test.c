@@ -2,6 +2,7 @@
 /* Patterns as RE2 reads them: what matches whole texts, what is refused, and none takes long. */
 #include "base/memory.h"
 #include "base/pattern.h"
+#include "sim/sweep.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,7 +15,9 @@ static void assert_match(const char *text, const char *subject, bool expected)
     struct pattern *pattern;
     if (pattern_new(slice_of(text), &pattern) != ERROR_NONE)
         fail_msg("'%s' is refused", text);
-    if (pattern_matches(pattern, slice_of(subject)) != expected)
+    bool matches;
+    assert_int_equal(pattern_match(pattern, slice_of(subject), &matches), ERROR_NONE);
+    if (matches != expected)
         fail_msg("'%s' %s '%s'", text, expected ? "does not match" : "matches", subject);
     pattern_free(pattern);
 }
@@ -53,6 +56,16 @@ static void patterns_match_whole_texts(void **state)
         {"a{x}", "a{x}", "a"},
         {"a+?b*?", "aab", "b"},
         {"x*y+|z", "xxy", "xxz"},
+        /* PCRE2 alone would read these differently. */
+        {"a$\n?", "a", "a\n"},
+        {"\\s", "\f", "\v"},
+        {"[\\S]\\S", "\v\v", "\v "},
+        {"\\v", "\v", "\n"},
+        {"a{,2}", "a{,2}", "aa"},
+        {"[\\w-.]+", "a-.", ","},
+        {"^*a", "a", "b"},
+        {"(?P<n>a)(?P<n>b)", "ab", "a"},
+        {"a.\xff", "a\xfe\xff", "a\xff"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_match(cases[i].pattern, cases[i].matches, true);
@@ -80,7 +93,16 @@ static void what_is_no_pattern_is_refused(void **state)
                                           "\\x1",
                                           "\\x{110000}",
                                           "(a{1000}){1000}",
-                                          "[a-\\"};
+                                          "[a-\\",
+                                          "(a)\\1",
+                                          "(?=a)a",
+                                          "(?<=a)b>",
+                                          "(?>a)",
+                                          "a++",
+                                          "(?R)",
+                                          "(*ACCEPT)",
+                                          "\\C",
+                                          "a)(b"};
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
         struct pattern *pattern;
         if (pattern_new(slice_of(refused[i]), &pattern) != ERROR_INVALID_REGULAR_EXPRESSION)
@@ -104,7 +126,8 @@ static void random_patterns_do_no_harm(void **state)
         random = random * 1103515245 + 12345;
         struct pattern *pattern;
         if (pattern_new(slice_from(text, size), &pattern) == ERROR_NONE) {
-            (void)pattern_matches(pattern, slice_of("abba12-"));
+            bool matches;
+            assert_int_equal(pattern_match(pattern, slice_of("abba12-"), &matches), ERROR_NONE);
             pattern_free(pattern);
         }
     }
@@ -116,6 +139,46 @@ static void no_pattern_takes_long(void **state)
     (void)state;
     assert_match("(a?){40}a{40}", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", true);
     assert_match("(a|a|a|a)*b", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", false);
+    assert_match("(.*){9}(.*){9}b", "abaa", false);
+    char name[250] = "";
+    memset(name, 'a', sizeof name - 1);
+    assert_match("(\\w+\\.?)+-dl[qx]", name, false);
+}
+
+static void the_longest_name_gets_a_verdict_or_a_refusal(void **state)
+{
+    (void)state;
+    static char name[INT16_MAX + 1];
+    struct pattern *pattern;
+    bool matches;
+    memset(name, 'a', sizeof name - 1);
+    assert_match("(a|b)*", name, true);
+    assert_match(".*b.*", name, false);
+    assert_match(".*a.*a.*[bc]", name, false);
+    assert_int_equal(pattern_new(slice_of("(.*){500}[bc]"), &pattern), ERROR_NONE);
+    assert_int_equal(pattern_match(pattern, slice_of(name), &matches),
+                     ERROR_INVALID_REGULAR_EXPRESSION);
+    pattern_free(pattern);
+}
+
+static enum error match_by_both_means(struct storage *storage, void *context)
+{
+    (void)storage;
+    (void)context;
+    struct pattern *pattern = NULL;
+    bool matches = false;
+    enum error error = pattern_new(slice_of("(a?){20}a{20}[b\xff]+"), &pattern);
+    if (error == ERROR_NONE)
+        error = pattern_match(pattern, slice_of("aaaaaaaaaaaaaaaaaaaa\xff"), &matches);
+    assert_true(error == ERROR_NONE ? matches : error == ERROR_OUT_OF_MEMORY);
+    pattern_free(pattern);
+    return error;
+}
+
+static void refused_memory_is_reported(void **state)
+{
+    (void)state;
+    assert_true(sweep_memory(&(struct sweep){.scenario = match_by_both_means}) > 10);
 }
 
 int main(void)
@@ -125,6 +188,8 @@ int main(void)
         cmocka_unit_test(what_is_no_pattern_is_refused),
         cmocka_unit_test(random_patterns_do_no_harm),
         cmocka_unit_test(no_pattern_takes_long),
+        cmocka_unit_test(the_longest_name_gets_a_verdict_or_a_refusal),
+        cmocka_unit_test(refused_memory_is_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

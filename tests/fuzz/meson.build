@@ -11,6 +11,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'frames_fuzz': fs_dep,
         'line_parser_fuzz': fs_dep,
         'node_request_fuzz': [handle_fixture_dep, cmocka],
+        'pattern_fuzz': base_dep,
         'peer_door_fuzz': [handle_dep, peer_dep],
         'peer_stream_fuzz': peer_dep,
         'index_fuzz': log_fixture_dep,

@@ -11,7 +11,7 @@ struct listing {
     struct request *request;
     struct pattern *pattern; /* NULL: every name. */
     uint32_t room;           /* In the list of the answer. */
-    bool failed;             /* No memory. */
+    enum error error;
 };
 
 static bool is_state(struct slice name)
@@ -48,8 +48,7 @@ static bool is_wanted(const struct listing *listing, const struct transaction_vi
     return access_sees(listing->request, ACL_TRANSACTIONAL_ID, view->transactional_id) &&
            has_state(body, transaction_state_name(view->state)) &&
            has_producer(body, view->producer_id) &&
-           (body->duration_filter < 0 || now_ms - view->started_ms > body->duration_filter) &&
-           (listing->pattern == NULL || pattern_matches(listing->pattern, view->transactional_id));
+           (body->duration_filter < 0 || now_ms - view->started_ms > body->duration_filter);
 }
 
 static void count(void *context, const struct transaction_view *view)
@@ -63,10 +62,16 @@ static void add(void *context, const struct transaction_view *view)
 {
     struct listing *listing = context;
     struct list_transactions_response *response = listing->request->response;
-    if (listing->failed || !is_wanted(listing, view))
+    if (listing->error != ERROR_NONE || !is_wanted(listing, view))
+        return;
+    bool matches = true;
+    if (listing->pattern != NULL)
+        listing->error = pattern_match(listing->pattern, view->transactional_id, &matches);
+    if (listing->error != ERROR_NONE || !matches)
         return;
     struct slice id = arena_copy(&listing->request->arena, view->transactional_id);
-    listing->failed = id.data == NULL;
+    if (id.data == NULL)
+        listing->error = ERROR_OUT_OF_MEMORY;
     response->transaction_states[response->transaction_states_count++] =
         (struct list_transactions_response_transaction_state){
             .transactional_id = id,
@@ -75,8 +80,7 @@ static void add(void *context, const struct transaction_view *view)
         };
 }
 
-/* False without memory. */
-static bool list(struct listing *listing)
+static enum error list(struct listing *listing)
 {
     struct request *request = listing->request;
     const struct list_transactions_request *body = request->body;
@@ -88,14 +92,16 @@ static bool list(struct listing *listing)
     response->transaction_states =
         arena_allocate_array(&request->arena, listing->room, sizeof *response->transaction_states);
     if (response->unknown_state_filters == NULL || response->transaction_states == NULL)
-        return false;
+        return ERROR_OUT_OF_MEMORY;
     for (uint32_t i = 0; i < body->state_filters_count; i++) {
         if (!is_state(body->state_filters[i]))
             response->unknown_state_filters[response->unknown_state_filters_count++] =
                 body->state_filters[i];
     }
     transaction_each(coordinator, add, listing);
-    return !listing->failed;
+    if (listing->error != ERROR_NONE)
+        response->transaction_states_count = 0;
+    return listing->error;
 }
 
 void handle_list_transactions(struct request *request)
@@ -108,14 +114,13 @@ void handle_list_transactions(struct request *request)
         error = ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* It would not be complete. */
     else if (response != NULL && body->transactional_id_pattern.size > 0)
         error = pattern_new(body->transactional_id_pattern, &listing.pattern);
-    bool answered = response != NULL && error != ERROR_OUT_OF_MEMORY;
-    if (answered) {
-        response->error_code = error_to_kafka(error);
+    if (response != NULL) {
         response->unknown_state_filters = WIRE_EMPTY;
         response->transaction_states = WIRE_EMPTY;
+        if (error == ERROR_NONE)
+            error = list(&listing);
+        response->error_code = error_to_kafka(error);
     }
-    if (answered && error == ERROR_NONE)
-        answered = list(&listing);
     pattern_free(listing.pattern);
-    request_end(request, answered);
+    request_end(request, response != NULL && error != ERROR_OUT_OF_MEMORY);
 }
