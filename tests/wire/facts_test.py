@@ -141,6 +141,13 @@ class Facts(unittest.TestCase):
             self.assertEqual(one.request.versions, versions, name)
             self.assertEqual(one.response.versions, versions, name)
 
+    def test_the_compatibility_page_names_every_api_of_a_broker(self) -> None:
+        with open(os.path.join(ROOT, 'broker', 'handle', 'topicfs-kafka.7.md'), encoding='utf-8') as page:
+            listed = re.findall(r'^\| (\d+) \| (\w+) \|', page.read(), re.MULTILINE)
+        offered = [(str(key), name) for key, (name, versions) in released_versions().items()
+                   if not is_empty(versions) and 'broker' in load_fact(name + 'Request')['listeners']]
+        self.assertCountEqual(listed, offered)
+
     def test_every_message_has_the_fields_of_the_facts(self):
         compared = 0
         for one in load_schemas():
