@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Every command of the README's five minutes works, in its order, and shows what the README says it shows.
+# Every command of the README's five minutes, and of the walks through a cluster and a secure node, works in its order
+# and shows what its page says.
 limit_seconds=180
 . "$(dirname "$0")/../harness.sh"
 
@@ -9,9 +10,12 @@ needs unshare ip kcat
 unshare --mount --net true 2> /dev/null || skip_all "$TEST_NAME: no namespaces here"
 [ -x "$TOPICFS" ] || { fail "no node to start: $TOPICFS is not built"; finish; }
 
-# The lines of the README's sh blocks: each a command of its own.
-awk '/^```sh$/ { inside = 1; next } /^```$/ { inside = 0 } inside' "$source_root/README.md" > "$TEST_DIR/tour"
-check 'the README has a tour' [ "$(wc -l < "$TEST_DIR/tour")" -ge 15 ]
+# The lines of the pages' sh blocks: each a command of its own.
+for page in README.md examples/cluster.md examples/secure.md; do
+    awk '/^```sh$/ { inside = 1; next } /^```$/ { inside = 0 } inside' "$source_root/$page" > "$TEST_DIR/commands"
+    check "$page has commands" [ "$(wc -l < "$TEST_DIR/commands")" -ge 5 ]
+    cat "$TEST_DIR/commands" >> "$TEST_DIR/tour"
+done
 
 # A machine of its own as the quick start leaves it: a node at /mnt/kafka and port 9092. Each command's output and
 # status go to files of their own; all run in one shell, which a failing command ends.
