@@ -1,0 +1,46 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The links between the pages resolve, the map names every module, and topicfs-kafka(7) lists what a node advertises.
+# shellcheck source=../harness.sh
+. "$(dirname "$0")/../harness.sh"
+
+links=$source_root/tests/readme/links.py
+check 'every link leads to a file and a heading' python3 -B "$links" "$source_root"
+mkdir "$TEST_DIR/pages"
+printf '%s\n' '# Two words' '[a](#two-words) [b](page.md#gone) [c](gone.md)' > "$TEST_DIR/pages/page.md"
+check_equal 'a broken link is found' $'page.md: page.md#gone: no such heading\npage.md: gone.md: no such file' \
+    "$(python3 -B "$links" "$TEST_DIR/pages")"
+
+sed -n '/^## The map$/,/^## /p' "$source_root/README.md" > "$TEST_DIR/map"
+unnamed=
+for build in "$source_root"/broker/*/meson.build; do
+    module=broker/$(basename "$(dirname "$build")")
+    grep -qw "$module" "$TEST_DIR/map" || unnamed+="$module "
+done
+check_equal 'the map names every module' '' "$unnamed"
+
+check 'topicfs-kafka(7) is what the handler table gives' python3 -B "$source_root/broker/handle/compatibility_page.py" --check
+
+# The generator reads source text, so a running node confirms its result.
+cat > "$TEST_DIR/advertised.py" <<'PYTHON'
+import sys
+
+import kafka
+
+with kafka.Connection(int(sys.argv[1])) as connection:
+    answer = connection.ask(18, 0, b"")
+    assert answer.int16() == 0
+    for _ in range(answer.int32()):
+        key, first, last = answer.int16(), answer.int16(), answer.int16()
+        print(key, first if first == last else f"{first}-{last}")
+PYTHON
+# Prints the key and the versions of each API. Produce is advertised from version 0, as the page says.
+listed_apis() {
+    sed -n '/^# APIS$/,/^# /s/^| \([0-9]*\) | [A-Za-z]* | \([0-9-]*\) |$/\1 \2/p' "$source_root/broker/handle/topicfs-kafka.7.md" |
+        sed 's/^0 3-/0 0-/'
+}
+mount=no
+start_node
+check_equal 'a node advertises the same APIs and versions' "$(listed_apis)" \
+    "$(PYTHONPATH=$source_root/tests/hostile python3 -B "$TEST_DIR/advertised.py" "$PORT")"
+finish
