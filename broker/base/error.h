@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every way an operation can end, in one list; the Kafka code and the errno of a row are used only
- * at the two doors (broker/handle and fs), never below them.
+/* Every way an operation can end, in one list; functions return `enum error`. Rule 3 of
+ * base/README.md says where the Kafka code and the errno of a row are used.
  *
  * Kafka codes: org.apache.kafka.common.protocol.Errors. errno: what the shell prints for it. */
 #ifndef BROKER_BASE_ERROR_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Commands about topics and partitions, checked against the image at their log position
- * (Kafka's ReplicationControlManager; replication.md invariants 1, 11, 20). */
+ * (Kafka's ReplicationControlManager; replicate/invariants.md 1, 11, 20). */
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "catalog/election.h"

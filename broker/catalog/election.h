@@ -6,7 +6,7 @@
  *   in-sync --fenced, gone, left behind; |ISR| enough--> neither, until it has caught up
  *
  * What Kafka's PartitionChangeBuilder, PartitionReassignmentReplicas and
- * PartitionReassignmentRevert do (KIP-455, 704, 841, 903, 966); replication.md invariants 1, 6,
+ * PartitionReassignmentRevert do (KIP-455, 704, 841, 903, 966); replicate/invariants.md 1, 6,
  * 11-15, 17. Beyond Kafka: a draining node leads only where nobody else can, a node that shuts down
  * stays in sync (and leads) where nobody can follow it, and old replicas of a reassignment stay
  * until the whole target is in sync. */

@@ -335,7 +335,7 @@ enum error group_shard_check(struct group_coordinator *coordinator, struct slice
         coordinator->options.offsets_partition_count(coordinator->options.context, true);
     if (count == 0 || !shards_reserve(coordinator))
         return ERROR_COORDINATOR_NOT_AVAILABLE;
-    /* Another may coordinate the group by now, and know more of it (replication.md 16). */
+    /* Another may coordinate the group by now, and know more of it (invariant 16). */
     if (!partition_table_is_leased(coordinator->options.partitions))
         return ERROR_NOT_COORDINATOR;
     if (rule_has_changed(coordinator))

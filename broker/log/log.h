@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One partition's records on disk, in Apache Kafka's own format (protocol facts (c)): a directory
+/* One partition's records on disk, in Apache Kafka's own format (see log/README.md): a directory
  * `<topic>-<partition>` of segments, indexes, producer snapshots, leader epochs and
  * partition.metadata.
  *
@@ -267,7 +267,7 @@ struct log_aborted {
 enum error log_aborted_between(struct log *log, int64_t offset, int64_t end, struct arena *arena,
                                struct log_aborted **ret_aborted, uint32_t *ret_count);
 
-/* Whether the end of a producer's transaction may be appended: row 23 of protocol facts (d). From
+/* Whether the end of a producer's transaction may be appended: check 23 of Produce. From
  * transaction version 2 on a coordinator raises the epoch before it writes a marker, so that one of
  * the epoch in which a transaction is open belongs to an older one; where none is open it is a
  * repetition, and fine. INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED. */
@@ -338,7 +338,7 @@ int64_t log_largest_timestamp(struct log *log);
 int32_t log_epoch_at(const struct log *log, int64_t offset);
 int32_t log_epoch_latest(const struct log *log); /* -1 when none. */
 /* Written before the first append of that epoch, and on stable storage with the first sync of the
- * log, before what was appended counts (replication.md 8): many leaders may begin at once. */
+ * log, before what was appended counts (replicate/invariants.md 8): many leaders begin at once. */
 enum error log_epoch_assign(struct log *log, int32_t epoch, int64_t start_offset);
 void log_epoch_end(const struct log *log, int32_t epoch, int32_t *ret_epoch,
                    int64_t *ret_end_offset);
@@ -357,7 +357,7 @@ struct log_duplicate {
     int64_t timestamp;
 };
 
-/* Checks 18 to 22 of protocol facts (d). Batches without producer id: APPEND. */
+/* Checks 18 to 22 of handle/produce_checks.md. Batches without producer id: APPEND. */
 enum log_producer_verdict log_producer_check(struct log *log, const struct batch_header *header,
                                              struct log_duplicate *ret_duplicate,
                                              enum error *ret_error);

@@ -309,7 +309,7 @@ enum log_producer_verdict producer_state_check(const struct producer_state *stat
         return LOG_PRODUCER_APPEND;
     const struct producer *producer = producer_state_find(state, header->producer_id);
     if (producer == NULL)
-        return LOG_PRODUCER_APPEND; /* Row 21: unknown producers may begin anywhere. */
+        return LOG_PRODUCER_APPEND; /* Check 21: unknown producers may begin anywhere. */
     enum error error;
     if (batch_is_control(header)) {
         error = marker_check(state, header);

@@ -62,7 +62,7 @@ void producer_state_done(struct producer_state *state);
 /* Forgets all producers. */
 void producer_state_clear(struct producer_state *state);
 
-/* Rows 18 to 23 of protocol facts (d); changes nothing. A marker is checked by the rules of the
+/* Checks 18 to 23 of Produce; changes nothing. A marker is checked by the rules of the
  * first transaction version: producer_state_check_marker knows the others. Without a sequence in
  * the header the epoch alone is checked: a coordinator's own batches (Kafka:
  * AppendOrigin.COORDINATOR). */
@@ -71,7 +71,7 @@ enum log_producer_verdict producer_state_check(const struct producer_state *stat
                                                struct log_duplicate *ret_duplicate,
                                                enum error *ret_error);
 
-/* Row 23. From version 2 on a coordinator raises the epoch before it writes a marker, so that one
+/* Check 23. From version 2 on a coordinator raises the epoch before it writes a marker, so that one
  * of the epoch in which a transaction is open belongs to an older one. Without an open transaction
  * it is a repetition, and fine. INVALID_PRODUCER_EPOCH, TRANSACTION_COORDINATOR_FENCED. */
 enum error producer_state_check_marker(const struct producer_state *state, int64_t producer_id,

@@ -34,7 +34,7 @@ static void request_drop(struct exchange *exchange)
 }
 
 /* Kafka answers an ApiVersions it cannot read in version 0, with the one row a client needs to try
- * again (RequestContext.isUnsupportedApiVersionsRequest; facts.md a.1 rule 5). */
+ * again (RequestContext.isUnsupportedApiVersionsRequest). */
 static enum error answer_unsupported(struct exchange *exchange, const struct frame_request *head)
 {
     struct api_versions_response_api_version row = {

@@ -6,7 +6,7 @@
  *                                       '---- answers, in the order of requests <-----'
  *
  * Requests of one connection are started in the order they came and answered in that order
- * (protocol facts a.1 rule 3). Each loop has a thread of its own; handlers run inside the monitor,
+ * (as with Apache Kafka). Each loop has a thread of its own; handlers run inside the monitor,
  * decoding, request checks, encoding and all socket calls outside it. */
 #ifndef BROKER_NET_LISTENER_H
 #define BROKER_NET_LISTENER_H

@@ -10,7 +10,7 @@
  * work that blocks. Meanwhile appends wait, and calls that need the log answer PENDING:
  * partition_await.
  *
- * Numbered beliefs (replication.md has the cluster's): 1. log start <= high watermark <= log
+ * Numbered beliefs (see also replicate/invariants.md): 1. log start <= high watermark <= log
  * end. 2. The high watermark never goes back while this node leads one epoch. 3. With durability
  * `fsync` a replica's vote is its synced offset, with `replicated` its end offset. 4. acks=all
  * is answered only when the batch is below the high watermark. 5. The high watermark is at most the
@@ -526,7 +526,7 @@ enum error partition_table_assign(struct partition_table *table, const char *top
                                   const struct partition_assignment *assignment,
                                   struct partition **ret_partition, struct failure *failure);
 
-/* This node's lease (replication.md 16): without it no high watermark moves, appends and clients'
+/* This node's lease (invariant 16): without it no high watermark moves, appends and clients'
  * reads answer NOT_LEADER_OR_FOLLOWER; those that wait go on waiting. Held from the start. */
 void partition_table_lease(struct partition_table *table, bool held);
 

@@ -94,7 +94,7 @@ static enum error produce_header_check(const struct batch_header *header,
     return ERROR_NONE;
 }
 
-/* Year 292 million and below -1 are refused whatever the limits (reliability, input 42). */
+/* Year 292 million and below -1 are refused whatever the limits. */
 static bool timestamp_in_range(int64_t timestamp, const struct batch_limits *limits)
 {
     if (timestamp == TIMESTAMP_NONE)

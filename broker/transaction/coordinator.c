@@ -177,7 +177,7 @@ enum error transaction_coordinator_check(struct transaction_coordinator *coordin
     uint32_t count = coordinator->options.partition_count(coordinator->options.context, true);
     if (count == 0 || !shards_reserve(coordinator))
         return ERROR_COORDINATOR_NOT_AVAILABLE;
-    /* Another may coordinate the id by now, and know more of it (replication.md 16). */
+    /* Another may coordinate the id by now, and know more of it (invariant 16). */
     if (!partition_table_is_leased(coordinator->options.partitions))
         return ERROR_NOT_COORDINATOR;
     int32_t partition = state_log_partition_of(transactional_id, count);

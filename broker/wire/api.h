@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The table of the APIs this build can decode and encode, for dispatch without a switch.
  *
- * Whether an API is advertised is the daemon's decision (it has a handler or it has not), and the
+ * An API is advertised when the table in handle/request.c has a row for clients, and the
  * advertised minimum of Produce is 0 although versions below 3 are refused (KAFKA-18659). */
 #ifndef BROKER_WIRE_API_H
 #define BROKER_WIRE_API_H

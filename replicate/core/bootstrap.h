@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How a node without a cluster gets into one (replication.md 3): it asks every address it was
+/* How a node without a cluster gets into one (replicate/README.md): it asks every address it was
  * given.
  *
  *   ask all --one is in a cluster--> that knows this node as a founder? --yes--> agreed

@@ -5,7 +5,7 @@
  *   no file --first start--> a uuid --founders agree, or taken in by a cluster--> agreed, for good
  *
  * A directory that lost the file has another uuid at its next start: it is another node, and joins
- * as one. So a wiped founder never founds again (replication.md 3). */
+ * as one. So a wiped founder never founds again (replicate/README.md). */
 #ifndef REPLICATE_CORE_FOUNDING_H
 #define REPLICATE_CORE_FOUNDING_H
 

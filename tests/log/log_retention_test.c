@@ -87,7 +87,7 @@ static void records_without_timestamps_age_from_the_last_append(void **state)
     fixture_done(&fixture);
 }
 
-/* A clock that says 1970, or any time before the records, deletes none (reliability.md 100). */
+/* A clock that says 1970, or any time before the records, deletes none. */
 static void a_clock_in_the_past_deletes_nothing(void **state)
 {
     (void)state;

@@ -10,7 +10,7 @@ cd "$MOUNT/orders" || exit 1
 append_line 0 kept
 all_cores() { ls -A "$MOUNT" "$MOUNT/orders" | grep -c '^core'; }
 
-# Swap and core dumps (reliability.md 97).
+# Swap and core dumps.
 check_error 'swap on a partition is refused' swapon swapon 0
 check_equal 'nor is it in use' 0 "$(grep -c "$MOUNT" /proc/swaps)"
 dies_in() {

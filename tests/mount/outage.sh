@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A node hangs, then dies: who waits is told or can be killed, another node's mount beside it is as well as before, and
-# no way around the mount shows what it hides (reliability.md 91, 92, 95).
+# no way around the mount shows what it hides.
 . "$(dirname "$0")/../harness.sh"
 needs python3
 

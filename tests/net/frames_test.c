@@ -98,7 +98,7 @@ static void bytes_behind_a_body_are_ignored(void **state)
     (void)close(client);
 }
 
-/* Facts a.1 rule 5: ApiVersions of an unknown version is answered in version 0 with one row, its
+/* ApiVersions of an unknown version is answered in version 0 with one row, its
  * body not looked at, and the connection goes on. */
 static void unknown_api_versions_version_gets_the_version_0_answer(void **state)
 {

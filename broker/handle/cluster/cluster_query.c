@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ClusterQuery: what a node knows of its cluster, asked by those that look for one
- * (replication.md 3). Before there is a catalog to ask the daemon answers. */
+ * (replicate/README.md). Before there is a catalog to ask the daemon answers. */
 #include "handle/handlers.h"
 #include "handle/nodes/membership.h"
 #include "wire/api_cluster_query.h"

@@ -41,7 +41,7 @@ static void enrolled(struct enrolment *asked)
     for (uint32_t i = 0; i < asked->partition_count; i++) {
         struct enrolled_batch *batch = enrolment->batches[i];
         batch->error = answer_for(request, asked->errors[i]);
-        /* Row 21 of protocol facts (d): a producer that is new here begins with its first record,
+        /* Check 21 of Produce: a producer that is new here begins with its first record,
          * or something before this batch was lost. */
         if (batch->error == ERROR_NONE && request->version >= IMPLICIT_SINCE &&
             batch->guard.is_new && batch->header->base_sequence != 0)

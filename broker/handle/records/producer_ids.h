@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Ids for idempotent producers: taken from blocks that the quorum hands to this node, so that no
- * two nodes ever give out the same (replication.md invariant 19). Inside the monitor. */
+ * two nodes ever give out the same (replicate/invariants.md 19). Inside the monitor. */
 #ifndef BROKER_HANDLE_PRODUCER_IDS_H
 #define BROKER_HANDLE_PRODUCER_IDS_H
 
