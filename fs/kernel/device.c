@@ -30,7 +30,8 @@ struct device_mark device_mark_of(struct slice request)
                                 .request = header.unique & ~REQUEST_AGAIN,
                                 .answer_to = header.unique,
                                 .is_again = (header.unique & REQUEST_AGAIN) != 0,
-                                .node = header.nodeid};
+                                .node = header.nodeid,
+                                .thread = (pid_t)header.pid};
     if (header.opcode == FUSE_POLL && size >= sizeof poll) {
         memcpy(&poll, body, sizeof poll);
         mark.waits_for_poll = (poll.flags & FUSE_POLL_SCHEDULE_NOTIFY) != 0;
@@ -47,6 +48,17 @@ struct device_mark device_mark_of(struct slice request)
 bool device_mark_is_first(const struct device_mark *mark)
 {
     return mark->opcode == FUSE_INIT;
+}
+
+bool device_mark_has_answer(const struct device_mark *mark)
+{
+    return mark->opcode != FUSE_FORGET && mark->opcode != FUSE_BATCH_FORGET &&
+           mark->opcode != FUSE_INTERRUPT;
+}
+
+bool device_mark_only_reads(const struct device_mark *mark)
+{
+    return mark->opcode == FUSE_READ || mark->opcode == FUSE_POLL;
 }
 
 bool device_mark_wants_root(const struct device_mark *mark)

@@ -20,6 +20,7 @@ struct device_mark {
     uint64_t answer_to; /* What its answer names. */
     bool is_again;      /* It was asked of another program before. */
     uint64_t node;      /* Whom it is about. */
+    pid_t thread;       /* The caller; 0: it is outside this pid namespace. */
     bool waits_for_poll;
     uint64_t poll_file, poll_handle; /* See device_wake_poll. */
     uint64_t interrupts; /* The answer_to of the request that a signal came for; else 0. */
@@ -29,6 +30,12 @@ struct device_mark device_mark_of(struct slice request);
 
 /* The first request of a connection, by which libfuse gets to know the kernel. */
 bool device_mark_is_first(const struct device_mark *mark);
+
+/* False for the notices that the kernel sends without waiting for an answer. */
+bool device_mark_has_answer(const struct device_mark *mark);
+
+/* Whether it reads or polls a file, so that asking twice changes nothing. */
+bool device_mark_only_reads(const struct device_mark *mark);
 
 /* Whether the kernel that asked this first request can ask others again. */
 bool device_can_ask_again(struct slice first_request);

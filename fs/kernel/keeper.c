@@ -6,6 +6,7 @@
 #include "fs/kernel/device.h"
 #include "fs/kernel/mount_point.h"
 #include "fs/process/parcel.h"
+#include "fs/process/writer.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,8 +27,9 @@ enum {
     ANSWER_WAIT_SECONDS = 2,
     LAST_ANSWERS_MS = 20,
     LAST_ANSWERS_MAX = 10000,
-    WAITING_MAX = 1024,          /* Requests that were read and wait for the next node, */
-    ASKED_BYTES_MAX = 256 << 20, /* and how much they may be. */
+    WAITING_FIRST = 64,
+    SIGNALS_LOOK_MS = 200,
+    ASKED_BYTES_MAX = 256 << 20, /* Of the requests that are stored for the next node. */
 };
 
 struct question {
@@ -129,43 +131,120 @@ static bool is_same(const struct kept_mount *a, const struct kept_mount *b)
            a->data_inode == b->data_inode;
 }
 
-/* Requests that were read here: their callers can still be stopped. */
-struct waiting {
-    int error; /* What those that are read now hear when no node comes. */
-    size_t count;
-    struct {
-        uint64_t answer_to;
-        int error;
-        off_t place; /* In keeper->asked; -1: the kernel asks again. */
-    } each[WAITING_MAX];
+/* A request that was read here and waits for the next node. */
+struct held {
+    struct device_mark mark;
+    int error;         /* Its answer if no node comes. */
+    off_t place;       /* In keeper->asked; -1: the kernel asks again. */
+    bool is_signalled; /* The kernel reports only the first signal: later ones are polled for. */
 };
 
-/* A request that goes to the next node as it was read: its size, then its bytes. -1: no room. */
-static off_t request_store(struct keeper *keeper, const uint8_t *request, uint32_t size)
+/* Each entry stands for a thread that waits or a file that was closed, which bounds the count. */
+struct waiting {
+    int error; /* For the requests that are read from now on. */
+    struct held *each;
+    size_t count, capacity;
+    int64_t look_ms; /* When the signalled callers are looked at next; INT64_MAX: there are none. */
+};
+
+static int64_t now_ms(void)
 {
+    struct timespec now;
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* Appends a request for the next node: its size, then its bytes. -1: no room, and nothing stays. */
+static off_t request_store(struct keeper *keeper, struct slice request)
+{
+    uint32_t size = (uint32_t)request.size;
     if (keeper->asked < 0)
         keeper->asked = memfd_create("topicfs-asked", MFD_CLOEXEC);
     off_t place = keeper->asked < 0 ? -1 : lseek(keeper->asked, 0, SEEK_END);
-    if (place < 0 || place > ASKED_BYTES_MAX ||
-        write(keeper->asked, &size, sizeof size) != (ssize_t)sizeof size ||
-        write(keeper->asked, request, size) != (ssize_t)size)
+    if (place < 0 || place > ASKED_BYTES_MAX)
         return -1;
-    return place;
+    if (write(keeper->asked, &size, sizeof size) == (ssize_t)sizeof size &&
+        write(keeper->asked, request.data, size) == (ssize_t)size)
+        return place;
+    (void)!ftruncate(keeper->asked, place);
+    return -1;
 }
 
-/* Its caller was stopped before anybody has begun with it. */
-static void waiting_stop(struct waiting *waiting, const struct keeper *keeper, uint64_t answer_to)
+static bool waiting_reserve(struct waiting *waiting)
+{
+    if (waiting->count < waiting->capacity)
+        return true;
+    size_t capacity = waiting->capacity == 0 ? WAITING_FIRST : 2 * waiting->capacity;
+    struct held *each = memory_resize(waiting->each, capacity * sizeof *each);
+    if (each == NULL)
+        return false;
+    waiting->each = each;
+    waiting->capacity = capacity;
+    return true;
+}
+
+/* False: there is no room, and the request is not stored. */
+static bool waiting_add(struct waiting *waiting, struct keeper *keeper,
+                        const struct device_mark *mark, struct slice request)
+{
+    struct held held = {.mark = *mark, .error = waiting->error, .place = -1};
+    if (!waiting_reserve(waiting))
+        return false;
+    if (!keeper->asks_again) {
+        held.place = request_store(keeper, request);
+        if (held.place < 0)
+            return false;
+    }
+    waiting->each[waiting->count++] = held;
+    return true;
+}
+
+/* The rule of a running node. But the last node may have carried out a request that is asked
+ * again, and a caller that survives its signal would retry it. */
+static bool caller_is_stopped(const struct device_mark *mark)
+{
+    return mark->is_again && !device_mark_only_reads(mark) ? writer_is_ending(mark->thread)
+                                                           : writer_is_stopped(mark->thread);
+}
+
+/* Answers the request with EINTR if its caller is being stopped. No node gets it then. */
+static bool waiting_stop(struct waiting *waiting, const struct keeper *keeper, struct held *held)
 {
     static const uint32_t nothing = 0;
+    if (!caller_is_stopped(&held->mark)) {
+        if (waiting->look_ms == INT64_MAX)
+            waiting->look_ms = now_ms() + SIGNALS_LOOK_MS;
+        return false;
+    }
+    if (held->place >= 0)
+        (void)!pwrite(keeper->asked, &nothing, sizeof nothing,
+                      held->place + (off_t)sizeof(uint32_t) + DEVICE_OPCODE_PLACE);
+    device_answer_error(keeper->device, held->mark.answer_to, EINTR);
+    *held = waiting->each[--waiting->count];
+    return true;
+}
+
+static void waiting_interrupt(struct waiting *waiting, struct keeper *keeper, uint64_t answer_to,
+                              struct slice interrupt)
+{
     for (size_t i = 0; i < waiting->count; i++) {
-        if (waiting->each[i].answer_to != answer_to)
+        struct held *held = &waiting->each[i];
+        if (held->mark.answer_to != answer_to)
             continue;
-        if (waiting->each[i].place >= 0)
-            (void)!pwrite(keeper->asked, &nothing, sizeof nothing,
-                          waiting->each[i].place + (off_t)sizeof(uint32_t) + DEVICE_OPCODE_PLACE);
-        waiting->each[i] = waiting->each[--waiting->count];
-        device_answer_error(keeper->device, answer_to, EINTR);
+        held->is_signalled = true;
+        /* The next node must know of the signal. A kernel that asks again reports it again. */
+        if (!waiting_stop(waiting, keeper, held) && !keeper->asks_again)
+            (void)request_store(keeper, interrupt);
         return;
+    }
+}
+
+static void waiting_look(struct waiting *waiting, const struct keeper *keeper)
+{
+    waiting->look_ms = INT64_MAX;
+    for (size_t i = waiting->count; i-- > 0;) {
+        if (waiting->each[i].is_signalled)
+            (void)waiting_stop(waiting, keeper, &waiting->each[i]);
     }
 }
 
@@ -175,7 +254,7 @@ static void waiting_end(const struct waiting *waiting, int device, uint8_t *buff
 {
     struct pollfd asked = {.fd = device, .events = POLLIN};
     for (size_t i = 0; i < waiting->count; i++)
-        device_answer_error(device, waiting->each[i].answer_to, waiting->each[i].error);
+        device_answer_error(device, waiting->each[i].mark.answer_to, waiting->each[i].error);
     for (int i = 0; i < LAST_ANSWERS_MAX && poll(&asked, 1, LAST_ANSWERS_MS) == 1; i++) {
         ssize_t got = read(device, buffer, DEVICE_REQUEST_BYTES_MAX);
         if (got <= 0)
@@ -220,29 +299,22 @@ static bool question_answer(struct keeper *keeper, const struct waiting *waiting
 static void request_read(struct keeper *keeper, uint8_t *buffer, struct waiting *waiting)
 {
     ssize_t got = read(keeper->device, buffer, DEVICE_REQUEST_BYTES_MAX);
-    struct device_mark mark = device_mark_of(slice_from(buffer, got < 0 ? 0 : (size_t)got));
+    struct slice request = slice_from(buffer, got < 0 ? 0 : (size_t)got);
+    struct device_mark mark = device_mark_of(request);
+    if (mark.opcode == 0)
+        return;
     if (device_mark_wants_root(&mark)) {
         device_answer_root(keeper->device, mark.answer_to, keeper->root_mode, keeper->uid,
                            keeper->gid);
     } else if (mark.interrupts != 0) {
-        waiting_stop(waiting, keeper, mark.interrupts);
-    } else if (mark.opcode != 0) {
-        off_t place = keeper->asks_again ? -1 : request_store(keeper, buffer, (uint32_t)got);
-        if (waiting->count == WAITING_MAX || (!keeper->asks_again && place < 0)) {
-            device_answer_error(keeper->device, mark.answer_to, EAGAIN);
-            return;
-        }
-        waiting->each[waiting->count].place = place;
-        waiting->each[waiting->count].error = waiting->error;
-        waiting->each[waiting->count++].answer_to = mark.answer_to;
+        waiting_interrupt(waiting, keeper, mark.interrupts, request);
+    } else if (!device_mark_has_answer(&mark)) {
+        if (!keeper->asks_again)
+            (void)request_store(keeper, request);
+    } else if (!waiting_add(waiting, keeper, &mark, request) && !mark.is_again) {
+        /* One that the last node may have carried out is never refused: the next node gets it. */
+        device_answer_error(keeper->device, mark.answer_to, EAGAIN);
     }
-}
-
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
 /* Whoever waits until the node's output has ended does not wait for this process. */
@@ -258,14 +330,21 @@ static void let_output_go(void)
 void keeper_wait(struct keeper *keeper)
 {
     /* First come those that the node was asked and has not read. */
-    struct waiting waiting = {.error = ECONNABORTED};
+    struct waiting waiting = {.error = ECONNABORTED, .look_ms = INT64_MAX};
     uint8_t *buffer = memory_allocate_raw(DEVICE_REQUEST_BYTES_MAX);
     int64_t deadline_ms = now_ms() + keeper->keep_ms, left_ms;
     let_output_go();
+    /* The callers of requests that the node has read can only be stopped if those are read here. */
+    if (keeper->asks_again)
+        device_ask_again(keeper->device);
     while ((left_ms = deadline_ms - now_ms()) > 0) {
+        if (now_ms() >= waiting.look_ms)
+            waiting_look(&waiting, keeper);
         struct pollfd files[2] = {{.fd = keeper->listener, .events = POLLIN},
                                   {.fd = keeper->device, .events = buffer == NULL ? 0 : POLLIN}};
         int most_ms = left_ms < INT_MAX ? (int)left_ms : INT_MAX;
+        if (waiting.look_ms != INT64_MAX && most_ms > SIGNALS_LOOK_MS)
+            most_ms = SIGNALS_LOOK_MS;
         int ready = poll(files, 2, waiting.error == ECONNABORTED ? 0 : most_ms);
         if (ready == 0)
             waiting.error = ENOTCONN;
@@ -282,6 +361,7 @@ void keeper_wait(struct keeper *keeper)
         waiting_end(&waiting, keeper->device, buffer);
     if (left_ms <= 0 && keeper->unmounts)
         unmount(keeper);
+    memory_free(waiting.each);
     memory_free(buffer);
 }
 

@@ -53,17 +53,23 @@ static uint64_t signal_bit(int number)
     return UINT64_C(1) << (number - 1);
 }
 
-bool writer_status_stopped(const char *status)
+/* `despite_handler`: the signals that count even if the thread has a handler for them. */
+static bool status_stopped(const char *status, uint64_t despite_handler)
 {
     /* What these do where no handler is set: nothing, or the thread is halted and goes on. */
     static const int harmless[] = {SIGCHLD, SIGURG,  SIGWINCH, SIGCONT,
                                    SIGSTOP, SIGTSTP, SIGTTIN,  SIGTTOU};
     uint64_t waiting = signals_of(status, "\nSigPnd:") | signals_of(status, "\nShdPnd:");
     waiting &= ~(signals_of(status, "\nSigBlk:") | signals_of(status, "\nSigIgn:"));
-    uint64_t handled = signals_of(status, "\nSigCgt:") & ~signal_bit(SIGINT);
+    uint64_t handled = signals_of(status, "\nSigCgt:") & ~despite_handler;
     for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
         handled |= signal_bit(harmless[i]);
     return (waiting & ~handled) != 0;
+}
+
+bool writer_status_stopped(const char *status)
+{
+    return status_stopped(status, signal_bit(SIGINT));
 }
 
 static bool proc_read(pid_t thread, const char *name, char text[PROC_BYTES_MAX])
@@ -96,6 +102,12 @@ bool writer_is_stopped(pid_t thread)
 {
     char status[PROC_BYTES_MAX];
     return !proc_read(thread, "status", status) || writer_status_stopped(status);
+}
+
+bool writer_is_ending(pid_t thread)
+{
+    char status[PROC_BYTES_MAX];
+    return !proc_read(thread, "status", status) || status_stopped(status, 0);
 }
 
 const char *writer_describe(pid_t thread, uid_t uid, char out[WRITER_TEXT_BYTES])

@@ -42,7 +42,10 @@ bool writer_stat_killed(const char *stat);
  * thread cannot be looked at, as one in a container beside this one. */
 bool writer_is_stopped(pid_t thread);
 
-/* The same from the text of /proc/PID/status. Pure. */
+/* The same, except that a SIGINT with a handler does not count: that program may retry its call. */
+bool writer_is_ending(pid_t thread);
+
+/* writer_is_stopped from the text of /proc/PID/status. Pure. */
 bool writer_status_stopped(const char *status);
 
 enum { WRITER_TEXT_BYTES = 96 };

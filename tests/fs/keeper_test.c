@@ -2,9 +2,16 @@
 /* Who may take a mount over, and when nobody does. A pipe stands for the device. */
 #include "fs/kernel/keeper.h"
 
+#include "fs/kernel/device.h"
+
 #include <cmocka.h>
+#include <errno.h>
+#include <linux/fuse.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -114,6 +121,84 @@ static void a_mount_that_is_served_is_declined(void **state)
     assert_int_equal(close(keeper.listener), 0);
 }
 
+struct request {
+    struct fuse_in_header header;
+    struct fuse_interrupt_in interrupt;
+    uint8_t data[4000];
+};
+
+/* Sends what the kernel would. Only a write carries the data. */
+static void request_send(int kernel, uint32_t opcode, uint64_t unique, pid_t thread,
+                         uint64_t interrupts)
+{
+    const struct request request = {
+        .header = {.opcode = opcode, .unique = unique, .nodeid = 9, .pid = (uint32_t)thread},
+        .interrupt = {.unique = interrupts}};
+    size_t size = opcode == FUSE_WRITE ? sizeof request : offsetof(struct request, data);
+    assert_int_equal(write(kernel, &request, size), size);
+}
+
+static void expect_answer(int kernel, uint64_t unique, int error)
+{
+    struct fuse_out_header answer;
+    assert_int_equal(read(kernel, &answer, sizeof answer), sizeof answer);
+    assert_int_equal(answer.unique, unique);
+    assert_int_equal(answer.error, -error);
+}
+
+static void number_note(void *context, uint8_t *request, size_t size)
+{
+    uint64_t *numbers = context;
+    struct device_mark mark = device_mark_of(slice_from(request, size));
+    if (mark.opcode != 0)
+        *numbers = *numbers * 10 + mark.request;
+}
+
+/* A kernel before 6.9 does not ask again, so the keeper stores the requests. A socket stands for
+ * the device, and a limit on the size of files for the lack of room. */
+static void a_request_that_was_answered_is_not_handed_over(void **state)
+{
+    (void)state;
+    int ends[2];
+    struct kept_mount mount = mount_named("stored");
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends), 0);
+    struct keeper taken, keeper = {.mount = mount,
+                                   .point = mount.path,
+                                   .device = ends[0],
+                                   .ledger = -1,
+                                   .asked = -1,
+                                   .keep_ms = LONG_MS,
+                                   .listener = keeper_listen(mount.path)};
+    (void)fflush(NULL);
+    pid_t process = fork();
+    assert_true(process >= 0);
+    if (process == 0) {
+        const struct rlimit room = {6000, 6000};
+        if (signal(SIGXFSZ, SIG_IGN) == SIG_ERR || setrlimit(RLIMIT_FSIZE, &room) != 0)
+            _exit(1);
+        keeper_wait(&keeper);
+        _exit(0);
+    }
+    assert_int_equal(close(keeper.listener), 0);
+    request_send(ends[1], FUSE_WRITE, 1, getpid(), 0);
+    request_send(ends[1], FUSE_WRITE, 2, getpid(), 0);
+    expect_answer(ends[1], 2, EAGAIN);
+    /* No signal ends this process, so its request stays, and the next node is told of the signal.
+     */
+    request_send(ends[1], FUSE_INTERRUPT, 3, 0, 1);
+    request_send(ends[1], FUSE_FORGET, 4, 0, 0);
+    request_send(ends[1], FUSE_READ, 5, 0, 0);
+    request_send(ends[1], FUSE_INTERRUPT, 6, 0, 5);
+    expect_answer(ends[1], 5, EINTR);
+
+    char point[PATH_MAX];
+    uint64_t numbers = 0;
+    assert_true(keeper_take(&mount, &taken, point));
+    expect_over(process);
+    keeper_asked_each(taken.asked, number_note, &numbers);
+    assert_int_equal(numbers, 134);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -121,6 +206,7 @@ int main(void)
         cmocka_unit_test(a_node_of_other_data_ends_it),
         cmocka_unit_test(it_ends_when_nobody_comes),
         cmocka_unit_test(a_mount_that_is_served_is_declined),
+        cmocka_unit_test(a_request_that_was_answered_is_not_handed_over),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
