@@ -18,7 +18,7 @@ PORT = "needs a port and a loop: tests/net/connection_test.c, accept_test.c and 
 PROCESS = "a whole process: tests/node/*.sh start, refuse and stop it"
 REPLICA = "reached only through a table of partitions: tests/sim, with its faults and planted bugs"
 TOKENS = "a provider on the net: tests/clients/oauthbearer.sh"
-AUDIT = "both ends of one topic: tests/handle/audit_test.c"
+AUDIT = "both ends of one topic: tests/client/audit_log_test.c"
 QUOTAS = "through the requests: tests/handle/quotas_test.c"
 FOREIGN = "reads a cluster through a Kafka client: tests/mount/foreign.sh, tests/clients/mirror.sh"
 SCHEMAS = "works on a topic: tests/mount/schemas.sh, tests/cluster/schemas.sh"
@@ -29,7 +29,6 @@ TESTED_ELSEWHERE = {
     "broker/handle/topics/restore_topic.c": "beside the trash itself: tests/handle/trash_test.c",
     "broker/handle/security/access_rows.c": "its table: tests/handle/access_test.c",
     "broker/handle/security/alter_client_quotas.c": QUOTAS,
-    "broker/handle/security/audit_log.c": AUDIT,
     "broker/handle/security/audit_request.c": AUDIT,
     "broker/handle/security/describe_client_quotas.c": QUOTAS,
     "broker/handle/security/quota_entity.c": QUOTAS,

@@ -1,4 +1,6 @@
 client_library = static_library('client', files(
+    'audit_log.c',
+    'group_moves.c',
     'produce.c',
     'request.c',
     'target.c',

@@ -3,13 +3,14 @@
 #include "daemon/core.h"
 
 #include "base/assertion.h"
+#include "client/audit_log.h"
+#include "client/group_moves.h"
 #include "group/group.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/groups/group_moves.h"
 #include "handle/groups/offset_names.h"
 #include "handle/nodes/replica_session.h"
 #include "handle/records/fetch_session.h"
-#include "handle/security/audit_log.h"
 #include "handle/topics/catch_up.h"
 #include "handle/topics/topic_creation.h"
 #include "handle/topics/trash.h"
@@ -113,6 +114,8 @@ static enum error parts_make(struct core *core)
             replica_sessions_new(broker->executor, broker->partitions, &broker->replica_sessions);
     if (error == ERROR_NONE)
         error = broker_follow_catalog(broker, &core->follower);
+    if (error == ERROR_NONE)
+        error = audit_log_new(broker, &broker->audit);
     if (error == ERROR_NONE)
         error = trash_keeper_new(broker, &core->trash_keeper);
     return error;
@@ -286,6 +289,8 @@ void core_stop(struct core *core)
     core_stop_requests(core);
     core_stop_cluster(core);
     cluster_parts_free(core);
+    audit_log_free(core->broker.audit);
+    core->broker.audit = NULL;
     broker_follow_stop(core->follower);
     core->follower = NULL;
     if (core->broker.groups == NULL && core->broker.transactions == NULL &&

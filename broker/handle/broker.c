@@ -8,7 +8,6 @@
 #include "handle/proposal.h"
 #include "handle/records/producer_ids.h"
 #include "handle/security/access.h"
-#include "handle/security/audit_log.h"
 #include "handle/security/login.h"
 #include "handle/security/quotas.h"
 #include "record/codec.h"
@@ -401,8 +400,6 @@ static enum error follower_make(struct broker *broker, struct broker_follower *f
     if (error == ERROR_NONE)
         error = quotas_new(broker, &broker->quotas);
     if (error == ERROR_NONE)
-        error = audit_log_new(broker, &broker->audit);
-    if (error == ERROR_NONE)
         error = producer_ids_new(broker, &broker->producer_ids);
     if (error == ERROR_NONE)
         broker->config = follower->config;
@@ -417,8 +414,6 @@ enum error broker_follow_catalog(struct broker *broker, struct broker_follower *
     follower->broker = broker;
     enum error error = follower_make(broker, follower);
     if (error != ERROR_NONE) {
-        audit_log_free(broker->audit);
-        broker->audit = NULL;
         quotas_free(broker->quotas);
         broker->quotas = NULL;
         access_free(broker->access);
@@ -449,8 +444,6 @@ void broker_follow_stop(struct broker_follower *follower)
     catalog_unwatch(broker->catalog, &follower->watcher);
     executor_timer_stop(broker->executor, &follower->retry_timer);
     proposals_drop(broker);
-    audit_log_free(broker->audit);
-    broker->audit = NULL;
     quotas_free(broker->quotas);
     broker->quotas = NULL;
     access_free(broker->access);

@@ -171,9 +171,6 @@ int broker_fixture_setup(void **state)
     broker->node_id = 1;
     assert_int_equal(config_set_new(&f->config), ERROR_NONE);
     broker->config = f->config;
-    char reason[CONFIG_REASON_BYTES]; /* Tests count topics and proposals. */
-    assert_int_equal(config_set_put(f->config, CONFIG_NODE, "topicfs.audit", "false", reason),
-                     ERROR_NONE);
     assert_int_equal(log_directory_open(broker->storage, broker->executor, &f->directory, NULL),
                      ERROR_NONE);
     assert_int_equal(catalog_new(broker->executor, &broker->catalog), ERROR_NONE);

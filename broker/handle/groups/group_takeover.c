@@ -31,6 +31,19 @@ static bool answer_group(struct arena *arena, const struct group_leaving *leavin
     return true;
 }
 
+enum group_rule group_rule_of(const struct broker *broker)
+{
+    switch (catalog_group_places(broker->catalog)) {
+    case CATALOG_GROUPS_MOVING:
+        return GROUP_RULE_MOVING;
+    case CATALOG_GROUPS_AS_KAFKA:
+        return GROUP_RULE_KAFKA;
+    case CATALOG_GROUPS_OLD:
+        break;
+    }
+    return GROUP_RULE_OLD;
+}
+
 enum error group_moves_list(struct broker *broker, struct arena *arena, int32_t partition,
                             struct slice after, struct group_takeover_response *response)
 {

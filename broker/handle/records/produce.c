@@ -12,7 +12,7 @@
 #include "handle/records/leader_hint.h"
 #include "handle/records/produce_enrolment.h"
 #include "handle/security/access.h"
-#include "handle/security/audit_log.h"
+#include "handle/security/audit.h"
 #include "record/build.h"
 #include "record/validate.h"
 #include "wire/api_produce.h"

@@ -6,6 +6,13 @@
 
 #include "handle/broker.h"
 
+#define AUDIT_TOPIC "__audit"
+
+static inline bool topic_is_audit(struct slice name)
+{
+    return slice_equals_text(name, AUDIT_TOPIC);
+}
+
 /* Everything is copied. */
 struct audit_event {
     struct slice principal; /* "User:ann" */

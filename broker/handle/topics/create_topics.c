@@ -4,7 +4,7 @@
 #include "handle/handlers.h"
 #include "handle/records/duplicates.h"
 #include "handle/security/access.h"
-#include "handle/security/audit_log.h"
+#include "handle/security/audit.h"
 #include "handle/security/quotas.h"
 #include "handle/topics/config_edit.h"
 #include "handle/topics/topic_creation.h"

@@ -7,7 +7,7 @@
 #include "handle/proposal.h"
 #include "handle/records/duplicates.h"
 #include "handle/security/access.h"
-#include "handle/security/audit_log.h"
+#include "handle/security/audit.h"
 #include "handle/security/quotas.h"
 #include "handle/topics/trash.h"
 #include "wire/api_delete_topics.h"

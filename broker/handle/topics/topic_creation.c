@@ -7,7 +7,7 @@
 #include "base/memory.h"
 #include "catalog/placement.h"
 #include "handle/handlers.h"
-#include "handle/security/audit_log.h"
+#include "handle/security/audit.h"
 
 static const char offsets_topic[] = "__consumer_offsets";
 static const char transactions_topic[] = "__transaction_state";

@@ -6,10 +6,11 @@
  *
  * After a failure another partition has its turn, and this one begins again: until its note is
  * there nobody else changes these groups. */
-#include "handle/groups/group_moves.h"
+#include "client/group_moves.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "handle/groups/group_moves.h"
 #include "handle/request.h"
 #include "wire/api_group_takeover.h"
 #include "wire/call.h"
@@ -39,19 +40,6 @@ struct move {
     struct group_commit commit;
     struct group_moves *moves;
 };
-
-enum group_rule group_rule_of(const struct broker *broker)
-{
-    switch (catalog_group_places(broker->catalog)) {
-    case CATALOG_GROUPS_MOVING:
-        return GROUP_RULE_MOVING;
-    case CATALOG_GROUPS_AS_KAFKA:
-        return GROUP_RULE_KAFKA;
-    case CATALOG_GROUPS_OLD:
-        break;
-    }
-    return GROUP_RULE_OLD;
-}
 
 static void look_in(struct group_moves *moves, int64_t delay_ms)
 {

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A node of the first releases is upgraded: offsets are found, in Kafka's partition, by themselves.
  */
-#include "handle/groups/group_moves.h"
+#include "client/group_moves.h"
 
 #include "handle/broker_fixture.h"
+#include "handle/groups/group_moves.h"
 #include "wire/api_offset_commit.h"
 #include "wire/api_offset_fetch.h"
 

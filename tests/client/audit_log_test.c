@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The audit: what is in its topic after refusals and changes, and who cannot touch it. */
-#include "handle/security/audit_log.h"
+#include "client/audit_log.h"
 
 #include "handle/fetch_fixture.h"
 #include "handle/security/audit_request.h"
@@ -17,11 +17,25 @@ static int audited_setup(void **state)
     struct broker_fixture *f = *state;
     fixture_raise_level(f);
     fixture_set(f, "topicfs.audit", "true");
+    assert_int_equal(audit_log_new(&f->broker, &f->broker.audit), ERROR_NONE);
     return result;
 }
 
-#define AUDITED(name_)                                                                             \
-    cmocka_unit_test_setup_teardown(name_, audited_setup, broker_fixture_teardown)
+static void audit_end(struct broker_fixture *f)
+{
+    audit_log_stop(f->broker.audit);
+    simulated_executor_run_until_idle(f->executor);
+    audit_log_free(f->broker.audit);
+    f->broker.audit = NULL;
+}
+
+static int audited_teardown(void **state)
+{
+    audit_end(*state);
+    return broker_fixture_teardown(state);
+}
+
+#define AUDITED(name_) cmocka_unit_test_setup_teardown(name_, audited_setup, audited_teardown)
 
 static void *ask(struct broker_fixture *f, struct exchange *exchange, const char *user)
 {
@@ -174,7 +188,9 @@ static void a_node_that_nobody_else_reaches_keeps_none(void **state)
                                       .node = {.id = 1, .port = 9092}};
     (void)snprintf(command.node.host, sizeof command.node.host, "127.0.0.1");
     assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
+    audit_end(f);
     fixture_set(f, "topicfs.audit", "auto");
+    assert_int_equal(audit_log_new(&f->broker, &f->broker.audit), ERROR_NONE);
     assert_int_equal(create(f, "orders"), 0);
     assert_false(records_tell(f, "orders"));
     (void)snprintf(command.node.host, sizeof command.node.host, "node1");

@@ -5,17 +5,10 @@
  *                     '── too many: counted                      '── no leader: again later
  *
  * Nobody else writes to it, and its records go by retention only. Inside the monitor. */
-#ifndef BROKER_HANDLE_AUDIT_LOG_H
-#define BROKER_HANDLE_AUDIT_LOG_H
+#ifndef BROKER_CLIENT_AUDIT_LOG_H
+#define BROKER_CLIENT_AUDIT_LOG_H
 
 #include "handle/security/audit.h"
-
-#define AUDIT_TOPIC "__audit"
-
-static inline bool topic_is_audit(struct slice name)
-{
-    return slice_equals_text(name, AUDIT_TOPIC);
-}
 
 /* NULL in *ret_audit: topicfs.audit is false. OUT_OF_MEMORY. */
 enum error audit_log_new(struct broker *broker, struct audit **ret_audit);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Gathers events and writes them, a batch at a time. */
-#include "handle/security/audit_log.h"
+#include "client/audit_log.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
