@@ -7,11 +7,9 @@
 #include "base/report.h"
 #include "base/table.h"
 #include "base/text.h"
-#include "handle/request.h"
+#include "client/produce.h"
 #include "handle/topics/topic_creation.h"
 #include "record/build.h"
-#include "wire/api_produce.h"
-#include "wire/call.h"
 
 enum {
     EVENTS_MAX = 1024, /* Different ones that wait. */
@@ -19,7 +17,6 @@ enum {
     PAUSE_MS = 1000, /* Between two batches: so long equal events are gathered. */
     BATCH_BYTES_MAX = 512 * 1024,
     ACKNOWLEDGED_MS = 2000,
-    ANSWERED_MS = ACKNOWLEDGED_MS + 500,
 };
 
 static const char retention_ms[] = "7776000000"; /* 90 days, until somebody sets another. */
@@ -29,16 +26,6 @@ struct waiting_event {
     int64_t wall_clock_ms;
     uint64_t count;
     char text[]; /* Its fields, but for the time and the count. */
-};
-
-/* One Produce. Outlives the log, if that ends first. */
-struct flight {
-    struct audit_log *log; /* NULL: it has ended. */
-    struct request request;
-    struct call call; /* To another node. */
-    struct produce_request body;
-    struct produce_request_topic_produce_data topic;
-    struct produce_request_partition_produce_data partition;
 };
 
 struct audit_log {
@@ -51,7 +38,7 @@ struct audit_log {
     struct timer timer;
     int64_t written_ms;   /* When the last batch was sent. */
     struct buffer *batch; /* What is being written, until it is stored. */
-    struct flight *flight;
+    struct client_request produce;
 };
 
 /* ---- an event as text ---- */
@@ -147,94 +134,38 @@ static void write_later(struct audit_log *log)
 {
     struct executor *executor = log->broker->executor;
     int64_t left_ms = log->written_ms + PAUSE_MS - executor_monotonic_ms(executor);
-    if (!log->stopped && log->flight == NULL && !timer_running(&log->timer))
+    if (!log->stopped && !log->produce.is_running && !timer_running(&log->timer))
         executor_timer_start(executor, &log->timer, left_ms);
 }
 
-static enum error answer_error(const struct produce_response *response)
+/* A leader that answers with a time-out has the batch, and its followers will get it. A batch
+ * without an answer may be stored or not, so it is written again. */
+static void batch_written(struct client_request *produce)
 {
-    if (response == NULL || response->responses_count != 1 ||
-        response->responses[0].partition_responses_count != 1)
-        return ERROR_NETWORK;
-    return error_from_kafka(response->responses[0].partition_responses[0].error_code);
-}
-
-/* Too few replicas in time: the leader has it, and they will. */
-static void flight_end(struct flight *flight, enum error error)
-{
-    struct audit_log *log = flight->log;
-    request_done(&flight->request);
-    call_done(&flight->call);
-    memory_free(flight);
-    if (log == NULL)
-        return;
-    log->flight = NULL;
-    if (error == ERROR_NONE || error == ERROR_REQUEST_TIMED_OUT) {
+    struct audit_log *log = container_of(produce, struct audit_log, produce);
+    if (produce->error == ERROR_NONE ||
+        (produce->error == ERROR_REQUEST_TIMED_OUT && produce->response != NULL)) {
         buffer_unref(log->batch);
         log->batch = NULL;
     }
+    client_request_done(produce);
     if (log->batch != NULL || log->events != NULL || log->dropped > 0)
         write_later(log);
 }
 
-static void answered_here(struct request *request)
+static void batch_write(struct audit_log *log, struct uuid topic_id)
 {
-    flight_end(container_of(request, struct flight, request), answer_error(request->response));
-}
-
-static void answered_there(struct call *call)
-{
-    /* A call that was never answered in time may be stored, or not: it is written again. */
-    flight_end(container_of(call, struct flight, call),
-               call->error == ERROR_NONE ? answer_error(call->response) : ERROR_NETWORK);
-}
-
-static void flight_fill(struct flight *flight, struct uuid topic_id, struct buffer *batch)
-{
-    produce_request_init(&flight->body);
-    produce_request_topic_produce_data_init(&flight->topic);
-    produce_request_partition_produce_data_init(&flight->partition);
-    flight->partition.records.data = slice_from(batch->data, batch->size);
-    flight->topic.topic_id = topic_id;
-    flight->topic.partition_data = &flight->partition;
-    flight->topic.partition_data_count = 1;
-    flight->body.acks = -1;
-    flight->body.timeout_ms = ACKNOWLEDGED_MS;
-    flight->body.topic_data = &flight->topic;
-    flight->body.topic_data_count = 1;
-}
-
-static void flight_start(struct audit_log *log, struct uuid topic_id, int32_t leader)
-{
-    struct broker *broker = log->broker;
-    const struct api *api = api_find(API_PRODUCE);
-    struct flight *flight = memory_allocate(sizeof *flight);
-    if (flight == NULL) {
+    struct client_produce produce = {
+        .topic_id = topic_id, .batch = slice_from(log->batch->data, log->batch->size), .acks = -1};
+    if (client_produce_init(&log->produce, log->broker, SLICE_NULL, &produce) != ERROR_NONE) {
+        client_request_done(&log->produce);
         write_later(log);
         return;
     }
-    log->flight = flight;
-    flight->log = log;
-    flight_fill(flight, topic_id, log->batch);
-    request_init(&flight->request, broker, api, api->version_max);
-    call_init(&flight->call, broker->caller, api, leader, CALL_PRODUCE, ANSWERED_MS);
-    if (leader != broker->node_id) {
-        flight->call.body = &flight->body;
-        flight->call.done = answered_there;
-        call_start(broker->executor, &flight->call);
-        return;
-    }
-    flight->request.requester = (struct requester){
-        .principal = slice_of("User:ANONYMOUS"),
-        .client_id = slice_of("audit"),
-        .client_host = slice_of("/127.0.0.1"),
-        .listener_host = "localhost",
-        .peer_node_id = broker->node_id,
-    };
-    flight->request.body = &flight->body;
-    flight->request.frame = buffer_ref(log->batch);
-    flight->request.done = answered_here;
-    handle_start(&flight->request);
+    log->produce.is_from_node = true;
+    log->produce.should_retry = client_never_retry; /* The next round sends it again. */
+    log->produce.done = batch_written;
+    client_request_start(&log->produce, ACKNOWLEDGED_MS);
 }
 
 /* ---- the topic ---- */
@@ -305,7 +236,7 @@ static void write_due(struct timer *timer)
     if (log->batch == NULL)
         write_later(log);
     else
-        flight_start(log, topic->id, known.leader);
+        batch_write(log, topic->id);
 }
 
 /* ---- events ---- */
@@ -409,13 +340,13 @@ void audit_log_stop(struct audit *audit)
         return;
     log->stopped = true;
     executor_timer_stop(log->broker->executor, &log->timer);
-    if (log->flight != NULL && log->flight->call.done != NULL)
-        call_cancel(&log->flight->call);
+    if (log->produce.route.node_id != log->broker->node_id) /* A local write may finish. */
+        client_request_cancel(&log->produce);
 }
 
 bool audit_log_idle(const struct audit *audit)
 {
-    return audit == NULL || container_of(audit, const struct audit_log, audit)->flight == NULL;
+    return audit == NULL || !container_of(audit, const struct audit_log, audit)->produce.is_running;
 }
 
 void audit_log_free(struct audit *audit)
@@ -425,8 +356,7 @@ void audit_log_free(struct audit *audit)
         return;
     struct audit_log *log = container_of(audit, struct audit_log, audit);
     audit_log_stop(audit);
-    if (log->flight != NULL)
-        log->flight->log = NULL;
+    ASSERT(audit_log_idle(audit));
     HASH_ITER(hh, log->events, event, next)
     {
         HASH_DEL(log->events, event);

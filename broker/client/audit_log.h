@@ -13,7 +13,7 @@
 /* NULL in *ret_audit: topicfs.audit is false. OUT_OF_MEMORY. */
 enum error audit_log_new(struct broker *broker, struct audit **ret_audit);
 
-/* Writes no more; what is under way ends soon. These three accept NULL. */
+/* Writes no more; what is under way ends soon. Free it once it is idle. These three accept NULL. */
 void audit_log_stop(struct audit *audit);
 bool audit_log_idle(const struct audit *audit);
 void audit_log_free(struct audit *audit);

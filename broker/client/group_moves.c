@@ -10,10 +10,9 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "client/request.h"
 #include "handle/groups/group_moves.h"
-#include "handle/request.h"
 #include "wire/api_group_takeover.h"
-#include "wire/call.h"
 
 enum { MOVES_RETRY_MS = 100, MOVES_ASK_TIMEOUT_MS = 5000 };
 
@@ -26,14 +25,13 @@ struct group_moves {
     bool goes_on;         /* With this partition. Otherwise with the next that has to. */
     char *after;          /* Groups up to this id are stored; NULL: none yet. */
     size_t after_size;
-    struct arena page; /* Of one answer: commits, and what this node itself listed. */
+    struct arena page; /* The commits of one answer. */
     uint32_t pending;  /* Commits under way, and a hold of our own. */
     bool failed;       /* One of them. */
     struct slice last; /* The page's last group. */
-    struct call call;
-    struct group_takeover_request body;
+    struct client_request request;
     struct catalog_proposal proposal;
-    bool calling, proposing, stopped;
+    bool proposing, stopped;
 };
 
 struct move {
@@ -102,7 +100,7 @@ static void page_end(struct group_moves *moves, bool stored)
     }
     moves->goes_on = after != NULL;
     arena_reset(&moves->page);
-    call_done(&moves->call);
+    client_request_done(&moves->request);
     look_in(moves, after != NULL ? 0 : MOVES_RETRY_MS);
 }
 
@@ -169,18 +167,17 @@ static void store_group(struct group_moves *moves,
         store(moves, group->group_id, offsets, count);
 }
 
-static void take(struct group_moves *moves, enum error error,
-                 const struct group_takeover_response *response)
+static void take(struct client_request *request)
 {
-    if (error == ERROR_NONE)
-        error = error_from_kafka(response->error_code);
-    if (moves->stopped || error != ERROR_NONE) {
+    struct group_moves *moves = container_of(request, struct group_moves, request);
+    const struct group_takeover_response *response = request->response;
+    if (moves->stopped || request->error != ERROR_NONE) {
         page_end(moves, false);
         return;
     }
     if (response->groups_count == 0) {
         arena_reset(&moves->page);
-        call_done(&moves->call);
+        client_request_done(&moves->request);
         propose_note(moves);
         return;
     }
@@ -194,62 +191,43 @@ static void take(struct group_moves *moves, enum error error,
 
 /* ---- asking ---- */
 
-static void answered(struct call *call)
+static enum error takeover_error(struct client_request *request)
 {
-    struct group_moves *moves = container_of(call, struct group_moves, call);
-    moves->calling = false;
-    take(moves, call->error, call->response);
-}
-
-static void ask_here(struct group_moves *moves, int32_t before, struct slice after)
-{
-    struct group_takeover_response response;
-    group_takeover_response_init(&response);
-    enum error error = group_moves_list(moves->broker, &moves->page, before, after, &response);
-    take(moves, error, &response);
-}
-
-static void ask_at(struct group_moves *moves, int32_t node_id, int32_t before, struct slice after)
-{
-    struct broker *broker = moves->broker;
-    group_takeover_request_init(&moves->body);
-    moves->body.partition = before;
-    moves->body.after = after;
-    call_init(&moves->call, broker->caller, api_find(API_GROUP_TAKEOVER), node_id, CALL_CONTROL,
-              MOVES_ASK_TIMEOUT_MS);
-    moves->call.body = &moves->body;
-    moves->call.done = answered;
-    moves->calling = true;
-    call_start(broker->executor, &moves->call);
+    const struct group_takeover_response *response = request->response;
+    return error_from_kafka(response->error_code);
 }
 
 static void ask(struct group_moves *moves)
 {
-    struct broker *broker = moves->broker;
-    struct catalog_partition known = {.leader = -1};
+    struct client_request *request = &moves->request;
     const struct catalog_topic *topic =
-        catalog_topic_find(broker->catalog, slice_of("__consumer_offsets"));
-    struct slice after =
-        moves->after == NULL ? SLICE_EMPTY : slice_from(moves->after, moves->after_size);
+        catalog_topic_find(moves->broker->catalog, slice_of("__consumer_offsets"));
     int32_t before =
         topic == NULL ? -1 : group_partition_before(moves->partition, topic->partition_count);
-    if (topic != NULL)
-        (void)catalog_partition_find(broker->catalog, topic, before, &known);
-    if (before == moves->partition)
+    if (before == moves->partition) {
         propose_note(moves); /* It exchanges groups with none. */
-    else if (known.leader < 0)
-        look_in(moves, MOVES_RETRY_MS);
-    else if (known.leader == broker->node_id)
-        ask_here(moves, before, after);
-    else
-        ask_at(moves, known.leader, before, after);
+        return;
+    }
+    if (topic == NULL || client_request_init(request, moves->broker, SLICE_NULL, API_GROUP_TAKEOVER,
+                                             0) != ERROR_NONE) {
+        page_end(moves, false);
+        return;
+    }
+    struct group_takeover_request *body = request->body;
+    body->partition = before;
+    body->after = moves->after == NULL ? SLICE_EMPTY : slice_from(moves->after, moves->after_size);
+    request->target = client_to_leader(topic->id, before);
+    request->error_of = takeover_error;
+    request->should_retry = client_never_retry; /* Another partition has its turn first. */
+    request->done = take;
+    client_request_start(request, MOVES_ASK_TIMEOUT_MS);
 }
 
 static void look(struct timer *timer)
 {
     struct group_moves *moves = container_of(timer, struct group_moves, timer);
     struct group_coordinator *groups = moves->broker->groups;
-    if (moves->calling || moves->proposing || moves->pending > 0)
+    if (moves->request.is_running || moves->proposing || moves->pending > 0)
         return; /* Its end looks again. */
     moves->rule = group_rule_of(moves->broker);
     if (!group_coordinator_change_over(groups)) {
@@ -303,13 +281,12 @@ void group_moves_stop(struct group_moves *moves)
     moves->stopped = true;
     catalog_unwatch(moves->broker->catalog, &moves->watcher);
     executor_timer_stop(moves->broker->executor, &moves->timer);
-    if (moves->calling)
-        call_cancel(&moves->call);
+    client_request_cancel(&moves->request);
 }
 
 bool group_moves_idle(const struct group_moves *moves)
 {
-    return moves == NULL || !(moves->calling || moves->proposing || moves->pending > 0);
+    return moves == NULL || !(moves->request.is_running || moves->proposing || moves->pending > 0);
 }
 
 void group_moves_free(struct group_moves *moves)
@@ -318,6 +295,6 @@ void group_moves_free(struct group_moves *moves)
         return;
     memory_free(moves->after);
     arena_done(&moves->page);
-    call_done(&moves->call);
+    client_request_done(&moves->request);
     memory_free(moves);
 }

@@ -20,7 +20,7 @@ enum error group_moves_new(struct broker *broker, struct group_moves **ret_moves
 void group_moves_stop(struct group_moves *moves);
 /* After group_moves_stop: nothing is under way. Accepts NULL. */
 bool group_moves_idle(const struct group_moves *moves);
-/* Stopped and idle, or the executor has forgotten everything. Accepts NULL. */
+/* Stopped and idle. Accepts NULL. */
 void group_moves_free(struct group_moves *moves);
 
 #endif

@@ -1,8 +1,12 @@
 client_library = static_library('client', files(
     'audit_log.c',
+    'gather.c',
+    'group_list.c',
     'group_moves.c',
+    'groups.c',
     'produce.c',
     'request.c',
+    'stats.c',
     'target.c',
 ),
     include_directories: root_include, dependencies: handle_dep)

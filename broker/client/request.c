@@ -246,7 +246,8 @@ static void attempt_send(struct client_request *request, int64_t limit_ms)
     attempt->state = CLIENT_LOCAL;
     if (request->route.node_id == broker->node_id) {
         attempt->timer.fire = handler_too_slow;
-        executor_timer_start(broker->executor, &attempt->timer, limit_ms);
+        if (!request->waits_for_handler)
+            executor_timer_start(broker->executor, &attempt->timer, limit_ms);
         handle_start(&attempt->local);
         return;
     }

@@ -50,10 +50,11 @@ struct client_request {
     /* Set by the caller; zero is a valid default for all but `done`. */
     struct client_target target;
     enum call_channel channel;
-    int64_t attempt_ms;   /* The limit of one attempt. 0: the time left until the deadline. */
-    int64_t grace_ms;     /* Added to that limit, where the body tells the node to wait. */
-    bool is_from_node;    /* The node itself sends it, so it may write to the audit's topic. */
-    struct slice program; /* These two are for the audit; see struct requester. Borrowed. */
+    int64_t attempt_ms;     /* The limit of one attempt. 0: the time left until the deadline. */
+    int64_t grace_ms;       /* Added to that limit, where the body tells the node to wait. */
+    bool waits_for_handler; /* A handler on this node has no limit but its own. */
+    bool is_from_node;      /* The node itself sends it, so it may write to the audit's topic. */
+    struct slice program;   /* These two are for the audit; see struct requester. Borrowed. */
     struct slice file_user;
     /* Runs before each attempt, when `route` is known, and may change the body. `wait_ms` is the
      * attempt's limit without the grace. An error fails the attempt, and nothing is sent. */

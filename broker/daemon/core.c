@@ -267,7 +267,8 @@ bool core_quiet(const struct core *core)
            (core->fetchers == NULL || fetchers_idle(core->fetchers)) && !core->disk.transferring &&
            enrolments_idle(&core->broker) && marker_deliveries_idle(&core->broker) &&
            (core->route == NULL || route_idle(core->route)) &&
-           catch_up_idle(core->broker.catch_up) && audit_log_idle(core->broker.audit);
+           catch_up_idle(core->broker.catch_up) && audit_log_idle(core->broker.audit) &&
+           core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)

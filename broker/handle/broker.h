@@ -85,6 +85,7 @@ struct broker {
     struct peer_doorkeeper *doorkeeper;      /* handle/nodes/peer_door.h; NULL: no other nodes. */
     const struct request *handling;          /* Whose handler runs at this moment; NULL: none. */
     bool stopping;
+    uint32_t page_waiters;    /* Threads in page/remote.c; the core outlives their requests. */
     bool only_reads;          /* It started without a majority: daemon/core_reading.c. */
     struct produce *produces; /* With more to append than is done in one go: produce.c. */
     struct list proposals;    /* On their way for requests: handle/proposal.h. */

@@ -1,7 +1,4 @@
 page_library = static_library('page', files(
-    'asking.c',
-    'ends.c',
-    'far_groups.c',
     'health.c',
     'http.c',
     'metrics.c',
@@ -10,6 +7,7 @@ page_library = static_library('page', files(
     'process.c',
     'rack_loss.c',
     'rates.c',
+    'remote.c',
     'series.c',
     'server.c',
     'status_page.c',

@@ -10,9 +10,8 @@
 #include "handle/broker.h"
 #include "handle/cluster/quorum_describe.h"
 #include "handle/groups/offset_names.h"
-#include "page/ends.h"
-#include "page/far_groups.h"
 #include "page/health.h"
+#include "page/remote.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -341,10 +340,19 @@ static struct picture_partition *partition_of(struct picture *picture,
     return &picture->partitions[topic->first + (uint32_t)offset->partition];
 }
 
+static struct client_stat stat_of(const struct picture *picture,
+                                  const struct picture_partition *partition, int64_t offset)
+{
+    return (struct client_stat){.topic_id = picture->topics[partition->topic].id,
+                                .index = partition->index,
+                                .places = {{.value = offset}}};
+}
+
 /* What only their leaders know. */
 static enum error ask_leaders(struct picture *picture, struct monitor *monitor,
                               struct broker *broker, bool whole)
 {
+    struct client_stats stats;
     uint32_t count = 0;
     for (uint32_t i = 0; i < picture->partition_count; i++) {
         struct picture_partition *partition = &picture->partitions[i];
@@ -352,28 +360,26 @@ static enum error ask_leaders(struct picture *picture, struct monitor *monitor,
                               partition->leader >= 0 && partition->leader != picture->node_id;
         count += partition->is_asked;
     }
-    struct end *ends = memory_allocate_array(count, sizeof *ends);
-    if (ends == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    uint32_t at = 0;
-    for (uint32_t i = 0; i < picture->partition_count; i++) {
-        const struct picture_partition *partition = &picture->partitions[i];
-        if (partition->is_asked)
-            ends[at++] = (struct end){.topic_id = picture->topics[partition->topic].id,
-                                      .index = partition->index,
-                                      .leader = partition->leader};
+    enum error error = client_stats_init(&stats, broker, SLICE_NULL, count);
+    struct client_stat *stat = stats.each;
+    for (uint32_t i = 0; i < picture->partition_count && error == ERROR_NONE; i++) {
+        if (picture->partitions[i].is_asked)
+            *stat++ = stat_of(picture, &picture->partitions[i], 0);
     }
-    enum error error = ends_ask(monitor, broker, ends, count);
-    at = 0;
+    if (error == ERROR_NONE)
+        error = remote_stats_take(&stats, monitor, broker);
+    stat = stats.each;
     for (uint32_t i = 0; i < picture->partition_count && error == ERROR_NONE; i++) {
         struct picture_partition *partition = &picture->partitions[i];
-        if (!partition->is_asked)
+        const struct text_stat_response_partition_answer *answer =
+            partition->is_asked ? stat++->answer : NULL;
+        if (answer == NULL)
             continue;
-        partition->start_offset = ends[at].start_offset;
-        partition->high_watermark = ends[at].high_watermark;
-        partition->size_bytes = ends[at++].size_bytes;
+        partition->start_offset = answer->log_start_offset;
+        partition->high_watermark = answer->high_watermark;
+        partition->size_bytes = answer->log_size_bytes;
     }
-    memory_free(ends);
+    client_stats_done(&stats);
     return error;
 }
 
@@ -405,6 +411,70 @@ static void fill_lag(struct picture_offset *offset, struct picture_partition *pa
     int64_t from =
         offset->committed > partition->start_offset ? offset->committed : partition->start_offset;
     offset->lag = partition->high_watermark > from ? partition->high_watermark - from : 0;
+    if (offset->lag > 0 && (partition->foremost == NULL || offset->lag < partition->foremost->lag))
+        partition->foremost = offset;
+}
+
+/* Each probe costs the leader a read. So the first round probes one offset a partition, the one
+ * with the least lag: if a record lies behind that, one lies behind all others too. */
+static void choose_foremost(struct picture_offset *offset, struct picture_partition *partition)
+{
+    offset->probed = offset == partition->foremost ? partition : NULL;
+}
+
+static void choose_others(struct picture_offset *offset, struct picture_partition *partition)
+{
+    offset->probed = offset->lag > 0 && partition->foremost->lag == 0 ? partition : NULL;
+}
+
+/* Records of an open transaction, and those behind it, are lag although no reader gets them yet. */
+static bool has_no_lag(const struct client_stat *stat)
+{
+    return client_stat_is_read_up(stat) &&
+           stat->answer->last_stable_offset == stat->answer->high_watermark;
+}
+
+/* Transaction markers and aborted records are no lag, where nothing else is left to read. */
+static enum error probe_lags(struct picture *picture, struct monitor *monitor,
+                             struct broker *broker)
+{
+    struct client_stats stats;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < picture->group_count; i++) {
+        for (uint32_t k = 0; k < picture->groups[i].offset_count; k++)
+            count += picture->groups[i].offsets[k].probed != NULL;
+    }
+    enum error error = client_stats_init(&stats, broker, SLICE_NULL, count);
+    struct client_stat *stat = stats.each;
+    for (uint32_t i = 0; i < picture->group_count && error == ERROR_NONE; i++) {
+        for (uint32_t k = 0; k < picture->groups[i].offset_count; k++) {
+            const struct picture_offset *offset = &picture->groups[i].offsets[k];
+            if (offset->probed != NULL)
+                *stat++ = stat_of(picture, offset->probed, offset->committed);
+        }
+    }
+    stats.place_count = 1;
+    if (error == ERROR_NONE)
+        error = remote_stats_take(&stats, monitor, broker);
+    stat = stats.each;
+    for (uint32_t i = 0; i < picture->group_count && error == ERROR_NONE; i++) {
+        for (uint32_t k = 0; k < picture->groups[i].offset_count; k++) {
+            struct picture_offset *offset = &picture->groups[i].offsets[k];
+            if (offset->probed != NULL && has_no_lag(stat++))
+                offset->lag = 0;
+        }
+    }
+    client_stats_done(&stats);
+    return error;
+}
+
+static enum error take_lags(struct picture *picture, struct monitor *monitor, struct broker *broker)
+{
+    each_read(picture, fill_lag);
+    each_read(picture, choose_foremost);
+    enum error error = probe_lags(picture, monitor, broker);
+    each_read(picture, choose_others);
+    return error == ERROR_NONE ? probe_lags(picture, monitor, broker) : error;
 }
 
 /* ---- all of it ---- */
@@ -433,7 +503,7 @@ enum error picture_take(struct monitor *monitor, struct broker *broker, bool who
     if (error == ERROR_NONE)
         error = take_offsets(picture, monitor, broker);
     if (error == ERROR_NONE && whole)
-        error = far_groups_take(picture, monitor, broker);
+        error = remote_groups_take(picture, monitor, broker);
     if (error == ERROR_NONE)
         error = take_topics(picture, monitor, broker);
     if (error != ERROR_NONE)
@@ -442,7 +512,8 @@ enum error picture_take(struct monitor *monitor, struct broker *broker, bool who
         qsort(picture->groups, picture->group_count, sizeof *picture->groups, compare_groups);
     each_read(picture, want_end);
     error = ask_leaders(picture, monitor, broker, whole);
-    each_read(picture, fill_lag);
+    if (error == ERROR_NONE)
+        error = take_lags(picture, monitor, broker);
     return picture->health.failed || picture->events.failed ? ERROR_OUT_OF_MEMORY : error;
 }
 

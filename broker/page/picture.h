@@ -37,13 +37,16 @@ struct picture_partition {
     int64_t size_bytes;
     int64_t replica_lag; /* Records that the last of its replicas is behind; -1: this node does not
                             lead, or has not heard of one. */
+    const struct picture_offset
+        *foremost; /* Of the offsets that lag here, the closest to the end. */
 };
 
 struct picture_offset {
     struct slice topic;
     int32_t partition;
     int64_t committed;
-    int64_t lag; /* -1: the end is not known. */
+    int64_t lag;                            /* -1: the end is not known. */
+    const struct picture_partition *probed; /* Set while its lag is checked with the leader. */
 };
 
 struct picture_group {
@@ -88,7 +91,7 @@ struct picture {
 
 /* `whole`: with the groups that other nodes coordinate, and leaders elsewhere are asked for every
  * partition, not only for those that a group reads. Waits for other nodes, a second for each of
- * three questions at most: outside the monitor, on a thread that may. `monitor` NULL:
+ * five requests at most: outside the monitor, on a thread that may. `monitor` NULL:
  * there is nobody else (in tests). CLOSING, OUT_OF_MEMORY: nothing to be done with. */
 enum error picture_take(struct monitor *monitor, struct broker *broker, bool whole,
                         struct picture *ret_picture);

@@ -68,9 +68,14 @@ void peers_answer_produce(struct peers *peers, enum error error)
     peers_end(peers, ERROR_NONE);
 }
 
+void count_context(void *context)
+{
+    int *count = context;
+    (*count)++;
+}
+
 void count_done(struct client_request *request)
 {
-    int *count = request->context;
     assert_false(request->is_running);
-    (*count)++;
+    count_context(request->context);
 }

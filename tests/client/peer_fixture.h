@@ -29,5 +29,7 @@ void peers_answer_produce(struct peers *peers, enum error error);
 
 /* A `done` that counts its calls in the int at request->context. */
 void count_done(struct client_request *request);
+/* The same for callbacks that are given the context. */
+void count_context(void *context);
 
 #endif

@@ -9,12 +9,4 @@
 /* By which rule groups are placed now, as the catalog says. */
 enum group_rule group_rule_of(const struct broker *broker);
 
-struct arena;
-struct group_takeover_response;
-
-/* The groups that this node stores in `partition` and that belong elsewhere, behind the id `after`:
- * the answer to GroupTakeover, in the arena. */
-enum error group_moves_list(struct broker *broker, struct arena *arena, int32_t partition,
-                            struct slice after, struct group_takeover_response *response);
-
 #endif

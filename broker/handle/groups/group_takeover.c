@@ -44,8 +44,9 @@ enum group_rule group_rule_of(const struct broker *broker)
     return GROUP_RULE_OLD;
 }
 
-enum error group_moves_list(struct broker *broker, struct arena *arena, int32_t partition,
-                            struct slice after, struct group_takeover_response *response)
+/* The groups stored in `partition` that belong elsewhere, after the id `after`. */
+static enum error group_moves_list(struct broker *broker, struct arena *arena, int32_t partition,
+                                   struct slice after, struct group_takeover_response *response)
 {
     struct group_leaving *leaving = arena_allocate_array(arena, GROUPS_AT_ONCE, sizeof *leaving);
     uint32_t count = 0;

@@ -141,6 +141,15 @@ static bool fill_replicas(struct request *request, struct partition *partition,
     return true;
 }
 
+/* After a start, or after an election (KIP-207), committed records lie above the high watermark. */
+static bool is_unsettled(const struct broker *broker, struct partition *partition,
+                         const struct text_stat_response_partition_answer *answer)
+{
+    return !partition_is_settled(partition) ||
+           (catalog_node_count(broker->catalog) > 1 &&
+            partition_epoch_start(partition) > answer->high_watermark);
+}
+
 static bool answer_partition(struct request *request, const struct uuid *topic_id,
                              const struct text_stat_request_partition *asked,
                              struct text_stat_response_partition_answer *answer)
@@ -162,6 +171,7 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
     if (error == ERROR_NONE)
         error = stat_fill(partition, body->read_uncommitted ? LOG_VIEW_ALL : LOG_VIEW_COMMITTED,
                           asked, &request->lookup, answer);
+    answer->unsettled = error == ERROR_NONE && is_unsettled(request->broker, partition, answer);
     answer->error_code = error_to_kafka(error);
     return error != ERROR_NONE || !body->with_replicas || fill_replicas(request, partition, answer);
 }

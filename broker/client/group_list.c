@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Requests the groups of each coordinator, and merges the answers. */
+#include "client/group_list.h"
+
+#include "base/memory.h"
+#include "wire/api_list_groups.h"
+
+#include <stdlib.h>
+
+enum { LIST_GROUPS_VERSION = 5 };
+
+/* ---- merging ---- */
+
+/* NULL unless the request is a ListGroups that succeeded. */
+static const struct list_groups_response *listing_of(const struct client_request *request)
+{
+    bool is_listing = request->api->key == API_LIST_GROUPS && request->error == ERROR_NONE;
+    return is_listing ? request->response : NULL;
+}
+
+/* `fetch` is the OffsetFetch that followed the listing, or NULL. */
+static const group_offsets *offsets_at(const struct client_request *fetch, uint32_t at,
+                                       struct slice group_id)
+{
+    const struct offset_fetch_response *response = fetch == NULL ? NULL : fetch->response;
+    if (response == NULL || at >= response->groups_count)
+        return NULL;
+    const group_offsets *offsets = &response->groups[at];
+    return offsets->error_code == 0 && slice_equals(offsets->group_id, group_id) ? offsets : NULL;
+}
+
+static int compare_groups(const void *left, const void *right)
+{
+    const struct client_group *a = left;
+    const struct client_group *b = right;
+    return slice_compare(a->id, b->id);
+}
+
+static enum error answers_merge(struct client_group_list *list)
+{
+    size_t count = 0;
+    list_for_each(link, &list->gather.requests)
+    {
+        const struct list_groups_response *listing =
+            listing_of(container_of(link, struct client_request, link));
+        count += listing == NULL ? 0 : listing->groups_count;
+    }
+    list->groups = memory_allocate_array(count, sizeof *list->groups);
+    if (list->groups == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    count = 0;
+    list_for_each(link, &list->gather.requests)
+    {
+        const struct client_request *request = container_of(link, struct client_request, link);
+        const struct list_groups_response *listing = listing_of(request);
+        for (uint32_t i = 0; listing != NULL && i < listing->groups_count; i++) {
+            struct slice id = listing->groups[i].group_id;
+            list->groups[count++] = (struct client_group){id, listing->groups[i].group_state,
+                                                          offsets_at(request->context, i, id)};
+        }
+    }
+    qsort(list->groups, count, sizeof *list->groups, compare_groups);
+    for (size_t i = 0; i < count; i++) { /* A group that moved meanwhile is listed twice. */
+        if (i == 0 || !slice_equals(list->groups[i].id, list->groups[i - 1].id))
+            list->groups[list->count++] = list->groups[i];
+    }
+    return ERROR_NONE;
+}
+
+static void all_ended(struct client_gather *gather)
+{
+    struct client_group_list *list = container_of(gather, struct client_group_list, gather);
+    if (gather->is_cancelled)
+        list->error = ERROR_INTERRUPTED;
+    if (list->error == ERROR_NONE)
+        list->error = answers_merge(list);
+    list->done(list->context);
+}
+
+/* ---- requests ---- */
+
+static void node_answered(struct client_gather *gather, struct client_request *request)
+{
+    struct client_group_list *list = container_of(gather, struct client_group_list, gather);
+    const struct list_groups_response *listing = listing_of(request);
+    if (request->error == ERROR_OUT_OF_MEMORY)
+        list->error = ERROR_OUT_OF_MEMORY;
+    if (!list->with_offsets || listing == NULL || listing->groups_count == 0)
+        return;
+    struct client_request *fetch =
+        client_gather_add(gather, API_OFFSET_FETCH, OFFSET_FETCH_VERSION);
+    struct offset_fetch_request_group *groups =
+        fetch == NULL ? NULL
+                      : arena_allocate_array(&fetch->arena, listing->groups_count, sizeof *groups);
+    if (groups == NULL) {
+        list->error = ERROR_OUT_OF_MEMORY;
+        return;
+    }
+    for (uint32_t i = 0; i < listing->groups_count; i++) {
+        offset_fetch_request_group_init(&groups[i]);
+        groups[i].group_id = listing->groups[i].group_id;
+        groups[i].topics = NULL; /* All of them. */
+    }
+    struct offset_fetch_request *body = fetch->body;
+    body->groups = groups;
+    body->groups_count = listing->groups_count;
+    fetch->target = request->target;
+    fetch->channel = CALL_READ;
+    request->context = fetch;
+    client_gather_send(fetch, list->timeout_ms);
+}
+
+static enum error listing_error(struct client_request *request)
+{
+    const struct list_groups_response *response = request->response;
+    return error_from_kafka(response->error_code);
+}
+
+static void node_request(struct client_group_list *list, int32_t node_id)
+{
+    list_for_each(link, &list->gather.requests)
+    {
+        if (container_of(link, struct client_request, link)->target.node_id == node_id)
+            return;
+    }
+    struct client_request *request =
+        client_gather_add(&list->gather, API_LIST_GROUPS, LIST_GROUPS_VERSION);
+    if (request == NULL) {
+        list->error = ERROR_OUT_OF_MEMORY;
+        return;
+    }
+    request->target = client_to_node(node_id);
+    request->channel = CALL_READ;
+    request->error_of = listing_error;
+    client_gather_send(request, list->timeout_ms);
+}
+
+void client_group_list_start(struct client_group_list *list, struct broker *broker,
+                             struct slice user, int64_t timeout_ms)
+{
+    const struct catalog_topic *topic =
+        catalog_topic_find(broker->catalog, slice_of("__consumer_offsets"));
+    client_gather_init(&list->gather, broker, user);
+    list->gather.answered = node_answered;
+    list->timeout_ms = timeout_ms;
+    for (uint32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
+        struct catalog_partition partition = {.leader = -1};
+        (void)catalog_partition_find(broker->catalog, topic, (int32_t)i, &partition);
+        if (partition.leader < 0)
+            list->leaderless++;
+        else if (!list->skips_own_node || partition.leader != broker->node_id)
+            node_request(list, partition.leader);
+    }
+    client_gather_wait(&list->gather, all_ended);
+}
+
+void client_group_list_cancel(struct client_group_list *list)
+{
+    client_gather_cancel(&list->gather);
+}
+
+void client_group_list_done(struct client_group_list *list)
+{
+    client_gather_done(&list->gather);
+    memory_free(list->groups);
+    list->groups = NULL;
+    list->count = 0;
+}
