@@ -90,8 +90,11 @@ fs_sources = files(
     'kinds/work/place.c',
     'kinds/work/worker.c',
     'kinds/work/worker_reading.c',
+    'process/capabilities.c',
     'process/companion.c',
+    'process/inspector.c',
     'process/parcel.c',
+    'process/proc.c',
     'process/writer.c',
     'tree/ask.c',
     'tree/errors.c',
@@ -111,7 +114,7 @@ fs_sources = files(
     'tree/tree.c',
 )
 fs_library = static_library('topicfs-fs', fs_sources,
-    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, jansson, threads])
+    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, jansson, seccomp, threads])
 fs_dep = declare_dependency(link_with: fs_library, include_directories: root_include,
-    dependencies: [fuse, handle_dep, page_dep, jansson, threads])
+    dependencies: [fuse, handle_dep, page_dep, jansson, seccomp, threads])
 foreign_sources = files('foreign/cluster.c', 'foreign/main.c', 'foreign/operations.c', 'foreign/stream.c')

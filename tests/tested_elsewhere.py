@@ -147,6 +147,8 @@ TESTED_ELSEWHERE = {
     "fs/kinds/schemas/registry.c": SCHEMAS,
     "fs/kinds/schemas/schemas.c": SCHEMAS,
     "fs/kinds/records/notifier.c": "a process: tests/mount/follow.sh",
+    "fs/process/capabilities.c": "processes: tests/node/rights.sh, tests/mount/service.sh",
+    "fs/kinds/records/restore.c": "tests/mount/restore.sh",
     "fs/process/companion.c": "a process: tests/node/rights.sh",
     "fs/kernel/mounter.c": "a process: tests/node/rights.sh",
     "fs/kinds/all/all_file.c": "tests/mount/all.sh",

@@ -5,12 +5,12 @@
 #include "base/report.h"
 #include "daemon/call_filter.h"
 #include "daemon/settings.h"
+#include "fs/process/capabilities.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
 #include <limits.h>
-#include <linux/capability.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sched.h>
@@ -20,36 +20,18 @@
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 enum { WRITTEN_MAX = 2 };
 
-/* What root's node still needs: ports below 1024; data and certificates of other users; the system
- * calls of whoever copies a topic back (fs/kinds/records/restore.h). */
-static const uint64_t rights_kept =
-    UINT64_C(1) << CAP_NET_BIND_SERVICE | UINT64_C(1) << CAP_DAC_OVERRIDE |
-    UINT64_C(1) << CAP_DAC_READ_SEARCH | UINT64_C(1) << CAP_SYS_PTRACE;
+/* Root's node still needs ports below 1024, and the data and certificates of other users. */
+static const uint64_t rights_kept = CAPABILITY(CAP_NET_BIND_SERVICE) |
+                                    CAPABILITY(CAP_DAC_OVERRIDE) | CAPABILITY(CAP_DAC_READ_SEARCH);
 
 static enum error rights_drop(struct failure *failure)
 {
-    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
-    struct __user_cap_data_struct rights[_LINUX_CAPABILITY_U32S_3] = {0};
-    /* Only who has CAP_SETPCAP can lower the bound; for all others the last line does it. */
-    for (int right = 0; right <= CAP_LAST_CAP; right++) {
-        if (!(rights_kept >> right & 1))
-            (void)prctl(PR_CAPBSET_DROP, right, 0, 0, 0);
-    }
     (void)prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
-    bool dropped = syscall(SYS_capget, &header, rights) == 0;
-    for (int i = 0; i < _LINUX_CAPABILITY_U32S_3; i++) {
-        rights[i].permitted &= (uint32_t)(rights_kept >> 32 * i);
-        rights[i].effective &= rights[i].permitted;
-        rights[i].inheritable = 0;
-    }
-    dropped = dropped && syscall(SYS_capset, &header, rights) == 0 &&
-              prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0;
-    if (dropped)
+    if (capabilities_keep(rights_kept) && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0)
         return ERROR_NONE;
     return failure_because(failure, ERROR_NOT_PERMITTED, "drop privileges: %s", strerror(errno));
 }

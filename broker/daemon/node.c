@@ -8,6 +8,7 @@
 #include "daemon/confinement.h"
 #include "daemon/notify.h"
 #include "daemon/settings_file.h"
+#include "fs/process/inspector.h"
 
 #include <malloc.h>
 #include <signal.h>
@@ -132,6 +133,7 @@ static void process_end(struct node *node)
         report(REPORT_WARNING, "not_unmounted", "",
                "reason=\"%s\" lost=nothing do=\"fusermount3 -uz %s\"", failure.where,
                node->settings->mount_point);
+    inspector_stop();
     notifier_free(node->notifier);
     mounter_free(node->mounter, node->gives_way);
     report_output_flush();
@@ -160,6 +162,8 @@ int node_run(const struct options *options, const struct settings *settings,
     node->pid_file_written = error == ERROR_NONE;
     if (error == ERROR_NONE)
         error = background_redirect(background, settings->report_file, &node->failure);
+    if (error == ERROR_NONE)
+        error = inspector_start(settings->mount_point != NULL, &node->failure);
     if (error == ERROR_NONE && settings->mount_point != NULL)
         error = mounter_new(&node->mounter, &node->failure);
     if (error == ERROR_NONE && settings->mount_point != NULL)

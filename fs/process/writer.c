@@ -1,24 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the kernel says of writers: killed, being stopped (/proc/PID/stat, status), what they have
- * open
- * (/proc/PID/fdinfo). */
+/* Anybody may read /proc/PID/stat and status. For the rest the inspector is asked. */
 #include "fs/process/writer.h"
 
 #include "base/report.h"
+#include "fs/process/inspector.h"
 
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+#include <time.h>
 
 enum {
-    PROC_BYTES_MAX = 4096,
-    FLAGS_FIELD = 7,     /* Counted from the one behind the name, which may hold anything. */
-    PF_SIGNALED = 0x400, /* The kernel's include/linux/sched.h: killed by a signal. */
+    /* A caller is on its way to sleep: until then the kernel only says that it runs. */
+    ASLEEP_TRIES = 200,
+    ASLEEP_WAIT_NS = 25000, /* Times the number of the try: half a second in all. */
+    FLAGS_FIELD = 7,        /* Counted from the one behind the name, which may hold anything. */
+    PF_SIGNALED = 0x400,    /* The kernel's include/linux/sched.h: killed by a signal. */
 };
 
 bool writer_stat_killed(const char *stat)
@@ -27,18 +25,6 @@ bool writer_stat_killed(const char *stat)
     for (int field = 0; at != NULL && field < FLAGS_FIELD; field++)
         at = strchr(at + 1, ' ');
     return at != NULL && (strtoul(at + 1, NULL, 10) & PF_SIGNALED) != 0;
-}
-
-/* False when there is no such file, or it may not be read. */
-static bool read_text(int directory, const char *path, char text[PROC_BYTES_MAX])
-{
-    int file = openat(directory, path, O_RDONLY | O_CLOEXEC);
-    if (file < 0)
-        return false;
-    ssize_t size = read(file, text, PROC_BYTES_MAX - 1);
-    (void)close(file);
-    text[size > 0 ? size : 0] = '\0';
-    return size > 0;
 }
 
 /* A set of signals in /proc/PID/status: "SigPnd:\t0000000000000100". */
@@ -72,47 +58,54 @@ bool writer_status_stopped(const char *status)
     return status_stopped(status, signal_bit(SIGINT));
 }
 
-static bool proc_read(pid_t thread, const char *name, char text[PROC_BYTES_MAX])
+enum life { LIFE_UNKNOWN, LIFE_WELL, LIFE_KILLED };
+
+/* Reading stat waits for a thread in execve(2), which may itself wait for the node to close its
+ * files. So it is read only of a thread that has given up its memory, as one that ends has. */
+static enum life life_of(pid_t thread)
 {
-    char path[32];
-    (void)snprintf(path, sizeof path, "/proc/%d/%s", (int)thread, name);
-    return read_text(AT_FDCWD, path, text);
+    char text[PROC_TEXT_BYTES];
+    if (!proc_read(thread, "status", text))
+        return LIFE_UNKNOWN;
+    if (strstr(text, "\nVmSize:") != NULL)
+        return LIFE_WELL;
+    if (!proc_read(thread, "stat", text))
+        return LIFE_UNKNOWN;
+    return writer_stat_killed(text) ? LIFE_KILLED : LIFE_WELL;
 }
 
 bool writer_is_well(pid_t thread)
 {
-    char stat[PROC_BYTES_MAX];
-    return proc_read(thread, "stat", stat) && !writer_stat_killed(stat);
+    return life_of(thread) == LIFE_WELL;
 }
 
 bool writer_is_killed(pid_t thread)
 {
-    char stat[PROC_BYTES_MAX];
-    return thread != 0 && proc_read(thread, "stat", stat) && writer_stat_killed(stat);
+    return life_of(thread) == LIFE_KILLED;
 }
 
 pid_t writer_parent(pid_t thread)
 {
-    char status[PROC_BYTES_MAX];
+    char status[PROC_TEXT_BYTES];
     const char *parent = proc_read(thread, "status", status) ? strstr(status, "\nPPid:") : NULL;
     return parent == NULL ? 0 : (pid_t)strtol(parent + strlen("\nPPid:"), NULL, 10);
 }
 
 bool writer_is_stopped(pid_t thread)
 {
-    char status[PROC_BYTES_MAX];
+    char status[PROC_TEXT_BYTES];
     return !proc_read(thread, "status", status) || writer_status_stopped(status);
 }
 
 bool writer_is_ending(pid_t thread)
 {
-    char status[PROC_BYTES_MAX];
+    char status[PROC_TEXT_BYTES];
     return !proc_read(thread, "status", status) || status_stopped(status, 0);
 }
 
 const char *writer_describe(pid_t thread, uid_t uid, char out[WRITER_TEXT_BYTES])
 {
-    char status[PROC_BYTES_MAX], name[WRITER_TEXT_BYTES / 2];
+    char status[PROC_TEXT_BYTES], name[WRITER_TEXT_BYTES / 2];
     const char *group = NULL;
     if (proc_read(thread, "status", status))
         group = strstr(status, "\nTgid:");
@@ -126,56 +119,56 @@ const char *writer_describe(pid_t thread, uid_t uid, char out[WRITER_TEXT_BYTES]
     return out;
 }
 
-bool writer_fdinfo_writes(const char *fdinfo, uint64_t inode_number)
+/* 0: the thread is gone, or may not be looked at. */
+static long process_of(pid_t thread)
 {
-    const char *flags = strstr(fdinfo, "flags:");
-    const char *number = strstr(fdinfo, "ino:");
-    return flags != NULL && number != NULL &&
-           (strtoul(flags + strlen("flags:"), NULL, 8) & O_ACCMODE) != O_RDONLY &&
-           strtoull(number + strlen("ino:"), NULL, 10) == inode_number;
+    char status[PROC_TEXT_BYTES];
+    const char *group = proc_read(thread, "status", status) ? strstr(status, "\nTgid:") : NULL;
+    return group == NULL ? 0 : strtol(group + strlen("\nTgid:"), NULL, 10);
 }
 
 /* `if_missing`: the answer when /proc has no such thread. */
 static enum close_kind descriptors_look(pid_t thread, uint64_t inode_number,
                                         enum close_kind if_missing)
 {
-    char path[32], text[PROC_BYTES_MAX];
-    enum close_kind kind = CLOSE_LAST;
-    (void)snprintf(path, sizeof path, "/proc/%d/fdinfo", (int)thread);
-    DIR *directory = opendir(path);
-    if (directory == NULL)
-        return thread != 0 && (errno == ENOENT || errno == ESRCH) ? if_missing : CLOSE_UNKNOWN;
-    const struct dirent *entry;
-    while (kind != CLOSE_OF_COPY && (entry = readdir(directory)) != NULL) {
-        if (entry->d_name[0] == '.')
-            continue;
-        errno = 0;
-        bool is_read = read_text(dirfd(directory), entry->d_name, text);
-        if (is_read && writer_fdinfo_writes(text, inode_number))
-            kind = CLOSE_OF_COPY;
-        else if (is_read ? strstr(text, "ino:") == NULL : errno != ENOENT && errno != ESRCH)
-            kind = CLOSE_UNKNOWN; /* Linux before 5.14 shows no inode number. */
-    }
-    (void)closedir(directory);
-    return kind;
+    const struct proc_question question = {PROC_DESCRIPTORS, thread, inode_number};
+    enum proc_verdict verdict = inspector_ask(&question);
+    if (verdict == PROC_MISSING)
+        return if_missing;
+    if (verdict == PROC_WRITES)
+        return CLOSE_OF_COPY;
+    return verdict == PROC_NO ? CLOSE_LAST : CLOSE_UNKNOWN;
 }
 
 enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_number)
 {
     /* The closer is waiting for the answer: if it is missing, /proc hides it (hidepid). */
-    enum close_kind of_closer = descriptors_look(closer, inode_number, CLOSE_UNKNOWN);
-    if (of_closer == CLOSE_OF_COPY || opener == closer)
-        return of_closer;
+    enum close_kind kind = descriptors_look(closer, inode_number, CLOSE_UNKNOWN);
+    if (kind == CLOSE_OF_COPY || opener == closer)
+        return kind;
     enum close_kind of_opener = descriptors_look(opener, inode_number, CLOSE_LAST);
-    return of_opener == CLOSE_LAST ? of_closer : of_opener;
+    if (of_opener != CLOSE_LAST)
+        return of_opener;
+    if (kind != CLOSE_LAST || process_of(closer) == process_of(opener))
+        return kind;
+    /* The opener has left the file to a script, and the closer may be one of its commands. */
+    pid_t parent = writer_parent(closer);
+    return parent == 0 || parent == opener ? kind : descriptors_look(parent, inode_number, kind);
 }
 
-/* 0: the thread is gone, or may not be looked at. */
-static long process_of(pid_t thread)
+enum creation writer_creation(pid_t thread)
 {
-    char status[PROC_BYTES_MAX];
-    const char *group = proc_read(thread, "status", status) ? strstr(status, "\nTgid:") : NULL;
-    return group == NULL ? 0 : strtol(group + strlen("\nTgid:"), NULL, 10);
+    const struct proc_question question = {.topic = PROC_SYSTEM_CALL, .thread = thread};
+    enum proc_verdict verdict = inspector_ask(&question);
+    for (int tries = 1; verdict == PROC_RUNS && tries < ASLEEP_TRIES; tries++) {
+        (void)nanosleep(&(struct timespec){.tv_nsec = (long)tries * ASLEEP_WAIT_NS}, NULL);
+        verdict = inspector_ask(&question);
+    }
+    if (verdict == PROC_CREATES_FILE)
+        return CREATION_FILE;
+    if (verdict == PROC_CREATES_DIRECTORY)
+        return CREATION_DIRECTORY;
+    return verdict == PROC_NO ? CREATION_NONE : CREATION_UNKNOWN;
 }
 
 bool writer_is_other_process(pid_t thread, pid_t other)

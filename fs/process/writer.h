@@ -18,20 +18,26 @@ bool writer_is_killed(pid_t thread);
 pid_t writer_parent(pid_t thread);
 
 enum close_kind {
-    CLOSE_LAST,    /* Neither the closer nor the opener has the file open for writing any more. */
-    CLOSE_OF_COPY, /* One of them has. */
-    /* Their descriptors cannot be read: another user, or another pid namespace (thread 0). */
+    CLOSE_LAST,
+    CLOSE_OF_COPY, /* The closer, its parent or the opener still has the file open for writing. */
+    /* Their descriptors cannot be read: another user without the inspector, or thread 0, which is
+     * any thread outside this pid namespace. */
     CLOSE_UNKNOWN,
 };
 
-/* What the close(2) is that `closer` is waiting in, for the file with this inode number. */
+/* What the close(2) is that `closer` is waiting in, for the file with this inode number. Outside
+ * the monitor. */
 enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_number);
 
 /* Whether the threads are known to belong to different processes. */
 bool writer_is_other_process(pid_t thread, pid_t other);
 
-/* Whether a descriptor writes to the file, from the text of /proc/PID/fdinfo/FD. Pure. */
-bool writer_fdinfo_writes(const char *fdinfo, uint64_t inode_number);
+/* What a thread is creating that must not exist yet. */
+enum creation { CREATION_NONE, CREATION_FILE, CREATION_DIRECTORY, CREATION_UNKNOWN };
+
+/* For a thread that waits for the node. Outside the monitor: on a busy machine it takes a while
+ * until the thread sleeps. */
+enum creation writer_creation(pid_t thread);
 
 /* Whether a signal is ending it, from the text of /proc/PID/stat (proc(5)). Pure. */
 bool writer_stat_killed(const char *stat);

@@ -2,6 +2,8 @@
 /* Telling a writer that was killed from one that ended. */
 #include "fs/process/writer.h"
 
+#include "fs/process/proc.h"
+
 #include <cmocka.h>
 #include <signal.h>
 #include <stdio.h>
@@ -24,9 +26,9 @@ static void the_flags_are_found_behind_any_name(void **state)
 static void a_file_open_for_writing_is_found(void **state)
 {
     (void)state;
-    assert_true(writer_fdinfo_writes("pos:\t0\nflags:\t0100001\nmnt_id:\t3\nino:\t77\n", 77));
-    assert_false(writer_fdinfo_writes("pos:\t0\nflags:\t0100000\nmnt_id:\t3\nino:\t77\n", 77));
-    assert_false(writer_fdinfo_writes("pos:\t0\nflags:\t02\nmnt_id:\t3\nino:\t777\n", 77));
+    assert_true(proc_fdinfo_writes("pos:\t0\nflags:\t0100001\nmnt_id:\t3\nino:\t77\n", 77));
+    assert_false(proc_fdinfo_writes("pos:\t0\nflags:\t0100000\nmnt_id:\t3\nino:\t77\n", 77));
+    assert_false(proc_fdinfo_writes("pos:\t0\nflags:\t02\nmnt_id:\t3\nino:\t777\n", 77));
     char path[] = "/tmp/writer_test.XXXXXX";
     int file = mkstemp(path);
     struct stat stat;

@@ -61,12 +61,15 @@ values_stay_whole() {
     check_equal "$1: no record was deleted" 100 "$(wc -l < "$topic/0")"
 }
 
+# The service, after it has lost the process that reads /proc for it.
 program=$TOPICFS
 use_service_rights
 start_node log.retention.check.interval.ms=100
+pkill -KILL -P "$NODE_PID" -x topicfs-inspect
 values_stay_whole service
 as_writer 'exec 5> service/.config/retention.ms; printf 9 >&5; kill -9 $$' 2> /dev/null
 check_equal 'service: a killed writer stores nothing' 800000000 "$(cat service/.config/retention.ms)"
+check 'service: the loss is reported' grep -q 'event=inspector_failed.*has ended' "$NODE_LOG"
 cd / || exit 1
 stop_node
 

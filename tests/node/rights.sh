@@ -17,8 +17,8 @@ mount -t tmpfs other "$TEST_DIR/disk"
 mkdir "$TEST_DIR/run"
 start_node "topicfs.pid.file=$TEST_DIR/run/pid"
 check 'a topic is made and written' sh -c "mkdir '$MOUNT/orders' && echo first >> '$MOUNT/orders/0'"
-# Ports below 1024, files of other users, and the system calls of who copies a topic back.
-check_equal 'root keeps four rights of forty' 0000000000080406 "$(status CapEff)"
+# Ports below 1024, and files of other users.
+check_equal 'root keeps two rights of forty' 0000000000000402 "$(status CapEff)"
 check_equal 'and no program gets others' "$(status CapEff) 1" "$(status CapBnd) $(status NoNewPrivs)"
 check_error 'the system can be read only' 'Read-only file system' touch "$(seen /etc/topicfs-file)"
 check_error 'other disks too' 'Read-only file system' touch "$(seen "$TEST_DIR/disk/file")"

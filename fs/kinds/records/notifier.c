@@ -3,6 +3,7 @@
 #include "fs/kinds/records/notifier.h"
 
 #include "base/memory.h"
+#include "fs/process/capabilities.h"
 #include "fs/process/companion.h"
 #include "fs/tree/open_file.h"
 #include "fs/tree/tree.h"
@@ -11,13 +12,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/capability.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 enum {
@@ -42,9 +41,7 @@ struct notifier {
 /* Whoever owns a file may set its time: no privilege is needed. */
 static void privileges_drop(void)
 {
-    struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
-    struct __user_cap_data_struct none[_LINUX_CAPABILITY_U32S_3] = {0};
-    if (syscall(SYS_capset, &header, none) != 0 || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
+    if (!capabilities_keep(0) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
         _exit(1);
 }
 

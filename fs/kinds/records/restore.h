@@ -11,22 +11,16 @@
 #ifndef FS_RESTORE_H
 #define FS_RESTORE_H
 
+#include "fs/process/writer.h"
+
 #include <stdbool.h>
 #include <sys/types.h>
 
 struct inode;
 struct node_op;
 
-/* What a thread makes at this moment that must not be there yet. */
-enum creation { CREATION_NONE, CREATION_FILE, CREATION_DIRECTORY };
-
-/* From the text of /proc/TID/syscall (proc(5)). Pure. */
-enum creation creation_of(const char *syscall);
-
 /* What `thread`, which waits for its lookup in `directory`, makes there; NONE unless it made the
- * topic or group, or where the kernel does not let this process see it (Yama's ptrace_scope, for
- * other than root). Outside the monitor; for the one who made the topic it may take 30 ms on a busy
- * machine, until the thread sleeps. */
+ * topic or group. Outside the monitor. */
 enum creation restore_creation(const struct inode *directory, pid_t thread);
 
 /* Whether the thread made the topic or group that `inode` is or lies in, or its parent did: one

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a thread is creating, from what the kernel says of its system call. */
-#include "fs/kinds/records/restore.h"
+#include "fs/process/proc.h"
 
 #include <cmocka.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/syscall.h>
 
-static enum creation creation_by_call(long number, unsigned long second, unsigned long third)
+static enum proc_verdict creation_by_call(long number, unsigned long second, unsigned long third)
 {
     char text[128];
     (void)snprintf(text, sizeof text, "%ld 0x3 0x%lx 0x%lx 0x1a4 0x0 0x0 0x7ffe 0x7f01\n", number,
                    second, third);
-    return creation_of(text);
+    return proc_system_call_verdict(text);
 }
 
 static void only_what_must_not_be_there_is_a_creation(void **state)
@@ -20,20 +20,19 @@ static void only_what_must_not_be_there_is_a_creation(void **state)
     (void)state;
     unsigned long path = 0x7ffc0c10;
     assert_int_equal(creation_by_call(SYS_openat, path, O_WRONLY | O_CREAT | O_EXCL),
-                     CREATION_FILE);
-    assert_int_equal(creation_by_call(SYS_openat, path, O_WRONLY | O_CREAT | O_TRUNC),
-                     CREATION_NONE);
-    assert_int_equal(creation_by_call(SYS_openat, path, O_RDONLY), CREATION_NONE);
-    assert_int_equal(creation_by_call(SYS_mkdirat, path, 0755), CREATION_DIRECTORY);
-    assert_int_equal(creation_by_call(SYS_unlinkat, path, O_CREAT | O_EXCL), CREATION_NONE);
+                     PROC_CREATES_FILE);
+    assert_int_equal(creation_by_call(SYS_openat, path, O_WRONLY | O_CREAT | O_TRUNC), PROC_NO);
+    assert_int_equal(creation_by_call(SYS_openat, path, O_RDONLY), PROC_NO);
+    assert_int_equal(creation_by_call(SYS_mkdirat, path, 0755), PROC_CREATES_DIRECTORY);
+    assert_int_equal(creation_by_call(SYS_unlinkat, path, O_CREAT | O_EXCL), PROC_NO);
 }
 
 static void a_thread_that_is_in_no_call_creates_nothing(void **state)
 {
     (void)state;
-    assert_int_equal(creation_of("running\n"), CREATION_NONE);
-    assert_int_equal(creation_of("-1 0x7ffe 0x7f01\n"), CREATION_NONE);
-    assert_int_equal(creation_of(""), CREATION_NONE);
+    assert_int_equal(proc_system_call_verdict("running\n"), PROC_RUNS);
+    assert_int_equal(proc_system_call_verdict("-1 0x7ffe 0x7f01\n"), PROC_NO);
+    assert_int_equal(proc_system_call_verdict(""), PROC_UNKNOWN);
 }
 
 int main(void)

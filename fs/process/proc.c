@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The files fdinfo/FD and syscall of a thread, reduced to a verdict. */
+#include "fs/process/proc.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+enum {
+    PATH_BYTES = 48,
+    ARGUMENTS_MAX = 3,
+    /* A thread with more gets no verdict, so that it does not hold up the questions of others. */
+    DESCRIPTORS_MAX = 16384,
+};
+
+static bool read_text(int directory, const char *path, char text[PROC_TEXT_BYTES])
+{
+    int file = openat(directory, path, O_RDONLY | O_CLOEXEC);
+    if (file < 0)
+        return false;
+    ssize_t size = read(file, text, PROC_TEXT_BYTES - 1);
+    int error = size == 0 ? ENOENT : errno;
+    (void)close(file);
+    errno = error;
+    text[size > 0 ? size : 0] = '\0';
+    return size > 0;
+}
+
+bool proc_read(pid_t thread, const char *name, char text[PROC_TEXT_BYTES])
+{
+    char path[PATH_BYTES];
+    (void)snprintf(path, sizeof path, "/proc/%d/%s", (int)thread, name);
+    return read_text(AT_FDCWD, path, text);
+}
+
+static enum proc_verdict verdict_of_errno(void)
+{
+    return errno == ENOENT || errno == ESRCH ? PROC_MISSING : PROC_UNKNOWN;
+}
+
+bool proc_fdinfo_writes(const char *fdinfo, uint64_t inode_number)
+{
+    const char *flags = strstr(fdinfo, "flags:");
+    const char *number = strstr(fdinfo, "ino:");
+    return flags != NULL && number != NULL &&
+           (strtoul(flags + strlen("flags:"), NULL, 8) & O_ACCMODE) != O_RDONLY &&
+           strtoull(number + strlen("ino:"), NULL, 10) == inode_number;
+}
+
+static enum proc_verdict descriptor_verdict(int directory, const char *name, uint64_t inode_number)
+{
+    char text[PROC_TEXT_BYTES];
+    if (name[0] == '.')
+        return PROC_NO;
+    if (!read_text(directory, name, text))
+        return verdict_of_errno() == PROC_MISSING ? PROC_NO : PROC_UNKNOWN;
+    if (strstr(text, "ino:") == NULL) /* Linux before 5.14 shows no inode number. */
+        return PROC_UNKNOWN;
+    return proc_fdinfo_writes(text, inode_number) ? PROC_WRITES : PROC_NO;
+}
+
+static enum proc_verdict descriptors_verdict(int directory, uint64_t inode_number)
+{
+    _Alignas(struct dirent64) char entries[PROC_TEXT_BYTES];
+    for (uint32_t count = 0; count < DESCRIPTORS_MAX;) {
+        ssize_t size = getdents64(directory, entries, sizeof entries);
+        if (size <= 0)
+            return size == 0 ? PROC_NO : verdict_of_errno();
+        for (ssize_t at = 0; at < size; count++) {
+            const struct dirent64 *entry = (const void *)(entries + at);
+            enum proc_verdict verdict = descriptor_verdict(directory, entry->d_name, inode_number);
+            if (verdict != PROC_NO)
+                return verdict;
+            at += entry->d_reclen;
+        }
+    }
+    return PROC_UNKNOWN;
+}
+
+enum proc_verdict proc_system_call_verdict(const char *syscall)
+{
+    char *at;
+    unsigned long arguments[ARGUMENTS_MAX] = {0};
+    long number = strtol(syscall, &at, 10);
+    if (at == syscall)
+        return syscall[0] == 'r' ? PROC_RUNS : PROC_UNKNOWN;
+    for (int i = 0; i < ARGUMENTS_MAX; i++)
+        arguments[i] = strtoul(at, &at, 16);
+    unsigned long flags = number == SYS_openat ? arguments[2] : 0;
+#ifdef SYS_open
+    if (number == SYS_open)
+        flags = arguments[1];
+    if (number == SYS_mkdir)
+        return PROC_CREATES_DIRECTORY;
+#endif
+    if (number == SYS_mkdirat)
+        return PROC_CREATES_DIRECTORY;
+    return (flags & O_CREAT) && (flags & O_EXCL) ? PROC_CREATES_FILE : PROC_NO;
+}
+
+enum proc_verdict proc_answer(const struct proc_question *question)
+{
+    char path[PATH_BYTES], text[PROC_TEXT_BYTES];
+    if (question->thread <= 0)
+        return PROC_UNKNOWN;
+    if (question->topic == PROC_SYSTEM_CALL)
+        return proc_read(question->thread, "syscall", text) ? proc_system_call_verdict(text)
+                                                            : verdict_of_errno();
+    (void)snprintf(path, sizeof path, "/proc/%d/fdinfo", (int)question->thread);
+    int directory = openat(AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
+    if (directory < 0)
+        return verdict_of_errno();
+    enum proc_verdict verdict = descriptors_verdict(directory, question->inode_number);
+    (void)close(directory);
+    return verdict;
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reading a thread's files in /proc (proc(5)) with the rights of this process. Nothing here
+ * allocates or sleeps, because the inspector runs it under a narrow filter of system calls. */
+#ifndef FS_PROC_H
+#define FS_PROC_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+enum { PROC_TEXT_BYTES = 4096 };
+
+/* Reads /proc/THREAD/NAME. False when the thread is gone, or the file may not be read. */
+bool proc_read(pid_t thread, const char *name, char text[PROC_TEXT_BYTES]);
+
+/* The questions that need the right to trace the thread. */
+enum proc_topic {
+    PROC_DESCRIPTORS, /* Does it have the inode open for writing? */
+    PROC_SYSTEM_CALL, /* Is it creating something that must not exist yet? */
+};
+
+struct proc_question {
+    enum proc_topic topic;
+    pid_t thread;
+    uint64_t inode_number;
+};
+
+enum proc_verdict {
+    PROC_UNKNOWN, /* The thread may not be looked at. */
+    PROC_MISSING, /* It has ended, or hidepid hides it. */
+    PROC_NO,
+    PROC_WRITES,
+    PROC_RUNS, /* The kernel shows the system call of a sleeping thread only. */
+    PROC_CREATES_FILE,
+    PROC_CREATES_DIRECTORY,
+};
+
+enum proc_verdict proc_answer(const struct proc_question *question);
+
+/* Whether a descriptor writes to the file, from the text of /proc/PID/fdinfo/FD. Pure. */
+bool proc_fdinfo_writes(const char *fdinfo, uint64_t inode_number);
+
+/* From the text of /proc/TID/syscall. Pure. */
+enum proc_verdict proc_system_call_verdict(const char *syscall);
+
+#endif
