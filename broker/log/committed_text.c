@@ -71,6 +71,20 @@ void committed_text_end(struct committed_text *text, const struct producer_end *
 
 /* ---- gaps ---- */
 
+uint32_t committed_text_gap_from(const struct committed_text *text, int64_t offset)
+{
+    uint32_t low = 0;
+    uint32_t high = text->gap_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (text->gaps[middle].run.offset >= offset)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return low;
+}
+
 static enum error gaps_reserve(struct committed_text *text)
 {
     if (text->gap_count < text->gap_capacity)

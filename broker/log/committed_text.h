@@ -56,6 +56,8 @@ enum error committed_text_reserve(struct committed_text *text, uint32_t count);
 void committed_text_add(struct committed_text *text, const struct undecided_run *run);
 /* The marker of a producer's open transaction is in the log. */
 void committed_text_end(struct committed_text *text, const struct producer_end *end);
+/* The index of the first gap that begins at `offset` or above; gap_count: none. */
+uint32_t committed_text_gap_from(const struct committed_text *text, int64_t offset);
 /* What has a marker below `visible_offset` is decided. Without memory it stays undecided until the
  * next call. */
 void committed_text_settle(struct committed_text *text, int64_t visible_offset);

@@ -285,10 +285,19 @@ uint64_t log_text_end(const struct log *log);   /* Of the visible offset. */
  * reader is then. */
 uint32_t log_text_moves(const struct log *log);
 
+/* Batches of an aborted transaction inside a slice, in bytes from the slice's beginning. */
+struct log_hole {
+    uint32_t position;
+    uint32_t size;
+};
+enum { LOG_HOLES_MAX = 4096 };
+
 struct log_text_location {
     struct log_slice
         slice; /* From the batch at or before the position to the visible end of its segment. */
     uint64_t text_position; /* Where that first batch begins in the text view. */
+    struct log_hole *holes; /* Owned, in order; NULL unless log_view_extend was called. */
+    uint32_t hole_count;
 };
 
 /* Finds where `text_position` is (between start and end; below start is taken as start). Released
@@ -308,6 +317,11 @@ uint64_t log_view_start(const struct log *log, enum log_view view);
 uint64_t log_view_end(const struct log *log, enum log_view view);
 enum error log_view_locate(struct log *log, enum log_view view, uint64_t position,
                            struct log_lookup *lookup, struct log_text_location *ret_location);
+/* Extends what log_view_locate just found across short aborted transactions, up to about
+ * `max_bytes`, so that a reader needs no look-up for each. The reader must skip the holes, and free
+ * them. After OUT_OF_MEMORY the slice is released. */
+enum error log_view_extend(const struct log *log, enum log_view view, size_t max_bytes,
+                           struct log_text_location *location);
 enum error log_view_of_offset(struct log *log, enum log_view view, int64_t offset,
                               struct log_lookup *lookup, uint64_t *ret_position);
 

@@ -4,10 +4,14 @@
 
 #include "base/arena.h"
 #include "base/assertion.h"
+#include "base/memory.h"
 
 #include <stdlib.h>
 
-enum { TRANSACTIONS_ARENA_BYTES = 256 << 20 };
+enum {
+    TRANSACTIONS_ARENA_BYTES = 256 << 20,
+    HOLE_BYTES_MAX = 256 << 10, /* A look-up costs less than reading a larger one. */
+};
 
 /* ---- positions ---- */
 
@@ -84,27 +88,25 @@ uint64_t log_view_end(const struct log *log, enum log_view view)
                                 : (uint64_t)committed_of_all(log, stable_text(log));
 }
 
-/* The batches of a location end before the next one that is not committed. */
-static void slice_end(const struct log *log, struct log_slice *slice)
+/* Where the readable batches of a segment end: before the first open transaction, and before the
+ * gap with that index. */
+static uint64_t readable_end(const struct log *log, const struct segment *segment, uint32_t gap)
 {
     const struct committed_text *text = &log->committed;
     const struct text_run *next = text->undecided_count > 0 ? &text->undecided[0].run : NULL;
-    uint32_t low = 0;
-    uint32_t high = text->gap_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (text->gaps[middle].run.offset > slice->base_offset)
-            high = middle;
-        else
-            low = middle + 1;
-    }
-    if (low < text->gap_count && (next == NULL || text->gaps[low].run.offset < next->offset))
-        next = &text->gaps[low].run;
-    if (next == NULL || next->segment_base != slice->segment->place.base_offset)
-        return;
-    ASSERT(next->position > slice->position);
-    if (next->position - slice->position < slice->size)
-        slice->size = (size_t)(next->position - slice->position);
+    if (gap < text->gap_count && (next == NULL || text->gaps[gap].run.offset < next->offset))
+        next = &text->gaps[gap].run;
+    uint64_t end = log_read_end(log, segment, LOG_READ_VISIBLE);
+    if (next == NULL || next->segment_base != segment->place.base_offset)
+        return end;
+    return next->position < end ? next->position : end;
+}
+
+static void slice_end(const struct log *log, struct log_slice *slice, uint32_t gap)
+{
+    uint64_t end = readable_end(log, slice->segment, gap);
+    ASSERT(end > slice->position);
+    slice->size = (size_t)(end - slice->position);
 }
 
 enum error log_view_locate(struct log *log, enum log_view view, uint64_t position,
@@ -123,7 +125,42 @@ enum error log_view_locate(struct log *log, enum log_view view, uint64_t positio
         return error;
     ret_location->text_position =
         (uint64_t)committed_of_all(log, (int64_t)ret_location->text_position);
-    slice_end(log, &ret_location->slice);
+    struct log_slice *slice = &ret_location->slice;
+    slice_end(log, slice, committed_text_gap_from(&log->committed, slice->base_offset + 1));
+    return ERROR_NONE;
+}
+
+enum error log_view_extend(const struct log *log, enum log_view view, size_t max_bytes,
+                           struct log_text_location *location)
+{
+    const struct committed_text *text = &log->committed;
+    struct log_slice *slice = &location->slice;
+    if (view == LOG_VIEW_ALL || slice->size == 0)
+        return ERROR_NONE;
+    uint64_t end = readable_end(log, slice->segment, text->gap_count);
+    uint32_t first = committed_text_gap_from(text, slice->base_offset + 1);
+    uint32_t count = 0;
+    for (; count < LOG_HOLES_MAX && first + count < text->gap_count; count++) {
+        const struct text_run *run = &text->gaps[first + count].run;
+        if (run->segment_base != slice->segment->place.base_offset || run->position_end > end ||
+            run->position - slice->position >= max_bytes ||
+            run->position_end - run->position > HOLE_BYTES_MAX)
+            break;
+    }
+    if (count == 0)
+        return ERROR_NONE;
+    location->holes = memory_allocate_array(count, sizeof *location->holes);
+    if (location->holes == NULL) {
+        log_slice_release(slice);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct text_run *run = &text->gaps[first + i].run;
+        location->holes[i] = (struct log_hole){(uint32_t)(run->position - slice->position),
+                                               (uint32_t)(run->position_end - run->position)};
+    }
+    location->hole_count = count;
+    slice_end(log, slice, first + count);
     return ERROR_NONE;
 }
 
@@ -215,12 +252,13 @@ static int64_t found_end(const struct found_transaction *found)
 /* Going through the batches that lie between the first and last records of transactions. */
 struct transaction_scan {
     struct log *log;
-    const struct found_transaction *found;
+    struct found_transaction *found;
     uint32_t count;
     uint32_t next;            /* The first that begins behind the last batch. */
-    uint32_t under;           /* The first before it that may not have ended. */
+    uint32_t under;           /* Those from here to `next` have not ended. */
     int64_t end;              /* Where the last of those ends. */
     struct undecided_run run; /* Being made longer; position_end 0: none. */
+    struct text_cursor text;  /* In the segment that is being scanned. */
 };
 
 /* The run is whole: where its text begins and ends is asked once. */
@@ -229,9 +267,11 @@ static enum error run_finish(struct transaction_scan *scan, struct segment *segm
     struct text_run *run = &scan->run.run;
     if (run->position_end == 0)
         return ERROR_NONE;
-    enum error error = segment_text_at(segment, run->position, &run->text);
+    enum error error = segment_text_advance(segment, &scan->text, run->position);
+    run->text = scan->text.text;
     if (error == ERROR_NONE)
-        error = segment_text_at(segment, run->position_end, &run->text_end);
+        error = segment_text_advance(segment, &scan->text, run->position_end);
+    run->text_end = scan->text.text;
     if (error == ERROR_NONE)
         error = committed_text_reserve(&scan->log->committed, 1);
     if (error == ERROR_NONE)
@@ -250,8 +290,10 @@ static const struct found_transaction *transaction_of(struct transaction_scan *s
         if (found_end(&scan->found[scan->next]) > scan->end)
             scan->end = found_end(&scan->found[scan->next]);
     }
-    while (scan->under < scan->next && found_end(&scan->found[scan->under]) < header->base_offset)
-        scan->under++;
+    for (uint32_t i = scan->under; i < scan->next; i++) {
+        if (found_end(&scan->found[i]) < header->base_offset)
+            scan->found[i] = scan->found[scan->under++];
+    }
     if (!batch_is_transactional(header) || batch_is_control(header))
         return NULL;
     for (uint32_t i = scan->under; i < scan->next; i++) {
@@ -296,6 +338,7 @@ static enum error segment_look(struct transaction_scan *scan, struct segment *se
     if (error != ERROR_NONE)
         return error;
     struct segment_scan batches;
+    scan->text = (struct text_cursor){0};
     segment_scan_init(&batches, segment, position, segment->size_bytes, segment->place.base_offset);
     while ((error = segment_scan_next(&batches, &header, &position)) == ERROR_NONE) {
         error = batch_look(scan, segment, position, &header);

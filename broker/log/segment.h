@@ -217,6 +217,14 @@ enum error segment_find_position(struct segment *segment, uint64_t position,
 /* The text of the batches before `position`, a batch boundary. */
 enum error segment_text_at(struct segment *segment, uint64_t position, int64_t *ret_text);
 
+/* The same for rising positions: a near one is counted on from the last. Zero-initialised. */
+struct text_cursor {
+    uint64_t position;
+    int64_t text;
+};
+enum error segment_text_advance(struct segment *segment, struct text_cursor *cursor,
+                                uint64_t position);
+
 /* The text of one batch's records before `offset_end`, by walking them. */
 enum error segment_batch_text(struct segment *segment, uint64_t position,
                               const struct batch_header *header, int64_t offset_end,

@@ -240,6 +240,26 @@ enum error segment_batch_text(struct segment *segment, uint64_t position,
     return error;
 }
 
+/* Moves the cursor to `position` by reading the batches between. */
+static enum error text_count(struct segment *segment, struct text_cursor *cursor, uint64_t position)
+{
+    struct segment_scan scan;
+    segment_scan_init(&scan, segment, cursor->position, position, segment->place.base_offset);
+    while (scan.position < position) {
+        struct batch_header header;
+        uint64_t at;
+        int64_t batch_text;
+        enum error error = segment_scan_next(&scan, &header, &at);
+        if (error == ERROR_NONE)
+            error = segment_batch_text(segment, at, &header, INT64_MAX, &batch_text);
+        if (error != ERROR_NONE)
+            return error;
+        cursor->text += batch_text;
+        cursor->position = scan.position;
+    }
+    return ERROR_NONE;
+}
+
 enum error segment_text_at(struct segment *segment, uint64_t position, int64_t *ret_text)
 {
     ASSERT(position <= segment->size_bytes);
@@ -258,21 +278,21 @@ enum error segment_text_at(struct segment *segment, uint64_t position, int64_t *
         entry = line_entry_read(bytes);
     if (entry.position < 0)
         return ERROR_CORRUPT_MESSAGE;
-    int64_t text = entry.text_position;
-    struct segment_scan scan;
-    segment_scan_init(&scan, segment, (uint64_t)entry.position, position,
-                      segment->place.base_offset);
-    while (scan.position < position) {
-        struct batch_header header;
-        uint64_t at;
-        int64_t batch_text;
-        error = segment_scan_next(&scan, &header, &at);
-        if (error == ERROR_NONE)
-            error = segment_batch_text(segment, at, &header, INT64_MAX, &batch_text);
-        if (error != ERROR_NONE)
-            return error;
-        text += batch_text;
-    }
-    *ret_text = text;
-    return ERROR_NONE;
+    struct text_cursor cursor = {(uint64_t)entry.position, entry.text_position};
+    error = text_count(segment, &cursor, position);
+    if (error == ERROR_NONE)
+        *ret_text = cursor.text;
+    return error;
+}
+
+enum error segment_text_advance(struct segment *segment, struct text_cursor *cursor,
+                                uint64_t position)
+{
+    ASSERT(position >= cursor->position);
+    if (position - cursor->position <= SEGMENT_SCAN_WINDOW_BYTES)
+        return text_count(segment, cursor, position);
+    enum error error = segment_text_at(segment, position, &cursor->text);
+    if (error == ERROR_NONE)
+        cursor->position = position;
+    return error;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* TextRead: a node that has no replica of a partition reads its file from the leader, as whole
  * batches straight from the segment. */
+#include "base/memory.h"
 #include "handle/handlers.h"
 #include "handle/security/access.h"
 #include "wire/api_text_read.h"
@@ -45,6 +46,24 @@ static enum error fill_records(struct request *request, struct log_slice *slice,
     return ERROR_NONE;
 }
 
+/* Frees the location's holes. After an error its slice is released. */
+static enum error fill_holes(struct request *request, struct log_text_location *location)
+{
+    struct text_read_response *response = request->response;
+    uint32_t count = location->hole_count;
+    if (count == 0)
+        return ERROR_NONE;
+    response->holes = arena_allocate_array(&request->arena, count, sizeof *response->holes);
+    for (uint32_t i = 0; response->holes != NULL && i < count; i++)
+        response->holes[response->holes_count++] = (struct text_read_response_hole){
+            (int32_t)location->holes[i].position, (int32_t)location->holes[i].size};
+    memory_free(location->holes);
+    if (response->holes != NULL)
+        return ERROR_NONE;
+    log_slice_release(&location->slice);
+    return ERROR_OUT_OF_MEMORY;
+}
+
 static enum log_view view_of(const struct text_read_request *body)
 {
     return body->read_uncommitted ? LOG_VIEW_ALL : LOG_VIEW_COMMITTED;
@@ -82,14 +101,18 @@ static enum error text_read(struct request *request, struct partition *partition
     uint64_t position = position_find(log, body, lookup, response);
     if (log_lookup_is_pending(lookup))
         return ERROR_PENDING;
+    size_t size_max =
+        body->max_bytes < TEXT_READ_BYTES_MAX ? (size_t)body->max_bytes : TEXT_READ_BYTES_MAX;
     error = log_view_locate(log, view_of(body), position, lookup, &location);
+    if (error == ERROR_NONE && body->takes_holes)
+        error = log_view_extend(log, view_of(body), size_max, &location);
+    if (error == ERROR_NONE)
+        error = fill_holes(request, &location);
     if (error != ERROR_NONE)
         return error;
     response->text_start = (int64_t)log_view_start(log, view_of(body));
     response->batch_position = (int64_t)location.text_position;
-    return fill_records(request, &location.slice,
-                        body->max_bytes < TEXT_READ_BYTES_MAX ? (size_t)body->max_bytes
-                                                              : TEXT_READ_BYTES_MAX);
+    return fill_records(request, &location.slice, size_max);
 }
 
 void handle_text_read(struct request *request)

@@ -5,6 +5,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "record/batch.h"
+#include "wire/api_text_read.h"
 
 #include <string.h>
 
@@ -66,10 +67,30 @@ enum error text_piece_new(struct buffer *frame, struct slice bytes, struct text_
     return ERROR_NONE;
 }
 
+enum error text_piece_set_holes(struct text_piece *piece, const struct text_read_response *response)
+{
+    if (response->holes_count == 0)
+        return ERROR_NONE;
+    if (response->holes_count > LOG_HOLES_MAX)
+        return ERROR_CORRUPT_MESSAGE;
+    piece->holes = memory_allocate_array(response->holes_count, sizeof *piece->holes);
+    if (piece->holes == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (uint32_t i = 0; i < response->holes_count; i++) {
+        const struct text_read_response_hole *hole = &response->holes[i];
+        if (hole->position < 0 || hole->size <= 0)
+            return ERROR_CORRUPT_MESSAGE;
+        piece->holes[piece->hole_count++] =
+            (struct log_hole){(uint32_t)hole->position, (uint32_t)hole->size};
+    }
+    return ERROR_NONE;
+}
+
 void text_piece_free(struct text_piece *piece)
 {
     if (piece == NULL)
         return;
     buffer_unref(piece->frame);
+    memory_free(piece->holes);
     memory_free(piece);
 }

@@ -33,6 +33,8 @@ static void slice_release(struct text_reader *reader)
     log_slice_release(&reader->slice);
     text_piece_free(reader->piece);
     reader->piece = NULL;
+    memory_free(reader->holes);
+    reader->holes = NULL;
     reader->located = false;
 }
 
@@ -209,13 +211,36 @@ static enum error gap_begin(struct text_reader *reader, const struct text_source
     return ERROR_NONE;
 }
 
+/* Skips the aborted batches that come next. Another node's slice may end among them. */
+static enum error holes_skip(struct text_reader *reader)
+{
+    for (; reader->hole_next < reader->hole_count; reader->hole_next++) {
+        const struct log_hole *hole = &reader->holes[reader->hole_next];
+        size_t held = reader->window_end - reader->window_begin;
+        uint64_t at = reader->slice.position - held - reader->slice_begin;
+        if (hole->position != at)
+            return hole->position > at ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
+        size_t in_window = hole->size < held ? hole->size : held;
+        size_t unread = hole->size - in_window;
+        if (unread > reader->slice.size)
+            unread = reader->slice.size;
+        reader->window_begin += in_window;
+        reader->slice.position += unread;
+        reader->slice.size -= unread;
+    }
+    return ERROR_NONE;
+}
+
 /* Starts the next batch of the slice. NOT_FOUND: the slice is used up. */
 static enum error batch_start(struct text_reader *reader, struct text_source *source)
 {
     struct block_pool *pool = source->pool;
+    enum error error = holes_skip(reader);
+    if (error != ERROR_NONE)
+        return error;
     if (reader->window_end == reader->window_begin && reader->slice.size == 0)
         return ERROR_NOT_FOUND;
-    enum error error = window_need(reader, pool, BATCH_HEADER_BYTES);
+    error = window_need(reader, pool, BATCH_HEADER_BYTES);
     struct batch_header header;
     if (error == ERROR_NONE)
         error =
@@ -380,6 +405,10 @@ static enum error text_reader_locate(struct text_reader *reader, struct text_sou
     reader->text_position = text_position;
     reader->skip_bytes = text_position - location.text_position;
     reader->slice = location.slice;
+    reader->slice_begin = location.slice.position;
+    reader->holes = location.holes;
+    reader->hole_count = location.hole_count;
+    reader->hole_next = 0;
     reader->piece = source->piece;
     source->piece = NULL;
     reader->located = true;

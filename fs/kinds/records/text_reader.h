@@ -42,8 +42,12 @@ struct text_reader {
     bool located;              /* The slice and what follows belong to text_position. */
     struct log_slice slice;    /* Not read into the window yet. */
     struct text_piece *piece;  /* Owned: what the slice lies in, when it came from another node. */
-    uint64_t skip_bytes;       /* Of text before text_position, still to be dropped. */
-    uint8_t *window; /* Bytes of whole batches; window_begin .. window_end not parsed yet. */
+    uint64_t slice_begin;      /* Where it began in its file. */
+    struct log_hole *holes;    /* Owned: aborted batches in the slice. */
+    uint32_t hole_count;
+    uint32_t hole_next;
+    uint64_t skip_bytes; /* Of text before text_position, still to be dropped. */
+    uint8_t *window;     /* Bytes of whole batches; window_begin .. window_end not parsed yet. */
     size_t window_capacity;
     size_t window_begin;
     size_t window_end;
