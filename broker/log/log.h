@@ -325,6 +325,16 @@ enum error log_view_extend(const struct log *log, enum log_view view, size_t max
 enum error log_view_of_offset(struct log *log, enum log_view view, int64_t offset,
                               struct log_lookup *lookup, uint64_t *ret_position);
 
+/* The last `count` records of the view below the offset `end`, which is not behind the view's end
+ * and the same in each attempt. Markers, aborted records and missing offsets do not count. Reads
+ * the headers of these records' batches. */
+struct log_last {
+    int64_t offset; /* Of the first of them; the log start if there are too few. */
+    int64_t count;
+};
+enum error log_view_last(struct log *log, enum log_view view, int64_t end, int64_t count,
+                         struct log_lookup *lookup, struct log_last *ret_last);
+
 /* ---- lookups ---- */
 
 struct log_found {

@@ -11,6 +11,7 @@
 enum {
     TRANSACTIONS_ARENA_BYTES = 256 << 20,
     HOLE_BYTES_MAX = 256 << 10, /* A look-up costs less than reading a larger one. */
+    QUESTION_GAPS_MAX = 4096,   /* They are copied inside the monitor. */
 };
 
 /* ---- positions ---- */
@@ -177,6 +178,59 @@ enum error log_view_of_offset(struct log *log, enum log_view view, int64_t offse
         *ret_position =
             (uint64_t)committed_of_all(log, (int64_t)text < stable ? (int64_t)text : stable);
     }
+    return ERROR_NONE;
+}
+
+/* ---- the last records ---- */
+
+/* Asks about the stretch of the segment that ends at `end`, as far back as one question reaches. */
+static struct question last_question(const struct log *log, const struct segment *segment,
+                                     enum log_view view, int64_t end)
+{
+    const struct committed_text *text = &log->committed;
+    int64_t base = segment->place.base_offset;
+    struct question question = {.kind = QUESTION_LAST,
+                                .start_offset = base,
+                                .limit = segment->size_bytes,
+                                .limit_offset = end};
+    if (view == LOG_VIEW_COMMITTED && text->gap_count > 0) {
+        uint32_t first = committed_text_gap_from(text, base);
+        uint32_t behind = committed_text_gap_from(text, end);
+        if (behind - first > QUESTION_GAPS_MAX) {
+            first = behind - QUESTION_GAPS_MAX;
+            question.start_offset = text->gaps[first].run.offset;
+        }
+        question.gaps = text->gaps + first;
+        question.gap_count = behind - first;
+    }
+    if (question.start_offset < log->start_offset)
+        question.start_offset = log->start_offset;
+    return question;
+}
+
+enum error log_view_last(struct log *log, enum log_view view, int64_t end, int64_t count,
+                         struct log_lookup *lookup, struct log_last *ret_last)
+{
+    struct log_last last = {.offset = end > log->start_offset ? end : log->start_offset};
+    if (log_damaged(log) && last.offset > log->damage.offset) {
+        /* Damaged batches cannot be counted: each of their offsets stands for a record. */
+        last.count =
+            last.offset - log->damage.offset < count ? last.offset - log->damage.offset : count;
+        last.offset -= last.count;
+    }
+    while (last.count < count && last.offset > log->start_offset) {
+        struct segment *segment = log->segments[log_segment_index(log, last.offset - 1)];
+        if (segment->place.base_offset >= last.offset)
+            break; /* Compaction left nothing before it. */
+        struct question question = last_question(log, segment, view, last.offset);
+        struct answer answer;
+        question.value = count - last.count;
+        enum error error = log_ask(log, segment, question, lookup, &answer);
+        if (error != ERROR_NONE)
+            return error;
+        last = (struct log_last){answer.last.offset, last.count + answer.last.count};
+    }
+    *ret_last = last;
     return ERROR_NONE;
 }
 

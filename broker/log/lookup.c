@@ -34,6 +34,7 @@ struct asked {
     bool borrows_file;
     bool was_growing; /* The segment was not visible to its end. */
     struct question question;
+    struct text_gap *gaps; /* A copy of the question's, until it is answered. */
     struct answer answer;
     enum error error;
     uint8_t copied[]; /* Index entries that are not in their files, and the directory's name. */
@@ -104,6 +105,7 @@ static void asked_free(struct asked *asked)
 {
     asked_file_close(asked);
     transaction_index_done(&asked->copy.aborted);
+    memory_free(asked->gaps);
     memory_free((void *)asked->answer.bytes.data);
     segment_unref(asked->segment);
     memory_free(asked);
@@ -113,6 +115,8 @@ static void asked_free(struct asked *asked)
 static void asked_run(struct asked *asked)
 {
     asked->error = question_answer(&asked->copy, &asked->question, &asked->answer);
+    memory_free(asked->gaps);
+    asked->gaps = NULL;
     storage_close(asked->copy.offsets.file);
     storage_close(asked->copy.times.file);
     storage_close(asked->copy.lines.file);
@@ -124,6 +128,20 @@ static void asked_drop(struct log_questions *questions, struct asked *asked)
 {
     HASH_DELETE(hh, questions->all, asked);
     asked_free(asked);
+}
+
+/* False: out of memory. */
+static bool question_copy(struct asked *asked, const struct question *question)
+{
+    asked->question = *question;
+    if (question->gap_count == 0)
+        return true;
+    asked->gaps = memory_allocate_array(question->gap_count, sizeof *asked->gaps);
+    if (asked->gaps == NULL)
+        return false;
+    asked->question.gaps =
+        memcpy(asked->gaps, question->gaps, question->gap_count * sizeof *asked->gaps);
+    return true;
 }
 
 /* ---- asking ---- */
@@ -174,15 +192,16 @@ static enum error ask(struct log *log, struct segment *segment, const struct que
     if (asked == NULL)
         return ERROR_OUT_OF_MEMORY;
     asked->key = key;
-    asked->question = *question;
     asked->was_growing = is_growing(log, segment);
-    HASH_ADD(hh, questions->all, key, sizeof key, asked);
+    if (question_copy(asked, question))
+        HASH_ADD(hh, questions->all, key, sizeof key, asked);
     if (asked->hh.tbl == NULL) {
         asked_free(asked);
         return ERROR_OUT_OF_MEMORY;
     }
     list_push(&questions->open, &asked->link);
-    bool may_scan = question->kind == QUESTION_TIMESTAMP || question->kind == QUESTION_NEWEST;
+    bool may_scan = question->kind == QUESTION_TIMESTAMP || question->kind == QUESTION_NEWEST ||
+                    question->kind == QUESTION_LAST;
     questions->weight += may_scan ? QUICK_QUESTIONS_MAX + 1 : 1;
     return ERROR_PENDING;
 }

@@ -160,6 +160,115 @@ static enum error text_before(struct segment *segment, const struct question *qu
     return error == ERROR_NOT_FOUND ? ERROR_STORAGE : error; /* A file is missing, not the batch. */
 }
 
+/* ---- by number of records ---- */
+
+/* Counts the shown records from `begin` up to `end`, and stops at the one after `most`. */
+struct record_count {
+    int64_t begin;
+    int64_t end;
+    int64_t most;
+    int64_t count;
+    int64_t stop_offset; /* -1: it has not stopped. */
+};
+
+/* Compaction took records out of the batch: only a walk tells which. */
+static enum error sparse_batch_count(struct segment *segment, uint64_t position, size_t size,
+                                     struct record_count *count)
+{
+    uint8_t *bytes;
+    struct batch_header whole;
+    enum error error = segment_read_batch(segment, position, size, &bytes, &whole);
+    if (error != ERROR_NONE)
+        return error;
+    struct codec_context context;
+    codec_context_init(&context);
+    struct record_walk walk;
+    struct record record;
+    error = record_walk_init(&walk, &whole, &context, CODEC_DECOMPRESSED_BYTES_MAX);
+    while (error == ERROR_NONE && count->stop_offset < 0 && record_walk_next(&walk, &record)) {
+        if (record.offset < count->begin || record.offset >= count->end)
+            continue;
+        if (count->count == count->most)
+            count->stop_offset = record.offset;
+        else
+            count->count++;
+    }
+    if (error == ERROR_NONE)
+        error = walk.error;
+    record_walk_done(&walk);
+    codec_context_done(&context);
+    memory_free(bytes);
+    return error;
+}
+
+static enum error batch_count(struct segment *segment, uint64_t position,
+                              const struct batch_header *header, struct record_count *count)
+{
+    int64_t behind = batch_last_offset(header) + 1, left = count->most - count->count;
+    int64_t begin = header->base_offset > count->begin ? header->base_offset : count->begin;
+    int64_t end = behind < count->end ? behind : count->end;
+    if (begin == header->base_offset && end == behind && header->record_count <= left) {
+        count->count += header->record_count;
+    } else if (header->record_count != behind - header->base_offset) {
+        return sparse_batch_count(segment, position, header->size, count);
+    } else if (end - begin <= left) {
+        count->count += end - begin;
+    } else {
+        count->count = count->most;
+        count->stop_offset = begin + left;
+    }
+    return ERROR_NONE;
+}
+
+static enum error records_count(struct segment *segment, const struct question *question,
+                                struct record_count *count)
+{
+    struct batch_header header;
+    struct segment_scan scan;
+    uint64_t position = 0;
+    uint32_t gap = 0;
+    enum error error =
+        segment_find_offset(segment, count->begin, question->limit, &header, &position);
+    segment_scan_init(&scan, segment, position, question->limit, segment->place.base_offset);
+    while (error == ERROR_NONE && count->stop_offset < 0) {
+        error = segment_scan_next(&scan, &header, &position);
+        if (error != ERROR_NONE || header.base_offset >= count->end)
+            break;
+        while (gap < question->gap_count && question->gaps[gap].run.position_end <= position)
+            gap++;
+        if (gap < question->gap_count && question->gaps[gap].run.position <= position)
+            scan.position = question->gaps[gap].run.position_end;
+        else if (!batch_is_control(&header))
+            error = batch_count(segment, position, &header, count);
+    }
+    return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+}
+
+/* Batches can only be read forwards, so this steps back in stretches of doubling length. */
+static enum error last_records(struct segment *segment, const struct question *question,
+                               struct log_last *last)
+{
+    *last = (struct log_last){.offset = question->limit_offset};
+    for (int64_t span = question->value;
+         last->count < question->value && last->offset > question->start_offset; span *= 2) {
+        if (span > last->offset - question->start_offset)
+            span = last->offset - question->start_offset;
+        struct record_count all = {last->offset - span, last->offset, INT64_MAX, 0, -1};
+        enum error error = records_count(segment, question, &all);
+        if (error != ERROR_NONE)
+            return error;
+        int64_t surplus = last->count + all.count - question->value;
+        if (surplus >= 0) {
+            struct record_count first = {all.begin, all.end, surplus, 0, -1};
+            error = records_count(segment, question, &first);
+            *last = (struct log_last){first.stop_offset, question->value};
+            return error == ERROR_NONE && first.stop_offset < 0 ? ERROR_CORRUPT_MESSAGE : error;
+        }
+        *last = (struct log_last){all.begin, last->count + all.count};
+    }
+    return ERROR_NONE;
+}
+
 /* ---- by position ---- */
 
 static enum error batch_at(struct segment *segment, uint64_t position, struct answer *answer)
@@ -215,6 +324,8 @@ enum error question_answer(struct segment *segment, const struct question *quest
         return record_of_time(segment, question, value, &ret_answer->found);
     case QUESTION_NEWEST:
         return newest_record(segment, question, &ret_answer->found);
+    case QUESTION_LAST:
+        return last_records(segment, question, &ret_answer->last);
     }
     ASSERT(false);
     return ERROR_NOT_FOUND;

@@ -3,6 +3,7 @@
 #ifndef BROKER_LOG_QUESTION_H
 #define BROKER_LOG_QUESTION_H
 
+#include "log/committed_text.h"
 #include "log/log.h"
 #include "log/segment.h"
 
@@ -18,15 +19,18 @@ enum question_kind {
     QUESTION_BATCH_OF_TEXT, /* A text position: `header`, `position` and `text` of its batch. */
     QUESTION_TIMESTAMP,     /* A timestamp: `found`, the first record that is not older. */
     QUESTION_NEWEST,        /* None: `found`, the first record with the largest timestamp. */
+    QUESTION_LAST,          /* A number of records: `last`, as many before the limit offset. */
 };
 
 struct question {
     enum question_kind kind;
     int64_t value;
-    int64_t start_offset; /* Searches by time leave out the records below it. */
+    int64_t start_offset; /* Searches leave out the records below it. */
     /* Where a search ends. These grow with the log, and the question stays the same. */
     uint64_t limit;
     int64_t limit_offset;
+    const struct text_gap *gaps; /* Borrowed: QUESTION_LAST does not count their records. */
+    uint32_t gap_count;
 };
 
 struct answer {
@@ -34,6 +38,7 @@ struct answer {
     uint64_t position;
     int64_t text; /* From the start of the segment. */
     struct log_found found;
+    struct log_last last;
     struct slice bytes; /* The lookup owns them. */
 };
 

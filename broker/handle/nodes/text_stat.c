@@ -23,44 +23,46 @@ struct text_sync {
 struct text_end {
     enum log_view view;
     int64_t offset;
+    int64_t counted_from; /* Where it ended in the first attempt: a count must not begin anew. */
 };
 
-static int64_t place_offset(struct log *log, const struct text_stat_request_place *place,
-                            int64_t end_offset, struct log_lookup *lookup, enum error *error)
+/* Sets answer->offset, which may lie outside the log. */
+static enum error place_offset(struct log *log, const struct text_stat_request_place *place,
+                               struct text_end end, struct log_lookup *lookup,
+                               struct text_stat_response_place_answer *answer)
 {
-    struct log_found found;
-    int64_t offset = end_offset;
+    struct log_found found = {0};
+    struct log_last last = {0};
+    enum error error;
     switch (place->kind) {
     case PLACE_OFFSET:
     case PLACE_COMMITTED:
-        offset = place->value;
-        break;
+        answer->offset = place->value;
+        return ERROR_NONE;
     case PLACE_BEFORE_END:
-        if (place->value > 0 && __builtin_sub_overflow(offset, place->value, &offset))
-            offset = 0;
-        break;
+        error = log_view_last(log, end.view, end.counted_from, place->value, lookup, &last);
+        answer->offset = last.offset;
+        answer->records = last.count;
+        return error;
     case PLACE_TIME:
-        *error = log_find_timestamp(log, place->value, lookup, &found);
-        if (*error == ERROR_NONE && found.offset >= 0)
-            offset = found.offset;
-        break;
+        error = log_find_timestamp(log, place->value, lookup, &found);
+        answer->offset = found.offset >= 0 ? found.offset : end.offset;
+        return error;
     default:
-        *error = ERROR_INVALID_REQUEST;
-        break;
+        return ERROR_INVALID_REQUEST;
     }
-    return offset;
 }
 
-static enum error place_find(struct log *log, struct text_stat_request_place *place,
+static enum error place_find(struct log *log, const struct text_stat_request_place *place,
                              const struct partition_offsets *offsets, struct text_end end,
                              struct log_lookup *lookup,
                              struct text_stat_response_place_answer *answer)
 {
-    enum error error = ERROR_NONE;
     uint64_t position = log_view_end(log, end.view);
-    int64_t offset = place_offset(log, place, end.offset, lookup, &error);
+    enum error error = place_offset(log, place, end, lookup, answer);
     if (error != ERROR_NONE)
         return error;
+    int64_t offset = answer->offset;
     if (place->kind == PLACE_COMMITTED && offset > end.offset && offset <= offsets->log_end_offset)
         return ERROR_OFFSET_NOT_AVAILABLE;
     if (offset < offsets->log_start_offset)
@@ -69,10 +71,6 @@ static enum error place_find(struct log *log, struct text_stat_request_place *pl
         offset = end.offset;
     else
         error = log_view_of_offset(log, end.view, offset, lookup, &position);
-    if (error == ERROR_PENDING && place->kind == PLACE_BEFORE_END) { /* The end moves on. */
-        place->kind = PLACE_OFFSET;
-        place->value = offset;
-    }
     answer->offset = offset;
     answer->position = (int64_t)position;
     return error;
@@ -81,7 +79,7 @@ static enum error place_find(struct log *log, struct text_stat_request_place *pl
 /* What is there; `partition` leads. Nothing is made for one that nothing was ever stored in. */
 static enum error stat_fill(struct partition *partition, enum log_view view,
                             const struct text_stat_request_partition *asked,
-                            struct log_lookup *lookup,
+                            struct log_lookup *lookup, int64_t *first_end,
                             struct text_stat_response_partition_answer *answer)
 {
     struct partition_offsets offsets;
@@ -106,8 +104,10 @@ static enum error stat_fill(struct partition *partition, enum log_view view,
     answer->last_stable_offset = offsets.last_stable_offset;
     answer->log_end_offset = offsets.log_end_offset;
     answer->log_size_bytes = (int64_t)log_size_bytes(log);
-    struct text_end end = {view, view == LOG_VIEW_ALL ? offsets.high_watermark
-                                                      : offsets.last_stable_offset};
+    int64_t end_offset = view == LOG_VIEW_ALL ? offsets.high_watermark : offsets.last_stable_offset;
+    if (*first_end > end_offset)
+        *first_end = end_offset;
+    struct text_end end = {view, end_offset, *first_end};
     for (uint32_t i = 0; i < asked->places_count && error == ERROR_NONE; i++)
         error = place_find(log, &asked->places[i], &offsets, end, lookup, &answer->places[i]);
     return error;
@@ -151,7 +151,7 @@ static bool is_unsettled(const struct broker *broker, struct partition *partitio
 }
 
 static bool answer_partition(struct request *request, const struct uuid *topic_id,
-                             const struct text_stat_request_partition *asked,
+                             const struct text_stat_request_partition *asked, int64_t *first_end,
                              struct text_stat_response_partition_answer *answer)
 {
     text_stat_response_partition_answer_init(answer);
@@ -161,6 +161,8 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
     if (answer->places == NULL)
         return false;
     answer->places_count = asked->places_count;
+    for (uint32_t i = 0; i < answer->places_count; i++)
+        text_stat_response_place_answer_init(&answer->places[i]);
     struct partition *partition =
         partition_table_find_id(request->broker->partitions, topic_id, asked->partition_index);
     enum error error = partition == NULL ? ERROR_UNKNOWN_TOPIC_OR_PARTITION
@@ -170,10 +172,26 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
         error = ERROR_TOPIC_AUTHORIZATION_FAILED;
     if (error == ERROR_NONE)
         error = stat_fill(partition, body->read_uncommitted ? LOG_VIEW_ALL : LOG_VIEW_COMMITTED,
-                          asked, &request->lookup, answer);
+                          asked, &request->lookup, first_end, answer);
     answer->unsettled = error == ERROR_NONE && is_unsettled(request->broker, partition, answer);
     answer->error_code = error_to_kafka(error);
     return error != ERROR_NONE || !body->with_replicas || fill_replicas(request, partition, answer);
+}
+
+/* For each partition of the request, in its order: text_end.counted_from. NULL: out of memory. */
+static int64_t *first_ends(struct request *request)
+{
+    const struct text_stat_request *body = request->body;
+    if (request->handler_state != NULL)
+        return request->handler_state;
+    size_t count = 0;
+    for (uint32_t i = 0; i < body->topics_count; i++)
+        count += body->topics[i].partitions_count;
+    int64_t *ends = arena_allocate_array(&request->arena, count, sizeof *ends);
+    for (size_t i = 0; ends != NULL && i < count; i++)
+        ends[i] = INT64_MAX;
+    request->handler_state = ends;
+    return ends;
 }
 
 static bool answer_all(struct request *request)
@@ -183,7 +201,8 @@ static bool answer_all(struct request *request)
     response->topics_count = 0;
     response->topics =
         arena_allocate_array(&request->arena, body->topics_count, sizeof *response->topics);
-    if (response->topics == NULL)
+    int64_t *first_end = first_ends(request);
+    if (response->topics == NULL || first_end == NULL)
         return false;
     for (uint32_t i = 0; i < body->topics_count; i++) {
         const struct text_stat_request_topic *topic = &body->topics[i];
@@ -197,7 +216,7 @@ static bool answer_all(struct request *request)
             return false;
         for (uint32_t k = 0; k < topic->partitions_count; k++) {
             answer->partitions_count++;
-            if (!answer_partition(request, &topic->topic_id, &topic->partitions[k],
+            if (!answer_partition(request, &topic->topic_id, &topic->partitions[k], first_end++,
                                   &answer->partitions[k]))
                 return false;
         }
@@ -222,6 +241,7 @@ static void sync_end(struct text_sync *sync, enum error error)
     executor_timer_stop(request->broker->executor, &sync->timer);
     partition_unref(sync->partition);
     request->cancel = NULL;
+    request->handler_state = NULL;
     response->error_code = error_to_kafka(error);
     stat_answer(request);
 }
