@@ -4,7 +4,9 @@
 #include "partition/replica.h"
 
 #include "base/assertion.h"
+#include "base/memory.h"
 #include "base/report.h"
+#include "partition/deletion.h"
 
 /* A producer's timeout is meant for replication and may be 0: opening the log gets this long. */
 enum { HELD_MS_MIN = 1000 };
@@ -39,12 +41,52 @@ void append_complete(struct partition_append *append, enum error error)
     executor_post(executor, &append->task);
 }
 
-static void append_finished(struct task *task)
+static void append_answer(struct partition_append *append)
 {
-    struct partition_append *append = container_of(task, struct partition_append, task);
     struct partition *partition = append->partition;
     append->done(append); /* Frees the append. */
     partition_unref(partition);
+}
+
+/* The first batch of a copy of a trimmed log: the log starts behind it. */
+static bool sets_log_start(const struct partition_append *append)
+{
+    return append->keeps_offsets && append->end_expected == 0 &&
+           batch_is_log_start(&append->facts.header);
+}
+
+struct start_restore {
+    struct partition_deletion deletion;
+    struct partition_append *append;
+};
+
+static void start_restored(struct partition_deletion *deletion)
+{
+    struct start_restore *restore = container_of(deletion, struct start_restore, deletion);
+    struct partition_append *append = restore->append;
+    append->error = deletion->error;
+    append->log_start_offset = deletion->offset;
+    memory_free(restore);
+    append_answer(append);
+}
+
+static void append_finished(struct task *task)
+{
+    struct partition_append *append = container_of(task, struct partition_append, task);
+    if (append->error != ERROR_NONE || !sets_log_start(append)) {
+        append_answer(append);
+        return;
+    }
+    struct start_restore *restore = memory_allocate(sizeof *restore);
+    if (restore == NULL) {
+        append->error = ERROR_OUT_OF_MEMORY;
+        append_answer(append);
+        return;
+    }
+    restore->append = append;
+    restore->deletion.offset = append->end_offset;
+    restore->deletion.done = start_restored;
+    partition_delete_records(append->partition, &restore->deletion);
 }
 
 static void append_timed_out(struct timer *timer)
@@ -234,6 +276,8 @@ void appends_resume(struct partition *partition)
 void partition_append(struct partition *partition, struct partition_append *append)
 {
     append_begin(partition, append);
+    if (sets_log_start(append))
+        append->acks = -1; /* The log start cannot pass the high watermark. */
     enum error error = admit(partition, append);
     if (error != ERROR_NONE) {
         append_complete(append, error);

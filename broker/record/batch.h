@@ -129,6 +129,15 @@ static inline bool batch_has_producer(const struct batch_header *header)
     return header->producer_id >= 0;
 }
 
+/* A copy of a log whose first offsets were deleted begins with an empty batch that ends just below
+ * the log start. It has this base timestamp, the "earliest" of ListOffsets. */
+#define BATCH_LOG_START_TIMESTAMP ((int64_t)-2)
+
+static inline bool batch_is_log_start(const struct batch_header *header)
+{
+    return header->record_count == 0 && header->base_timestamp == BATCH_LOG_START_TIMESTAMP;
+}
+
 /* The last offset the batch covers, also when compaction removed its last records. */
 static inline int64_t batch_last_offset(const struct batch_header *header)
 {

@@ -3,6 +3,7 @@
 #include "fs/formats/raw.h"
 
 #include "base/buffer.h"
+#include "record/build.h"
 #include "record/walk.h"
 
 static uint64_t raw_measure(struct slice bytes)
@@ -20,19 +21,69 @@ void raw_show(uint8_t *batch, size_t size)
     batch_forget_producer(batch, size);
 }
 
-int64_t raw_show_gap(int64_t offset, int64_t end, uint8_t out[BATCH_HEADER_BYTES])
+static void empty_show(int64_t offset, int64_t last, int64_t base_timestamp,
+                       uint8_t out[BATCH_HEADER_BYTES])
 {
-    int64_t last = end - offset > INT32_MAX ? offset + INT32_MAX - 1 : end - 1;
     memset(out, 0, BATCH_HEADER_BYTES);
     batch_set_base_offset(out, offset);
     store_be32(out + BATCH_LENGTH_AT, BATCH_LENGTH_MIN);
     out[BATCH_MAGIC_AT] = BATCH_MAGIC;
     store_be32(out + BATCH_LAST_OFFSET_DELTA_AT, (uint32_t)(last - offset));
-    store_be64(out + BATCH_BASE_TIMESTAMP_AT, (uint64_t)TIMESTAMP_NONE);
+    store_be64(out + BATCH_BASE_TIMESTAMP_AT, (uint64_t)base_timestamp);
     store_be64(out + BATCH_MAX_TIMESTAMP_AT, (uint64_t)TIMESTAMP_NONE);
     batch_set_crc(out, BATCH_HEADER_BYTES);
     raw_show(out, BATCH_HEADER_BYTES);
+}
+
+int64_t raw_show_gap(int64_t offset, int64_t end, uint8_t out[BATCH_HEADER_BYTES])
+{
+    int64_t last = end - offset > INT32_MAX ? offset + INT32_MAX - 1 : end - 1;
+    empty_show(offset, last, TIMESTAMP_NONE, out);
     return last + 1;
+}
+
+void raw_show_start(int64_t offset, uint8_t out[BATCH_HEADER_BYTES])
+{
+    empty_show(offset - 1, offset - 1, BATCH_LOG_START_TIMESTAMP, out);
+}
+
+static struct batch_options part_options(const struct batch_header *header)
+{
+    struct batch_options options = batch_options_default();
+    options.codec = (enum codec)batch_codec(header);
+    options.level = codec_level_default(options.codec);
+    options.timestamp_type = batch_timestamp_type(header);
+    options.append_timestamp = header->max_timestamp;
+    options.leader_epoch = 0;
+    if (header->attributes & BATCH_DELETE_HORIZON)
+        options.delete_horizon_ms = header->base_timestamp;
+    return options;
+}
+
+enum error raw_show_part(const struct batch_header *header, int64_t begin, int64_t end,
+                         struct codec_context *context, struct buffer **ret_batch)
+{
+    struct record record;
+    struct record_walk walk;
+    struct batch_builder builder;
+    struct batch_options options = part_options(header);
+    batch_builder_init(&builder, &options);
+    enum error error = record_walk_init(&walk, header, context, CODEC_DECOMPRESSED_BYTES_MAX);
+    while (error == ERROR_NONE && record_walk_next(&walk, &record) && record.offset < end) {
+        if (record.offset < begin)
+            continue;
+        if (builder.record_count == 0)
+            builder.options.base_offset = record.offset;
+        error = batch_builder_append(&builder, &record);
+    }
+    if (error == ERROR_NONE)
+        error = walk.error;
+    record_walk_done(&walk);
+    if (error == ERROR_NONE)
+        error = builder.record_count > 0 ? batch_builder_finish(&builder, context, ret_batch)
+                                         : ERROR_NOT_FOUND;
+    batch_builder_done(&builder);
+    return error;
 }
 
 /* Kafka's compaction drops records without a key, so they are not let in. */

@@ -5,7 +5,8 @@
  *
  * Batches without records (markers of transactions, what compaction emptied) are left out, like
  * those of aborted transactions. What they leave free at the end of the partition one empty batch
- * covers: the next record of a copy gets the offset that it would have had. Pure; any thread. */
+ * covers: the next record of a copy gets the offset that it would have had. If the log start is
+ * above 0, an empty batch at the beginning says where it is. Pure; any thread. */
 #ifndef FS_RAW_H
 #define FS_RAW_H
 
@@ -21,6 +22,14 @@ void raw_show(uint8_t *batch, size_t size);
  * covers.
  */
 int64_t raw_show_gap(int64_t offset, int64_t end, uint8_t out[BATCH_HEADER_BYTES]);
+
+/* The empty batch that marks the log start `offset`, which is above 0. */
+void raw_show_start(int64_t offset, uint8_t out[BATCH_HEADER_BYTES]);
+
+/* A sound batch made anew of its records from offset `begin` up to `end`, as raw_show has it. It
+ * covers no offset outside these records. NOT_FOUND: it has none of them. */
+enum error raw_show_part(const struct batch_header *header, int64_t begin, int64_t end,
+                         struct codec_context *context, struct buffer **ret_batch);
 
 /* The batch of written bytes, as raw_show has it, in a buffer of its own. MALFORMED when it is
  * damaged, INVALID_RECORD for a record without a key where `needs_keys`: with a reason in `input`.

@@ -4,6 +4,7 @@
 #include "fs/kinds/records/text_reader.h"
 
 #include "base/assertion.h"
+#include "base/buffer.h"
 #include "base/memory.h"
 #include "fs/formats/raw.h"
 #include "fs/kinds/records/text_position.h"
@@ -160,14 +161,47 @@ static int64_t limit_of(const struct text_reader *reader, const struct text_sour
     return reader->measures && !reader->restarts ? reader->first_left.offset : source->limit_offset;
 }
 
-/* The batch under way as `.raw` shows it, unless it lies before the place that was looked for. */
+/* Makes a copy of `bytes` what is given out next. */
+static enum error stored_copy(struct text_reader *reader, const uint8_t *bytes, size_t size)
+{
+    reader->line.size = 0;
+    text_add_bytes(&reader->line, bytes, size);
+    if (reader->line.failed)
+        return ERROR_OUT_OF_MEMORY;
+    reader->value = slice_from(reader->line.bytes, reader->line.size);
+    reader->newline_due = true;
+    return ERROR_NONE;
+}
+
+/* The file begins or ends inside the batch: it shows the records from `begin` on. */
+static enum error part_begin(struct text_reader *reader, struct text_source *source,
+                             const struct batch_header *header, int64_t begin)
+{
+    struct buffer *part;
+    enum error error = raw_show_part(header, begin, source->limit_offset, source->codecs, &part);
+    if (error != ERROR_NONE)
+        return error;
+    mark_leave(reader, source, begin);
+    error = stored_copy(reader, part->data, part->size);
+    if (error == ERROR_NONE)
+        reader->shown_offset = begin + load_be32(part->data + BATCH_LAST_OFFSET_DELTA_AT) + 1;
+    buffer_unref(part);
+    return error;
+}
+
+/* The batch under way as `.raw` shows it, without what lies before the place that was looked for.
+ */
 static enum error stored_begin(struct text_reader *reader, struct text_source *source,
                                const struct batch_header *header)
 {
     struct record record;
     uint64_t text_bytes = 0;
-    while (record_walk_next(&reader->walk, &record))
+    int64_t first_offset = -1;
+    while (record_walk_next(&reader->walk, &record)) {
+        if (first_offset < 0 && text_bytes >= reader->skip_bytes)
+            first_offset = record.offset;
         text_bytes += record.value.size + 1;
+    }
     enum error error = reader->walk.error;
     record_walk_done(&reader->walk);
     reader->walking = false;
@@ -175,24 +209,44 @@ static enum error stored_begin(struct text_reader *reader, struct text_source *s
         error = ERROR_NOT_FOUND;
     if (error != ERROR_NONE)
         return error;
-    reader->next_offset = reader->batch_end;
-    if (reader->skip_bytes >= text_bytes) { /* Also one without records. */
-        reader->skip_bytes -= text_bytes;
-        return ERROR_NONE;
+    if (first_offset < 0) {
+        reader->skip_bytes -= text_bytes < reader->skip_bytes ? text_bytes : reader->skip_bytes;
+    } else if (reader->skip_bytes > 0 || header->base_offset < reader->shown_offset ||
+               reader->batch_end > source->limit_offset) {
+        error = part_begin(reader, source, header, first_offset);
+    } else {
+        uint8_t *batch = reader->window + reader->window_begin - header->size;
+        mark_leave(reader, source, header->base_offset);
+        raw_show(batch, header->size);
+        reader->shown_offset = reader->batch_end;
+        reader->value = slice_from(batch, header->size);
+        reader->newline_due = true;
     }
-    reader->text_position -= reader->skip_bytes;
-    reader->skip_bytes = 0;
-    mark_leave(reader, source, header->base_offset);
-    reader->text_position += text_bytes;
-    uint8_t *batch = reader->window + reader->window_begin - header->size;
-    raw_show(batch, header->size);
-    reader->shown_offset = reader->batch_end;
-    reader->value = slice_from(batch, header->size);
-    reader->newline_due = true;
+    if (error != ERROR_NONE)
+        return error;
+    reader->next_offset = reader->batch_end;
+    if (first_offset >= 0) {
+        reader->text_position += text_bytes - reader->skip_bytes;
+        reader->skip_bytes = 0;
+    }
     return ERROR_NONE;
 }
 
-/* What lies free at the end of a partition. NOT_FOUND: nothing does. */
+/* A copy of a whole partition begins with its log start. */
+static enum error start_begin(struct text_reader *reader, const struct text_source *source)
+{
+    uint8_t start[BATCH_HEADER_BYTES];
+    if (source->start_offset > 0) {
+        raw_show_start(source->start_offset, start);
+        enum error error = stored_copy(reader, start, sizeof start);
+        if (error != ERROR_NONE)
+            return error;
+    }
+    reader->shown_offset = source->start_offset;
+    return ERROR_NONE;
+}
+
+/* The offsets that lie free at the end of a partition. NOT_FOUND: none do. */
 static enum error gap_begin(struct text_reader *reader, const struct text_source *source)
 {
     uint8_t gap[BATCH_HEADER_BYTES];
@@ -200,14 +254,12 @@ static enum error gap_begin(struct text_reader *reader, const struct text_source
     if (begin < 0 || begin >= source->end_offset || source->limit_offset != INT64_MAX ||
         reader->measures)
         return ERROR_NOT_FOUND;
-    reader->shown_offset = raw_show_gap(begin, source->end_offset, gap);
-    reader->line.size = 0;
-    text_add_bytes(&reader->line, gap, sizeof gap);
-    if (reader->line.failed)
-        return ERROR_OUT_OF_MEMORY;
-    reader->value = slice_from(reader->line.bytes, reader->line.size);
-    reader->newline_due = true;
-    reader->marked_position = UINT64_MAX; /* What comes next may cover it. */
+    int64_t end = raw_show_gap(begin, source->end_offset, gap);
+    enum error error = stored_copy(reader, gap, sizeof gap);
+    if (error != ERROR_NONE)
+        return error;
+    reader->shown_offset = end;
+    reader->marked_position = UINT64_MAX; /* The next batch may cover it. */
     return ERROR_NONE;
 }
 
@@ -424,6 +476,9 @@ static enum error text_reader_step(struct text_reader *reader, struct text_sourc
         *ret_size = line_copy(reader, out, size);
         return ERROR_NONE;
     }
+    if (format_is_stored(source->format) && reader->shown_offset < 0 &&
+        reader->output_position == 0)
+        return start_begin(reader, source);
     if (!reader->located) {
         enum error error = text_reader_locate(reader, source);
         return error == ERROR_NOT_FOUND && format_is_stored(source->format)

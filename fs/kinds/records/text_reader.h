@@ -82,6 +82,7 @@ struct text_source {
     uint64_t base;        /* The text position of position 0. */
     int64_t first_offset; /* Of position 0, where that is a place the user named; -1: log start. */
     int64_t limit_offset; /* Where it ends; INT64_MAX: with the partition. */
+    int64_t start_offset; /* The log start when positions were fixed; 0: not known. */
     int64_t end_offset;   /* Of the partition, as seen by `locate`. */
     const struct record_format *format; /* NULL: values. */
     struct record_place place;          /* For the format. */
