@@ -58,6 +58,7 @@ fs_sources = files(
     'kinds/records/rewrite.c',
     'kinds/records/sync.c',
     'kinds/records/text_cache.c',
+    'kinds/records/batch_window.c',
     'kinds/records/text_piece.c',
     'kinds/records/text_reader.c',
     'kinds/records/text_trail.c',

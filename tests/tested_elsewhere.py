@@ -169,6 +169,7 @@ TESTED_ELSEWHERE = {
     "fs/kinds/users.c": "tests/clients/access.sh",
     "fs/kinds/status/help.c": MOUNT,
     "fs/kinds/status/info.c": MOUNT,
+    "fs/kinds/records/batch_window.c": "through its reader: tests/fs/text_reader_test.c; tests/cluster/shown_records.sh",
     "fs/kinds/records/growth.c": MOUNT,
     "fs/kernel/mount.c": MOUNT,
     "fs/tree/op.c": MOUNT,

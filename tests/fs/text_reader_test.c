@@ -169,7 +169,7 @@ static void the_text_is_the_same_in_pieces_of_any_size(void **state)
         struct text_reader reader = {0};
         assert_int_equal(read_all(f, &reader, 0, sizes[i], out), f->text_size);
         assert_memory_equal(out, f->text, f->text_size);
-        assert_null(reader.window); /* An idle reader holds no block. */
+        assert_null(reader.window.bytes); /* An idle reader holds no block. */
         text_reader_done(&reader, &f->pool);
     }
     memory_free(out);

@@ -5,48 +5,21 @@
 
 #include "base/assertion.h"
 #include "base/buffer.h"
-#include "base/memory.h"
 #include "fs/formats/raw.h"
 #include "fs/kinds/records/text_position.h"
 
 enum {
-    /* What one read of the segment asks for: small enough to stay in the second-level cache until
-     * its values are copied, large enough that the call does not count. */
-    READER_PIECE_BYTES = 256 << 10,
     /* Of lines that are dropped, until whoever reads may be stopped: some ten milliseconds. */
     READER_PAUSE_BYTES = 16 << 20,
 };
-
-static void window_free(struct text_reader *reader, struct block_pool *pool)
-{
-    if (reader->window_capacity == pool->block_size)
-        block_pool_give(pool, reader->window);
-    else
-        memory_free(reader->window);
-    reader->window = NULL;
-    reader->window_capacity = 0;
-    reader->window_begin = 0;
-    reader->window_end = 0;
-}
-
-static void slice_release(struct text_reader *reader)
-{
-    log_slice_release(&reader->slice);
-    text_piece_free(reader->piece);
-    reader->piece = NULL;
-    memory_free(reader->holes);
-    reader->holes = NULL;
-    reader->located = false;
-}
 
 /* Forgets the place in the segment; the position stays. */
 static void text_reader_unlocate(struct text_reader *reader, struct block_pool *pool)
 {
     if (reader->walking)
         record_walk_done(&reader->walk);
-    if (reader->located)
-        slice_release(reader);
-    window_free(reader, pool);
+    batch_window_done(&reader->window, pool);
+    reader->located = false;
     reader->walking = false;
     reader->newline_due = false;
     reader->next_offset = -1;
@@ -60,56 +33,6 @@ void text_reader_done(struct text_reader *reader, struct block_pool *pool)
     text_reader_unlocate(reader, pool);
     text_trail_done(&reader->trail);
     *reader = (struct text_reader){0};
-}
-
-/* A window with room for `size` bytes, what was not parsed yet moved to its front. */
-static enum error window_reserve(struct text_reader *reader, struct block_pool *pool, size_t size)
-{
-    size_t held = reader->window_end - reader->window_begin;
-    if (reader->window_capacity >= size) {
-        if (held > 0 && reader->window_begin > 0)
-            memmove(reader->window, reader->window + reader->window_begin, held);
-    } else {
-        bool pooled = size <= pool->block_size;
-        uint8_t *window = pooled ? block_pool_take(pool) : memory_allocate_raw(size);
-        if (window == NULL)
-            return ERROR_OUT_OF_MEMORY;
-        if (held > 0)
-            memcpy(window, reader->window + reader->window_begin, held);
-        window_free(reader, pool);
-        reader->window = window;
-        reader->window_capacity = pooled ? pool->block_size : size;
-    }
-    reader->window_begin = 0;
-    reader->window_end = held;
-    return ERROR_NONE;
-}
-
-/* Makes the next `size` bytes of the segment lie in the window. */
-static enum error window_need(struct text_reader *reader, struct block_pool *pool, size_t size)
-{
-    size_t held = reader->window_end - reader->window_begin;
-    if (held >= size)
-        return ERROR_NONE;
-    if (size - held > reader->slice.size)
-        return ERROR_CORRUPT_MESSAGE;
-    enum error error = window_reserve(reader, pool, size);
-    if (error != ERROR_NONE)
-        return error;
-    size_t wanted = size - held > READER_PIECE_BYTES ? size - held : READER_PIECE_BYTES;
-    if (wanted > reader->slice.size)
-        wanted = reader->slice.size;
-    if (wanted > reader->window_capacity - reader->window_end)
-        wanted = reader->window_capacity - reader->window_end;
-    size_t got = 0;
-    error = storage_read(reader->slice.file, reader->slice.position,
-                         reader->window + reader->window_end, wanted, &got);
-    if (error != ERROR_NONE)
-        return error;
-    reader->window_end += got;
-    reader->slice.position += got;
-    reader->slice.size -= got;
-    return reader->window_end >= size ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
 }
 
 /* At the log's first record, after the reader's place was removed. A reader that stands before that
@@ -215,7 +138,7 @@ static enum error stored_begin(struct text_reader *reader, struct text_source *s
                reader->batch_end > source->limit_offset) {
         error = part_begin(reader, source, header, first_offset);
     } else {
-        uint8_t *batch = reader->window + reader->window_begin - header->size;
+        uint8_t *batch = (uint8_t *)header->bytes; /* In our window. */
         mark_leave(reader, source, header->base_offset);
         raw_show(batch, header->size);
         reader->shown_offset = reader->batch_end;
@@ -263,51 +186,13 @@ static enum error gap_begin(struct text_reader *reader, const struct text_source
     return ERROR_NONE;
 }
 
-/* Skips the aborted batches that come next. Another node's slice may end among them. */
-static enum error holes_skip(struct text_reader *reader)
-{
-    for (; reader->hole_next < reader->hole_count; reader->hole_next++) {
-        const struct log_hole *hole = &reader->holes[reader->hole_next];
-        size_t held = reader->window_end - reader->window_begin;
-        uint64_t at = reader->slice.position - held - reader->slice_begin;
-        if (hole->position != at)
-            return hole->position > at ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
-        size_t in_window = hole->size < held ? hole->size : held;
-        size_t unread = hole->size - in_window;
-        if (unread > reader->slice.size)
-            unread = reader->slice.size;
-        reader->window_begin += in_window;
-        reader->slice.position += unread;
-        reader->slice.size -= unread;
-    }
-    return ERROR_NONE;
-}
-
 /* Starts the next batch of the slice. NOT_FOUND: the slice is used up. */
 static enum error batch_start(struct text_reader *reader, struct text_source *source)
 {
-    struct block_pool *pool = source->pool;
-    enum error error = holes_skip(reader);
-    if (error != ERROR_NONE)
-        return error;
-    if (reader->window_end == reader->window_begin && reader->slice.size == 0)
-        return ERROR_NOT_FOUND;
-    error = window_need(reader, pool, BATCH_HEADER_BYTES);
     struct batch_header header;
-    if (error == ERROR_NONE)
-        error =
-            batch_header_peek(reader->window + reader->window_begin, BATCH_HEADER_BYTES, &header);
-    if (error == ERROR_NONE)
-        error = window_need(reader, pool, header.size);
+    enum error error = batch_window_next(&reader->window, source->pool, &header);
     if (error != ERROR_NONE)
         return error;
-    const uint8_t *bytes = reader->window + reader->window_begin;
-    error = batch_header_read(bytes, header.size, &header);
-    if (error == ERROR_NONE && !batch_crc_valid(bytes, header.size))
-        error = ERROR_CORRUPT_MESSAGE;
-    if (error != ERROR_NONE)
-        return error;
-    reader->window_begin += header.size;
     reader->batch_end = batch_last_offset(&header) + 1;
     if (batch_is_control(&header)) {
         reader->next_offset = reader->batch_end;
@@ -456,12 +341,7 @@ static enum error text_reader_locate(struct text_reader *reader, struct text_sou
     reader->restarts = reader->restarts || source->below_start;
     reader->text_position = text_position;
     reader->skip_bytes = text_position - location.text_position;
-    reader->slice = location.slice;
-    reader->slice_begin = location.slice.position;
-    reader->holes = location.holes;
-    reader->hole_count = location.hole_count;
-    reader->hole_next = 0;
-    reader->piece = source->piece;
+    batch_window_open(&reader->window, &location, source->piece);
     source->piece = NULL;
     reader->located = true;
     return ERROR_NONE;
@@ -489,7 +369,8 @@ static enum error text_reader_step(struct text_reader *reader, struct text_sourc
         return batch_copy(reader, source, out, size, ret_size);
     enum error error = batch_start(reader, source);
     if (error == ERROR_NOT_FOUND) {
-        slice_release(reader);
+        batch_window_close(&reader->window);
+        reader->located = false;
         /* A look-up that lands behind what there is would never end. */
         return reader->skip_bytes > 0 ? ERROR_CORRUPT_MESSAGE : ERROR_NONE;
     }

@@ -19,8 +19,8 @@
 #define FS_TEXT_READER_H
 
 #include "fs/formats/format.h"
+#include "fs/kinds/records/batch_window.h"
 #include "fs/kinds/records/marks.h"
-#include "fs/kinds/records/text_piece.h"
 #include "fs/tree/pool.h"
 
 #include "fs/kinds/records/text_trail.h"
@@ -39,18 +39,9 @@ struct text_reader {
     uint64_t next_position;    /* where in the file the last read ended, and */
     uint64_t text_position;    /* where in the text view that is, */
     struct text_anchor anchor; /* and among the records. */
-    bool located;              /* The slice and what follows belong to text_position. */
-    struct log_slice slice;    /* Not read into the window yet. */
-    struct text_piece *piece;  /* Owned: what the slice lies in, when it came from another node. */
-    uint64_t slice_begin;      /* Where it began in its file. */
-    struct log_hole *holes;    /* Owned: aborted batches in the slice. */
-    uint32_t hole_count;
-    uint32_t hole_next;
+    bool located;              /* The window and what follows belong to text_position. */
+    struct batch_window window;
     uint64_t skip_bytes; /* Of text before text_position, still to be dropped. */
-    uint8_t *window;     /* Bytes of whole batches; window_begin .. window_end not parsed yet. */
-    size_t window_capacity;
-    size_t window_begin;
-    size_t window_end;
     bool walking;
     struct record_walk walk;
     int64_t batch_end;   /* The offset behind the batch that is walked. */

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads a slice in large pieces, and checks each batch. */
+#include "fs/kinds/records/batch_window.h"
+
+#include "base/memory.h"
+
+#include <string.h>
+
+/* One read of the segment: small enough to stay in the second-level cache until its values are
+ * copied, large enough that the call does not count. */
+enum { READ_BYTES = 256 << 10 };
+
+static void window_free(struct batch_window *window, struct block_pool *pool)
+{
+    if (window->capacity == pool->block_size)
+        block_pool_give(pool, window->bytes);
+    else
+        memory_free(window->bytes);
+    window->bytes = NULL;
+    window->capacity = 0;
+    window->begin = 0;
+    window->end = 0;
+}
+
+void batch_window_open(struct batch_window *window, const struct log_text_location *location,
+                       struct text_piece *piece)
+{
+    window->slice = location->slice;
+    window->slice_begin = location->slice.position;
+    window->piece = piece;
+    window->holes = location->holes;
+    window->hole_count = location->hole_count;
+    window->hole_next = 0;
+}
+
+void batch_window_close(struct batch_window *window)
+{
+    log_slice_release(&window->slice);
+    text_piece_free(window->piece);
+    memory_free(window->holes);
+    batch_window_open(window, &(struct log_text_location){0}, NULL);
+}
+
+void batch_window_done(struct batch_window *window, struct block_pool *pool)
+{
+    batch_window_close(window);
+    window_free(window, pool);
+}
+
+/* Makes room for `size` bytes, and moves the unparsed bytes to the front. */
+static enum error window_reserve(struct batch_window *window, struct block_pool *pool, size_t size)
+{
+    size_t held = window->end - window->begin;
+    if (window->capacity >= size) {
+        if (held > 0 && window->begin > 0)
+            memmove(window->bytes, window->bytes + window->begin, held);
+    } else {
+        bool pooled = size <= pool->block_size;
+        uint8_t *bytes = pooled ? block_pool_take(pool) : memory_allocate_raw(size);
+        if (bytes == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        if (held > 0)
+            memcpy(bytes, window->bytes + window->begin, held);
+        window_free(window, pool);
+        window->bytes = bytes;
+        window->capacity = pooled ? pool->block_size : size;
+    }
+    window->begin = 0;
+    window->end = held;
+    return ERROR_NONE;
+}
+
+/* Makes the next `size` bytes of the segment lie in the window. */
+static enum error window_need(struct batch_window *window, struct block_pool *pool, size_t size)
+{
+    size_t held = window->end - window->begin;
+    if (held >= size)
+        return ERROR_NONE;
+    if (size - held > window->slice.size)
+        return ERROR_CORRUPT_MESSAGE;
+    enum error error = window_reserve(window, pool, size);
+    if (error != ERROR_NONE)
+        return error;
+    size_t wanted = size - held > READ_BYTES ? size - held : READ_BYTES;
+    if (wanted > window->slice.size)
+        wanted = window->slice.size;
+    if (wanted > window->capacity - window->end)
+        wanted = window->capacity - window->end;
+    size_t got = 0;
+    error = storage_read(window->slice.file, window->slice.position, window->bytes + window->end,
+                         wanted, &got);
+    if (error != ERROR_NONE)
+        return error;
+    window->end += got;
+    window->slice.position += got;
+    window->slice.size -= got;
+    return window->end >= size ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
+}
+
+/* Skips the aborted batches that come next. Another node's slice may end among them. */
+static enum error holes_skip(struct batch_window *window)
+{
+    for (; window->hole_next < window->hole_count; window->hole_next++) {
+        const struct log_hole *hole = &window->holes[window->hole_next];
+        size_t held = window->end - window->begin;
+        uint64_t at = window->slice.position - held - window->slice_begin;
+        if (hole->position != at)
+            return hole->position > at ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
+        size_t in_window = hole->size < held ? hole->size : held;
+        size_t unread = hole->size - in_window;
+        if (unread > window->slice.size)
+            unread = window->slice.size;
+        window->begin += in_window;
+        window->slice.position += unread;
+        window->slice.size -= unread;
+    }
+    return ERROR_NONE;
+}
+
+enum error batch_window_next(struct batch_window *window, struct block_pool *pool,
+                             struct batch_header *ret_header)
+{
+    enum error error = holes_skip(window);
+    if (error != ERROR_NONE)
+        return error;
+    if (window->end == window->begin && window->slice.size == 0)
+        return ERROR_NOT_FOUND;
+    error = window_need(window, pool, BATCH_HEADER_BYTES);
+    if (error == ERROR_NONE)
+        error = batch_header_peek(window->bytes + window->begin, BATCH_HEADER_BYTES, ret_header);
+    if (error == ERROR_NONE)
+        error = window_need(window, pool, ret_header->size);
+    if (error != ERROR_NONE)
+        return error;
+    const uint8_t *bytes = window->bytes + window->begin;
+    error = batch_header_read(bytes, ret_header->size, ret_header);
+    if (error == ERROR_NONE && !batch_crc_valid(bytes, ret_header->size))
+        error = ERROR_CORRUPT_MESSAGE;
+    if (error == ERROR_NONE)
+        window->begin += ret_header->size;
+    return error;
+}
