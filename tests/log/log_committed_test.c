@@ -113,11 +113,12 @@ static bool is_shown(const struct model *model, int64_t offset)
            (kind == TRANSACTIONAL && model->batches[marker_of(model, offset)].kind == COMMIT);
 }
 
-/* The batches of a slice, none of which may be of an aborted transaction; the offset behind them.
- */
-static int64_t slice_check(struct model *model, const struct log_slice *slice, int64_t offset,
-                           int64_t *position)
+/* The batches of a location, of which only its holes may be aborted; the offset behind them. */
+static int64_t slice_check(struct model *model, const struct log_text_location *location,
+                           int64_t offset, int64_t *position)
 {
+    const struct log_slice *slice = &location->slice;
+    uint32_t hole = 0;
     struct buffer *bytes = buffer_new(slice->size);
     size_t size;
     assert_int_equal(storage_read(slice->file, slice->position, bytes->data, slice->size, &size),
@@ -125,6 +126,10 @@ static int64_t slice_check(struct model *model, const struct log_slice *slice, i
     assert_int_equal(size, slice->size);
     struct batch_header header;
     for (size_t at = 0; at < size; at += header.size) {
+        if (hole < location->hole_count && location->holes[hole].position == at) {
+            header.size = location->holes[hole++].size;
+            continue;
+        }
         assert_int_equal(batch_header_read(bytes->data + at, size - at, &header), ERROR_NONE);
         for (; offset < header.base_offset; offset++)
             assert_false(is_shown(model, offset));
@@ -139,8 +144,37 @@ static int64_t slice_check(struct model *model, const struct log_slice *slice, i
         *known = *position;
         *position += (int64_t)value_of(header.base_offset, value).size + 1;
     }
+    assert_int_equal(hole, location->hole_count);
     buffer_unref(bytes);
     return offset;
+}
+
+/* By way of a lookup, as inside the monitor. */
+static struct log_last last_find(struct log *log, enum log_view view, int64_t end, int64_t count)
+{
+    struct log_last last;
+    struct log_lookup lookup = {0};
+    enum error error;
+    while ((error = log_view_last(log, view, end, count, &lookup, &last)) == ERROR_PENDING)
+        log_lookup_answer(&lookup);
+    log_lookup_end(&lookup);
+    assert_int_equal(error, ERROR_NONE);
+    return last;
+}
+
+static void last_check(struct log *log, const struct model *model, enum log_view view,
+                       int64_t count)
+{
+    int64_t end = view == LOG_VIEW_ALL ? model->visible : stable_offset(model);
+    struct log_last last = last_find(log, view, end, count);
+    int64_t offset = end > model->start ? end : model->start, found = 0;
+    while (found < count && offset > model->start) {
+        offset--;
+        found +=
+            view == LOG_VIEW_ALL ? model->batches[offset].kind < COMMIT : is_shown(model, offset);
+    }
+    assert_int_equal(last.offset, offset);
+    assert_int_equal(last.count, found);
 }
 
 /* Reads everything from `start` on, where the text of the record at `offset` begins. */
@@ -161,13 +195,22 @@ static void read_check(struct log *log, struct model *model, int64_t offset)
         assert_true(location.slice.size > 0);
         assert_int_equal(location.text_position, position);
         assert_true(location.slice.base_offset >= offset);
-        offset = slice_check(model, &location.slice, offset, &position);
+        if (position % 3 != 0)
+            assert_int_equal(log_view_extend(log, LOG_VIEW_COMMITTED,
+                                             position % 3 == 1 ? 500 : SIZE_MAX, &location),
+                             ERROR_NONE);
+        offset = slice_check(model, &location, offset, &position);
+        memory_free(location.holes);
         log_slice_release(&location.slice);
     }
     assert_int_equal(position, end);
     for (; offset < stable; offset++)
         assert_false(is_shown(model, offset));
     assert_true(offset >= stable);
+    for (int64_t count = 0; count < BATCHES_MAX; count = count * 4 + 1) {
+        last_check(log, model, LOG_VIEW_COMMITTED, count);
+        last_check(log, model, LOG_VIEW_ALL, count);
+    }
 }
 
 static void visible_set(struct log *log, struct model *model, int64_t offset)
@@ -268,7 +311,68 @@ static void a_marker_may_be_the_newest_record(void **state)
     memory_free(model);
 }
 
+/* More aborted transactions than one location or one question holds. */
+static void many_aborted_transactions_cost_few_reads(void **state)
+{
+    (void)state;
+    const int32_t transactions = 3 * LOG_HOLES_MAX;
+    struct fixture fixture;
+    fixture_init(&fixture, 5);
+    fixture_open(&fixture, false, -1);
+    for (int32_t i = 0; i < transactions; i++) {
+        struct transaction_marker marker = {7, 0, 1, i % 2 == 0, 1};
+        keyed_append_transactional(fixture.log, 7, i, 0);
+        keyed_append_marker(fixture.log, &marker);
+    }
+    int64_t end = log_end_offset(fixture.log);
+    assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
+    fixture_close(&fixture, true);
+    uint64_t reads = simulated_storage_counters(fixture.disk).reads;
+    fixture_open(&fixture, true, end);
+    assert_true(simulated_storage_counters(fixture.disk).reads - reads <
+                10 * (uint64_t)transactions);
+    log_visible_advance(fixture.log, end);
+
+    struct log_text_location location;
+    assert_int_equal(log_view_locate(fixture.log, LOG_VIEW_COMMITTED, 0, NULL, &location),
+                     ERROR_NONE);
+    assert_int_equal(log_view_extend(fixture.log, LOG_VIEW_COMMITTED, SIZE_MAX, &location),
+                     ERROR_NONE);
+    assert_int_equal(location.hole_count, LOG_HOLES_MAX);
+    log_slice_release(&location.slice);
+    memory_free(location.holes);
+
+    for (int64_t count = LOG_HOLES_MAX - 2; count < LOG_HOLES_MAX + 3; count++)
+        assert_int_equal(last_find(fixture.log, LOG_VIEW_COMMITTED, end, count).offset,
+                         end - 4 * count);
+    assert_int_equal(last_find(fixture.log, LOG_VIEW_COMMITTED, end, INT64_MAX).count,
+                     transactions / 2);
+    fixture_done(&fixture);
+}
+
 /* ---- compaction ---- */
+
+static void the_last_records_are_those_that_compaction_left(void **state)
+{
+    (void)state;
+    static struct keyed_records written, found;
+    struct fixture fixture;
+    struct random random;
+    int64_t cleaned = -1, count = 0;
+    keyed_init(&fixture, &written, &random, 4);
+    keyed_fill(fixture.log, &written, &random, 60, KEYS_MAX);
+    assert_int_equal(keyed_settle(fixture.log), ERROR_NONE);
+    keyed_clean_all(fixture.log, &written, &found, 1, &cleaned);
+    int64_t end = log_visible_offset(fixture.log);
+    for (int64_t offset = end - 1; offset >= 0; offset--) {
+        if (found.each[offset].is_there)
+            assert_int_equal(last_find(fixture.log, LOG_VIEW_COMMITTED, end, ++count).offset,
+                             offset);
+    }
+    assert_in_range(count, 10, end / 2);
+    assert_int_equal(last_find(fixture.log, LOG_VIEW_COMMITTED, end, end).count, count);
+    fixture_done(&fixture);
+}
 
 /* The text of a slice, of whole batches. */
 static int64_t slice_text(const struct log_slice *slice)
@@ -362,6 +466,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(readers_of_committed_records_see_them_alone),
         cmocka_unit_test(a_marker_may_be_the_newest_record),
+        cmocka_unit_test(many_aborted_transactions_cost_few_reads),
+        cmocka_unit_test(the_last_records_are_those_that_compaction_left),
         cmocka_unit_test(compaction_moves_nothing_behind_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
