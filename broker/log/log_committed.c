@@ -11,6 +11,7 @@
 enum {
     TRANSACTIONS_ARENA_BYTES = 256 << 20,
     HOLE_BYTES_MAX = 256 << 10, /* A look-up costs less than reading a larger one. */
+    NEAR_OFFSETS = 64,          /* Scanning so many costs less than a look-up in the index. */
     QUESTION_GAPS_MAX = 4096,   /* They are copied inside the monitor. */
 };
 
@@ -396,7 +397,9 @@ static enum error segment_look(struct transaction_scan *scan, struct segment *se
     segment_scan_init(&batches, segment, position, segment->size_bytes, segment->place.base_offset);
     while ((error = segment_scan_next(&batches, &header, &position)) == ERROR_NONE) {
         error = batch_look(scan, segment, position, &header);
-        if (error != ERROR_NONE || header.base_offset > scan->end)
+        bool is_near = scan->next < scan->count &&
+                       scan->found[scan->next].first_offset - header.base_offset <= NEAR_OFFSETS;
+        if (error != ERROR_NONE || (header.base_offset > scan->end && !is_near))
             break;
     }
     enum error finished = run_finish(scan, segment);

@@ -329,8 +329,7 @@ static void many_aborted_transactions_cost_few_reads(void **state)
     fixture_close(&fixture, true);
     uint64_t reads = simulated_storage_counters(fixture.disk).reads;
     fixture_open(&fixture, true, end);
-    assert_true(simulated_storage_counters(fixture.disk).reads - reads <
-                10 * (uint64_t)transactions);
+    assert_in_range(simulated_storage_counters(fixture.disk).reads - reads, 1, 3 * transactions);
     log_visible_advance(fixture.log, end);
 
     struct log_text_location location;
