@@ -67,16 +67,6 @@ static enum error answers_merge(struct client_group_list *list)
     return ERROR_NONE;
 }
 
-static void all_ended(struct client_gather *gather)
-{
-    struct client_group_list *list = container_of(gather, struct client_group_list, gather);
-    if (gather->is_cancelled)
-        list->error = ERROR_INTERRUPTED;
-    if (list->error == ERROR_NONE)
-        list->error = answers_merge(list);
-    list->done(list->context);
-}
-
 /* ---- requests ---- */
 
 static void node_answered(struct client_gather *gather, struct client_request *request)
@@ -135,22 +125,52 @@ static void node_request(struct client_group_list *list, int32_t node_id)
     client_gather_send(request, list->timeout_ms);
 }
 
-void client_group_list_start(struct client_group_list *list, struct broker *broker,
-                             struct slice user, int64_t timeout_ms)
+/* Sends a request to each coordinator if `sends`. The result changes with every election. */
+static int64_t coordinators_visit(struct client_group_list *list, bool sends)
 {
+    const struct broker *broker = list->gather.broker;
     const struct catalog_topic *topic =
         catalog_topic_find(broker->catalog, slice_of("__consumer_offsets"));
-    client_gather_init(&list->gather, broker, user);
-    list->gather.answered = node_answered;
-    list->timeout_ms = timeout_ms;
+    int64_t epochs = 0;
+    list->leaderless = 0;
     for (uint32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
         struct catalog_partition partition = {.leader = -1};
         (void)catalog_partition_find(broker->catalog, topic, (int32_t)i, &partition);
+        epochs += partition.leader_epoch;
         if (partition.leader < 0)
             list->leaderless++;
-        else if (!list->skips_own_node || partition.leader != broker->node_id)
+        else if (sends && (!list->skips_own_node || partition.leader != broker->node_id))
             node_request(list, partition.leader);
     }
+    return epochs;
+}
+
+/* Groups that moved between two answers may be in neither, so the nodes are asked once more. */
+static void all_ended(struct client_gather *gather)
+{
+    struct client_group_list *list = container_of(gather, struct client_group_list, gather);
+    if (gather->is_cancelled)
+        list->error = ERROR_INTERRUPTED;
+    if (list->error == ERROR_NONE && !list->is_repeated && !gather->broker->stopping &&
+        coordinators_visit(list, false) != list->epochs) {
+        list->is_repeated = true;
+        client_gather_done(gather);
+        (void)coordinators_visit(list, true);
+        client_gather_wait(gather, all_ended);
+        return;
+    }
+    if (list->error == ERROR_NONE)
+        list->error = answers_merge(list);
+    list->done(list->context);
+}
+
+void client_group_list_start(struct client_group_list *list, struct broker *broker,
+                             struct slice user, int64_t timeout_ms)
+{
+    client_gather_init(&list->gather, broker, user);
+    list->gather.answered = node_answered;
+    list->timeout_ms = timeout_ms;
+    list->epochs = coordinators_visit(list, true);
     client_gather_wait(&list->gather, all_ended);
 }
 

@@ -28,11 +28,13 @@ struct client_group_list {
     struct client_gather
         gather; /* A request with an error names a node whose groups are missing. */
 
-    int64_t timeout_ms;
+    int64_t timeout_ms; /* From here on the implementation's own. */
+    int64_t epochs;
+    bool is_repeated;
 };
 
 /* `done` comes exactly once, never from inside. The time-out counts for each of the two requests to
- * a node. */
+ * a node, and once more if coordinators move meanwhile. */
 void client_group_list_start(struct client_group_list *list, struct broker *broker,
                              struct slice user, int64_t timeout_ms);
 

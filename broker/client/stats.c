@@ -78,7 +78,10 @@ static enum error answer_take(struct client_stats *stats, struct client_stat *st
         return error;
     if (answer->places_count != stats->place_count)
         return ERROR_NETWORK;
-    if (answer->unsettled && stats->must_be_exact)
+    /* A single node settles as soon as its disk has synced. In a cluster it may take replicas that
+     * are down. */
+    if (answer->unsettled &&
+        (stats->must_be_exact || catalog_node_count(stats->gather.broker->catalog) == 1))
         return ERROR_OFFSET_NOT_AVAILABLE;
     error = answer_keep(stats, stat, answer);
     if (error == ERROR_NONE && answer->unsettled && elapsed_ms(stats) < SETTLING_WAIT_MS)

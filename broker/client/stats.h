@@ -33,8 +33,8 @@ struct client_stats {
     bool with_replicas;
     bool read_uncommitted;
     /* The caller acts on the result, so a partition without a leader is waited for, and an end that
-     * may be too low is OFFSET_NOT_AVAILABLE. Otherwise the former fails at once, and the latter is
-     * accepted after two seconds. */
+     * may be too low is OFFSET_NOT_AVAILABLE. Otherwise the former fails at once, and in a cluster
+     * the latter is accepted after two seconds. */
     bool must_be_exact;
     bool limits_own_disk; /* The deadline also ends a wait for this node's disk. */
     void (*done)(void *context);

@@ -71,14 +71,10 @@ enum error partition_log(struct partition *partition, struct log **ret_log)
     return ERROR_NONE;
 }
 
-bool partition_is_settled(struct partition *partition)
+/* Whether it is known which of the records that the open log had at its opening are committed. */
+static bool found_records_are_known(const struct partition *partition)
 {
-    struct log *log;
-    if (!partition_has_log(partition))
-        return true;
-    enum error error = partition_log(partition, &log);
-    if (error != ERROR_NONE)
-        return error != ERROR_PENDING;
+    const struct log *log = partition->log;
     int64_t found =
         partition->found_end < log_end_offset(log) ? partition->found_end : log_end_offset(log);
     if (partition->high_watermark >= found || partition_damage(partition) >= 0 ||
@@ -87,6 +83,15 @@ bool partition_is_settled(struct partition *partition)
     /* Alone, and yet not all of it counts: min.insync.replicas says so. */
     return partition->role == PARTITION_LEADER && partition->followers == NULL &&
            log_synced_offset(log) >= found;
+}
+
+bool partition_is_settled(struct partition *partition)
+{
+    struct log *log;
+    if (!partition_has_log(partition))
+        return true;
+    enum error error = partition_log(partition, &log);
+    return error == ERROR_NONE ? found_records_are_known(partition) : error != ERROR_PENDING;
 }
 
 enum error partition_check_leader(const struct partition *partition, int32_t current_leader_epoch)
@@ -129,6 +134,8 @@ void partition_glance(const struct partition *partition, struct partition_glance
             .high_watermark = partition->high_watermark,
             .size_bytes = partition->log != NULL ? log_size_bytes(partition->log)
                                                  : partition->lent.size_bytes};
+        if (partition->log != NULL && !found_records_are_known(partition))
+            ret_glance->high_watermark = -1;
         return;
     }
     int64_t start = log_directory_start_offset(directory, topic, partition->index);
@@ -139,6 +146,8 @@ void partition_glance(const struct partition *partition, struct partition_glance
         .high_watermark = high_watermark < start ? start : high_watermark,
         .size_bytes = partition->nothing_stored ? 0 : -1,
     };
+    if (partition->opening != NULL && !partition->was_clean) /* The checkpoint may be old. */
+        ret_glance->high_watermark = -1;
 }
 
 enum error partition_is_durable(struct partition *partition, int64_t offset, bool *ret_durable)

@@ -243,8 +243,8 @@ enum error partition_is_durable(struct partition *partition, int64_t offset, boo
  * anything. Of a log that was not used since the start its checkpoint tells the offsets. */
 struct partition_glance {
     int64_t log_start_offset;
-    int64_t high_watermark;
-    int64_t size_bytes; /* -1: not known, its log is not open. */
+    int64_t high_watermark; /* -1: not known yet, see partition_is_settled. */
+    int64_t size_bytes;     /* -1: not known, its log is not open. */
 };
 void partition_glance(const struct partition *partition, struct partition_glance *ret_glance);
 

@@ -13,6 +13,7 @@ import sys
 import contenders
 import figures
 import figures_connections
+import figures_groups
 import figures_tls
 import figures_transactions
 import figures_wait
@@ -25,6 +26,7 @@ FIGURES = {**figures.FIGURES, "hold": figures_wait.figure_hold, "busy": figures_
            "tls-port": figures_tls.figure_tls_port, "rules": figures_tls.figure_rules,
            "connections": figures_connections.figure_connections,
            "connections-tls": figures_connections.figure_connections_tls, "watch": figures_watch.figure_watch,
+           "groups": figures_groups.figure_groups,
            "transactions": figures_transactions.figure_transactions,
            "before": figures_transactions.figure_before}
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent

@@ -43,9 +43,9 @@ static void a_node_that_does_not_answer_is_named(void **state)
     struct client_group_list list = {
         .skips_own_node = true, .done = count_context, .context = &done};
     (void)fixture_replicated_topic(f, "__consumer_offsets");
-    fixture_fence(f, 2, true);
     client_group_list_start(&list, &f->broker, SLICE_NULL, 1000);
-    simulated_executor_run_for(f->executor, 1000);
+    fixture_fence(f, 2, true); /* Its groups move, so the list is made again without it. */
+    simulated_executor_run_for(f->executor, 2000);
     assert_int_equal(done, 1);
     assert_int_equal(list.error, ERROR_NONE);
     const struct client_request *request =
