@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The node's program is killed and started again, as an upgrade does it. Who follows a topic or writes to it only waits.
+# Run it as root if the node is the service of the package.
 set -e && cd "${1:-/mnt/kafka}"
 
 mkdir steady
@@ -10,9 +11,10 @@ for node in $(pgrep -x topicfs); do
     mapfile -d '' -t command < "/proc/$node/cmdline"
     [ "${command[-1]}" != "$PWD" ] || break
 done
+service=$(grep -c '/topicfs[^/]*\.service$' "/proc/$node/cgroup" || true)
 kill -9 "$node"
 echo "while it was away" >> steady/0 &
-(cd / && "${command[@]}")
+[ "$service" -gt 0 ] || (cd / && "${command[@]}") # systemd restarts its services itself.
 wait %2
 echo after >> steady/0
 wait %1

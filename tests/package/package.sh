@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The Debian package builds, installs, runs as its service does, is upgraded under load and removed; records outlive
-# all of it but a purge that is told to take them.
-limit_seconds=900
+# all of it but a purge that is told to take them. The README's tour and the demos work on the service.
+limit_seconds=1020
 . "$(dirname "$0")/../harness.sh"
 
-needs unshare setpriv kcat systemd-analyze lintian
+needs unshare setpriv kcat systemd-analyze lintian bc bwrap inotifywait jq lsof openssl rsync runuser zstd
 [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for a system of its own"
 
 check 'the package builds' "$source_root/examples/package.sh" "$TEST_DIR/package"
@@ -22,7 +22,7 @@ check_equal 'it has the manual' '1/topicfs-mount.1 1/topicfs.1 5/topicfs.conf.5 
 # A copy of this system that forgets everything: its root is an overlay in memory.
 cat > "$TEST_DIR/system.sh" <<'INSIDE'
 set -e
-directory=$1 package=$2
+directory=$1 package=$2 source=$3
 mount --make-rprivate /
 mkdir "$directory/layer"
 mount -t tmpfs layer "$directory/layer"
@@ -31,6 +31,9 @@ mount -t overlay root -o "lowerdir=/,upperdir=$directory/layer/upper,workdir=$di
 cp "$package" "$directory/layer/root/package.deb"
 cp "$directory/before.deb" "$directory/inside.sh" "$directory/layer/root/"
 cd "$directory/layer/root"
+mkdir checkout
+cp -r "$source/README.md" "$source/examples" "$source/tests/package/inside/as_user.sh" checkout/
+chmod -R a+rX checkout
 mount -t proc proc proc
 mount --rbind /dev dev
 mount -t tmpfs run run
@@ -43,7 +46,10 @@ ip link set lo up
 rm -rf var/lib/topicfs mnt/kafka
 # Without this file man-db does not read all manual pages again after each installation.
 rm -f var/lib/man-db/auto-update
-exec chroot . /bin/bash /inside.sh
+# Not chroot: nobody gets a user namespace there, and a demo needs one.
+pivot_root . mnt
+umount -l /mnt
+exec /bin/bash /inside.sh
 INSIDE
 cat > "$TEST_DIR/inside.sh" <<'INSIDE'
 export DEBIAN_FRONTEND=noninteractive
@@ -57,8 +63,8 @@ start_service() {
     install -d -o topicfs -g topicfs -m 750 /var/lib/topicfs
     $(sed -n 's/^ExecStartPre=+//p' $unit)
     # shellcheck disable=SC2086 # The command's words.
-    setpriv --reuid=topicfs --regid=topicfs --init-groups --no-new-privs --inh-caps=-all,+sys_admin \
-        --ambient-caps=-all,+sys_admin --bounding-set=-all,+sys_admin $command
+    setpriv --reuid=topicfs --regid=topicfs --init-groups --no-new-privs --inh-caps="$AMBIENT" \
+        --ambient-caps="$AMBIENT" --bounding-set="$BOUNDING" $command
 }
 stop_service() {
     local pid
@@ -88,6 +94,7 @@ umount /etc/topicfs
 say 'the release before installs' dpkg -i /before.deb
 say 'the units are sound' systemd-analyze verify topicfs.service topicfs@one.service
 say 'the service starts as its own user' start_service
+[ "$TOUR" = no ] || /checkout/as_user.sh
 say 'a topic is made by another user' setpriv --reuid=nobody --clear-groups mkdir /mnt/kafka/orders
 say 'and written' setpriv --reuid=nobody --clear-groups sh -c 'echo first >> /mnt/kafka/orders/0'
 same 'a Kafka client reads it' first "$(kcat -C -b 127.0.0.1:9092 -t orders -p 0 -e -q)"
@@ -129,6 +136,7 @@ exec > /out 2>&1
 rm -f /usr/sbin/policy-rc.d
 say 'systemd: the package installs' dpkg -i /package.deb
 say 'its service runs' systemctl is-active topicfs
+/checkout/as_user.sh
 say 'its mount is seen by every user' setpriv --reuid=nobody --clear-groups sh -c 'mkdir /mnt/kafka/orders && echo first >> /mnt/kafka/orders/0'
 echo 'topicfs.mount.keep.ms=5000' >> /etc/topicfs/server.properties
 (tail -f /mnt/kafka/orders/0 > /followed) &
@@ -138,8 +146,8 @@ echo again >> /mnt/kafka/orders/0
 say 'who had a file open goes on' timeout 20 sh -c 'until grep again /followed; do sleep 0.1; done'
 say 'for the service the system can be read only' sh -c '! touch /proc/$(cat /var/lib/topicfs/topicfs.pid)/root/usr/file \
     2> /tmp/why && grep -q "Read-only file system" /tmp/why'
-same 'the status tells how the cluster is' '1 node, 1 partition, all in sync' \
-    "$(timeout 20 sh -c 'until systemctl show -P StatusText topicfs | grep .; do sleep 0.1; done')"
+same 'the status tells how the cluster is' '1 node, N partitions, all in sync' \
+    "$(timeout 20 sh -c 'until systemctl show -P StatusText topicfs | grep .; do sleep 0.1; done' | sed 's/, [1-9][0-9]* /, N /')"
 printf 'listeners=PLAINTEXT://127.0.0.1:9093\nlog.dirs=/var/lib/topicfs-two\n' > /etc/topicfs/two.properties
 say 'another node has a name' systemctl start topicfs@two
 say 'and its own mount' mkdir /mnt/kafka-two/payments
@@ -178,10 +186,12 @@ ExecStopPost=/bin/systemctl exit
 UNIT
 touch out "$directory/../booted.out"
 mount --bind "$directory/../booted.out" out
-mount --make-rshared . # Which systemd leaves to others where it believes to be in a container.
 mount -t sysfs sys sys
 mount -t cgroup2 cgroups sys/fs/cgroup
-exec env -i container=test PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot . /lib/systemd/systemd --system --unit=booted.service
+pivot_root . mnt
+umount -l /mnt
+mount --make-rshared / # Which systemd leaves to others where it believes to be in a container.
+exec env -i container=test PATH=/usr/sbin:/usr/bin:/sbin:/bin /lib/systemd/systemd --system --unit=booted.service
 INSIDE
 boot_systemd() {
     local groups group
@@ -190,28 +200,32 @@ boot_systemd() {
     [ -n "$groups" ] && mkdir "$group" || return
     mkdir "$TEST_DIR/booted"
     { sed -n '/^export/,/^same()/p' "$TEST_DIR/inside.sh"; cat "$TEST_DIR/booted.sh"; } > "$TEST_DIR/booted/inside.sh"
-    { sed '/^exec chroot/d' "$TEST_DIR/system.sh"; cat "$TEST_DIR/boot.sh"; } > "$TEST_DIR/booted/system.sh"
+    { sed '/^# Not chroot/,$d' "$TEST_DIR/system.sh"; cat "$TEST_DIR/boot.sh"; } > "$TEST_DIR/booted/system.sh"
     cp "$TEST_DIR/before.deb" "$TEST_DIR/booted/"
     (
         echo "$BASHPID" > "$group/cgroup.procs"
-        exec timeout --kill-after=5 200 unshare --mount --pid --net --cgroup --ipc --uts --fork --kill-child \
-            bash "$TEST_DIR/booted/system.sh" "$TEST_DIR/booted" "$package"
+        exec timeout --kill-after=5 400 unshare --mount --pid --net --cgroup --ipc --uts --fork --kill-child \
+            bash "$TEST_DIR/booted/system.sh" "$TEST_DIR/booted" "$package" "$source_root"
     )
     wait_for 10 rmdir "$group" 2> /dev/null
 }
 
-unshare --mount --pid --net --fork --kill-child bash "$TEST_DIR/system.sh" "$TEST_DIR" "$package" \
-    < /dev/null > "$TEST_DIR/system.out" 2> "$TEST_DIR/system.err"
-grep -E '^(ok|not ok) - ' "$TEST_DIR/system.out"
-check 'all of it ran' [ "$(grep -c '^ok - ' "$TEST_DIR/system.out")" -ge 30 ]
-[ "$(grep -c '^not ok - ' "$TEST_DIR/system.out")" -eq 0 ] || { checks_failed=1; sed 's/^/    /' "$TEST_DIR/system.out" "$TEST_DIR/system.err"; }
-
 boot_systemd < /dev/null > "$TEST_DIR/boot.out" 2>&1
+tour=yes
 if grep -q '^ok - systemd' "$TEST_DIR/booted.out" 2> /dev/null; then
-    grep -E '^(ok|not ok) - ' "$TEST_DIR/booted.out"
+    tour=no
+    grep -E '^(ok|not ok|skip) - ' "$TEST_DIR/booted.out"
     check 'all of it ran under systemd' grep -q '^that was all' "$TEST_DIR/booted.out"
     ! grep -q '^not ok - ' "$TEST_DIR/booted.out" || { checks_failed=1; sed 's/^/    /' "$TEST_DIR/booted.out"; }
 else
-    echo 'systemd does not start here: its units are verified above'
+    echo 'systemd does not start here: the service is started as its unit says'
 fi
+
+TOUR=$tour AMBIENT=$(unit_capabilities AmbientCapabilities) BOUNDING=$(unit_capabilities CapabilityBoundingSet) \
+    unshare --mount --pid --net --fork --kill-child bash "$TEST_DIR/system.sh" "$TEST_DIR" "$package" "$source_root" \
+    < /dev/null > "$TEST_DIR/system.out" 2> "$TEST_DIR/system.err"
+grep -E '^(ok|not ok|skip) - ' "$TEST_DIR/system.out"
+check 'all of it ran' grep -q '^ok - which removes the records' "$TEST_DIR/system.out"
+check 'the tour and the demos too' grep -qs '^the tour and the demos are over' "$TEST_DIR"/{booted,system}.out
+[ "$(grep -c '^not ok - ' "$TEST_DIR/system.out")" -eq 0 ] || { checks_failed=1; sed 's/^/    /' "$TEST_DIR/system.out" "$TEST_DIR/system.err"; }
 finish
