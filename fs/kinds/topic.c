@@ -211,7 +211,7 @@ void partition_make(struct node_op *op, const struct inode_class *whole)
     }
     if ((uint32_t)index < topic->partition_count) {
         /* Made by someone else just now, or with the topic by who makes it
-         * (fs/kinds/records/restore.h).
+         * (fs/tree/restore.h).
          */
         partition_found(op, whole, index);
         return;

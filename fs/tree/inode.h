@@ -40,7 +40,7 @@ struct inode_class {
     bool is_selection; /* Only those at a place in it: P@SEL. */
     bool follows;      /* Reading waits for the next record where others read the end. */
     const struct record_format *format; /* How it shows them; NULL: their values. */
-    bool is_blob;   /* What is written between open and close is one record: fs/kinds/all/blob.h. */
+    bool is_blob;   /* What is written between open and close is one record: fs/formats/blob.h. */
     bool is_worker; /* Whoever opens it is a member of its group: fs/kinds/work/worker.h. */
     bool is_tx;     /* Whoever writes it is a producer: fs/kinds/transactions/tx.h. */
     enum value_kind value_kind; /* Of small files: how the written text is read. */

@@ -11,9 +11,9 @@
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/reason.h"
 #include "fs/process/writer.h"
 #include "fs/tree/guard.h"
-#include "fs/tree/reason.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
 

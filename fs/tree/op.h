@@ -15,14 +15,14 @@
 
 #include "fs/formats/listing.h"
 #include "fs/kinds/records/file_count.h"
+#include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/remote.h"
-#include "fs/kinds/records/restore.h"
-#include "fs/kinds/status/leader_stats.h"
 #include "fs/process/writer.h"
 #include "fs/tree/ask.h"
 #include "fs/tree/guard.h"
 #include "fs/tree/inode.h"
 #include "fs/tree/open_file.h"
+#include "fs/tree/restore.h"
 
 #include <stdatomic.h>
 

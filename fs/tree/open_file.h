@@ -4,10 +4,10 @@
 #define FS_OPEN_FILE_H
 
 #include "base/text.h"
+#include "fs/formats/blob.h"
 #include "fs/formats/lines.h"
 #include "fs/formats/listing.h"
 #include "fs/formats/value.h"
-#include "fs/kinds/all/blob.h"
 #include "fs/kinds/records/text_cache.h"
 #include "fs/kinds/records/text_reader.h"
 #include "fs/tree/inode.h"
@@ -41,7 +41,7 @@ struct open_file {
     bool keeps_positions; /* It is read, or written where its user says. */
     bool is_rendered;     /* `text` is what reading gives. */
     pid_t opener;         /* The thread whose open(2) it was. */
-    /* A small file of a topic that is being put back: see fs/kinds/records/restore.h. */
+    /* A small file of a topic that is being put back: see fs/tree/restore.h. */
     bool is_restored;
     bool is_relisted; /* A directory of another life: its names are to be listed again. */
     bool is_kept;     /* These three: see fs/tree/kept.h. What is written down of its line. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A record written as a file is: in any order, with holes, cut and made longer; then stored by the
  * mount's own operations. */
-#include "fs/kinds/all/blob.h"
+#include "fs/formats/blob.h"
 
 #include "fs/kernel_fixture.h"
 

@@ -308,7 +308,7 @@ static void topic_config_list(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-/* One that is there is made only by who made the topic (fs/kinds/records/restore.h). */
+/* One that is there is made only by who made the topic (fs/tree/restore.h). */
 static void topic_config_make_file(struct node_op *op)
 {
     if (fixed_lookup(op, counts))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Who made a topic or a group, what it is making in it, and whether a partition ever held a record.
  */
-#include "fs/kinds/records/restore.h"
+#include "fs/tree/restore.h"
 
 #include "fs/kinds/groups/group_files.h"
 #include "fs/tree/tree.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reasons that name the cause, the limit and the way out. */
-#include "fs/tree/reason.h"
+#include "fs/kinds/records/reason.h"
 
 #include "fs/kinds/records/append.h"
 #include "fs/tree/tree.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Asking leaders how far their partitions reach. */
-#include "fs/kinds/status/leader_stats.h"
+#include "fs/kinds/records/leader_stats.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"

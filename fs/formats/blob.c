@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The record under way, and who sets its key. It is stored as an unended line is (append_tail). */
-#include "fs/kinds/all/blob.h"
+#include "fs/formats/blob.h"
 
 #include "base/memory.h"
 #include "fs/kernel/ops.h"
