@@ -3,10 +3,10 @@
 #include "fs/foreign/path.h"
 
 const struct path_view path_views[] = {
-    {".bin", &bin_format},
-    {".json", &json_format},
-    {".kv", &kv_format},
-    {NULL, NULL},
+#define ROW(name) {"." #name, &name##_format},
+    RECORD_FORMATS(ROW)
+#undef ROW
+        {NULL, NULL},
 };
 
 static const char follow_name[] = ".follow";

@@ -11,13 +11,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/types.h>
 
-struct fuse_req;
-struct inode;
 struct lines;
-struct open_file;
-struct tree;
 
 struct blob {
     struct slice key; /* Of the record under way; owned. Null: none was set. */
@@ -38,23 +33,5 @@ enum error blob_resize(const struct blob *blob, struct lines *lines, uint64_t si
 /* The record is over, stored or not: what is written next is another one. */
 void blob_end(struct blob *blob, const struct lines *lines);
 void blob_done(struct blob *blob);
-
-/* write(2); ftruncate(2), which is answered only when it fails (false). Outside the monitor. */
-void blob_write(struct fuse_req *request, struct open_file *file, struct slice piece,
-                uint64_t position, bool appends);
-bool blob_truncate(struct fuse_req *request, struct open_file *file, uint64_t size);
-
-/* close(2) of any descriptor, also of a copy that a shell gave to a command: the record is stored
- * when neither `closer` nor the process that opened the file has it open still, and close(2) says
- * what came of it. Nothing is stored when its writer was killed. Outside the monitor. */
-void blob_flush(struct tree *tree, struct fuse_req *request, struct open_file *file, pid_t closer);
-
-/* fsync(2): the record is over, and stored. Outside the monitor. */
-void blob_sync(struct tree *tree, struct fuse_req *request, struct open_file *file);
-
-/* setxattr(2) names a file and no descriptor: the key is for the record that `thread` writes there,
- * or the process that started it, or else whoever alone does. Null: none. Answered. */
-void blob_set_key(struct tree *tree, struct fuse_req *request, struct inode *inode, pid_t thread,
-                  struct slice key);
 
 #endif

@@ -51,10 +51,14 @@ struct record_format {
 
 enum { RECORD_HEAD_BYTES = 64 };
 
-extern const struct record_format bin_format;  /* fs/formats/bin.c */
-extern const struct record_format kv_format;   /* fs/formats/kv.c */
-extern const struct record_format raw_format;  /* fs/formats/raw.c */
-extern const struct record_format json_format; /* fs/formats/json_write.c, json_read.c */
+/* The table of formats. Each row NAME has a `NAME_format`, and gives the directories `.NAME` and
+ * `.follow/.NAME` of a topic, in the node's mount and in that of another cluster. */
+#define RECORD_FORMATS(X) X(bin) X(json) X(kv)
+
+#define DECLARE(name) extern const struct record_format name##_format;
+RECORD_FORMATS(DECLARE)
+#undef DECLARE
+extern const struct record_format raw_format; /* Batches, not records: fs/formats/raw.h. */
 
 /* An empty record, and `size` bytes of room. */
 enum error record_input_begin(struct record_input *input, size_t size);

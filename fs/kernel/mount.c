@@ -13,12 +13,8 @@
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mounter.h"
 #include "fs/kernel/ops.h"
-#include "fs/kinds/all/all_writer.h"
-#include "fs/kinds/records/append.h"
-#include "fs/kinds/records/growth.h"
-#include "fs/kinds/records/notifier.h"
+#include "fs/kinds/kinds.h"
 #include "fs/tree/kept.h"
-#include "fs/tree/resume.h"
 #include "handle/broker.h"
 
 #include <errno.h>
@@ -114,7 +110,8 @@ static enum error workers_start(struct mount *mount, struct failure *failure)
         return failure_at(failure, ERROR_UNKNOWN_SERVER, "sigaction");
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int status = growth_start(&mount->tree, mount->session) == ERROR_NONE ? 0 : ENOMEM;
+    mount->tree.session = mount->session;
+    int status = kinds_start(&mount->tree, mount->settings.notifier) == ERROR_NONE ? 0 : ENOMEM;
     for (uint32_t i = 0; i < mount->settings.threads && status == 0; i++) {
         struct mount_worker *worker = &mount->workers[i];
         worker->mount = mount;
@@ -276,6 +273,17 @@ static void asked_give(void *context, uint8_t *request, size_t size)
     op_ask(0, false);
 }
 
+/* A program that polls a file has to look again: this program would not notify it. */
+static void poll_wake(void *context, uint64_t id, struct slice value)
+{
+    uint64_t handle;
+    (void)id;
+    if (value.size != sizeof handle)
+        return;
+    memcpy(&handle, value.data, sizeof handle);
+    device_wake_poll(*(const int *)context, handle);
+}
+
 /* Goes on where the program before ended, and from now on the next one can. */
 static enum error keep_begin(struct mount *mount, int asked, struct failure *failure)
 {
@@ -289,7 +297,7 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
     int device = fuse_session_fd(mount->session);
     enum error error = first_request_take(mount, &request, &buffer);
     if (error == ERROR_NONE && is_resumed)
-        error = resume(tree);
+        error = kinds_resume(tree);
     if (error != ERROR_NONE) {
         free(buffer.mem); /* libfuse's own. */
         return failure_at(failure, error, "mount %s", mount->settings.path);
@@ -300,7 +308,7 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
     bool can_keep = asks_again || device_clone(device);
     kept_first_request(tree->kept, request);
     if (is_resumed)
-        resume_polls(tree, device);
+        ledger_left_each(kept_ledger(tree->kept), KEPT_POLL, poll_wake, &device);
     ledger_settle(kept_ledger(tree->kept)); /* The request is gone with it. */
     free(buffer.mem);
     if (is_resumed && asks_again)
@@ -310,12 +318,9 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
     const struct mount_keeping keeping = {.ledger = ledger_file(kept_ledger(tree->kept)),
                                           .keep_ms = mount->settings.keep_ms,
                                           .asks_again = asks_again,
-                                          .root_mode = root_class.mode,
+                                          .root_mode = tree->root->class->mode,
                                           .uid = tree->uid,
                                           .gid = tree->gid};
-    monitor_enter(tree->monitor);
-    (void)lane_producer_prepare(tree->producer); /* Before the first write wants it. */
-    monitor_leave(tree->monitor);
     struct failure why = {0};
     if (can_keep && mounter_keep(mount->settings.mounter, &keeping, &why) != ERROR_NONE)
         report(REPORT_WARNING, "mount_not_kept", "",
@@ -333,8 +338,8 @@ static enum error mount_new(const struct mount_settings *settings, struct princi
     mount->settings = *settings;
     mount->principals = principals;
     monitor_enter(settings->monitor);
-    enum error error =
-        tree_init(&mount->tree, settings->monitor, settings->broker, &settings->options);
+    enum error error = kinds_init(&mount->tree, settings->monitor, settings->broker,
+                                  &settings->options, &libfuse_ops);
     mount->tree.kept = mount->tree.inodes.kept = error == ERROR_NONE ? kept : NULL;
     mount->tree.inodes.life = kept_life(mount->tree.kept);
     if (error == ERROR_NONE)
@@ -395,31 +400,12 @@ enum error mount_open(const struct mount_settings *settings, struct mount **ret_
     if (error == ERROR_NONE)
         error = workers_start(mount, failure);
     if (error == ERROR_NONE) {
-        monitor_enter(settings->monitor);
-        notifier_start(settings->notifier, &mount->tree);
-        monitor_leave(settings->monitor);
         *ret_mount = mount;
         return ERROR_NONE;
     }
     mount_close(mount);
     mount_free(mount);
     return error;
-}
-
-/* Lines without an end become records while the partitions still take them. */
-static void store_tails(struct mount *mount)
-{
-    struct tree *tree = &mount->tree;
-    monitor_enter(tree->monitor);
-    lane_producer_finish(tree->producer);
-    list_for_each(link, &tree->open_files)
-    {
-        struct open_file *file = container_of(link, struct open_file, link);
-        all_writer_end_line(tree, file);
-        if (file->inode->class->is_partition || file->all_writer != NULL)
-            (void)append_tail_inside(tree, file, NULL); /* Reported there. */
-    }
-    monitor_leave(tree->monitor);
 }
 
 static bool waits_left(struct tree *tree)
@@ -450,13 +436,10 @@ static void mount_end(struct mount *mount, bool leaves)
     struct tree *tree = &mount->tree;
     leaves = leaves && tree->kept != NULL;
     atomic_store(&mount->closing, true);
-    monitor_enter(tree->monitor);
-    notifier_stop(mount->settings.notifier);
-    monitor_leave(tree->monitor);
-    growth_stop(tree);
+    kinds_stop(tree);
     workers_join(mount);
     if (!leaves)
-        store_tails(mount);
+        kinds_finish(tree);
     int most_ms = leaves ? ANSWERS_WAIT_MS : TAILS_WAIT_MS;
     for (int waited = 0; waited < most_ms && waits_left(tree); waited += WAKE_INTERVAL_MS) {
         struct timespec pause = {0, WAKE_INTERVAL_MS * 1000000L};
@@ -470,11 +453,7 @@ static void mount_end(struct mount *mount, bool leaves)
     while (atomic_load(&tree->replies_deferred) > 0)
         (void)sched_yield();
     monitor_enter(tree->monitor);
-    ASSERT(list_empty(&tree->parked));
-    while (!list_empty(&tree->open_files))
-        open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
-    inode_table_release_partitions(&tree->inodes);
-    remotes_release_replicas(tree);
+    kinds_close(tree);
     monitor_leave(tree->monitor);
     if (mount->former != NULL)
         fuse_session_destroy(mount->former);
@@ -508,7 +487,7 @@ void mount_free(struct mount *mount)
         (void)nanosleep(&pause, NULL);
     }
     monitor_enter(tree->monitor);
-    tree_done(tree);
+    kinds_done(tree);
     monitor_leave(tree->monitor);
     kept_free(tree->kept);
     principals_free(mount->principals);

@@ -3,29 +3,21 @@
 #include "fs/kernel/ops.h"
 
 #include "base/assertion.h"
-#include "fs/kinds/records/append.h"
-#include "fs/kinds/records/partition_file.h"
+#include "fs/process/writer.h"
+#include "handle/broker.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { NAME_BYTES_MAX = 255, READDIR_BYTES_MAX = 1 << 20, LATE_LOOK_MS = 1 };
+enum { NAME_BYTES_MAX = 255, READDIR_BYTES_MAX = 1 << 20 };
 
 void ops_refuse(fuse_req_t request, fuse_ino_t number, const char *verb, const char *name,
                 enum error error, const char *reason)
 {
     struct tree *tree = tree_of(request);
-    struct principal *caller = guard_caller(tree, request);
-    char path[1024];
-    monitor_enter(tree->monitor);
-    size_t size = strlen(inode_path(inode_of(tree, number), path, sizeof path));
-    if (name != NULL)
-        (void)snprintf(path + size, sizeof path - size, "%s%s", size > 0 ? "/" : "", name);
-    guard_note(tree, caller, verb, path, error, reason);
-    monitor_leave(tree->monitor);
-    (void)ops_reply_error(request, error);
+    reply_refusal(tree, request, inode_of(tree, number), verb, name, error, reason);
 }
 
 /* `unseen`: the error when he may not even see it. */
@@ -75,59 +67,9 @@ bool ops_reply_failed(struct op *op)
     return true;
 }
 
-bool ops_reply_status(struct op *op)
-{
-    return ops_reply_error(op->fuse, op->error) == 0;
-}
-
-/* An operation of a file that is being written does not wait: it could wait for itself. */
-static bool waits_for_late_store(const struct node_op *op)
-{
-    struct tree *tree = op->op.tree;
-    if (op->op.fuse == NULL || (op->file != NULL && op->file->is_writable) ||
-        !late_is_pending(tree, op->op.inode))
-        return false;
-    int64_t waited_ns = executor_monotonic_ns(tree_executor(tree)) - op->op.started_ns;
-    return waited_ns < LATE_WAIT_MS * INT64_C(1000000);
-}
-
-static void run_checked(struct node_op *op)
-{
-    char reason[GUARD_REASON_BYTES];
-    struct tree *tree = op->op.tree;
-    if (waits_for_late_store(op)) {
-        node_op_again(op, LATE_LOOK_MS, run_checked);
-        return;
-    }
-    enum error refused = guard_check(tree, op->op.caller, op->op.inode, op->need, reason);
-    if (!inode_alive(tree, op->op.inode))
-        node_op_done(op, ERROR_STALE);
-    else if (refused != ERROR_NONE)
-        op_complete(&op->op, refused, reason);
-    else if (op->start == NULL)
-        node_op_fail(op, ERROR_NOT_PERMITTED,
-                     "the node generates this directory: nothing can be made or removed here");
-    else
-        op->start(op);
-}
-
-void ops_run_for(struct node_op *op, enum need need, void (*start)(struct node_op *op))
-{
-    struct tree *tree = op->op.tree;
-    if (need >= NEED_WRITE && op->op.fuse != NULL)
-        op->op.user = guard_user(tree, op->op.fuse);
-    op->need = need;
-    op->start = start;
-    monitor_enter(tree->monitor);
-    op_enter(&op->op);
-    run_checked(op);
-    monitor_leave(tree->monitor);
-    op_settle(&op->op);
-}
-
 void ops_run(struct node_op *op, void (*start)(struct node_op *op))
 {
-    ops_run_for(op, NEED_CHANGE, start);
+    node_op_run(op, NEED_CHANGE, start);
 }
 
 /* ---- names ---- */
@@ -137,32 +79,29 @@ void ops_run(struct node_op *op, void (*start)(struct node_op *op))
 static void describe_entry(struct tree *tree, struct inode *inode, const struct stat *stat,
                            struct fuse_entry_param *ret_entry)
 {
-    bool is_partition = inode->class->is_partition;
-    bool is_directory = S_ISDIR(inode->class->mode);
-    if (is_directory)
+    struct inode_entry entry = {.stat = *stat};
+    if (S_ISDIR(inode->class->mode)) {
         kept_directory(tree, inode);
+        entry.name_seconds = entry.stat_seconds = OPS_ENTRY_SECONDS;
+    } else if (inode->class->size != NULL) {
+        entry.stat_seconds = STAT_ONCE_SECONDS;
+    } else if (inode->class->render != NULL) {
+        entry.stat.st_size = OPS_SIZE_UNKNOWN;
+    }
+    if (inode_ops_of(inode)->describe != NULL)
+        inode_ops_of(inode)->describe(inode, &entry);
+    if (tree->guard.holds) {
+        entry.name_seconds = 0;
+        if (entry.stat_seconds > STAT_ONCE_SECONDS)
+            entry.stat_seconds = STAT_ONCE_SECONDS;
+    }
     *ret_entry = (struct fuse_entry_param){
         .ino = inode->kernel_number,
         .generation = inode->generation,
-        .attr = *stat,
-        .attr_timeout = is_directory ? OPS_ENTRY_SECONDS : 0,
-        .entry_timeout = is_directory ? OPS_ENTRY_SECONDS : 0,
+        .attr = entry.stat,
+        .attr_timeout = entry.stat_seconds,
+        .entry_timeout = entry.name_seconds,
     };
-    if (inode->class == &topic_class)
-        ret_entry->attr_timeout = 0; /* Its time may be for others to tell: see ops_getattr. */
-    if (inode->class == &trash_topic_class)
-        ret_entry->entry_timeout = 0; /* When it is moved the kernel has to look the topic up. */
-    if (inode->class->format != NULL && !inode->class->follows)
-        ret_entry->attr_timeout = 0; /* It is counted for who wants to know: see found_looked. */
-    else if (is_partition || inode->class->size != NULL)
-        ret_entry->attr_timeout = OPS_CALL_SECONDS;
-    else if (inode->class->render != NULL)
-        ret_entry->attr.st_size = OPS_SIZE_UNKNOWN;
-    if (tree->guard.holds) {
-        ret_entry->entry_timeout = 0;
-        if (ret_entry->attr_timeout > OPS_CALL_SECONDS)
-            ret_entry->attr_timeout = OPS_CALL_SECONDS;
-    }
 }
 
 void ops_entry_of(struct node_op *op, struct fuse_entry_param *ret_entry)
@@ -174,8 +113,12 @@ static bool reply_entry(struct op *op)
 {
     struct node_op *node = node_op_of(op);
     struct inode *found = node->found;
-    if (ops_reply_failed(op))
+    if (ops_reply_failed(op)) {
+        node->found = NULL;
+        if (found != NULL)
+            ops_forget_inode(op, found);
         return true;
+    }
     struct fuse_entry_param entry;
     ops_entry_of(node, &entry);
     node->found = NULL;
@@ -215,7 +158,7 @@ static void ops_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
     if (op == NULL)
         return;
     op->creation = restore_creation(op->op.inode, fuse_req_ctx(request)->pid);
-    ops_run_for(op, NEED_SEE, op->op.inode->class->lookup);
+    node_op_run(op, NEED_SEE, op->op.inode->class->lookup);
 }
 
 static void directory_make(fuse_req_t request, fuse_ino_t parent, const char *name)
@@ -245,7 +188,7 @@ static void ops_mkdir(fuse_req_t request, fuse_ino_t parent, const char *name, m
     }
     struct node_op *op = name_op(request, parent, name, NULL, reply_made_before);
     if (op != NULL)
-        ops_run_for(op, NEED_SEE, op->op.inode->class->lookup);
+        node_op_run(op, NEED_SEE, op->op.inode->class->lookup);
 }
 
 /* Asked again, what is not there any more is what the program before has removed. */
@@ -253,7 +196,7 @@ static bool reply_removed(struct op *op)
 {
     if (op->is_again && error_to_errno(op->error) == ENOENT)
         op->error = ERROR_NONE;
-    return ops_reply_status(op);
+    return op_reply_status(op);
 }
 
 static void ops_rmdir(fuse_req_t request, fuse_ino_t parent, const char *name)
@@ -363,11 +306,8 @@ static void ops_releasedir(fuse_req_t request, fuse_ino_t number, struct fuse_fi
 /* Whether the attributes can be told without asking a leader elsewhere or rendering the file. */
 static bool is_known_at_once(struct tree *tree, struct inode *inode)
 {
-    if (inode->class == &topic_class)
-        return topic_partitions_elsewhere(tree, inode_topic(tree, inode)) == 0 &&
-               topic_logs_await(tree, inode_topic(tree, inode), NULL);
-    if (inode->class->is_partition)
-        return inode_replica(tree, inode) != NULL && partition_file_is_settled(tree, inode);
+    if (inode_ops_of(inode)->must_wait != NULL)
+        return !inode_ops_of(inode)->must_wait(tree, inode);
     return S_ISDIR(inode->class->mode) || inode->class->size != NULL;
 }
 
@@ -397,16 +337,15 @@ static const char *entry_at(struct tree *tree, const struct open_file *file, uin
         inode_unref(&tree->inodes, inode, 1);
         return NULL;
     }
-    if (plus && !inode->has_pages && is_known_at_once(tree, inode)) {
-        if (inode_is_whole(inode))
-            inode = partition_file_renew(tree, inode); /* As a look-up of the name does. */
+    if (plus && is_known_at_once(tree, inode)) {
         struct stat stat;
         guard_stat(tree, file->caller, inode, &stat);
         describe_entry(tree, inode, &stat, ret_entry);
         if (ret_entry->entry_timeout == 0 && !tree->guard.holds)
-            ret_entry->entry_timeout = OPS_CALL_SECONDS; /* For whoever goes through the listing. */
+            ret_entry->entry_timeout =
+                STAT_ONCE_SECONDS; /* For whoever goes through the listing. */
         if (ret_entry->attr_timeout == 0)
-            ret_entry->attr_timeout = OPS_CALL_SECONDS;
+            ret_entry->attr_timeout = STAT_ONCE_SECONDS;
     } else {
         ret_entry->attr.st_ino = inode->number;
         inode_unref(&tree->inodes, inode, 1);
@@ -486,7 +425,7 @@ static void read_directory(fuse_req_t request, fuse_ino_t number, size_t size, o
     op->number = size;
     op->value = offset;
     op->flags = plus;
-    ops_run_for(op, NEED_LIST, op->op.inode->class->list);
+    node_op_run(op, NEED_LIST, op->op.inode->class->list);
 }
 
 static void ops_readdir(fuse_req_t request, fuse_ino_t number, size_t size, off_t offset,
@@ -581,10 +520,8 @@ void ops_fill(struct fuse_lowlevel_ops *ops)
         .access = ops_access,
     };
     ops_fill_file(ops);
-    ops_fill_value(ops);
     ops_fill_attributes(ops);
     ops_fill_refused(ops);
     ops_fill_numbers(ops);
-    ops_fill_poll(ops);
     ops_fill_xattr(ops);
 }

@@ -11,36 +11,26 @@
 /* How long the kernel may believe a name, and the attributes of a directory, in seconds. A stale
  * one is found out by ESTALE at its next use, on which the kernel looks the name up again. */
 #define OPS_ENTRY_SECONDS 1.0
-/* The attributes that came with a name: for the stat(2) that looked it up, which would ask again at
- * once. The kernel makes the next clock tick of it. Only for names that are looked up every time:
- * who comes by path never sees old ones. */
-#define OPS_CALL_SECONDS 1e-9
 
 /* The size of a generated file in the answer to a look-up, which does not render it. stat(2) asks
  * again, since the answer is valid for no time at all; what is left to see it is sendfile(2) and
  * splice(2), which stop at the size that the kernel knows, or before where a read ends. */
 #define OPS_SIZE_UNKNOWN (1 << 26)
-/* The same of a partition's file in a view: who only opens it need not wait until all its records
- * are counted. */
-#define OPS_VIEW_SIZE_UNKNOWN (INT64_C(1) << 46)
 
 #define LONG_NAME_REASON "a name has at most 255 bytes, a topic's 249"
 #define READ_ONLY_REASON "mounted with -o ro: nothing can be changed here"
-#define OPEN_FILES_REASON                                                                          \
-    "topicfs.mount.open.files.max, or one user's half of it, is reached: close files or raise it"
 
 /* Sets every operation this room answers. What is left NULL: lseek, locks,
  * copy_file_range (the kernel's own answers are right for these files). */
 void ops_fill(struct fuse_lowlevel_ops *ops);
-/* fs/kernel/ops_file.c, ops_value.c, ops_attributes.c, ops_refused.c, ops_numbers.c, poll.c,
- * xattr.c */
+/* fs/kernel/ops_*.c */
 void ops_fill_file(struct fuse_lowlevel_ops *ops);
-void ops_fill_value(struct fuse_lowlevel_ops *ops);
 void ops_fill_attributes(struct fuse_lowlevel_ops *ops);
 void ops_fill_refused(struct fuse_lowlevel_ops *ops);
 void ops_fill_numbers(struct fuse_lowlevel_ops *ops);
-void ops_fill_poll(struct fuse_lowlevel_ops *ops);
 void ops_fill_xattr(struct fuse_lowlevel_ops *ops);
+
+extern const struct kernel_ops libfuse_ops; /* fs/kernel/libfuse_ops.c */
 
 static inline struct tree *tree_of(fuse_req_t request)
 {
@@ -55,14 +45,6 @@ static inline int ops_reply_error(fuse_req_t request, enum error error)
 {
     return fuse_reply_err(request, error_to_errno(error));
 }
-
-/* What is written to small files (fs/kinds/values/ops_value.c): a piece of the value; ftruncate(2)
- * to nothing; fsync(2), which takes the value as close(2) does; what is left at the last close. */
-void ops_value_write(fuse_req_t request, fuse_ino_t number, struct open_file *file,
-                     struct slice piece, off_t position, bool appends);
-void ops_value_restart(struct open_file *file);
-void ops_value_sync(fuse_req_t request, struct open_file *file);
-void ops_value_release(struct tree *tree, struct open_file *file);
 
 /* Refuses at once and keeps the reason for .errors. `name` may be NULL. */
 void ops_refuse(fuse_req_t request, fuse_ino_t number, const char *verb, const char *name,
@@ -82,15 +64,7 @@ void ops_entry_of(struct node_op *op, struct fuse_entry_param *ret_entry);
 /* Replies with an error if there is one. */
 bool ops_reply_failed(struct op *op);
 
-/* Replies 0 or the error. */
-bool ops_reply_status(struct op *op);
-
-/* Runs `start` inside the monitor and settles the op; ESTALE when what the inode stands for is
- * gone, EACCES or ENOENT when the caller may not do to it what the op needs, EPERM when `start` is
- * NULL. */
-void ops_run_for(struct node_op *op, enum need need, void (*start)(struct node_op *op));
-
-/* The same for one that changes what a directory holds. */
+/* node_op_run for an op that changes what a directory holds. */
 void ops_run(struct node_op *op, void (*start)(struct node_op *op));
 
 /* The same check for what is answered without an op, and for an open file. True: it was refused and

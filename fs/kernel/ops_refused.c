@@ -5,7 +5,7 @@
 
 void ops_refuse_rename(fuse_req_t request, fuse_ino_t parent, const char *name)
 {
-    bool is_partition = inode_of(tree_of(request), parent)->class == &topic_class;
+    bool is_partition = inode_of(tree_of(request), parent)->class->scope == SCOPE_TOPIC;
     ops_refuse(
         request, parent, "rename", name, ERROR_NOT_PERMITTED,
         is_partition

@@ -4,7 +4,8 @@
 #include "handle/security/acls.h"
 #include "base/assertion.h"
 #include "base/typed_text.h"
-#include "fs/tree/tree.h"
+#include "fs/kinds/directories.h"
+#include "fs/kinds/values/small_file.h"
 #include "secure/acl_line.h"
 #include "wire/api_create_acls.h"
 #include "wire/api_delete_acls.h"
@@ -213,6 +214,7 @@ static void acls_store(struct node_op *op)
 const struct inode_class acls_class = {
     .name = "acls",
     .mode = S_IFREG | 0600,
+    .file = &value_file_ops,
     .value_kind = VALUE_DOCUMENT,
     .value_bytes_max = TEXT_BYTES_MAX,
     .needs_controller = true,

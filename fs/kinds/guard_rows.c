@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What each kind of file is to the access rules. What the root lists has a row here, and what lies
  * in it needs one only where it differs. tests/fs/guard_test.c looks for those that are missing. */
-#include "fs/tree/guard.h"
+#include "fs/kinds/kinds.h"
 
 #include <stddef.h>
 
@@ -95,6 +95,5 @@ const struct guard_row guard_rows[] = {
     /* Each user has his own; what the owner sees is another file. */
     {"errors", {FREE, FREE, ON(CLUSTER, ALTER), ON(CLUSTER, ALTER), FREE}},
     {"own-errors", {FREE, FREE, FREE, ON(CLUSTER, ALTER), FREE}},
+    {NULL, {FREE}},
 };
-
-const size_t guard_row_count = sizeof guard_rows / sizeof guard_rows[0];

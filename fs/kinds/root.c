@@ -2,9 +2,13 @@
 /* The root directory: topics, and the filesystem's own entries, which all begin with '.'. */
 #include "catalog/catalog.h"
 #include "fs/formats/name.h"
+#include "fs/kinds/directories.h"
+#include "fs/kinds/groups/group_files.h"
+#include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/notifier.h"
+#include "fs/kinds/schemas/registry.h"
+#include "fs/kinds/status/status.h"
 #include "fs/kinds/transactions/tx.h"
-#include "fs/tree/tree.h"
 #include "handle/broker.h"
 #include "wire/api_create_topics.h"
 #include "wire/api_delete_topics.h"
@@ -207,8 +211,8 @@ void topic_delete(struct node_op *op)
 
 static void emptiness_known(struct node_op *op)
 {
-    for (uint32_t i = 0; i < op->stats.count; i++) {
-        const struct leader_stat *stat = &op->stats.each[i];
+    for (uint32_t i = 0; i < leader_stats_of(op)->count; i++) {
+        const struct leader_stat *stat = &leader_stats_of(op)->each[i];
         if (stat->answer == NULL) {
             node_op_fail(op, stat->error,
                          "cannot tell whether partition %d is empty: its leader does not answer",
@@ -231,8 +235,8 @@ static void topic_delete_empty(struct node_op *op, const struct catalog_topic *t
     if (!leader_stats_make(op, topic->partition_count))
         return;
     for (uint32_t i = 0; i < topic->partition_count; i++) {
-        op->stats.each[i].topic_id = topic->id;
-        op->stats.each[i].index = (int32_t)i;
+        leader_stats_of(op)->each[i].topic_id = topic->id;
+        leader_stats_of(op)->each[i].index = (int32_t)i;
     }
     leader_stats_gather(op, op->op.tree->options.write_timeout_ms, emptiness_known);
 }

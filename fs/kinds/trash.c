@@ -4,7 +4,8 @@
  * and `tar` not to copy it. */
 #include "handle/topics/trash.h"
 #include "fs/formats/name.h"
-#include "fs/tree/tree.h"
+#include "fs/kinds/directories.h"
+#include "fs/kinds/values/small_file.h"
 #include "handle/broker.h"
 #include "wire/api_restore_topic.h"
 
@@ -34,6 +35,7 @@ static void list_render(struct node_op *op)
 static const struct inode_class list_class = {
     .name = "trash-list",
     .mode = S_IFREG | 0444,
+    .file = &report_file_ops,
     .render = list_render,
 };
 

@@ -5,7 +5,8 @@
 #include "base/typed_text.h"
 #include "catalog/catalog.h"
 #include "fs/formats/name.h"
-#include "fs/tree/tree.h"
+#include "fs/kinds/directories.h"
+#include "fs/kinds/values/small_file.h"
 #include "handle/broker.h"
 #include "handle/security/quota_entity.h"
 #include "handle/security/user_password.h"
@@ -82,6 +83,7 @@ static void password_store(struct node_op *op)
 static const struct inode_class password_class = {
     .name = "user-password",
     .mode = S_IFREG | 0200,
+    .file = &value_file_ops,
     .value_kind = VALUE_PASSWORD,
     .needs_controller = true,
     .store = password_store,
@@ -101,6 +103,7 @@ static void mechanisms_render(struct node_op *op)
 static const struct inode_class mechanisms_class = {
     .name = "user-mechanisms",
     .mode = S_IFREG | 0400,
+    .file = &report_file_ops,
     .render = mechanisms_render,
 };
 
@@ -207,6 +210,7 @@ static void quota_store(struct node_op *op)
 static const struct inode_class quota_class = {
     .name = "user-quota",
     .mode = S_IFREG | 0600,
+    .file = &value_file_ops,
     .render = quota_render,
     .needs_controller = true,
     .store = quota_store,

@@ -51,7 +51,7 @@ static void view_remove_file(struct node_op *op)
                  "old records");
 }
 
-#define VIEW(text, its_format)                                                                     \
+#define VIEW(view, text, its_format)                                                               \
     {                                                                                              \
         .directory = {.name = text "/",                                                            \
                       .mode = S_IFDIR | 0777,                                                      \
@@ -63,20 +63,25 @@ static void view_remove_file(struct node_op *op)
                       .remove_file = view_remove_file},                                            \
         .file = {.name = text,                                                                     \
                  .mode = S_IFREG | 0666,                                                           \
-                 .is_partition = true,                                                             \
+                 .file = &partition_file_ops,                                                      \
+                 .attributes = &partition_attributes,                                              \
                  .format = its_format},                                                            \
         .selection = {.name = text "@",                                                            \
                       .mode = S_IFREG | 0444,                                                      \
-                      .is_partition = true,                                                        \
+                      .file = &partition_file_ops,                                                 \
+                      .attributes = &partition_attributes,                                         \
                       .is_selection = true,                                                        \
                       .format = its_format},                                                       \
         .all = {.name = text "/all",                                                               \
                 .mode = S_IFREG | 0666,                                                            \
-                .is_all = true,                                                                    \
+                .file = &all_file_ops,                                                             \
+                .attributes = &all_attributes,                                                     \
+                .part = &view.file,                                                                \
                 .format = its_format},                                                             \
         .all_selection = {.name = text "/all@",                                                    \
                           .mode = S_IFREG | 0444,                                                  \
-                          .is_all = true,                                                          \
+                          .file = &all_file_ops,                                                   \
+                          .attributes = &all_attributes,                                           \
                           .is_selection = true,                                                    \
                           .format = its_format},                                                   \
         .follow = {.name = text "/follow/",                                                        \
@@ -85,35 +90,39 @@ static void view_remove_file(struct node_op *op)
                    .list = follow_list},                                                           \
         .followed = {.name = text "/follow",                                                       \
                      .mode = S_IFREG | 0444,                                                       \
-                     .is_partition = true,                                                         \
+                     .file = &partition_file_ops,                                                  \
+                     .attributes = &partition_attributes,                                          \
                      .is_selection = true,                                                         \
                      .follows = true,                                                              \
                      .format = its_format},                                                        \
         .followed_all = {.name = text "/follow/all",                                               \
                          .mode = S_IFREG | 0444,                                                   \
-                         .is_all = true,                                                           \
+                         .file = &all_file_ops,                                                    \
+                         .attributes = &all_attributes,                                            \
                          .is_selection = true,                                                     \
                          .follows = true,                                                          \
                          .format = its_format},                                                    \
     }
 
-const struct view bin_view = VIEW("bin", &bin_format);
-const struct view kv_view = VIEW("kv", &kv_format);
-const struct view json_view = VIEW("json", &json_format);
-const struct view raw_view = VIEW("raw", &raw_format);
+#define DEFINE(name) const struct view name##_view = VIEW(name##_view, #name, &name##_format);
+RECORD_FORMATS(DEFINE)
+DEFINE(raw)
 
 /* ---- TOPIC/.blob ---- */
 
 static const struct inode_class blob_class = {
     .name = "blob",
     .mode = S_IFREG | 0222,
-    .is_blob = true,
+    .file = &blob_file_ops,
+    .attributes = &blob_attributes,
 };
 
 static const struct inode_class blob_all_class = {
     .name = "blob/all",
     .mode = S_IFREG | 0222,
-    .is_blob = true,
+    .part = &blob_class,
+    .file = &blob_file_ops,
+    .attributes = &blob_attributes,
 };
 
 /* Nothing is read there, so there are no places. */
@@ -145,26 +154,20 @@ const struct inode_class blob_directory_class = {
     .remove_file = view_remove_file,
 };
 
-const struct inode_class *view_part_class(const struct inode_class *all)
-{
-    if (all == &blob_all_class)
-        return &blob_class;
-    return all == &all_class ? &partition_class : &container_of(all, const struct view, all)->file;
-}
-
 /* ---- TOPIC/.follow ---- */
 
 static const struct fixed_entry follow_entries[] = {
-    {".bin", &bin_view.follow, true},
-    {".json", &json_view.follow, true},
-    {".kv", &kv_view.follow, true},
-    {NULL, NULL, false},
+#define ENTRY(name) {"." #name, &name##_view.follow, true},
+    RECORD_FORMATS(ENTRY)
+#undef ENTRY
+        {NULL, NULL, false},
 };
 
 static const struct inode_class followed_class = {
     .name = "follow",
     .mode = S_IFREG | 0444,
-    .is_partition = true,
+    .file = &partition_file_ops,
+    .attributes = &partition_attributes,
     .is_selection = true,
     .follows = true,
 };
@@ -172,7 +175,8 @@ static const struct inode_class followed_class = {
 static const struct inode_class followed_all_class = {
     .name = "follow/all",
     .mode = S_IFREG | 0444,
-    .is_all = true,
+    .file = &all_file_ops,
+    .attributes = &all_attributes,
     .is_selection = true,
     .follows = true,
 };

@@ -3,6 +3,7 @@
 #ifndef FS_VIEW_H
 #define FS_VIEW_H
 
+#include "fs/formats/format.h"
 #include "fs/tree/inode.h"
 
 struct view {
@@ -16,14 +17,12 @@ struct view {
     struct inode_class followed_all;  /* TOPIC/.follow/.kv/all, all@SEL */
 };
 
-extern const struct view bin_view;
-extern const struct view kv_view;
-extern const struct view json_view;
+#define DECLARE(name) extern const struct view name##_view;
+RECORD_FORMATS(DECLARE)
+#undef DECLARE
 extern const struct view raw_view;
 
 extern const struct inode_class blob_directory_class; /* TOPIC/.blob */
-
-/* The class of a partition's file beside a file of all partitions: of `.kv/all` that of `.kv/N`. */
-const struct inode_class *view_part_class(const struct inode_class *all);
+extern const struct inode_class follow_class;         /* TOPIC/.follow */
 
 #endif

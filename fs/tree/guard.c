@@ -4,9 +4,8 @@
 
 #include "base/memory.h"
 #include "fs/formats/name.h"
-#include "fs/kernel/fuse.h"
-#include "fs/kinds/groups/group_files.h"
 #include "fs/tree/tree.h"
+#include "handle/broker.h"
 #include "handle/security/access.h"
 #include "handle/security/audit.h"
 #include "secure/acl_line.h"
@@ -22,42 +21,35 @@ struct principal *guard_user(struct tree *tree, struct fuse_req *request)
 {
     gid_t groups[GROUPS_MAX + 1];
     size_t count = 0;
-    const struct fuse_ctx *caller = fuse_req_ctx(request);
+    struct request_origin caller = tree->kernel->origin(request);
     struct principals *principals = tree->guard.principals;
     if (principals == NULL)
         return NULL;
     if (principals_have_groups(principals)) {
-        groups[count++] = caller->gid;
-        int more = fuse_req_getgroups(request, GROUPS_MAX, groups + 1);
+        groups[count++] = caller.gid;
+        int more = tree->kernel->groups(request, GROUPS_MAX, groups + 1);
         if (more > 0)
             count += (size_t)(more < GROUPS_MAX ? more : GROUPS_MAX);
     }
-    return principals_find(principals, caller->uid, groups, count);
+    return principals_find(principals, caller.uid, groups, count);
 }
 
 struct principal *guard_caller(struct tree *tree, struct fuse_req *request)
 {
-    uid_t uid = fuse_req_ctx(request)->uid;
+    uid_t uid = tree->kernel->origin(request).uid;
     bool is_free = !tree->options.root_squash && (uid == 0 || uid == tree->uid);
     return !tree->guard.holds || is_free ? NULL : guard_user(tree, request);
 }
 
 /* ---- what ---- */
 
-static const struct guard_row *row_find(const char *class_name)
+const struct guard_row *guard_row_of(const struct guard_row *rows, const struct inode *inode)
 {
-    for (size_t i = 0; i < guard_row_count; i++)
-        if (strcmp(guard_rows[i].class_name, class_name) == 0)
-            return &guard_rows[i];
+    for (; inode != NULL; inode = inode->parent)
+        for (const struct guard_row *row = rows; row->class_name != NULL; row++)
+            if (strcmp(row->class_name, inode->class->name) == 0)
+                return row;
     return NULL;
-}
-
-const struct guard_row *guard_row_of(const struct inode *inode)
-{
-    const struct guard_row *row = NULL;
-    for (; row == NULL && inode != NULL; inode = inode->parent)
-        row = row_find(inode->class->name);
-    return row;
 }
 
 /* The topic or group that an inode is, or lies in; null: none. */
@@ -66,9 +58,10 @@ static struct slice name_around(const struct inode *inode, enum acl_resource res
     if (resource == ACL_CLUSTER)
         return slice_of(ACL_CLUSTER_NAME);
     for (; inode != NULL; inode = inode->parent) {
-        bool is_topic = inode->class == &topic_class || inode->class == &group_topic_class ||
-                        inode->class == &trash_topic_class;
-        if (resource == ACL_TOPIC ? is_topic : inode->class == &group_class)
+        enum inode_scope scope = inode->class->scope;
+        bool is_topic =
+            scope == SCOPE_TOPIC || scope == SCOPE_GROUP_TOPIC || scope == SCOPE_DELETED_TOPIC;
+        if (resource == ACL_TOPIC ? is_topic : scope == SCOPE_GROUP)
             return inode_name(inode);
     }
     return SLICE_NULL;
@@ -87,7 +80,7 @@ static const struct guard_demand *demand_unmet(struct tree *tree, const struct p
                                                const struct inode *inode, enum need need)
 {
     static const struct guard_demand everything = {ACL_CLUSTER, ACL_ALL};
-    const struct guard_row *row = guard_row_of(inode);
+    const struct guard_row *row = guard_row_of(tree->guard.rows, inode);
     if (row == NULL) /* The root has one. */
         return &everything;
     for (int i = 0; i < GUARD_DEMANDS_MAX; i++) {
@@ -214,9 +207,9 @@ static struct slice name_asked(const struct op *op, enum acl_resource resource, 
     size_t size;
     if (op->name == NULL)
         return SLICE_NULL;
-    if (resource == ACL_TOPIC && op->inode->class == &root_class && name_to_topic(op->name, out))
+    if (resource == ACL_TOPIC && op->inode->parent == NULL && name_to_topic(op->name, out))
         return slice_of(out);
-    if (resource == ACL_GROUP && op->inode->class == &groups_class &&
+    if (resource == ACL_GROUP && op->inode->class->scope == SCOPE_GROUPS &&
         name_to_group(op->name, out, &size))
         return slice_from(out, size);
     return SLICE_NULL;
@@ -315,7 +308,8 @@ static void rules_changed(struct catalog_watcher *watcher, enum catalog_resource
 void guard_start(struct tree *tree, struct principals *principals, bool holds)
 {
     struct guard *guard = &tree->guard;
-    *guard = (struct guard){.principals = principals,
+    *guard = (struct guard){.rows = guard->rows,
+                            .principals = principals,
                             .holds = holds,
                             .watcher = {.config_changed = rules_changed},
                             .timer = {.fire = look_at_readers}};

@@ -4,7 +4,7 @@
  *   operation --> what it needs of the inode --> guard_rows.c: operations on topic, group, cluster
  *                                                       '--> the node's authorizer
  *
- * Every operation of the kernel passes here: ops_run_for and what answers without it say what they
+ * Every operation of the kernel passes here: node_op_run and what answers without it say what they
  * need. A file without a row of its own has that of the directory it lies in. Reading and writing
  * an open file is checked again as soon as a rule has changed.
  *
@@ -32,6 +32,7 @@ struct tree;
 
 /* Of a tree. */
 struct guard {
+    const struct guard_row *rows; /* Ended by a NULL name. */
     struct principals *principals;
     bool holds; /* There is an authorizer. */
     struct catalog_watcher watcher;
@@ -112,10 +113,7 @@ struct guard_row {
     struct guard_demand demands[NEED_COUNT][GUARD_DEMANDS_MAX];
 };
 
-extern const struct guard_row guard_rows[];
-extern const size_t guard_row_count;
-
 /* The row that holds for an inode: its class's, or that of the nearest directory around it. */
-const struct guard_row *guard_row_of(const struct inode *inode);
+const struct guard_row *guard_row_of(const struct guard_row *rows, const struct inode *inode);
 
 #endif

@@ -4,8 +4,6 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/kinds/records/lane.h"
-#include "fs/kinds/records/marks.h"
 #include "fs/tree/kept.h"
 
 #include <stdio.h>
@@ -64,37 +62,30 @@ enum error inode_table_init(struct inode_table *table)
     return ERROR_NONE;
 }
 
-void inode_measuring_end(struct inode *inode)
+const struct inode_ops *inode_ops_of(const struct inode *inode)
 {
-    if (inode->measuring != NULL)
-        log_lookup_end(&inode->measuring->lookup);
-    memory_free(inode->measuring);
-    inode->measuring = NULL;
+    static const struct inode_ops none;
+    return inode->class->attributes != NULL ? inode->class->attributes : &none;
 }
 
 static void inode_free(struct inode *inode)
 {
-    lane_free(inode->lane);
-    marks_free(inode->marks);
-    inode_measuring_end(inode);
-    partition_unref(inode->partition);
-    memory_free(inode->counted_range);
-    memory_free(inode->told_ends);
+    if (inode_ops_of(inode)->done != NULL)
+        inode_ops_of(inode)->done(inode);
     memory_free(inode->error);
     memory_free(inode->file_name);
     memory_free(inode->name);
     memory_free(inode);
 }
 
-void inode_table_release_partitions(struct inode_table *table)
+void inode_table_close(struct inode_table *table)
 {
     for (size_t i = 0; i < table->bucket_count; i++) {
         list_for_each(link, &table->buckets[i])
         {
             struct inode *inode = container_of(link, struct inode, bucket);
-            inode_measuring_end(inode);
-            partition_unref(inode->partition);
-            inode->partition = NULL;
+            if (inode_ops_of(inode)->close != NULL)
+                inode_ops_of(inode)->close(inode);
         }
     }
 }
@@ -161,9 +152,12 @@ static struct inode *inode_find(struct inode_table *table, const struct inode_ke
 static struct inode *inode_new(struct inode_table *table, const struct inode_key *key,
                                const struct uuid *topic_id, uint64_t identity)
 {
-    struct inode *inode = memory_allocate(sizeof *inode);
+    size_t state_size = key->class->attributes == NULL ? 0 : key->class->attributes->state_size;
+    struct inode *inode = memory_allocate(sizeof *inode + state_size);
     if (inode == NULL)
         return NULL;
+    inode->class = key->class;
+    inode->state = state_size > 0 ? inode + 1 : NULL;
     const char *file_name = key->file_name;
     inode->name = memory_copy_text(key->name.data, key->name.size);
     if (file_name == NULL)
@@ -175,7 +169,6 @@ static struct inode *inode_new(struct inode_table *table, const struct inode_key
         return NULL;
     }
     inode->name_size = key->name.size;
-    inode->class = key->class;
     inode->identity = identity;
     inode->number = identity;
     if (++table->generation == 0)

@@ -14,9 +14,9 @@
 
 #include "base/list.h"
 #include "base/slice.h"
+#include "base/uuid.h"
 #include "fs/formats/value.h"
-#include "log/lookup.h"
-#include "partition/partition.h"
+#include "fs/tree/file_ops.h"
 
 #include <stdatomic.h>
 #include <sys/stat.h>
@@ -25,27 +25,35 @@ struct kept;
 struct node_op;
 struct tree;
 struct inode;
-struct marks;
 struct principal;
 struct record_format;
+
+/* The Kafka resource that a directory stands for. It holds for everything below it. */
+enum inode_scope {
+    SCOPE_NONE,
+    SCOPE_TOPIC,
+    SCOPE_DELETED_TOPIC,
+    SCOPE_GROUPS, /* Its names are groups. */
+    SCOPE_GROUP,
+    SCOPE_GROUP_TOPIC,
+};
 
 /* What a kind of inode can do. Operations that are NULL are refused with EPERM; every other one
  * completes its op exactly once, at once or later (fs/tree/op.h). */
 struct inode_class {
-    const char *name;  /* Of the kind; part of the inode number. */
-    mode_t mode;       /* Type and permission bits. */
-    bool is_partition; /* Records of a partition: read by fs/kinds/records/text_reader.h, not
-                          rendered. */
-    bool is_all;       /* Records of all partitions of a topic: fs/kinds/all/all_file.h. */
-    bool is_selection; /* Only those at a place in it: P@SEL. */
+    const char *name; /* Of the kind; part of the inode number. */
+    mode_t mode;      /* Type and permission bits. */
+    enum inode_scope scope;
+    const struct file_ops *file;        /* Every file has one; NULL for directories. */
+    const struct inode_ops *attributes; /* NULL: they are fixed. */
+    /* Parameters that only the kinds read. */
+    bool is_selection; /* Shows only the records at a place: P@SEL. */
     bool follows;      /* Reading waits for the next record where others read the end. */
-    const struct record_format *format; /* How it shows them; NULL: their values. */
-    bool is_blob;   /* What is written between open and close is one record: fs/formats/blob.h. */
-    bool is_worker; /* Whoever opens it is a member of its group: fs/kinds/work/worker.h. */
-    bool is_tx;     /* Whoever writes it is a producer: fs/kinds/transactions/tx.h. */
-    enum value_kind value_kind; /* Of small files: how the written text is read. */
-    size_t value_bytes_max;     /* 0: VALUE_TEXT_BYTES_MAX. */
-    bool needs_controller;      /* A stored value changes the cluster's metadata. */
+    const struct record_format *format; /* How records are shown; NULL: their values. */
+    const struct inode_class *part; /* For a file of all partitions: the class of one of them. */
+    enum value_kind value_kind;     /* Of small files: how the written text is read. */
+    size_t value_bytes_max;         /* 0: VALUE_TEXT_BYTES_MAX. */
+    bool needs_controller;          /* A stored value changes the cluster's metadata. */
     /* False once what it stands for is gone. NULL: as alive as its parent. */
     bool (*alive)(struct tree *tree, const struct inode *inode);
     /* Directories; the name is op->name. */
@@ -74,19 +82,6 @@ struct inode_class {
                    size_t size);
 };
 
-/* Where a view begins or ends. */
-struct view_edge {
-    uint64_t text;
-    int64_t offset;
-};
-#define VIEW_OPEN ((struct view_edge){UINT64_MAX, INT64_MAX}) /* It follows the partition. */
-
-struct measuring {
-    struct log_lookup lookup;
-    struct tree *tree;
-    struct inode *inode;
-};
-
 struct inode {
     struct list bucket;
     const struct inode_class *class;
@@ -112,40 +107,9 @@ struct inode {
     char *name;    /* What it stands for: topic, group id, configuration key; NUL behind. */
     size_t name_size;
     char *file_name; /* As its directory lists it. */
-    /* Of partition files: counted; NULL: this node has no replica, or none to go by yet. Looked up
-     * with inode_replica (fs/tree/tree.h) whenever it is used: replicas come and go. */
-    struct partition *partition;
-    bool has_base_offset; /* Not in an inode of the program before. */
-    int64_t base_offset;  /* The log start that text_base stands for. */
-    int64_t local_shift;  /* The replica's text positions less the file's; 0 unless it came late. */
-    struct measuring *measuring; /* Owned; NULL unless that shift waits for the disk. */
-    /* A place the replica had when it was last looked at: where the file goes on elsewhere. */
-    int64_t anchor_offset;
-    uint64_t anchor_text;
-    struct view_edge view_from; /* Of views, as node_op_look found them last. */
-    struct view_edge view_to;
-    /* Partition files: the text position that is position 0 of the file, fixed when the inode
-     * became known, so that sizes never shrink (filesystem.md 0.5). */
-    uint64_t text_base;
-    uint64_t text_end_seen;
-    /* Of files with a format: how large the file was when it was last counted, and from where. */
-    uint64_t counted_size;
-    uint64_t counted_base;
-    struct range *counted_range; /* Of `all`: what was counted; may be NULL. */
-    struct marks *marks;         /* NULL: none, or no memory for them. */
-    bool deleted_name_explained; /* Of topics: .errors says it once. */
-    int64_t *told_ends;          /* Of topics: see fs/kinds/records/notifier.h. */
-    uint32_t told_count;
-    int64_t told_end;    /* The same of a replaced partition file. */
-    int64_t modified_ms; /* When the text was seen to grow; 0: not looked at yet. */
-    bool based;
     uint32_t open_files;
-    atomic_bool is_watched; /* See fs/kinds/records/growth.h. Any thread may read it. */
-    atomic_bool has_pages;  /* It was read through the page cache while watched. Any thread. */
-    struct watched *watched;
-    bool keeps_number; /* Its positions have moved, but somebody reads the file. */
-    struct lane *lane; /* Of partition files that were written: fs/kinds/records/lane.h. */
-    char *error;       /* The last failed operation on it, for user.kafka.error; may be NULL. */
+    void *state; /* Private to class->attributes. */
+    char *error; /* The last failed operation on it, for user.kafka.error; may be NULL. */
     const struct principal *error_of; /* For whom that was; NULL: he may do everything. */
 };
 
@@ -173,16 +137,13 @@ enum error inode_table_init(struct inode_table *table);
 /* Every inode must be gone but those given away; frees them all. */
 void inode_table_done(struct inode_table *table);
 
-/* Gives the partitions back that inodes hold: the mount has ended and no operation will look at
- * them. */
-void inode_table_release_partitions(struct inode_table *table);
+/* The mount has ended: calls inode_ops.close for every inode. */
+void inode_table_close(struct inode_table *table);
 
 /* Finds or makes the inode and adds a reference for the caller. NULL when out of memory. */
 struct inode *inode_get(struct inode_table *table, const struct inode_key *key);
 
 struct inode *inode_ref(struct inode *inode);
-/* Accepts an inode that has none. */
-void inode_measuring_end(struct inode *inode);
 
 /* Another inode for the same thing, with the same number, which is found from now on; one reference
  * for the caller. NULL when out of memory: then all is as before. */
@@ -197,11 +158,8 @@ void inode_unref(struct inode_table *table, struct inode *inode, uint64_t count)
 /* "orders/.config/retention.ms", "" for the root; cut off at the size. Returns `out`. */
 const char *inode_path(const struct inode *inode, char *out, size_t size);
 
-/* All records of a partition, whatever their format. */
-static inline bool inode_is_whole(const struct inode *inode)
-{
-    return inode->class->is_partition && !inode->class->is_selection;
-}
+/* The class's inode_ops; all are NULL where it has none. */
+const struct inode_ops *inode_ops_of(const struct inode *inode);
 
 /* What it stands for, as a slice. */
 static inline struct slice inode_name(const struct inode *inode)

@@ -3,9 +3,6 @@
 #include "fs/tree/kept.h"
 
 #include "base/memory.h"
-#include "fs/kinds/all/all_reader.h"
-#include "fs/kinds/transactions/tx.h"
-#include "fs/kinds/work/worker.h"
 #include "fs/tree/former.h"
 #include "fs/tree/principals.h"
 #include "fs/tree/tree.h"
@@ -86,16 +83,18 @@ struct open_file *kept_file_of(const struct kept *kept, uint64_t number)
 
 /* ---- writing down ---- */
 
-static void put(struct kept *kept, enum kept_kind kind, uint64_t id, const void *bytes, size_t size)
+void kept_put(struct kept *kept, enum kept_kind kind, uint64_t id, const void *bytes, size_t size)
 {
-    ledger_put(kept->ledger, (struct ledger_key){kind, id}, slice_from(bytes, size));
+    if (kept != NULL)
+        ledger_put(kept->ledger, (struct ledger_key){kind, id}, slice_from(bytes, size));
 }
 
-/* A struct and what lies behind it. */
-static void put_with(struct kept *kept, enum kept_kind kind, uint64_t id, const void *bytes,
-                     size_t size, struct slice behind)
+void kept_put_with(struct kept *kept, enum kept_kind kind, uint64_t id, const void *bytes,
+                   size_t size, struct slice behind)
 {
     struct ledger_key key = {kind, id};
+    if (kept == NULL)
+        return;
     ledger_begin(kept->ledger);
     ledger_put(kept->ledger, key, slice_from(bytes, size));
     if (behind.size > 0)
@@ -103,15 +102,20 @@ static void put_with(struct kept *kept, enum kept_kind kind, uint64_t id, const 
     ledger_end(kept->ledger);
 }
 
-static void drop(struct kept *kept, enum kept_kind kind, uint64_t id)
+void kept_drop(struct kept *kept, enum kept_kind kind, uint64_t id)
 {
-    ledger_drop(kept->ledger, (struct ledger_key){kind, id});
+    if (kept != NULL)
+        ledger_drop(kept->ledger, (struct ledger_key){kind, id});
+}
+
+struct slice kept_left(const struct kept *kept, enum kept_kind kind, uint64_t id)
+{
+    return ledger_left(kept->ledger, (struct ledger_key){kind, id});
 }
 
 void kept_first_request(struct kept *kept, struct slice request)
 {
-    if (kept != NULL)
-        put(kept, KEPT_FIRST_REQUEST, 0, request.data, request.size);
+    kept_put(kept, KEPT_FIRST_REQUEST, 0, request.data, request.size);
 }
 
 struct slice kept_first_request_left(const struct kept *kept)
@@ -119,7 +123,7 @@ struct slice kept_first_request_left(const struct kept *kept)
     return ledger_left(kept->ledger, (struct ledger_key){KEPT_FIRST_REQUEST, 0});
 }
 
-static void inode_put(struct kept *kept, struct inode *inode)
+static void inode_put(struct tree *tree, struct inode *inode)
 {
     const struct inode_class *class = inode->class;
     struct kept_inode value = {
@@ -127,40 +131,29 @@ static void inode_put(struct kept *kept, struct inode *inode)
         .generation = inode->generation,
         .parent = inode->parent->kernel_number,
         .number = inode->number,
-        .text_base = inode->text_base,
-        .is_based = inode->based,
-        .keeps_number = inode->keeps_number,
-        .is_partition = class->is_partition,
         .index = inode->index,
     };
     memcpy(value.topic_id, inode->topic_id.bytes, sizeof value.topic_id);
     (void)strncpy(value.class_name, class->name, sizeof value.class_name - 1);
-    put_with(kept, KEPT_INODE, inode->kernel_number, &value, sizeof value,
-             slice_of(inode->file_name));
+    if (inode_ops_of(inode)->save != NULL)
+        inode_ops_of(inode)->save(tree, inode, &value);
+    kept_put_with(tree->kept, KEPT_INODE, inode->kernel_number, &value, sizeof value,
+                  slice_of(inode->file_name));
 }
 
 void kept_directory(struct tree *tree, struct inode *inode)
 {
     if (tree->kept != NULL && inode->parent != NULL && !atomic_exchange(&inode->is_kept, true))
-        inode_put(tree->kept, inode);
+        inode_put(tree, inode);
 }
 
 void kept_inode_gone(struct kept *kept, const struct inode *inode)
 {
     if (kept == NULL || !inode->is_kept)
         return;
-    drop(kept, KEPT_INODE, inode->kernel_number);
-    drop(kept, KEPT_ANCHOR, inode->kernel_number);
+    kept_drop(kept, KEPT_INODE, inode->kernel_number);
+    kept_drop(kept, KEPT_ANCHOR, inode->kernel_number);
     former_forget(&kept->inodes, inode->kernel_number);
-}
-
-void kept_anchor(struct kept *kept, const struct inode *inode)
-{
-    if (kept == NULL || !inode->is_kept)
-        return;
-    const struct kept_anchor value = {
-        .size = sizeof value, .offset = inode->anchor_offset, .text = inode->anchor_text};
-    put(kept, KEPT_ANCHOR, inode->kernel_number, &value, sizeof value);
 }
 
 void kept_open(struct tree *tree, struct open_file *file)
@@ -172,10 +165,9 @@ void kept_open(struct tree *tree, struct open_file *file)
     ledger_begin(kept->ledger);
     if (inode->parent != NULL) {
         atomic_store(&inode->is_kept, true);
-        inode_put(kept, inode);
-        kept_anchor(kept, inode);
+        inode_put(tree, inode);
     }
-    const struct kept_file value = {
+    struct kept_file value = {
         .size = sizeof value,
         .uid = file->owner->uid,
         .inode = inode->parent == NULL ? INODE_ROOT_NUMBER : inode->kernel_number,
@@ -183,24 +175,18 @@ void kept_open(struct tree *tree, struct open_file *file)
         .is_writable = file->is_writable,
         .keeps_positions = file->keeps_positions,
         .is_rendered = file->is_rendered,
-        .is_restored = file->is_restored,
-        .text_base = file->text_base,
-        .first_offset = file->first_offset,
-        .limit_offset = file->limit_offset,
+        .first_offset = -1,
+        .limit_offset = INT64_MAX,
         .end_told = atomic_load(&file->end_told),
     };
-    put_with(kept, KEPT_FILE, file->kernel_number, &value, sizeof value,
-             slice_of(file->caller == NULL ? "" : file->caller->name));
+    if (file->ops->save != NULL)
+        file->ops->save(tree, file, &value);
+    kept_put_with(kept, KEPT_FILE, file->kernel_number, &value, sizeof value,
+                  slice_of(file->caller == NULL ? "" : file->caller->name));
     if (file->is_rendered)
-        put(kept, KEPT_TEXT, file->kernel_number, file->text.bytes, file->text.size);
+        kept_put(kept, KEPT_TEXT, file->kernel_number, file->text.bytes, file->text.size);
     ledger_end(kept->ledger);
     file->is_kept = true;
-    if (file->worker != NULL)
-        worker_keep(file->worker, file->kernel_number);
-    if (file->tx != NULL)
-        tx_keep(file->tx, file->kernel_number);
-    if (file->all_reader != NULL)
-        all_reader_keep(file->all_reader);
 }
 
 void kept_close(struct tree *tree, const struct open_file *file)
@@ -210,54 +196,12 @@ void kept_close(struct tree *tree, const struct open_file *file)
         return;
     ledger_begin(kept->ledger);
     for (enum kept_kind kind = KEPT_FILE; kind < KEPT_FILE_KINDS_END; kind++)
-        drop(kept, kind, file->kernel_number);
+        kept_drop(kept, kind, file->kernel_number);
     ledger_end(kept->ledger);
     former_forget(&kept->files, file->kernel_number);
 }
 
 /* ---- what is written ---- */
-
-/* Only what has come to it, when the line has grown. */
-static void line_put(struct kept *kept, struct open_file *file, const struct lines *lines)
-{
-    struct ledger_key key = {KEPT_LINE, file->kernel_number};
-    struct slice line = lines_kept(lines);
-    bool has_grown = lines->turn == file->kept_turn && line.size >= file->kept_size;
-    if (line.size == file->kept_size && has_grown)
-        return;
-    if (line.size == 0)
-        ledger_drop(kept->ledger, key);
-    else if (has_grown && file->kept_size > 0)
-        ledger_add(kept->ledger, key,
-                   slice_from(line.data + file->kept_size, line.size - file->kept_size));
-    else
-        ledger_put(kept->ledger, key, line);
-    file->kept_turn = lines->turn;
-    file->kept_size = line.size;
-}
-
-void kept_write(struct tree *tree, struct open_file *file, const struct lines *lines,
-                uint64_t request, size_t accepted)
-{
-    struct kept *kept = tree->kept;
-    if (kept == NULL)
-        return;
-    const struct kept_write value = {
-        .size = sizeof value,
-        .cut_writer = file->cut_writer,
-        .request = request,
-        .accepted = accepted,
-        .written_to = atomic_load(&file->written_to),
-        .line_count = atomic_load(&file->line_count),
-        .restored_to = file->restored_to,
-        .blob_begin = file->blob.begin,
-        .is_refusing = lines->refusing != ERROR_NONE,
-    };
-    ledger_begin(kept->ledger);
-    put(kept, KEPT_WRITE, file->kernel_number, &value, sizeof value);
-    line_put(kept, file, lines);
-    ledger_end(kept->ledger);
-}
 
 void kept_number(struct tree *tree, uint64_t request, const struct kept_number *number)
 {
@@ -269,7 +213,7 @@ void kept_number(struct tree *tree, uint64_t request, const struct kept_number *
 void kept_answered(struct tree *tree, uint64_t request)
 {
     if (tree->kept != NULL && request != 0)
-        drop(tree->kept, KEPT_NUMBERS, request);
+        kept_drop(tree->kept, KEPT_NUMBERS, request);
 }
 
 bool kept_was_written(const struct open_file *file, uint64_t request, size_t *ret_accepted)
@@ -329,67 +273,7 @@ void kept_numbers_left(struct kept *kept)
     former_sort(&kept->numbers);
 }
 
-/* What nobody may read, a password, is not written down: its writer is told to begin anew. */
-void kept_value(struct tree *tree, const struct open_file *file)
-{
-    if (tree->kept == NULL)
-        return;
-    const struct value *written = &file->value;
-    struct slice text = slice_from(written->text.bytes, written->text.size);
-    bool is_secret = !(file->inode->class->mode & 0444) && text.size > 0;
-    const struct kept_value value = {.size = sizeof value,
-                                     .is_refused = written->refused != ERROR_NONE || is_secret,
-                                     .begin = written->begin};
-    put_with(tree->kept, KEPT_VALUE, file->kernel_number, &value, sizeof value,
-             is_secret ? SLICE_EMPTY : text);
-}
-
-void kept_key(struct tree *tree, const struct open_file *file)
-{
-    if (tree->kept == NULL)
-        return;
-    if (slice_is_null(file->blob.key))
-        drop(tree->kept, KEPT_KEY, file->kernel_number);
-    else
-        put(tree->kept, KEPT_KEY, file->kernel_number, file->blob.key.data, file->blob.key.size);
-}
-
-void kept_work(struct kept *kept, uint64_t file, const void *value, size_t size,
-               struct slice member)
-{
-    if (kept != NULL)
-        put_with(kept, KEPT_WORK, file, value, size, member);
-}
-
-void kept_tx(struct kept *kept, uint64_t file, const void *value, size_t size, struct slice names)
-{
-    if (kept != NULL)
-        put_with(kept, KEPT_TX, file, value, size, names);
-}
-
-void kept_range(struct kept *kept, uint64_t file, struct slice range)
-{
-    if (kept != NULL)
-        put(kept, KEPT_RANGE, file, range.data, range.size);
-}
-
-/* A mark in the middle of a record is none: the one before it stays. */
-void kept_mark(struct tree *tree, struct open_file *file)
-{
-    struct mark mark;
-    if (tree->kept == NULL || file->inode->class->format == NULL)
-        return;
-    if (pthread_mutex_trylock(&file->reading) != 0)
-        return; /* Another read says more. */
-    bool is_mark = text_reader_mark(&file->reader, &mark) &&
-                   mark.position <= file->reader.next_position && mark.offset >= 0;
-    (void)pthread_mutex_unlock(&file->reading);
-    if (is_mark)
-        put(tree->kept, KEPT_MARK, file->kernel_number, &mark, sizeof mark);
-}
-
 void kept_poll(struct kept *kept, uint64_t file, uint64_t poll_handle)
 {
-    if (kept != NULL)
-        put(kept, KEPT_POLL, file, &poll_handle, sizeof poll_handle);
+    kept_put(kept, KEPT_POLL, file, &poll_handle, sizeof poll_handle);
 }

@@ -14,13 +14,13 @@
 #define FS_KEPT_H
 
 #include "fs/tree/ledger.h"
+#include "fs/tree/values.h"
 
 #include <sys/types.h>
 
 struct inode;
 struct inode_table;
 struct kept;
-struct lines;
 struct open_file;
 struct tree;
 
@@ -51,6 +51,15 @@ void kept_numbers_left(struct kept *kept);
 
 /* ---- writing down ---- */
 
+/* Puts a value; a struct with bytes behind it; drops one. `kept` may be NULL. */
+void kept_put(struct kept *kept, enum kept_kind kind, uint64_t id, const void *bytes, size_t size);
+void kept_put_with(struct kept *kept, enum kept_kind kind, uint64_t id, const void *bytes,
+                   size_t size, struct slice behind);
+void kept_drop(struct kept *kept, enum kept_kind kind, uint64_t id);
+
+/* For `resume`: the value that the previous program left; null: none. */
+struct slice kept_left(const struct kept *kept, enum kept_kind kind, uint64_t id);
+
 /* The first request of the connection; null when no program before has had it. */
 void kept_first_request(struct kept *kept, struct slice request);
 struct slice kept_first_request_left(const struct kept *kept);
@@ -59,25 +68,13 @@ struct slice kept_first_request_left(const struct kept *kept);
 void kept_directory(struct tree *tree, struct inode *inode);
 /* It is freed. Inside the monitor. */
 void kept_inode_gone(struct kept *kept, const struct inode *inode);
-/* A place in the partition is known anew. Inside the monitor. */
-void kept_anchor(struct kept *kept, const struct inode *inode);
 
 /* Inside the monitor. */
 void kept_open(struct tree *tree, struct open_file *file);
 void kept_close(struct tree *tree, const struct open_file *file);
 
-/* A write(2) has been carried out: `accepted` bytes, the line begun is as it is now. Under
- * file->writing, before the answer. */
-void kept_write(struct tree *tree, struct open_file *file, const struct lines *lines,
-                uint64_t request, size_t accepted);
-
 /* Whether the program before has carried out this write(2), and only its answer was lost. */
 bool kept_was_written(const struct open_file *file, uint64_t request, size_t *ret_accepted);
-
-/* A small file's value, and the key of a blob's record, are as they are now. Under file->writing.
- */
-void kept_value(struct tree *tree, const struct open_file *file);
-void kept_key(struct tree *tree, const struct open_file *file);
 
 /* The numbers of a batch of a write(2), before it is sent. */
 struct kept_number {
@@ -94,14 +91,6 @@ bool kept_number_again(const struct kept *kept, uint64_t request, struct kept_nu
 bool kept_partition_again(const struct kept *kept, uint64_t request, int32_t *ret_partition);
 /* The write was answered. */
 void kept_answered(struct tree *tree, uint64_t request);
-
-/* struct kept_work and the member's id; struct kept_tx and its names; struct range; struct mark. */
-void kept_work(struct kept *kept, uint64_t file, const void *value, size_t size,
-               struct slice member);
-void kept_tx(struct kept *kept, uint64_t file, const void *value, size_t size, struct slice names);
-void kept_range(struct kept *kept, uint64_t file, struct slice range);
-/* Where the reader of a format is. */
-void kept_mark(struct tree *tree, struct open_file *file);
 
 /* Somebody waits in poll(2). */
 void kept_poll(struct kept *kept, uint64_t file, uint64_t poll_handle);

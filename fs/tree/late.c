@@ -16,8 +16,7 @@ void late_begin(struct tree *tree, struct late_store *store, const struct inode 
 static bool is_near(const struct inode *inode, const struct inode *stored)
 {
     /* .errors is the only place that tells of a late failure. */
-    if (inode->class == &errors_class || inode->class == &own_errors_class ||
-        uuid_equals(&inode->topic_id, &stored->topic_id))
+    if (inode->class->read != NULL || uuid_equals(&inode->topic_id, &stored->topic_id))
         return true;
     /* A group's files show its offsets, which lie in directories beside them. */
     for (const struct inode *above = stored; above->parent != NULL; above = above->parent) {

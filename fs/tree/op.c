@@ -5,13 +5,6 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/kernel/fuse.h"
-#include "fs/kernel/ops.h"
-#include "fs/kinds/all/all_file.h"
-#include "fs/kinds/records/growth.h"
-#include "fs/kinds/records/notifier.h"
-#include "fs/kinds/records/partition_file.h"
-#include "fs/kinds/records/reason.h"
 #include "fs/process/writer.h"
 #include "fs/tree/guard.h"
 #include "fs/tree/tree.h"
@@ -21,7 +14,7 @@
 #include <stdio.h>
 
 enum { OP_COMPLETE = 1, OP_LEFT = 2 };
-enum { OP_PATH_BYTES = 1024, SIGNALS_LOOK_MS = 200 };
+enum { OP_PATH_BYTES = 1024, SIGNALS_LOOK_MS = 200, LATE_LOOK_MS = 1 };
 
 static _Thread_local uint64_t asked;
 static _Thread_local bool asked_again;
@@ -86,7 +79,7 @@ static void op_note(struct op *op, const char *reason)
     struct tree *tree = op->tree;
     char path[OP_PATH_BYTES], found[REASON_BYTES];
     if (reason == NULL)
-        reason = reason_of(tree, op->inode, op->error, found);
+        reason = tree->explain(tree, op->inode, op->error, found);
     size_t size = strlen(inode_path(op->inode, path, sizeof path));
     if (op->name != NULL)
         (void)snprintf(path + size, sizeof path - size, "%s%s", size > 0 ? "/" : "", op->name);
@@ -152,8 +145,16 @@ void op_complete(struct op *op, enum error error, const char *reason)
     list_remove(&op->link);
     list_remove(&op->late.link);
     executor_timer_stop(tree_executor(op->tree), &op->interrupt);
-    if (error != ERROR_NONE || op->sized == NULL || op->fuse == NULL || !growth_defers(op))
+    bool (*defers)(struct op *) = NULL;
+    if (error == ERROR_NONE && op->sized != NULL && op->fuse != NULL)
+        defers = inode_ops_of(op->sized)->defers_answer;
+    if (defers == NULL || !defers(op))
         op_answer(op);
+}
+
+bool op_reply_status(struct op *op)
+{
+    return reply_error(op->tree, op->fuse, op->error);
 }
 
 static void reply_deferred(struct task *task)
@@ -185,7 +186,7 @@ void op_answer(struct op *op)
 static void op_look_at_signals(struct timer *timer)
 {
     struct op *op = container_of(timer, struct op, interrupt);
-    if (op->is_interruptible || writer_is_stopped(fuse_req_ctx(op->fuse)->pid))
+    if (op->is_interruptible || writer_is_stopped(request_thread(op->tree, op->fuse)))
         op->cancel(op);
     else
         executor_timer_start(tree_executor(op->tree), timer, SIGNALS_LOOK_MS);
@@ -193,7 +194,7 @@ static void op_look_at_signals(struct timer *timer)
 
 /* libfuse may call this for a request that was answered a moment ago: only what is still parked is
  * looked at, and a request's address is not used again while this runs. */
-static void op_interrupted(fuse_req_t request, void *context)
+static void op_interrupted(struct fuse_req *request, void *context)
 {
     struct tree *tree = context;
     monitor_enter(tree->monitor);
@@ -214,7 +215,7 @@ void op_settle(struct op *op)
     /* The interrupt is registered outside the monitor (libfuse calls op_interrupted with its own
      * lock held) and only when there is something to wait for. */
     if (!(atomic_load(&op->state) & OP_COMPLETE) && op->fuse != NULL)
-        fuse_req_interrupt_func(op->fuse, op_interrupted, op->tree);
+        op->tree->kernel->on_interrupt(op->fuse, op_interrupted, op->tree);
     if (atomic_fetch_or(&op->state, OP_LEFT) & OP_COMPLETE) {
         (void)op->reply(op);
         op_unref(op);
@@ -236,6 +237,30 @@ void op_cancel_all(struct tree *tree)
 
 /* ---- operations on names, directories and small files ---- */
 
+struct op_state {
+    struct op_state *next;
+    const struct op_state_class *class;
+    max_align_t state[];
+};
+
+void *node_op_state(struct node_op *op, const struct op_state_class *class)
+{
+    struct op_state *found = op->states;
+    while (found != NULL && found->class != class)
+        found = found->next;
+    if (found != NULL)
+        return found->state;
+    found = memory_allocate(sizeof *found + class->size);
+    if (found == NULL) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return NULL;
+    }
+    found->class = class;
+    found->next = op->states;
+    op->states = found;
+    return found->state;
+}
+
 static void node_op_release(struct op *op)
 {
     struct node_op *node = node_op_of(op);
@@ -243,7 +268,11 @@ static void node_op_release(struct op *op)
     if (node->has_ask)
         ask_done(&node->ask);
     node_op_gather_clear(node);
-    memory_free(node->stats.each);
+    for (struct op_state *part; (part = node->states) != NULL; memory_free(part)) {
+        node->states = part->next;
+        if (part->class->done != NULL)
+            part->class->done(part->state);
+    }
     text_done(&node->text);
     text_done(&node->input_text);
     listing_done(&node->listing);
@@ -254,10 +283,9 @@ static void node_op_cancel(struct op *op)
 {
     struct node_op *node = node_op_of(op);
     executor_timer_stop(tree_executor(op->tree), &node->retry);
-    remote_look_stop(&node->look);
-    log_lookup_end(&node->lookup);
-    file_count_stop(&node->count);
-    all_count_stop(node->count_all);
+    for (struct op_state *part = node->states; part != NULL; part = part->next)
+        if (part->class->cancel != NULL)
+            part->class->cancel(part->state);
     if (node->found != NULL)
         inode_unref(&op->tree->inodes, node->found, 1);
     node->found = NULL;
@@ -276,7 +304,7 @@ struct node_op *node_op_new(struct tree *tree, struct fuse_req *fuse, struct ino
     struct node_op *op = memory_allocate(sizeof *op);
     if (op == NULL) {
         if (fuse != NULL)
-            (void)fuse_reply_err(fuse, ENOMEM);
+            (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return NULL;
     }
     op_begin(&op->op, tree, fuse, inode, verb);
@@ -287,62 +315,58 @@ struct node_op *node_op_new(struct tree *tree, struct fuse_req *fuse, struct ino
     return op;
 }
 
-static void found_end(struct node_op *op)
+/* An operation of a file that is being written does not wait: it could wait for itself. */
+static bool waits_for_late_store(const struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    if (op->op.fuse == NULL || (op->file != NULL && op->file->is_writable) ||
+        !late_is_pending(tree, op->op.inode))
+        return false;
+    int64_t waited_ns = executor_monotonic_ns(tree_executor(tree)) - op->op.started_ns;
+    return waited_ns < LATE_WAIT_MS * INT64_C(1000000);
+}
+
+static void run_checked(struct node_op *op)
+{
+    char reason[GUARD_REASON_BYTES];
+    struct tree *tree = op->op.tree;
+    if (waits_for_late_store(op)) {
+        node_op_again(op, LATE_LOOK_MS, run_checked);
+        return;
+    }
+    enum error refused = guard_check(tree, op->op.caller, op->op.inode, op->need, reason);
+    if (!inode_alive(tree, op->op.inode))
+        node_op_done(op, ERROR_STALE);
+    else if (refused != ERROR_NONE)
+        op_complete(&op->op, refused, reason);
+    else if (op->start == NULL)
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "the node generates this directory: nothing can be made or removed here");
+    else
+        op->start(op);
+}
+
+void node_op_run(struct node_op *op, enum need need, void (*start)(struct node_op *op))
+{
+    struct tree *tree = op->op.tree;
+    if (need >= NEED_WRITE && op->op.fuse != NULL)
+        op->op.user = guard_user(tree, op->op.fuse);
+    op->need = need;
+    op->start = start;
+    monitor_enter(tree->monitor);
+    op_enter(&op->op);
+    run_checked(op);
+    monitor_leave(tree->monitor);
+    op_settle(&op->op);
+}
+
+void node_op_found_end(struct node_op *op)
 {
     op->op.sized = op->found;
     if (op->opens != NULL)
         op->opens(op, op->found);
     else
         op_complete(&op->op, ERROR_NONE, NULL);
-}
-
-static void found_counted(struct file_count *count)
-{
-    struct node_op *op = container_of(count, struct node_op, count);
-    if (count->error == ERROR_NONE) {
-        partition_file_counted(op->found, count->size);
-        op->found_stat.st_size = (off_t)op->found->counted_size;
-    }
-    found_end(op);
-}
-
-/* The size of a file with a format is not waited for, unless somebody reads the file: the kernel
- * has one size for all, and `tail -f` would be told this one. */
-static void found_looked(struct node_op *op)
-{
-    if (op->found->class->is_selection)
-        view_looked(op->found, &op->look);
-    if (inode_is_whole(op->found) && !notifier_is_own_name(op->name))
-        op->found = partition_file_renew(op->op.tree, op->found);
-    guard_stat(op->op.tree, op->op.caller, op->found, &op->found_stat);
-    if (op->found->class->follows ||
-        (op->found->class->format == NULL && !op->found->class->is_all)) {
-        found_end(op);
-        return;
-    }
-    op->found_stat.st_size = OPS_VIEW_SIZE_UNKNOWN;
-    op->count.done = found_counted;
-    if (op->opens == NULL && !op->found->class->is_all &&
-        partition_file_is_read(op->op.tree, op->found))
-        file_count_start(op->op.tree, op->found, &op->count);
-    else
-        found_end(op);
-}
-
-/* The size of "0@7:8" is the length of one record, so even a look-up needs READ. True: the op is
- * complete, and the reference is dropped. */
-static bool selection_is_refused(struct node_op *op, struct inode *found)
-{
-    char reason[GUARD_REASON_BYTES];
-    if (!found->class->is_selection || found->class->follows)
-        return false;
-    enum error error = guard_check(op->op.tree, op->op.caller, found, NEED_READ, reason);
-    if (error == ERROR_NONE)
-        return false;
-    inode_unref(&op->op.tree->inodes, found, 1);
-    op->op.verb = "open"; /* So that .errors names the missing rule. */
-    op_complete(&op->op, error, reason);
-    return true;
 }
 
 void node_op_found(struct node_op *op, struct inode *found)
@@ -368,10 +392,13 @@ void node_op_found(struct node_op *op, struct inode *found)
         node_op_done(op, ERROR_NOT_FOUND);
         return;
     }
-    if (selection_is_refused(op, found))
-        return;
     op->found = found;
-    node_op_look(op, found, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, found_looked);
+    if (inode_ops_of(found)->found != NULL) {
+        inode_ops_of(found)->found(op);
+        return;
+    }
+    guard_stat(op->op.tree, op->op.caller, found, &op->found_stat);
+    node_op_found_end(op);
 }
 
 void node_op_done(struct node_op *op, enum error error)
@@ -390,114 +417,6 @@ void node_op_fail(struct node_op *op, enum error error, const char *format, ...)
     node_op_done(op, error);
 }
 
-/* False: the op is complete. */
-static bool ask_prepare(struct node_op *op, struct ask *ask, int16_t api_key, int16_t version)
-{
-    enum error error = ask_init(ask, op->op.tree, op->op.caller, api_key, version);
-    op->op.asked = ask->request.api;
-    if (op->op.user != NULL)
-        ask->request.requester.file_user = slice_of(op->op.user->name);
-    if (error == ERROR_UNSUPPORTED_VERSION)
-        node_op_fail(op, error, "%s is not in this build", ask->request.api->name);
-    else if (error != ERROR_NONE)
-        node_op_done(op, error);
-    return error == ERROR_NONE;
-}
-
-bool node_op_request(struct node_op *op, int16_t api_key, int16_t version)
-{
-    if (op->has_ask)
-        ask_done(&op->ask);
-    op->has_ask = true;
-    return ask_prepare(op, &op->ask, api_key, version);
-}
-
-static void node_op_answered(struct ask *ask)
-{
-    struct node_op *op = container_of(ask, struct node_op, ask);
-    if (!op->op.complete)
-        op->answered(op);
-    op_unref(&op->op);
-}
-
-void node_op_ask(struct node_op *op, int32_t node_id, int64_t timeout_ms,
-                 void (*answered)(struct node_op *op))
-{
-    op->answered = answered;
-    op->ask.done = node_op_answered;
-    atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
-    ask_start(&op->ask, node_id, timeout_ms);
-}
-
-static void node_op_answered_here(struct ask *ask)
-{
-    struct node_op *op = container_of(ask, struct node_op, ask);
-    if (!op->op.complete && ask->error != ERROR_NONE)
-        node_op_done(op, ask->error);
-    node_op_answered(ask);
-}
-
-void node_op_start(struct node_op *op, void (*answered)(struct node_op *op))
-{
-    op->answered = answered;
-    op->ask.done = node_op_answered_here;
-    atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
-    ask_start(&op->ask, op->op.tree->broker->node_id, 0);
-}
-
-/* ---- several requests at once ---- */
-
-void node_op_gather_clear(struct node_op *op)
-{
-    ASSERT(op->asks_running == 0);
-    for (struct list *link; (link = list_take(&op->asks)) != NULL;) {
-        struct ask *ask = container_of(link, struct ask, link);
-        ask_done(ask);
-        memory_free(ask);
-    }
-}
-
-struct ask *node_op_gather_add(struct node_op *op, int16_t api_key, int16_t version,
-                               int32_t node_id)
-{
-    struct ask *ask = memory_allocate(sizeof *ask);
-    if (ask == NULL) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return NULL;
-    }
-    bool ready = ask_prepare(op, ask, api_key, version);
-    ask->node_id = node_id;
-    list_push(&op->asks, &ask->link);
-    return ready ? ask : NULL;
-}
-
-static void node_op_gathered(struct ask *ask)
-{
-    struct node_op *op = ask->context;
-    if (--op->asks_running == 0 && !op->op.complete)
-        op->gathered(op);
-    op_unref(&op->op);
-}
-
-void node_op_gather(struct node_op *op, int64_t timeout_ms, void (*gathered)(struct node_op *op))
-{
-    ASSERT(op->asks_running == 0);
-    op->gathered = gathered;
-    list_for_each(link, &op->asks)
-    {
-        struct ask *ask = container_of(link, struct ask, link);
-        if (ask->done != NULL)
-            continue; /* Gathered before. */
-        ask->context = op;
-        ask->done = node_op_gathered;
-        op->asks_running++;
-        atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
-        ask_start(ask, ask->node_id, timeout_ms);
-    }
-    if (op->asks_running == 0)
-        gathered(op);
-}
-
 static void retry_due(struct timer *timer)
 {
     struct node_op *op = container_of(timer, struct node_op, retry);
@@ -509,40 +428,4 @@ void node_op_again(struct node_op *op, int64_t delay_ms, void (*again)(struct no
     op->again = again;
     op->retry.fire = retry_due;
     executor_timer_start(tree_executor(op->op.tree), &op->retry, delay_ms);
-}
-
-/* Kafka has one code for a damaged disk and for one that is only full. The message tells them
- * apart, so that the caller of mkdir(2) sees ENOSPC and not EIO. */
-static enum error error_answered(int16_t error_code, struct slice message)
-{
-    enum error answered = error_from_kafka(error_code);
-    for (int i = 0; answered == ERROR_STORAGE && i < ERROR_COUNT; i++) {
-        enum error error = (enum error)i;
-        if (error_is_shortage(error) && slice_equals_text(message, error_text(error)))
-            return error;
-    }
-    return answered;
-}
-
-static bool refused_as(struct node_op *op, enum error error, struct slice message)
-{
-    if (error == ERROR_NONE)
-        return false;
-    if (slice_is_null(message) || message.size == 0 ||
-        slice_equals_text(message, error_text(error)))
-        node_op_done(op, error);
-    else
-        node_op_fail(op, error, "%.*s", SLICE_PRINT(message));
-    return true;
-}
-
-bool node_op_refused(struct node_op *op, int16_t error_code, struct slice message)
-{
-    return refused_as(op, error_answered(error_code, message), message);
-}
-
-bool node_op_creation_refused(struct node_op *op, int16_t error_code, struct slice message)
-{
-    enum error error = error_answered(error_code, message);
-    return refused_as(op, error == ERROR_POLICY_VIOLATION ? ERROR_QUOTA_EXCEEDED : error, message);
 }

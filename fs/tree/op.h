@@ -14,9 +14,6 @@
 #define FS_OP_H
 
 #include "fs/formats/listing.h"
-#include "fs/kinds/records/file_count.h"
-#include "fs/kinds/records/leader_stats.h"
-#include "fs/kinds/records/remote.h"
 #include "fs/process/writer.h"
 #include "fs/tree/ask.h"
 #include "fs/tree/guard.h"
@@ -24,6 +21,7 @@
 #include "fs/tree/open_file.h"
 #include "fs/tree/restore.h"
 
+#include <fcntl.h>
 #include <stdatomic.h>
 
 struct fuse_req;
@@ -81,7 +79,7 @@ void op_enter(struct op *op);
 /* Inside the monitor, exactly once. `reason` (NULL: the error's own text) goes to .errors. */
 void op_complete(struct op *op, enum error error, const char *reason);
 
-/* The end of op_complete, unless growth_defers. Inside the monitor. */
+/* The end of op_complete, unless inode_ops.defers_answer. Inside the monitor. */
 void op_answer(struct op *op);
 
 /* Outside the monitor, last thing the worker does: replies if complete, else leaves the op parked
@@ -89,6 +87,9 @@ void op_answer(struct op *op);
 void op_settle(struct op *op);
 
 void op_unref(struct op *op);
+
+/* An op's `reply` that says 0 or the error. */
+bool op_reply_status(struct op *op);
 
 /* Ends the wait of every parked op (the mount is going). Inside the monitor. */
 void op_cancel_all(struct tree *tree);
@@ -114,8 +115,7 @@ struct node_op {
     bool only_checks;       /* store: says what it would be refused for, and changes nothing. */
     bool may_go_on;         /* The check is of a write(2): more may follow. */
     enum creation creation; /* Of a lookup: see restore_creation. */
-    void (*emptied)(struct node_op *op);                    /* See restore_need_empty. */
-    enum emptiness emptiness;                               /* The same. */
+    void (*truncated)(struct node_op *op);                  /* See file_ops.truncate. */
     void (*opens)(struct node_op *op, struct inode *inode); /* Set: what was found is opened too. */
     char topic_name[256];                                   /* What is deleted, */
     char program[WRITER_TEXT_BYTES + 16]; /* and who deletes it, for the cluster's events. */
@@ -130,21 +130,13 @@ struct node_op {
     struct list asks; /* Of a gathering: see node_op_gather_add. */
     uint32_t asks_running;
     void (*gathered)(struct node_op *op);
-    struct leader_stats stats;
     void (*replied)(
         struct node_op *op); /* These two: see group_ask (fs/kinds/groups/group_files.h). */
     void (*restart)(struct node_op *op);
-    struct remote_look look; /* See node_op_look. */
-    void (*looked)(struct node_op *op);
-    struct file_count count;
-    struct all_count *count_all; /* See fs/kinds/all/all_file.h. */
-    struct inode *settling;      /* Whose partition is waited for; the op's own or `found`. */
-    struct timer retry;          /* See node_op_again. */
-    struct log_lookup lookup;    /* For node_op_look. */
-    int64_t look_age_ms;         /* The same. */
-    bool makes_log;              /* The same: a replica here gets its log, if it has none. */
+    struct op_state *states; /* See node_op_state. */
+    struct timer retry;      /* See node_op_again. */
     void (*again)(struct node_op *op);
-    void (*start)(struct node_op *op); /* These two: see ops_run_for. */
+    void (*start)(struct node_op *op); /* These two: see node_op_run. */
     enum need need;
     int64_t retry_until_ms; /* Monotonic; 0: nothing was retried yet. */
     int64_t cut_off_ms; /* Monotonic: since when a group's files find the node cut off; 0: not. */
@@ -158,6 +150,31 @@ static inline struct node_op *node_op_of(struct op *op)
 {
     return container_of(op, struct node_op, op);
 }
+
+/* Runs `start` inside the monitor and settles the op; ESTALE when what the inode stands for is
+ * gone, EACCES or ENOENT when the caller may not do to it what the op needs, EPERM when `start` is
+ * NULL. Outside the monitor. */
+void node_op_run(struct node_op *op, enum need need, void (*start)(struct node_op *op));
+
+/* A kind's private part of an op. */
+struct op_state_class {
+    size_t size;
+    void (*cancel)(void *state); /* Stops the work that the op waits for. May be NULL. */
+    void (*done)(void *state);   /* Frees what it holds. Any thread; may be NULL. */
+};
+
+/* Finds the op's state of that class, or makes a zeroed one. NULL: out of memory, and the op is
+ * complete. */
+void *node_op_state(struct node_op *op, const struct op_state_class *class);
+
+/* Whether the flags of an open(2) ask to write or to empty the file. */
+static inline bool node_op_opens_to_change(const struct node_op *op)
+{
+    return (op->flags & O_ACCMODE) != O_RDONLY || (op->flags & O_TRUNC);
+}
+
+/* The end of inode_ops.found. */
+void node_op_found_end(struct node_op *op);
 
 /* Completion: with the found inode (its reference is taken over; NULL means out of memory); with an
  * error; with an error and a printf-formatted reason. */
@@ -186,16 +203,6 @@ void node_op_gather(struct node_op *op, int64_t timeout_ms, void (*gathered)(str
 
 /* Runs `again` after a while, unless the op is interrupted before. */
 void node_op_again(struct node_op *op, int64_t delay_ms, void (*again)(struct node_op *op));
-
-/* Has the partition behind an inode looked at, unless this node has a replica of it or it was
- * looked at less than `age_ms` ago, then runs `looked`: at once, or later. op->look.error says what
- * came of it; what was known before is still known. The logs here of a partition or a topic
- * are open then, and the places of a view are found. */
-void node_op_look(struct node_op *op, struct inode *inode, int64_t age_ms, int64_t timeout_ms,
-                  void (*looked)(struct node_op *op));
-
-/* The same for a caller that only needs the log of this node's replica, if there is one. */
-void node_op_await_log(struct node_op *op, struct inode *inode, void (*looked)(struct node_op *op));
 
 /* Completes with a Kafka error code of a response; its message is the reason. Nothing happens and
  * false is returned when the code is 0. */

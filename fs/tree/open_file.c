@@ -4,13 +4,10 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/kinds/all/all_reader.h"
-#include "fs/kinds/all/all_writer.h"
-#include "fs/kinds/records/poll.h"
-#include "fs/kinds/transactions/tx.h"
-#include "fs/kinds/work/worker.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/tree.h"
+
+#include <fcntl.h>
 
 static struct file_owner *owner_find(struct tree *tree, uid_t uid)
 {
@@ -59,7 +56,9 @@ static void owner_give(struct tree *tree, struct file_owner *owner)
 enum error open_file_new(struct tree *tree, struct inode *inode, uid_t uid,
                          struct open_file **ret_file)
 {
-    struct open_file *file = memory_allocate(sizeof *file);
+    static const struct file_ops none;
+    const struct file_ops *ops = inode->class->file != NULL ? inode->class->file : &none;
+    struct open_file *file = memory_allocate(sizeof *file + ops->state_size);
     if (file == NULL)
         return ERROR_OUT_OF_MEMORY;
     enum error error = owner_take(tree, uid, &file->owner);
@@ -67,37 +66,61 @@ enum error open_file_new(struct tree *tree, struct inode *inode, uid_t uid,
         memory_free(file);
         return error;
     }
-    (void)pthread_mutex_init(&file->reading, NULL); /* Cannot fail with default attributes. */
-    (void)pthread_mutex_init(&file->writing, NULL);
-    codec_context_init(&file->decoders);
-    codec_context_init(&file->encoders);
+    file->ops = ops;
+    file->state = ops->state_size > 0 ? file + 1 : NULL;
     atomic_init(&file->holds, 1);
     file->kernel_number = kernel_number(tree->inodes.life, file);
     list_init(&file->late.link);
-    file->first_offset = -1;
-    file->limit_offset = INT64_MAX;
     file->inode = inode_ref(inode);
     inode->open_files++;
     list_push(&tree->open_files, &file->link);
+    if (ops->init != NULL)
+        ops->init(file);
     *ret_file = file;
     return ERROR_NONE;
 }
 
+struct open_file *open_file_begin(struct node_op *op, struct inode *inode)
+{
+    int access = op->flags & O_ACCMODE;
+    enum error error = open_file_new(op->op.tree, inode, op->uid, &op->file);
+    if (error != ERROR_NONE) {
+        op_complete(&op->op, error, error == ERROR_TOO_MANY_OPEN_FILES ? OPEN_FILES_REASON : NULL);
+        return NULL;
+    }
+    struct open_file *file = op->file;
+    file->is_writable = access != O_RDONLY;
+    file->keeps_positions = access != O_WRONLY || !(op->flags & O_APPEND);
+    file->opener = op->thread;
+    file->caller = op->op.caller;
+    if (file->is_writable)
+        atomic_store(&inode->writer, op->thread);
+    return file;
+}
+
+bool open_file_refuses_writing(struct node_op *op)
+{
+    if (!node_op_opens_to_change(op))
+        return false;
+    node_op_fail(op, ERROR_NOT_PERMITTED,
+                 "this file can only be read: the node writes it. Of a backup only topics are "
+                 "put back: cp -r BACKUP/* MOUNTPOINT");
+    return true;
+}
+
+void open_file_wake(struct tree *tree, struct open_file *file)
+{
+    if (file->poll_handle != NULL)
+        tree->kernel->wake_poll(file->poll_handle);
+    file->poll_handle = NULL;
+}
+
 static void open_file_done(struct tree *tree, struct open_file *file)
 {
-    all_writer_free(tree, file->all_writer);
-    text_reader_done(&file->reader, &tree->blocks);
-    text_cache_done(&file->cache, &tree->blocks);
-    lines_done(&file->lines);
-    record_input_done(&file->input);
-    value_done(&file->value);
-    blob_done(&file->blob);
-    codec_context_done(&file->decoders);
-    codec_context_done(&file->encoders);
+    if (file->ops->done != NULL)
+        file->ops->done(tree, file);
     text_done(&file->text);
     listing_done(&file->listing);
-    (void)pthread_mutex_destroy(&file->reading);
-    (void)pthread_mutex_destroy(&file->writing);
     inode_unref(&tree->inodes, file->inode, 1);
     memory_free(file);
 }
@@ -107,16 +130,11 @@ void open_file_free(struct tree *tree, struct open_file *file)
     if (file == NULL)
         return;
     kept_close(tree, file);
-    polled_free(file->polled);
-    file->polled = NULL;
+    open_file_wake(tree, file);
     list_remove(&file->link);
     list_remove(&file->late.link);
-    worker_close(file->worker);
-    file->worker = NULL;
-    all_reader_close(file->all_reader);
-    file->all_reader = NULL;
-    tx_close(file->tx);
-    file->tx = NULL;
+    if (file->ops->close != NULL)
+        file->ops->close(tree, file);
     owner_give(tree, file->owner);
     file->inode->open_files--;
     open_file_release(tree, file);

@@ -17,7 +17,6 @@
 #include <sys/types.h>
 
 struct inode;
-struct node_op;
 
 /* What `thread`, which waits for its lookup in `directory`, makes there; NONE unless it made the
  * topic or group. Outside the monitor. */
@@ -26,14 +25,5 @@ enum creation restore_creation(const struct inode *directory, pid_t thread);
 /* Whether the thread made the topic or group that `inode` is or lies in, or its parent did: one
  * process of an rsync makes directories and another one files. Outside the monitor. */
 bool restore_is_by_maker(const struct inode *inode, pid_t thread);
-
-/* Whether a partition never held a record. */
-enum emptiness { EMPTINESS_UNKNOWN, EMPTINESS_ASKED, EMPTINESS_YES, EMPTINESS_NO };
-
-/* Goes on when the leader says that the partition never held a record: emptying it takes nothing
- * away. Else the op fails, unless op->emptiness is EMPTINESS_ASKED: then it goes on either way, and
- * knows it. Once an op. */
-void restore_need_empty(struct node_op *op, const struct inode *partition,
-                        void (*go_on)(struct node_op *op));
 
 #endif

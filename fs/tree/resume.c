@@ -3,13 +3,6 @@
 #include "fs/tree/resume.h"
 
 #include "base/memory.h"
-#include "fs/kernel/device.h"
-#include "fs/kinds/all/all_reader.h"
-#include "fs/kinds/all/all_writer.h"
-#include "fs/kinds/records/append.h"
-#include "fs/kinds/transactions/tx.h"
-#include "fs/kinds/view.h"
-#include "fs/kinds/work/worker.h"
 #include "fs/tree/former.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/tree.h"
@@ -31,11 +24,6 @@ struct past {
     size_t inode_count;
 };
 
-static struct slice left_of(const struct past *past, enum kept_kind kind, uint64_t id)
-{
-    return ledger_left(kept_ledger(past->tree->kept), (struct ledger_key){kind, id});
-}
-
 /* ---- inodes ---- */
 
 static void inode_take(void *context, uint64_t id, struct slice value)
@@ -53,33 +41,6 @@ static int by_generation(const void *a, const void *b)
     return one->was.generation < other->was.generation
                ? -1
                : one->was.generation > other->was.generation;
-}
-
-/* Text positions go on from a place that is known in both lives: the furthest one that was noted,
- * unless the log has lost it. */
-static void anchor_take(struct tree *tree, const struct uuid *topic_id, int32_t index,
-                        int64_t offset, uint64_t text)
-{
-    struct log *log;
-    tree_block_for_log(tree, topic_id, index);
-    struct partition *replica = partition_table_find_id(tree->broker->partitions, topic_id, index);
-    if (replica != NULL &&
-        (partition_log(replica, &log) != ERROR_NONE || log_end_offset(log) < offset))
-        return;
-    (void)remote_seed(tree, topic_id, index, offset, text);
-}
-
-static void anchors_take(const struct past *past)
-{
-    for (size_t i = 0; i < past->inode_count; i++) {
-        struct kept_anchor anchor;
-        struct uuid topic_id;
-        const struct past_inode *inode = &past->inodes[i];
-        struct slice value = left_of(past, KEPT_ANCHOR, inode->kernel_number);
-        memcpy(topic_id.bytes, inode->was.topic_id, sizeof topic_id.bytes);
-        if (inode->was.is_partition && !slice_is_null(kept_read(value, &anchor, sizeof anchor)))
-            anchor_take(past->tree, &topic_id, inode->was.index, anchor.offset, anchor.text);
-    }
 }
 
 static bool finding_reply(struct op *op)
@@ -134,13 +95,10 @@ static void inode_resume(struct tree *tree, struct inode *inode, const struct pa
         inode->kernel_number = past->kernel_number;
         inode->generation = was->generation;
         inode->number = was->number;
-        inode->text_base = was->text_base;
-        inode->based = was->is_based;
-        inode->keeps_number = was->keeps_number;
         former_set(kept_inodes(tree->kept), past->kernel_number, inode);
         kept_directory(tree, inode);
-        if (inode->class->is_partition) /* It is measured before the first request needs it. */
-            (void)inode_replica(tree, inode);
+        if (inode_ops_of(inode)->resume != NULL)
+            inode_ops_of(inode)->resume(tree, inode, was);
     }
     monitor_leave(tree->monitor);
 }
@@ -172,103 +130,15 @@ static void inodes_resume(struct past *past)
 
 /* ---- open files ---- */
 
-static void lines_resume(const struct past *past, struct open_file *file)
+/* Inside the monitor. */
+static enum error file_fill(struct tree *tree, struct open_file *file, const struct kept_file *was)
 {
-    struct kept_write was;
-    struct lines *lines = all_writer_lines(file);
-    struct slice line = left_of(past, KEPT_LINE, file->kernel_number);
-    if (slice_is_null(kept_read(left_of(past, KEPT_WRITE, file->kernel_number), &was, sizeof was)))
-        return;
-    if (line.size > 0 && lines_put_at(lines, 0, line) != ERROR_NONE)
-        lines->refusing = ERROR_OUT_OF_MEMORY;
-    if (was.is_refusing)
-        lines->refusing = ERROR_MESSAGE_TOO_LARGE;
-    file->cut_writer = was.cut_writer;
-    file->restored_to = was.restored_to;
-    file->blob.begin = was.blob_begin;
-    file->written_request = was.request;
-    file->written_bytes = was.accepted;
-    atomic_store(&file->written_to, was.written_to);
-    atomic_store(&file->line_count, was.line_count);
-    kept_write(past->tree, file, lines, was.request, was.accepted);
-}
-
-static void value_resume(const struct past *past, struct open_file *file)
-{
-    struct kept_value was;
-    struct slice text = kept_read(left_of(past, KEPT_VALUE, file->kernel_number), &was, sizeof was);
-    if (slice_is_null(text))
-        return;
-    text_add_bytes(&file->value.text, text.data, text.size);
-    file->value.begin = was.begin;
-    file->value.is_lost = was.is_refused || file->value.text.failed;
-    if (file->value.is_lost)
-        value_refuse(&file->value, ERROR_INVALID_REQUEST);
-    kept_value(past->tree, file);
-}
-
-static void key_resume(const struct past *past, struct open_file *file)
-{
-    struct slice key = left_of(past, KEPT_KEY, file->kernel_number);
-    if (!slice_is_null(key))
-        file->blob.key = slice_from(memory_copy_text(key.data, key.size), key.size);
-    kept_key(past->tree, file);
-}
-
-static void mark_resume(const struct past *past, struct open_file *file)
-{
-    struct mark mark;
-    struct slice value = left_of(past, KEPT_MARK, file->kernel_number);
-    if (file->inode->marks == NULL)
-        file->inode->marks = marks_new();
-    if (value.size != sizeof mark)
-        return;
-    memcpy(&mark, value.data, sizeof mark);
-    marks_restart(file->inode->marks, file->text_base, &mark);
-    text_reader_resume(&file->reader, &mark);
-    (void)marks_reach(file->inode->marks, file->text_base, mark.position);
-}
-
-static enum error all_resume(const struct past *past, struct open_file *file)
-{
-    struct tree *tree = past->tree;
-    struct slice range = left_of(past, KEPT_RANGE, file->kernel_number);
-    if (file->is_writable)
-        file->all_writer = all_writer_new();
-    if (file->is_writable && file->all_writer == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    if (slice_is_null(range))
-        return ERROR_NONE;
-    file->all_reader = all_reader_again(tree, file, range);
-    return file->all_reader == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-}
-
-/* What its kind of file needs beside the file. Inside the monitor. */
-static enum error file_fill(const struct past *past, struct open_file *file)
-{
-    struct tree *tree = past->tree;
-    struct inode *inode = file->inode;
-    const struct inode_class *class = inode->class;
-    struct slice text = left_of(past, KEPT_TEXT, file->kernel_number);
-    if (class->is_partition || class->is_blob || class->is_all)
-        file->settings = append_settings_of(tree, inode);
-    if (class->format != NULL && class->is_partition)
-        mark_resume(past, file);
-    if (class->is_blob && inode->index < 0) {
-        file->all_writer = all_writer_new();
-        return file->all_writer == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-    }
-    if (class->is_all)
-        return all_resume(past, file);
-    if (class->is_worker)
-        return worker_open(tree, inode, file->caller, left_of(past, KEPT_WORK, file->kernel_number),
-                           &file->worker);
-    if (class->is_tx)
-        return tx_open(tree, inode, file->caller, left_of(past, KEPT_TX, file->kernel_number),
-                       &file->tx);
-    file->is_relisted = S_ISDIR(class->mode);
+    struct slice text = kept_left(tree->kept, KEPT_TEXT, file->kernel_number);
+    file->is_relisted = S_ISDIR(file->inode->class->mode);
     text_add_bytes(&file->text, text.data, text.size);
-    return file->text.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    if (file->text.failed)
+        return ERROR_OUT_OF_MEMORY;
+    return file->ops->resume == NULL ? ERROR_NONE : file->ops->resume(tree, file, was);
 }
 
 /* Inside the monitor. */
@@ -286,23 +156,14 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
     file->is_writable = was->is_writable;
     file->keeps_positions = was->keeps_positions;
     file->is_rendered = was->is_rendered;
-    file->is_restored = was->is_restored;
-    file->text_base = was->text_base;
-    file->first_offset = was->first_offset;
-    file->limit_offset = was->limit_offset;
-    file->restored_to = -1;
     file->caller = caller[0] == '\0' ? NULL : principals_named(tree->guard.principals, caller);
     atomic_store(&file->end_told, was->end_told);
-    atomic_store(&file->written_to, was->end_told);
-    if (file_fill(past, file) != ERROR_NONE) {
+    if (file_fill(tree, file, was) != ERROR_NONE) {
         open_file_free(tree, file);
         return;
     }
     former_set(kept_files(tree->kept), id, file);
     kept_open(tree, file);
-    lines_resume(past, file);
-    value_resume(past, file);
-    key_resume(past, file);
 }
 
 static void file_take(void *context, uint64_t id, struct slice value)
@@ -314,24 +175,6 @@ static void file_take(void *context, uint64_t id, struct slice value)
         return;
     memcpy(caller, name.data, name.size);
     file_resume(context, id, &was, caller);
-}
-
-/* A place that the user has named is known by its offset, too. */
-static void file_anchor_take(void *context, uint64_t id, struct slice value)
-{
-    struct kept_file was;
-    struct past *past = context;
-    (void)id;
-    if (slice_is_null(kept_read(value, &was, sizeof was)) || was.first_offset < 0)
-        return;
-    for (size_t i = 0; i < past->inode_count; i++) {
-        struct uuid topic_id;
-        const struct past_inode *inode = &past->inodes[i];
-        if (inode->kernel_number != was.inode || !inode->was.is_partition)
-            continue;
-        memcpy(topic_id.bytes, inode->was.topic_id, sizeof topic_id.bytes);
-        anchor_take(past->tree, &topic_id, inode->was.index, was.first_offset, was.text_base);
-    }
 }
 
 /* ---- all of it ---- */
@@ -391,10 +234,6 @@ enum error resume(struct tree *tree)
         ledger_left_each(ledger, KEPT_INODE, inode_take, &past);
         if (past.inode_count > 0)
             qsort(past.inodes, past.inode_count, sizeof past.inodes[0], by_generation);
-        monitor_enter(tree->monitor);
-        anchors_take(&past);
-        ledger_left_each(ledger, KEPT_FILE, file_anchor_take, &past);
-        monitor_leave(tree->monitor);
         inodes_resume(&past);
         monitor_enter(tree->monitor);
         ledger_left_each(ledger, KEPT_FILE, file_take, &past);
@@ -403,21 +242,6 @@ enum error resume(struct tree *tree)
     }
     memory_free(past.inodes);
     return error;
-}
-
-static void poll_wake(void *context, uint64_t id, struct slice value)
-{
-    uint64_t handle;
-    (void)id;
-    if (value.size != sizeof handle)
-        return;
-    memcpy(&handle, value.data, sizeof handle);
-    device_wake_poll(*(const int *)context, handle);
-}
-
-void resume_polls(struct tree *tree, int device)
-{
-    ledger_left_each(kept_ledger(tree->kept), KEPT_POLL, poll_wake, &device);
 }
 
 static bool lost_alive(struct tree *tree, const struct inode *inode)
@@ -429,6 +253,5 @@ static bool lost_alive(struct tree *tree, const struct inode *inode)
 const struct inode_class lost_class = {
     .name = "lost",
     .mode = S_IFREG | 0600,
-    .is_partition = true,
     .alive = lost_alive,
 };

@@ -12,7 +12,4 @@ struct tree;
  * ends in between, the next one finds what this one did. OUT_OF_MEMORY. */
 enum error resume(struct tree *tree);
 
-/* Has whoever polls a file look again: nobody would tell them. Before ledger_settle. */
-void resume_polls(struct tree *tree, int device);
-
 #endif

@@ -4,6 +4,7 @@
 #include "fs/tree/guard.h"
 
 #include "elsewhere_fixture.h"
+#include "fs/kinds/directories.h"
 
 #include <cmocka.h>
 #include <errno.h>
@@ -88,14 +89,14 @@ static void everything_in_the_root_has_a_row(void **state)
     uint32_t missing = 0;
     for (const struct fixed_entry *entry = root_entries(); entry->name != NULL; entry++) {
         struct inode alone = {.class = entry->class};
-        if (guard_row_of(&alone) != NULL)
+        if (guard_row_of(guard_rows, &alone) != NULL)
             continue;
         print_error("%s has no row in fs/kinds/guard_rows.c\n", entry->name);
         missing++;
     }
     struct inode topic = {.class = &topic_class}, root = {.class = &root_class};
-    assert_non_null(guard_row_of(&topic));
-    assert_non_null(guard_row_of(&root));
+    assert_non_null(guard_row_of(guard_rows, &topic));
+    assert_non_null(guard_row_of(guard_rows, &root));
     assert_int_equal(missing, 0);
 }
 
@@ -134,10 +135,10 @@ static void every_row_is_of_a_file(void **state)
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         fuse_ino_t node;
         assert_int_equal(kernel_path(&kernel, paths[i], &node), 0);
-        met[guard_row_of(inode_of(&kernel.tree, node)) - guard_rows] = true;
+        met[guard_row_of(guard_rows, inode_of(&kernel.tree, node)) - guard_rows] = true;
         kernel_forget(&kernel, node);
     }
-    for (size_t i = 0; i < guard_row_count; i++) {
+    for (size_t i = 0; guard_rows[i].class_name != NULL; i++) {
         const char *name = guard_rows[i].class_name;
         /* The owner has no errors of his own. tests/mount/hidden.sh meets the other rows. */
         if (!met[i] && strcmp(name, "own-errors") != 0 && strncmp(name, "trash", 5) != 0 &&

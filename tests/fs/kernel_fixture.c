@@ -217,8 +217,9 @@ void kernel_mount(struct kernel *kernel, struct broker_fixture *broker, const ch
     kernel->monitor = calloc(1, sizeof *kernel->monitor);
     assert_non_null(kernel->monitor);
     kernel->monitor->executor = broker->executor;
-    assert_int_equal(tree_init(&kernel->tree, kernel->monitor, &broker->broker, &parsed),
-                     ERROR_NONE);
+    assert_int_equal(
+        kinds_init(&kernel->tree, kernel->monitor, &broker->broker, &parsed, &libfuse_ops),
+        ERROR_NONE);
     kernel->caller.uid = kernel->tree.uid;
     ops_fill(&kernel->ops);
 }
@@ -230,15 +231,11 @@ void kernel_umount(struct kernel *kernel)
     op_cancel_all(tree);
     monitor_leave(kernel->monitor);
     monitor_enter(kernel->monitor);
-    assert_true(list_empty(&tree->parked));
-    while (!list_empty(&tree->open_files))
-        open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
-    inode_table_release_partitions(&tree->inodes);
-    remotes_release_replicas(tree);
+    kinds_close(tree);
     monitor_leave(kernel->monitor);
     simulated_executor_run_until_idle(kernel->broker->executor);
     assert_int_equal(atomic_load(&tree->operations), 0);
-    tree_done(tree);
+    kinds_done(tree);
     free(kernel->monitor);
 }
 

@@ -6,6 +6,8 @@
 #define TESTS_FS_KERNEL_FIXTURE_H
 
 #include "fs/kernel/ops.h"
+#include "fs/kinds/kinds.h"
+#include "fs/kinds/records/partition_file.h"
 #include "handle/broker_fixture.h"
 
 struct kernel {

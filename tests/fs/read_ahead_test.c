@@ -10,14 +10,15 @@ enum { BLOCK = 64 };
 struct fixture {
     struct tree tree;
     struct open_file file;
+    struct partition_file state;
 };
 
 static int set_up(void **state)
 {
     static struct fixture f;
-    f = (struct fixture){0};
+    f = (struct fixture){.file.state = &f.state};
     block_pool_init(&f.tree.blocks, BLOCK);
-    (void)pthread_mutex_init(&f.file.reading, NULL);
+    (void)pthread_mutex_init(&f.state.reading, NULL);
     *state = &f;
     return 0;
 }
@@ -25,9 +26,9 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     struct fixture *f = *state;
-    text_cache_done(&f->file.cache, &f->tree.blocks);
+    text_cache_done(&f->state.cache, &f->tree.blocks);
     block_pool_done(&f->tree.blocks);
-    (void)pthread_mutex_destroy(&f->file.reading);
+    (void)pthread_mutex_destroy(&f->state.reading);
     return 0;
 }
 
@@ -35,8 +36,8 @@ static void what_is_prepared_is_given_once(void **state)
 {
     struct fixture *f = *state;
     assert_null(read_ahead_take(&f->tree, &f->file, 32, 16));
-    uint8_t *room = text_cache_room(&f->file.cache, &f->tree.blocks, 32);
-    f->file.cache.size = 16;
+    uint8_t *room = text_cache_room(&f->state.cache, &f->tree.blocks, 32);
+    f->state.cache.size = 16;
     assert_ptr_equal(read_ahead_take(&f->tree, &f->file, 32, 16), room);
     assert_null(read_ahead_take(&f->tree, &f->file, 32, 16));
     block_pool_give(&f->tree.blocks, room);
@@ -47,22 +48,22 @@ static void what_is_prepared_is_given_once(void **state)
 static void a_late_thread_does_not_send_the_reader_back(void **state)
 {
     struct fixture *f = *state;
-    f->file.cache.answered_to = 16;
-    f->file.reader = (struct text_reader){.sequential = true, .next_position = 48};
+    f->state.cache.answered_to = 16;
+    f->state.reader = (struct text_reader){.sequential = true, .next_position = 48};
     read_ahead(&f->tree, &f->file, 32, 16);
-    assert_int_equal(f->file.reader.next_position, 48);
-    assert_int_equal(f->file.cache.answered_to, 16);
-    assert_null(f->file.cache.block);
+    assert_int_equal(f->state.reader.next_position, 48);
+    assert_int_equal(f->state.cache.answered_to, 16);
+    assert_null(f->state.cache.block);
 }
 
 static void reading_here_and_there_prepares_nothing(void **state)
 {
     struct fixture *f = *state;
-    f->file.cache.answered_to = 1000;
-    f->file.reader = (struct text_reader){.sequential = true, .next_position = 32};
+    f->state.cache.answered_to = 1000;
+    f->state.reader = (struct text_reader){.sequential = true, .next_position = 32};
     read_ahead(&f->tree, &f->file, 32, 16);
-    assert_int_equal(f->file.cache.answered_to, 32);
-    assert_null(f->file.cache.block);
+    assert_int_equal(f->state.cache.answered_to, 32);
+    assert_null(f->state.cache.block);
 }
 
 int main(void)

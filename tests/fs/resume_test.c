@@ -24,7 +24,7 @@ static void begin(struct kernel *kernel, struct broker_fixture *f, int file)
     assert_non_null(tree->kept);
     tree->inodes.life = kept_life(tree->kept);
     monitor_enter(kernel->monitor);
-    (void)lane_producer_prepare(tree->producer);
+    (void)lane_producer_prepare(tree->kinds->producer);
     monitor_leave(kernel->monitor);
     simulated_executor_run_until_idle(f->executor);
 }
@@ -45,7 +45,7 @@ static void end_and_begin(struct kernel *kernel, struct broker_fixture *f)
 {
     int file = end(kernel);
     begin(kernel, f, file);
-    assert_int_equal(resume(&kernel->tree), ERROR_NONE);
+    assert_int_equal(kinds_resume(&kernel->tree), ERROR_NONE);
     simulated_executor_run_writes(f->executor); /* As the real monitor does when it is left. */
     ledger_settle(kept_ledger(kernel->tree.kept));
 }
@@ -164,7 +164,7 @@ static void inodes_are_found_by_their_old_numbers(void **state)
     end_last(&kernel);
 
     begin(&kernel, *state, file);
-    assert_int_equal(resume(&kernel.tree), ERROR_NONE);
+    assert_int_equal(kinds_resume(&kernel.tree), ERROR_NONE);
     ledger_settle(kept_ledger(kernel.tree.kept));
 
     assert_int_equal(kernel_path(&kernel, "orders", &again), 0);
@@ -211,12 +211,12 @@ static void memory_that_runs_out_loses_nothing(void **state)
         int file = end(&kernel);
         begin(&kernel, *state, dup(file));
         memory_fault_arm(at);
-        (void)resume(&kernel.tree);
+        (void)kinds_resume(&kernel.tree);
         fired = memory_fault_fired() != 0;
         memory_fault_arm(-1);
         end_last(&kernel); /* It was not settled. */
         begin(&kernel, *state, file);
-        assert_int_equal(resume(&kernel.tree), ERROR_NONE);
+        assert_int_equal(kinds_resume(&kernel.tree), ERROR_NONE);
         ledger_settle(kept_ledger(kernel.tree.kept));
     }
     assert_int_equal(kernel_write(&kernel, node, &info, "o\n", &count), 0);

@@ -102,7 +102,7 @@ static void a_doubt_does_not_keep_it_from_joining(void **state)
     e.lose_count = 1;
     member_open(&e, &member);
     struct open_file *file = (struct open_file *)(uintptr_t)member.info.fh;
-    struct membership *membership = worker_membership(file->worker);
+    struct membership *membership = worker_membership(*(struct worker **)file->state);
     for (int ms = 0; ms < 10000 && (e.lose_count > 0 || membership->sync.running); ms++)
         simulated_executor_run_for(e.far->executor, 1);
     assert_false(membership_is_settled(membership));

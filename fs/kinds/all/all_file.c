@@ -11,6 +11,16 @@
 
 #include <fcntl.h>
 
+struct all_inode {
+    struct inode_records records;
+    struct range *counted_range; /* The records that counted_size covers; may be NULL. */
+};
+
+static struct all_inode *all_inode_of(const struct inode *inode)
+{
+    return inode->state;
+}
+
 /* ---- names ---- */
 
 bool all_lookup(struct node_op *op, const char *name, const struct inode_class *whole,
@@ -34,9 +44,9 @@ bool all_lookup(struct node_op *op, const char *name, const struct inode_class *
         inode_unref(&tree->inodes, inode, 1);
         inode = fresh;
     } else if (inode != NULL) {
-        memory_free(inode->counted_range);
-        inode->counted_range = NULL;
-        inode->counted_size = 0;
+        memory_free(all_inode_of(inode)->counted_range);
+        all_inode_of(inode)->counted_range = NULL;
+        records_of(inode)->counted_size = 0;
     }
     node_op_found(op, inode);
     return true;
@@ -52,27 +62,24 @@ struct all_count {
     uint64_t size; /* Of what was counted before. */
 };
 
-void all_count_stop(struct all_count *count)
+static void count_stop(void *state)
 {
-    if (count == NULL)
-        return;
-    count->op->count_all = NULL;
+    struct all_count *count = state;
     all_stream_close(count->stream, NULL);
     memory_free(count->range);
-    memory_free(count);
+    *count = (struct all_count){0};
 }
 
 /* It never shrinks for who has it open: `tail -f` would begin again. */
 static void stat_end(struct node_op *op, uint64_t size, int64_t newest_ms)
 {
     struct inode *inode = op->op.inode;
-    if (inode->open_files == 0 || size > inode->counted_size)
-        inode->counted_size = size;
+    if (inode->open_files == 0 || size > records_of(inode)->counted_size)
+        records_of(inode)->counted_size = size;
     guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
-    op->found_stat.st_size = (off_t)inode->counted_size;
+    op->found_stat.st_size = (off_t)records_of(inode)->counted_size;
     if (newest_ms >= 0)
-        op->found_stat.st_mtim = (struct timespec){newest_ms / 1000, newest_ms % 1000 * 1000000};
-    op->found_stat.st_ctim = op->found_stat.st_atim = op->found_stat.st_mtim;
+        stat_set_time(&op->found_stat, newest_ms);
     node_op_done(op, ERROR_NONE);
 }
 
@@ -84,11 +91,11 @@ static void counted(struct all_stream_owner *owner, size_t got, enum error error
     uint64_t size = count->size + got;
     int64_t newest_ms = count->range->newest_ms;
     if (error == ERROR_NONE && !inode->class->is_selection) {
-        memory_free(inode->counted_range);
-        inode->counted_range = count->range;
+        memory_free(all_inode_of(inode)->counted_range);
+        all_inode_of(inode)->counted_range = count->range;
         count->range = NULL;
     }
-    all_count_stop(count);
+    count_stop(count);
     if (error == ERROR_NONE)
         stat_end(op, size, newest_ms);
     else
@@ -99,23 +106,22 @@ static void counted(struct all_stream_owner *owner, size_t got, enum error error
 static void count_begin(struct node_op *op, struct range *range)
 {
     struct inode *inode = op->op.inode;
-    const struct range *before = inode->open_files > 0 ? inode->counted_range : NULL;
-    struct all_count *count = memory_allocate(sizeof *count);
+    const struct range *before = inode->open_files > 0 ? all_inode_of(inode)->counted_range : NULL;
+    static const struct op_state_class class = {sizeof(struct all_count), count_stop, NULL};
+    struct all_count *count = node_op_state(op, &class);
     if (count == NULL) {
         memory_free(range);
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
     }
     *count = (struct all_count){.owner = {.read = counted}, .op = op, .range = range};
-    op->count_all = count;
     for (uint32_t i = 0; before != NULL && i < before->count && i < range->count; i++) {
         if (range->each[i].from < before->each[i].to)
             range->each[i].from = before->each[i].to;
-        count->size = inode->counted_size;
+        count->size = records_of(inode)->counted_size;
     }
     count->stream = all_stream_new(op->op.tree, inode, range, false, &count->owner);
     if (count->stream == NULL) {
-        all_count_stop(count);
+        count_stop(count);
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
     }
@@ -130,7 +136,7 @@ static void stat_ranged(struct node_op *op)
     struct range *range = range_new(op, inode, &error);
     if (range == NULL && error == ERROR_REQUEST_TIMED_OUT) {
         op->reason[0] = '\0';
-        stat_end(op, inode->counted_size, -1);
+        stat_end(op, records_of(inode)->counted_size, -1);
     } else if (range == NULL) {
         node_op_done(op, error);
     } else if (inode->class->format != NULL || range->skip > 0) {
@@ -143,12 +149,51 @@ static void stat_ranged(struct node_op *op)
     }
 }
 
-void all_stat(struct node_op *op)
+/* The size is that of the records which a reader would get now. For formats and for `@-N` the
+ * records are gone through. */
+static void all_getattr(struct node_op *op)
 {
-    range_ask(op, op->op.inode, PARTITION_STAT_WAIT_MS, stat_ranged);
+    struct inode *inode = op->op.inode;
+    if (is_appender(op->op.tree, inode, op->thread)) {
+        guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
+        node_op_done(op, ERROR_NONE);
+    } else {
+        range_ask(op, inode, PARTITION_STAT_WAIT_MS, stat_ranged);
+    }
 }
 
-/* ---- opening ---- */
+static bool all_must_wait(struct tree *tree, struct inode *inode)
+{
+    (void)tree;
+    return !inode->class->follows;
+}
+
+static void all_found(struct node_op *op)
+{
+    if (selection_is_refused(op))
+        return;
+    guard_stat(op->op.tree, op->op.caller, op->found, &op->found_stat);
+    if (!op->found->class->follows)
+        op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
+    node_op_found_end(op);
+}
+
+static void all_inode_done(struct inode *inode)
+{
+    memory_free(all_inode_of(inode)->counted_range);
+    inode_records_done(inode);
+}
+
+const struct inode_ops all_attributes = {
+    .state_size = sizeof(struct all_inode),
+    .must_wait = all_must_wait,
+    .getattr = all_getattr,
+    .found = all_found,
+    .close = inode_records_close,
+    .done = all_inode_done,
+};
+
+/* ---- open files ---- */
 
 static void open_ranged(struct node_op *op)
 {
@@ -156,23 +201,24 @@ static void open_ranged(struct node_op *op)
     struct open_file *file = op->file;
     struct range *range = range_new(op, file->inode, &error);
     if (range != NULL) {
-        file->all_reader = all_reader_new(op->op.tree, file, range);
-        error = file->all_reader == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+        all_file_of(file)->all_reader = all_reader_new(op->op.tree, file, range);
+        error = all_file_of(file)->all_reader == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     }
     node_op_done(op, error);
 }
 
-void all_open(struct node_op *op)
+static void all_open(struct node_op *op, struct inode *inode)
 {
-    struct open_file *file = op->file;
+    struct open_file *file = appender_open(op, inode);
+    if (file == NULL)
+        return;
     if (op->flags & O_TRUNC) {
         node_op_fail(op, ERROR_NOT_PERMITTED, "append only: write with >>");
         return;
     }
     if (file->is_writable) {
-        file->settings = append_settings_of(op->op.tree, file->inode);
-        file->all_writer = all_writer_new();
-        if (file->all_writer == NULL) {
+        all_file_of(file)->all_writer = all_writer_new();
+        if (all_file_of(file)->all_writer == NULL) {
             node_op_done(op, ERROR_OUT_OF_MEMORY);
             return;
         }
@@ -183,15 +229,101 @@ void all_open(struct node_op *op)
         range_ask(op, op->file->inode, op->op.tree->options.write_timeout_ms, open_ranged);
 }
 
+static void all_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                     const struct file_io *io)
+{
+    if (all_file_of(file)->all_reader == NULL)
+        (void)reply_error(tree, request, ERROR_STALE);
+    else
+        all_reader_read(tree, request, all_file_of(file)->all_reader, io->size, io->position,
+                        io->waits);
+}
+
+static bool all_poll(struct tree *tree, struct open_file *file, bool notifies)
+{
+    (void)tree, (void)notifies; /* The reader always notifies. */
+    return all_file_of(file)->all_reader == NULL ||
+           all_reader_is_ready(all_file_of(file)->all_reader);
+}
+
+static void all_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
+{
+    (void)tree, (void)saved;
+    if (all_file_of(file)->all_reader != NULL)
+        all_reader_keep(all_file_of(file)->all_reader);
+}
+
+static enum error all_resume(struct tree *tree, struct open_file *file,
+                             const struct kept_file *saved)
+{
+    struct all_file *state = all_file_of(file);
+    struct slice range = kept_left(tree->kept, KEPT_RANGE, file->kernel_number);
+    if (saved->is_writable && (state->all_writer = all_writer_new()) == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    if (!slice_is_null(range) && (state->all_reader = all_reader_again(tree, file, range)) == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    appender_resume(tree, file, all_writer_lines(file));
+    return ERROR_NONE;
+}
+
+void all_file_release(struct tree *tree, struct open_file *file)
+{
+    if (all_file_of(file)->all_writer != NULL) {
+        monitor_enter(tree->monitor);
+        all_writer_end_line(tree, file);
+        monitor_leave(tree->monitor);
+    }
+    appender_release(tree, file);
+}
+
+static void all_finish(struct tree *tree, struct open_file *file)
+{
+    all_writer_end_line(tree, file);
+    (void)append_tail_inside(tree, file, NULL); /* A failure is reported there. */
+}
+
+static void all_close(struct tree *tree, struct open_file *file)
+{
+    (void)tree;
+    all_reader_close(all_file_of(file)->all_reader);
+    all_file_of(file)->all_reader = NULL;
+}
+
+void all_file_done(struct tree *tree, struct open_file *file)
+{
+    all_writer_free(tree, all_file_of(file)->all_writer);
+    appender_done(file);
+}
+
+const struct file_ops all_file_ops = {
+    .name = "all",
+    .state_size = sizeof(struct all_file),
+    .init = appender_init,
+    .open = all_open,
+    .poll = all_poll,
+    .read = all_read,
+    .write = all_write,
+    .fsync = all_sync,
+    .release = all_file_release,
+    .save = all_save,
+    .resume = all_resume,
+    .finish = all_finish,
+    .close = all_close,
+    .done = all_file_done,
+};
+
 const struct inode_class all_class = {
     .name = "all",
+    .part = &partition_class,
     .mode = S_IFREG | 0666,
-    .is_all = true,
+    .file = &all_file_ops,
+    .attributes = &all_attributes,
 };
 
 const struct inode_class all_selection_class = {
     .name = "all@",
     .mode = S_IFREG | 0444,
-    .is_all = true,
+    .file = &all_file_ops,
+    .attributes = &all_attributes,
     .is_selection = true,
 };

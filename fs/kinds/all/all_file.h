@@ -4,22 +4,31 @@
 #ifndef FS_ALL_FILE_H
 #define FS_ALL_FILE_H
 
-#include "fs/tree/tree.h"
+#include "fs/kinds/records/appender.h"
+
+extern const struct file_ops all_file_ops;
+extern const struct inode_ops all_attributes;
+extern const struct file_ops blob_file_ops; /* blob_file.c */
+
+/* The state of an open file of either kind. */
+struct all_file {
+    struct appender appender;
+    struct all_writer *all_writer; /* NULL: it is not written, or only to one partition. */
+    struct all_reader *all_reader; /* NULL: it is not read. */
+};
+
+static inline struct all_file *all_file_of(const struct open_file *file)
+{
+    return file->state;
+}
+
+/* These operations are the same for both kinds. */
+void all_file_release(struct tree *tree, struct open_file *file);
+void all_file_done(struct tree *tree, struct open_file *file);
 
 /* Looks op->name up when it is `name`, or a place in it: NAME@SEL. False: it is another one. */
 bool all_lookup(struct node_op *op, const char *name, const struct inode_class *whole,
                 const struct inode_class *selection);
-
-/* stat(2): the size of what a reader who opens the file now would get. Of formats and of `@-N` the
- * records are gone through for it. */
-void all_stat(struct node_op *op);
-
-/* A count that such an op waits for. Accepts NULL. */
-struct all_count;
-void all_count_stop(struct all_count *count);
-
-/* Makes the reader of op->file, which is being opened. */
-void all_open(struct node_op *op);
 
 extern const struct inode_class all_class;           /* TOPIC/.all */
 extern const struct inode_class all_selection_class; /* TOPIC/.all@SEL */

@@ -3,9 +3,7 @@
 #include "fs/kinds/all/all_reader.h"
 
 #include "base/memory.h"
-#include "fs/kernel/ops.h"
 #include "fs/kinds/all/all_stream.h"
-#include "fs/kinds/records/poll.h"
 #include "fs/tree/kept.h"
 #include "handle/broker.h"
 
@@ -93,6 +91,12 @@ static void read_fail(struct all_reader *reader, enum error error, const char *r
     op_complete(&read->op, read->used > 0 ? ERROR_NONE : error, reason);
 }
 
+static void poll_wake(struct all_reader *reader)
+{
+    if (reader->file->poll_handle != NULL && all_reader_is_ready(reader))
+        open_file_wake(reader->tree, reader->file);
+}
+
 static void stream_gave(struct all_stream_owner *owner, size_t got, enum error error)
 {
     struct all_reader *reader = container_of(owner, struct all_reader, owner);
@@ -105,12 +109,12 @@ static void stream_gave(struct all_stream_owner *owner, size_t got, enum error e
     if (error != ERROR_NONE)
         read_fail(reader, error, NULL);
     reader_serve(reader);
-    polled_tell(reader->file->polled);
+    poll_wake(reader);
 }
 
 static void stream_has_more(struct all_stream_owner *owner)
 {
-    polled_tell(container_of(owner, struct all_reader, owner)->file->polled);
+    poll_wake(container_of(owner, struct all_reader, owner));
 }
 
 /* The next bytes into the window, whose last ones stay. */
@@ -137,7 +141,7 @@ static enum error window_fill(struct all_reader *reader)
 static void ends_known(struct node_op *op)
 {
     enum error error = ERROR_STALE;
-    struct all_reader *reader = op->file == NULL ? NULL : op->file->all_reader;
+    struct all_reader *reader = op->file == NULL ? NULL : all_file_of(op->file)->all_reader;
     struct range *fresh = reader == NULL ? NULL : range_new(op, op->op.inode, &error);
     if (fresh != NULL) {
         struct range *old = reader->range;
@@ -159,7 +163,7 @@ static void ends_known(struct node_op *op)
 static bool ends_reply(struct op *op)
 {
     const struct node_op *look = node_op_of(op);
-    struct all_reader *reader = look->file == NULL ? NULL : look->file->all_reader;
+    struct all_reader *reader = look->file == NULL ? NULL : all_file_of(look->file)->all_reader;
     if (reader == NULL)
         return true;
     reader->look = NULL;
@@ -278,10 +282,10 @@ static bool read_reply(struct op *op)
 {
     const struct read_op *read = read_of(op);
     if (read->would_wait)
-        return fuse_reply_err(op->fuse, EAGAIN) == 0;
+        return reply_errno(op->tree, op->fuse, EAGAIN);
     if (op->error != ERROR_NONE)
-        return ops_reply_error(op->fuse, op->error) == 0;
-    return fuse_reply_buf(op->fuse, (const char *)read->block, read->used) == 0;
+        return reply_error(op->tree, op->fuse, op->error);
+    return reply_data(op->tree, op->fuse, read->block, read->used);
 }
 
 void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_reader *reader,
@@ -291,7 +295,7 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
     uint8_t *block = read == NULL ? NULL : block_pool_take(&tree->blocks);
     if (block == NULL) {
         memory_free(read);
-        (void)fuse_reply_err(request, ENOMEM);
+        (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
         return;
     }
     op_begin(&read->op, tree, request, reader->file->inode, "read");
@@ -322,7 +326,8 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
 
 bool all_reader_is_ready(struct all_reader *reader)
 {
-    return reader->end > reader->given_to ||
+    return !reader->follows || !inode_alive(reader->tree, reader->file->inode) ||
+           reader->end > reader->given_to ||
            (!reader->reading && all_stream_is_ready(reader->stream));
 }
 
@@ -378,8 +383,6 @@ struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, str
     }
     if (reader->follows)
         executor_timer_start(tree_executor(tree), &reader->timer, PARTITIONS_LOOK_MS);
-    else
-        file->limit_offset = 0; /* See open_file_follows. */
     return reader;
 }
 
@@ -399,7 +402,7 @@ void all_reader_keep(struct all_reader *reader)
     if (!reader->follows || (is_between && all_stream_edges(reader->stream, now->each))) {
         for (uint32_t i = 0; reader->as_they_come && i < now->count; i++)
             now->each[i].to = now->each[i].from;
-        kept_range(reader->tree->kept, reader->file->kernel_number, slice_from(now, size));
+        kept_put(reader->tree->kept, KEPT_RANGE, reader->file->kernel_number, now, size);
     }
     memory_free(now);
 }

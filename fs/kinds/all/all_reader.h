@@ -12,6 +12,7 @@
 #ifndef FS_ALL_READER_H
 #define FS_ALL_READER_H
 
+#include "fs/kinds/all/all_file.h"
 #include "fs/kinds/all/range.h"
 
 struct all_reader;

@@ -3,10 +3,8 @@
 #include "fs/kinds/all/all_writer.h"
 
 #include "base/memory.h"
-#include "fs/kernel/ops.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/line_record.h"
-#include "fs/kinds/view.h"
 #include "fs/tree/kept.h"
 #include "handle/broker.h"
 #include "record/batch.h"
@@ -78,8 +76,8 @@ void all_writer_free(struct tree *tree, struct all_writer *writer)
 
 struct lines *all_writer_lines(struct open_file *file)
 {
-    bool has_keys = file->all_writer != NULL && file->inode->class->format != NULL;
-    return has_keys ? &file->all_writer->kept : &file->lines;
+    bool has_keys = all_file_of(file)->all_writer != NULL && file->inode->class->format != NULL;
+    return has_keys ? &all_file_of(file)->all_writer->kept : &appender_of(file)->lines;
 }
 
 /* ---- partitions ---- */
@@ -87,7 +85,7 @@ struct lines *all_writer_lines(struct open_file *file)
 /* The partition's own file, in the same directory. NULL: out of memory. */
 static struct inode *part_of(struct tree *tree, const struct open_file *file, int32_t index)
 {
-    struct all_writer *writer = file->all_writer;
+    struct all_writer *writer = all_file_of(file)->all_writer;
     char name[PART_NAME_BYTES];
     if ((uint32_t)index >= writer->count) {
         uint32_t count = (uint32_t)index + 1;
@@ -102,7 +100,7 @@ static struct inode *part_of(struct tree *tree, const struct open_file *file, in
     }
     if (writer->parts[index] == NULL) {
         (void)snprintf(name, sizeof name, "%d", index);
-        struct inode_key key = {.class = view_part_class(file->inode->class),
+        struct inode_key key = {.class = file->inode->class->part,
                                 .parent = file->inode->parent,
                                 .index = index,
                                 .name = slice_of(name)};
@@ -139,7 +137,7 @@ static int32_t sticky_choose(struct tree *tree, const struct catalog_topic *topi
  * gone. */
 static uint32_t sticky_look(struct tree *tree, struct open_file *file, size_t size, pid_t thread)
 {
-    struct all_writer *writer = file->all_writer;
+    struct all_writer *writer = all_file_of(file)->all_writer;
     const struct catalog_topic *topic = inode_topic(tree, file->inode);
     if (topic == NULL)
         return 0;
@@ -171,8 +169,8 @@ static void write_release(struct op *op)
 static bool write_reply(struct op *op)
 {
     struct part_write *write = write_of(op);
-    bool taken = op->error != ERROR_NONE ? ops_reply_error(op->fuse, op->error) == 0
-                                         : fuse_reply_write(op->fuse, write->accepted) == 0;
+    bool taken = op->error != ERROR_NONE ? reply_error(op->tree, op->fuse, op->error)
+                                         : reply_written(op->tree, op->fuse, write->accepted);
     kept_answered(op->tree, op->request);
     return taken;
 }
@@ -188,10 +186,10 @@ static void write_cancel(struct op *op)
 /* As in append.c: what failed is as if it had not come, or ends on a record's edge. */
 static void kept_settle(struct part_write *write, bool has_failed, bool is_stored)
 {
-    struct lines *kept = &write->file->all_writer->kept;
+    struct lines *kept = &all_file_of(write->file)->all_writer->kept;
     if (!write->is_cut)
         return;
-    (void)pthread_mutex_lock(&write->file->writing);
+    (void)pthread_mutex_lock(&appender_of(write->file)->writing);
     if (has_failed && !is_stored) {
         lines_restore(kept, &write->previous);
     } else {
@@ -201,7 +199,7 @@ static void kept_settle(struct part_write *write, bool has_failed, bool is_store
     }
     kept_write(write->op.tree, write->file, kept, has_failed ? 0 : write->op.request,
                write->accepted);
-    (void)pthread_mutex_unlock(&write->file->writing);
+    (void)pthread_mutex_unlock(&appender_of(write->file)->writing);
 }
 
 /* All partitions have answered. */
@@ -227,7 +225,7 @@ static void write_end(struct task *task)
                                                                   : error_text(failed->error));
     kept_settle(write, failed != NULL, stored > 0);
     if (failed == NULL)
-        atomic_fetch_add_explicit(&write->file->line_count, write->line_count,
+        atomic_fetch_add_explicit(&appender_of(write->file)->line_count, write->line_count,
                                   memory_order_relaxed);
     if (!write->op.complete)
         op_complete(&write->op, failed == NULL ? ERROR_NONE : failed->error,
@@ -259,8 +257,8 @@ static enum error lines_spread(struct part_write *write, struct slice bytes, int
     enum error error = ERROR_NONE;
     int64_t now_ms = executor_wall_clock_ms(tree_executor(write->op.tree));
     const struct record_format *format = file->inode->class->format;
-    lines_cut_start(&cut, &file->all_writer->kept, bytes,
-                    append_line_bytes_max(&file->settings, format));
+    lines_cut_start(&cut, &all_file_of(file)->all_writer->kept, bytes,
+                    append_line_bytes_max(&appender_of(file)->settings, format));
     cut.measure = format->measure;
     for (;; write->line_count++) {
         struct record record;
@@ -269,14 +267,14 @@ static enum error lines_spread(struct part_write *write, struct slice bytes, int
         if (error != ERROR_NONE)
             break;
         const uint8_t *end = line.data + line.size;
-        bool is_first = atomic_load(&file->line_count) + write->line_count == 0;
+        bool is_first = atomic_load(&appender_of(file)->line_count) + write->line_count == 0;
         error = line_prepare(&write->op.tree->options, file, is_first, &line);
         if (error == ERROR_NOT_FOUND)
             continue;
         if (error == ERROR_NONE)
             error = line_to_record(file, line, now_ms, &record);
         if (error == ERROR_NONE && BATCH_HEADER_BYTES + record_size(&record, 0, 0) >
-                                       (size_t)file->settings.batch_bytes_max)
+                                       (size_t)appender_of(file)->settings.batch_bytes_max)
             error = ERROR_MESSAGE_TOO_LARGE;
         if (error != ERROR_NONE) {
             lines_cut_back(&cut, before);
@@ -298,10 +296,10 @@ static enum error lines_spread(struct part_write *write, struct slice bytes, int
     if (!is_whole && cut.taken == 0) {
         (void)snprintf(write->reason, sizeof write->reason, "%s %llu: %s",
                        format->measure == NULL ? "line" : "record",
-                       (unsigned long long)atomic_load(&file->line_count) + 1,
+                       (unsigned long long)atomic_load(&appender_of(file)->line_count) + 1,
                        error == ERROR_MESSAGE_TOO_LARGE
                            ? "the record is larger than max.message.bytes"
-                           : file->input.reason);
+                           : appender_of(file)->input.reason);
         if (error != ERROR_OUT_OF_MEMORY)
             lines_cut_refuse(&cut, error);
         return error;
@@ -353,13 +351,14 @@ static void write_spread(struct tree *tree, struct fuse_req *request, struct ope
 {
     struct part_write *write = write_new(tree, request, file, count);
     if (write == NULL) {
-        (void)fuse_reply_err(request, ENOMEM);
+        (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
         return;
     }
-    (void)pthread_mutex_lock(&file->writing);
-    file->cut_writer = append_may_be_cut(bytes.size) ? fuse_req_ctx(request)->pid : 0;
+    (void)pthread_mutex_lock(&appender_of(file)->writing);
+    appender_of(file)->cut_writer =
+        append_may_be_cut(bytes.size) ? request_thread(tree, request) : 0;
     enum error error = lines_spread(write, bytes, sticky);
-    (void)pthread_mutex_unlock(&file->writing);
+    (void)pthread_mutex_unlock(&appender_of(file)->writing);
     monitor_enter(tree->monitor);
     op_enter(&write->op);
     if (error == ERROR_NONE)
@@ -391,58 +390,54 @@ static void write_spread(struct tree *tree, struct fuse_req *request, struct ope
 }
 
 void all_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
-               struct slice bytes, uint64_t position)
+               const struct file_io *io)
 {
-    size_t accepted;
-    struct all_writer *writer = file->all_writer;
+    struct slice bytes = io->bytes;
+    struct all_writer *writer = all_file_of(file)->all_writer;
     bool has_keys = file->inode->class->format != NULL;
-    if (kept_was_written(file, op_asked(), &accepted)) {
-        (void)fuse_reply_write(request, accepted);
-        return;
-    }
     monitor_enter(tree->monitor);
-    uint32_t count = sticky_look(tree, file, bytes.size, fuse_req_ctx(request)->pid);
+    uint32_t count = sticky_look(tree, file, bytes.size, request_thread(tree, request));
     (void)kept_partition_again(tree->kept, op_asked(), &writer->sticky);
     int32_t sticky = writer->sticky;
     struct inode *part = count == 0 || has_keys ? NULL : part_of(tree, file, sticky);
     if (part != NULL)
-        atomic_store(&file->appends_to, part);
+        atomic_store(&appender_of(file)->appends_to, part);
     monitor_leave(tree->monitor);
     if (count == 0)
-        (void)fuse_reply_err(request, ESTALE);
+        (void)reply_error(tree, request, ERROR_STALE);
     else if (has_keys)
         write_spread(tree, request, file, bytes, count, sticky);
     else if (part == NULL)
-        (void)fuse_reply_err(request, ENOMEM);
+        (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
     else
-        append_write(tree, request, file, bytes, position);
+        append_write(tree, request, file, bytes, io->position);
 }
 
 void all_writer_end_line(struct tree *tree, struct open_file *file)
 {
-    struct all_writer *writer = file->all_writer;
-    bool is_blob = file->inode->class->is_blob;
+    struct all_writer *writer = all_file_of(file)->all_writer;
+    bool is_blob = inode_is_blob(file->inode);
     struct record record;
-    if (writer == NULL || lines_kept(is_blob ? &file->lines : &writer->kept).size == 0)
+    if (writer == NULL || lines_kept(is_blob ? &appender_of(file)->lines : &writer->kept).size == 0)
         return;
-    (void)pthread_mutex_lock(&file->writing);
+    (void)pthread_mutex_lock(&appender_of(file)->writing);
     if (!is_blob) {
-        lines_done(&file->lines);
-        file->lines = writer->kept;
+        lines_done(&appender_of(file)->lines);
+        appender_of(file)->lines = writer->kept;
         writer->kept = (struct lines){.turn = writer->kept.turn + 1};
     }
     const struct catalog_topic *topic = inode_topic(tree, file->inode);
     int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
     int32_t index = is_blob && topic != NULL ? sticky_choose(tree, topic) : writer->sticky;
-    struct slice line = lines_kept(&file->lines);
-    bool is_first = atomic_load(&file->line_count) == 0;
+    struct slice line = lines_kept(&appender_of(file)->lines);
+    bool is_first = atomic_load(&appender_of(file)->line_count) == 0;
     if (topic != NULL && line_prepare(&tree->options, file, is_first, &line) == ERROR_NONE &&
         line_to_record(file, line, now_ms, &record) == ERROR_NONE && !slice_is_null(record.key))
         index = partition_of_key(record.key, topic->partition_count);
     struct inode *part = index < 0 ? NULL : part_of(tree, file, index);
     if (part != NULL)
-        atomic_store(&file->appends_to, part);
-    (void)pthread_mutex_unlock(&file->writing);
+        atomic_store(&appender_of(file)->appends_to, part);
+    (void)pthread_mutex_unlock(&appender_of(file)->writing);
 }
 
 /* ---- fsync(2) ---- */
@@ -481,7 +476,7 @@ static void parts_synced(struct node_op *op)
 static void parts_sync(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
-    const struct all_writer *writer = op->file->all_writer;
+    const struct all_writer *writer = all_file_of(op->file)->all_writer;
     const struct catalog_topic *topic = inode_topic(tree, op->op.inode);
     int64_t left_ms = op->retry_until_ms - executor_monotonic_ms(tree_executor(tree));
     node_op_gather_clear(op);
@@ -529,9 +524,9 @@ static void tail_stored(struct append_watch *watch, enum error error)
     memory_free(tail);
     if (!op->op.complete && error == ERROR_NONE) {
         struct lines *lines = all_writer_lines(op->file);
-        (void)pthread_mutex_lock(&op->file->writing);
+        (void)pthread_mutex_lock(&appender_of(op->file)->writing);
         kept_write(tree, op->file, lines, 0, 0);
-        (void)pthread_mutex_unlock(&op->file->writing);
+        (void)pthread_mutex_unlock(&appender_of(op->file)->writing);
     }
     kept_answered(tree, op->op.request);
     if (!op->op.complete && error == ERROR_NONE)
@@ -544,13 +539,13 @@ static void tail_stored(struct append_watch *watch, enum error error)
 /* A record that says how long it is, and is not all there, was no tail: it is gone on with. */
 static void line_take_back(struct open_file *file)
 {
-    (void)pthread_mutex_lock(&file->writing);
-    if (file->inode->class->format != NULL && lines_kept(&file->lines).size > 0) {
-        lines_done(&file->all_writer->kept);
-        file->all_writer->kept = file->lines;
-        file->lines = (struct lines){.turn = file->lines.turn + 1};
+    (void)pthread_mutex_lock(&appender_of(file)->writing);
+    if (file->inode->class->format != NULL && lines_kept(&appender_of(file)->lines).size > 0) {
+        lines_done(&all_file_of(file)->all_writer->kept);
+        all_file_of(file)->all_writer->kept = appender_of(file)->lines;
+        appender_of(file)->lines = (struct lines){.turn = appender_of(file)->lines.turn + 1};
     }
-    (void)pthread_mutex_unlock(&file->writing);
+    (void)pthread_mutex_unlock(&appender_of(file)->writing);
 }
 
 static void sync_begin(struct node_op *op)
@@ -573,13 +568,13 @@ static void sync_begin(struct node_op *op)
 
 void all_sync(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
-    if (file->all_writer == NULL) {
-        (void)fuse_reply_err(request, 0);
+    if (all_file_of(file)->all_writer == NULL) {
+        (void)reply_error(tree, request, ERROR_NONE);
         return;
     }
-    struct node_op *op = node_op_new(tree, request, file->inode, "fsync", ops_reply_status);
+    struct node_op *op = node_op_new(tree, request, file->inode, "fsync", op_reply_status);
     if (op == NULL)
         return;
     op->file = file;
-    ops_run_for(op, NEED_WRITE, sync_begin);
+    node_op_run(op, NEED_WRITE, sync_begin);
 }

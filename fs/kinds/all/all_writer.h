@@ -9,7 +9,7 @@
 #ifndef FS_ALL_WRITER_H
 #define FS_ALL_WRITER_H
 
-#include "fs/tree/tree.h"
+#include "fs/kinds/all/all_file.h"
 
 struct all_writer;
 
@@ -20,14 +20,14 @@ void all_writer_free(struct tree *tree, struct all_writer *writer);
 
 /* Answers write(2) and fsync(2). Outside the monitor. */
 void all_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
-               struct slice bytes, uint64_t position);
+               const struct file_io *io);
 void all_sync(struct tree *tree, struct fuse_req *request, struct open_file *file);
 
 /* What the file's writer has begun and not ended. */
 struct lines *all_writer_lines(struct open_file *file);
 
 /* The line or blob begun is to be stored by append_tail (fs/kinds/records/append.h): finds its
- * partition. Inside the monitor. Accepts any file. */
+ * partition. Inside the monitor. */
 void all_writer_end_line(struct tree *tree, struct open_file *file);
 
 #endif

@@ -64,13 +64,13 @@ void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
     if (!leader_stats_make(op, topic->partition_count))
         return;
     for (uint32_t i = 0; i < topic->partition_count; i++) {
-        op->stats.each[i].topic_id = topic->id;
-        op->stats.each[i].index = (int32_t)i;
+        leader_stats_of(op)->each[i].topic_id = topic->id;
+        leader_stats_of(op)->each[i].index = (int32_t)i;
     }
     selectors_of(tree, inode, &from, &to);
-    op->stats.places[0] = place_elsewhere(&from);
-    op->stats.places[1] = place_elsewhere(&to);
-    op->stats.place_count = 2;
+    leader_stats_of(op)->places[0] = place_elsewhere(&from);
+    leader_stats_of(op)->places[1] = place_elsewhere(&to);
+    leader_stats_of(op)->place_count = 2;
     leader_stats_gather(op, timeout_ms, done);
 }
 
@@ -92,7 +92,7 @@ static enum error answer_error(struct node_op *op, const struct leader_stat *sta
 struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret_error)
 {
     struct selector from, to;
-    uint32_t count = op->stats.count;
+    uint32_t count = leader_stats_of(op)->count;
     struct range *range = memory_allocate(sizeof *range + count * sizeof range->each[0]);
     *ret_error = range == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     if (range == NULL)
@@ -103,9 +103,10 @@ struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret
     range->has_end = to.kind != SELECTOR_END;
     range->newest_ms = -1;
     for (uint32_t i = 0; i < count; i++) {
-        const struct text_stat_response_partition_answer *answer = op->stats.each[i].answer;
+        const struct text_stat_response_partition_answer *answer =
+            leader_stats_of(op)->each[i].answer;
         if (answer == NULL || answer->places_count != 2) {
-            *ret_error = answer_error(op, &op->stats.each[i]);
+            *ret_error = answer_error(op, &leader_stats_of(op)->each[i]);
             memory_free(range);
             return NULL;
         }

@@ -8,6 +8,7 @@
 #ifndef FS_RANGE_H
 #define FS_RANGE_H
 
+#include "fs/kinds/records/leader_stats.h"
 #include "fs/tree/tree.h"
 
 struct edge {

@@ -11,7 +11,7 @@
 #define FS_GROUP_FILES_H
 
 #include "base/report.h"
-#include "fs/tree/tree.h"
+#include "fs/kinds/values/small_file.h"
 #include "handle/broker.h"
 #include "wire/api_describe_groups.h"
 #include "wire/api_offset_fetch.h"
@@ -23,6 +23,7 @@ enum { GROUP_ATTEMPT_MS = 3000, DESCRIBE_GROUPS_VERSION = 6, OFFSET_FETCH_VERSIO
 typedef struct describe_groups_response_described_group group_description;
 typedef struct offset_fetch_response_group group_offsets;
 
+extern const struct inode_class groups_class;
 extern const struct inode_class group_class;
 extern const struct inode_class group_topic_class; /* fs/kinds/groups/group_offsets.c */
 extern const struct inode_class group_lag_class;   /* fs/kinds/groups/group_lag.c */

@@ -4,6 +4,7 @@
  *
  *   coordinator: committed offsets, members --> leaders of the partitions: ends --> lines */
 #include "fs/kinds/groups/group_files.h"
+#include "fs/kinds/records/leader_stats.h"
 #include "wire/api_text_stat.h"
 #include "wire/consumer_protocol.h"
 
@@ -128,7 +129,7 @@ static void lag_stats_gathered(struct node_op *op)
         error = group_fetched(offsets_ask, &offsets);
     if (error == ERROR_NONE && !assignments_read(&all, group))
         error = ERROR_OUT_OF_MEMORY;
-    const struct leader_stat *stat = op->stats.each;
+    const struct leader_stat *stat = leader_stats_of(op)->each;
     text_add(&op->text, "topic\tpartition\tcommitted\tend\tlag\tmember\n");
     for (uint32_t i = 0; error == ERROR_NONE && i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
@@ -164,7 +165,7 @@ static void lag_gathered(struct node_op *op)
         count += offsets->topics[i].partitions_count;
     if (!leader_stats_make(op, count))
         return;
-    struct leader_stat *stat = op->stats.each;
+    struct leader_stat *stat = leader_stats_of(op)->each;
     for (uint32_t i = 0; i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
         const struct catalog_topic *known =
@@ -206,5 +207,6 @@ static void lag_render(struct node_op *op)
 const struct inode_class group_lag_class = {
     .name = "group-lag",
     .mode = S_IFREG | 0444,
+    .file = &report_file_ops,
     .render = lag_render,
 };

@@ -352,6 +352,7 @@ static void offset_store(struct node_op *op)
 static const struct inode_class group_offset_class = {
     .name = "group-offset",
     .mode = S_IFREG | 0666,
+    .file = &value_file_ops,
     .render = offset_render,
     .store = offset_store,
 };
@@ -462,6 +463,7 @@ static void group_topic_remove_file(struct node_op *op)
 const struct inode_class group_topic_class = {
     .name = "group-topic",
     .mode = S_IFDIR | 0777,
+    .scope = SCOPE_GROUP_TOPIC,
     .alive = group_topic_alive,
     .lookup = group_topic_lookup,
     .list = group_topic_list,

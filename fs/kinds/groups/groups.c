@@ -103,21 +103,25 @@ static void coordinator_render(struct node_op *op)
 static const struct inode_class state_class = {
     .name = "group-state",
     .mode = S_IFREG | 0444,
+    .file = &report_file_ops,
     .render = state_render,
 };
 static const struct inode_class members_class = {
     .name = "group-members",
     .mode = S_IFREG | 0444,
+    .file = &report_file_ops,
     .render = members_render,
 };
 static const struct inode_class protocol_class = {
     .name = "group-protocol",
     .mode = S_IFREG | 0444,
+    .file = &report_file_ops,
     .render = protocol_render,
 };
 static const struct inode_class coordinator_class = {
     .name = "group-coordinator",
     .mode = S_IFREG | 0444,
+    .file = &report_file_ops,
     .render = coordinator_render,
 };
 
@@ -198,6 +202,7 @@ static void group_list(struct node_op *op)
 const struct inode_class group_class = {
     .name = "group",
     .mode = S_IFDIR | 0777,
+    .scope = SCOPE_GROUP,
     .lookup = group_lookup,
     .list = group_list,
     .make_directory = group_make_directory,
@@ -369,6 +374,7 @@ static void groups_remove_directory(struct node_op *op)
 const struct inode_class groups_class = {
     .name = "groups",
     .mode = S_IFDIR | 0777,
+    .scope = SCOPE_GROUPS,
     .lookup = groups_lookup,
     .list = groups_list,
     .make_directory = groups_make_directory,

@@ -8,7 +8,6 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
-#include "fs/kernel/fuse.h"
 #include "fs/kinds/records/append_build.h"
 #include "fs/kinds/records/line_record.h"
 #include "fs/tree/kept.h"
@@ -40,9 +39,9 @@ static void watch_tell(struct append_op *op, enum error error)
 static void write_done(struct append_op *op, size_t accepted)
 {
     struct open_file *file = op->file;
-    atomic_store(&file->written_to, op->position + accepted);
-    atomic_fetch_add_explicit(&file->line_count, op->line_count, memory_order_relaxed);
-    kept_write(op->op.tree, file, &file->lines, op->op.request, accepted);
+    atomic_store(&appender_of(file)->written_to, op->position + accepted);
+    atomic_fetch_add_explicit(&appender_of(file)->line_count, op->line_count, memory_order_relaxed);
+    kept_write(op->op.tree, file, &appender_of(file)->lines, op->op.request, accepted);
 }
 
 /* All batches are acknowledged or refused. Inside the monitor. */
@@ -66,8 +65,8 @@ static void append_finish(struct append_op *op)
     if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
         error = ERROR_STALE;
     if (op->file != NULL) {
-        struct lines *lines = &op->file->lines;
-        (void)pthread_mutex_lock(&op->file->writing);
+        struct lines *lines = &appender_of(op->file)->lines;
+        (void)pthread_mutex_lock(&appender_of(op->file)->writing);
         if (error != ERROR_NONE && taken == 0) {
             lines_restore(lines, &op->previous);
         } else {
@@ -76,14 +75,14 @@ static void append_finish(struct append_op *op)
                 lines_drop_kept(lines); /* The count ends on a record's edge. */
         }
         if (error != ERROR_NONE)
-            op->file->restored_to = op->restored_from;
+            appender_of(op->file)->restored_to = op->restored_from;
         bool is_accepted = error == ERROR_NONE || (taken > 0 && !is_unsure && op->watch == NULL &&
                                                    error != ERROR_INTERRUPTED);
         if (is_accepted && op->watch == NULL)
             write_done(op, error == ERROR_NONE ? op->accepted : taken);
         else if (op->watch == NULL)
             kept_write(op->op.tree, op->file, lines, 0, 0);
-        (void)pthread_mutex_unlock(&op->file->writing);
+        (void)pthread_mutex_unlock(&appender_of(op->file)->writing);
     }
     if (error == ERROR_INTERRUPTED) {
         /* Not EINTR, nor a short count: who hears that writes the same again. */
@@ -157,7 +156,7 @@ static void append_submit(struct append_op *op)
             lane_submit(lane, way);
         } else {
             way->append.done = direct_done;
-            partition_append(inode->partition, &way->append);
+            partition_append(records_of(inode)->partition, &way->append);
             error = way->append.error;
         }
     }
@@ -201,8 +200,8 @@ static void append_release(struct op *op)
 static bool append_reply(struct op *op)
 {
     size_t accepted = container_of(op, struct append_op, op)->accepted;
-    bool taken = op->error != ERROR_NONE ? fuse_reply_err(op->fuse, error_to_errno(op->error)) == 0
-                                         : fuse_reply_write(op->fuse, accepted) == 0;
+    bool taken = op->error != ERROR_NONE ? reply_error(op->tree, op->fuse, op->error)
+                                         : reply_written(op->tree, op->fuse, accepted);
     kept_answered(op->tree, op->request);
     return taken;
 }
@@ -236,12 +235,12 @@ static bool append_enter(struct append_op *op)
     struct append_settings settings = append_settings_of(tree, op->op.inode);
     if (!append_settings_equal(&settings, &op->settings)) {
         current = false;
-        (void)pthread_mutex_lock(&op->file->writing);
-        op->file->settings = settings;
-        op->file->restored_to = op->restored_from;
+        (void)pthread_mutex_lock(&appender_of(op->file)->writing);
+        appender_of(op->file)->settings = settings;
+        appender_of(op->file)->restored_to = op->restored_from;
         if (op->batches != NULL)
-            lines_restore(&op->file->lines, &op->previous);
-        (void)pthread_mutex_unlock(&op->file->writing);
+            lines_restore(&appender_of(op->file)->lines, &op->previous);
+        (void)pthread_mutex_unlock(&appender_of(op->file)->writing);
         append_batches_free(op);
     } else {
         op_enter(&op->op);
@@ -255,9 +254,9 @@ static bool append_enter(struct append_op *op)
 static void append_fail(struct append_op *op, enum error error)
 {
     if (op->watch == NULL) {
-        (void)pthread_mutex_lock(&op->file->writing);
-        kept_write(op->op.tree, op->file, &op->file->lines, 0, 0);
-        (void)pthread_mutex_unlock(&op->file->writing);
+        (void)pthread_mutex_lock(&appender_of(op->file)->writing);
+        kept_write(op->op.tree, op->file, &appender_of(op->file)->lines, 0, 0);
+        (void)pthread_mutex_unlock(&appender_of(op->file)->writing);
     }
     monitor_enter(op->op.tree->monitor);
     op_enter(&op->op);
@@ -269,29 +268,25 @@ static void append_fail(struct append_op *op, enum error error)
 void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                   struct slice bytes, uint64_t position)
 {
-    size_t accepted;
-    if (kept_was_written(file, op_asked(), &accepted)) {
-        (void)fuse_reply_write(fuse, accepted);
-        return;
-    }
     struct append_op *op = append_op_new(tree, fuse, file, "write", append_reply);
     if (op == NULL) {
-        (void)fuse_reply_err(fuse, ENOMEM);
+        (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return;
     }
     op->bytes = bytes;
     op->position = position;
     enum error error;
     do {
-        (void)pthread_mutex_lock(&file->writing);
-        file->cut_writer = append_may_be_cut(bytes.size) ? fuse_req_ctx(fuse)->pid : 0;
+        (void)pthread_mutex_lock(&appender_of(file)->writing);
+        appender_of(file)->cut_writer =
+            append_may_be_cut(bytes.size) ? request_thread(tree, fuse) : 0;
         error = append_build(op);
         bool is_kept = error == ERROR_NONE && op->batches == NULL;
         if (is_kept) {
             lines_done(&op->previous);
             write_done(op, op->accepted);
         }
-        (void)pthread_mutex_unlock(&file->writing);
+        (void)pthread_mutex_unlock(&appender_of(file)->writing);
         if (is_kept) { /* No record ended: nothing needs the monitor. */
             (void)append_reply(&op->op);
             op_unref(&op->op);
@@ -323,9 +318,9 @@ bool append_lines(struct tree *tree, struct open_file *file, struct inode *part,
     watch->op = op;
     enum error error;
     do {
-        (void)pthread_mutex_lock(&file->writing);
+        (void)pthread_mutex_lock(&appender_of(file)->writing);
         error = append_build(op);
-        (void)pthread_mutex_unlock(&file->writing);
+        (void)pthread_mutex_unlock(&appender_of(file)->writing);
     } while (error == ERROR_NONE && !append_enter(op));
     if (error != ERROR_NONE)
         append_fail(op, error);
@@ -353,10 +348,10 @@ static struct append_op *tail_start(struct tree *tree, struct open_file *file,
     struct append_op *op = append_op_new(tree, NULL, file, "close", tail_reply);
     enum error error = op == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     if (op != NULL) {
-        (void)pthread_mutex_lock(&file->writing);
-        file->settings = append_settings_of(tree, file->inode);
+        (void)pthread_mutex_lock(&appender_of(file)->writing);
+        appender_of(file)->settings = append_settings_of(tree, file->inode);
         error = append_build_tail(op);
-        (void)pthread_mutex_unlock(&file->writing);
+        (void)pthread_mutex_unlock(&appender_of(file)->writing);
         op->op.is_late = watch == NULL && file->late.inode != NULL;
         op_enter(&op->op);
         op->file = NULL; /* It goes now; the op does not look at it again. */
@@ -376,7 +371,7 @@ static struct append_op *tail_start(struct tree *tree, struct open_file *file,
 
 bool append_tail_inside(struct tree *tree, struct open_file *file, struct append_watch *watch)
 {
-    if (lines_kept(&file->lines).size == 0)
+    if (lines_kept(&appender_of(file)->lines).size == 0)
         return false;
     struct append_op *op = tail_start(tree, file, watch);
     if (op != NULL)
@@ -388,7 +383,7 @@ bool append_tail_inside(struct tree *tree, struct open_file *file, struct append
 
 void append_tail(struct tree *tree, struct open_file *file)
 {
-    if (lines_kept(&file->lines).size == 0)
+    if (lines_kept(&appender_of(file)->lines).size == 0)
         return;
     bool is_cut = line_is_cut(file);
     monitor_enter(tree->monitor);

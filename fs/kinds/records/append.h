@@ -4,8 +4,8 @@
 #ifndef FS_APPEND_H
 #define FS_APPEND_H
 
+#include "fs/kinds/records/appender.h"
 #include "fs/process/writer.h"
-#include "fs/tree/tree.h"
 
 /* write(2) at `position`: every whole line of `bytes` becomes a record at the end; answered when
  * they are committed at the mount's acks, with the number of bytes taken: all of them, or fewer on

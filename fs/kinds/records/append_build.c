@@ -70,7 +70,8 @@ static enum error build_batch(struct append_build *build, size_t taken)
                   .offsets_in_order = true,
                   .text_bytes = build->text_bytes}};
     build->text_bytes = 0;
-    enum error error = batch_builder_finish(&build->builder, &build->op->file->encoders, &buffer);
+    enum error error =
+        batch_builder_finish(&build->builder, &appender_of(build->op->file)->encoders, &buffer);
     return error == ERROR_NONE ? link_batch(build, buffer, &append, taken) : error;
 }
 
@@ -130,13 +131,13 @@ static enum error build_line(struct append_build *build, struct slice line, size
 static bool is_keyless(const struct append_op *op)
 {
     const struct inode_class *class = op->op.inode->class;
-    return op->settings.compacted && class->format == NULL && !class->is_blob;
+    return op->settings.compacted && class->format == NULL && !inode_is_blob(op->op.inode);
 }
 
 /* `file->writing` is held. */
 static void build_start(struct append_build *build, struct append_op *op)
 {
-    struct append_settings *settings = &op->file->settings;
+    struct append_settings *settings = &appender_of(op->file)->settings;
     if (settings->line_bytes_max == 0)
         settings->line_bytes_max = append_line_bytes_max(settings, op->op.inode->class->format);
     op->settings = *settings;
@@ -149,9 +150,9 @@ static void build_start(struct append_build *build, struct append_op *op)
         options.timestamp_type = TIMESTAMP_APPEND;
         options.append_timestamp = now_ms;
     }
-    op->restored_from = op->file->restored_to;
+    op->restored_from = appender_of(op->file)->restored_to;
     *build = (struct append_build){.op = op, .end = &op->batches, .now_ms = now_ms};
-    build->is_first = atomic_load(&op->file->line_count) == 0;
+    build->is_first = atomic_load(&appender_of(op->file)->line_count) == 0;
     batch_builder_init(&build->builder, &options);
 }
 
@@ -163,7 +164,7 @@ static void line_refused(struct append_op *op, enum error error)
 enum error append_build(struct append_op *op)
 {
     struct append_build build;
-    struct lines *lines = &op->file->lines;
+    struct lines *lines = &appender_of(op->file)->lines;
     struct lines_cut cut;
     build_start(&build, op);
     if (op->watch != NULL) /* One partition's share of `all`, which has read the file's start. */
@@ -205,7 +206,7 @@ enum error append_build(struct append_op *op)
     batch_builder_done(&build.builder);
     if (error != ERROR_NONE) {
         append_batches_free(op);
-        op->file->restored_to = op->restored_from;
+        appender_of(op->file)->restored_to = op->restored_from;
     }
     return error;
 }
@@ -213,12 +214,13 @@ enum error append_build(struct append_op *op)
 enum error append_build_tail(struct append_op *op)
 {
     struct append_build build;
-    struct lines *lines = &op->file->lines;
+    struct lines *lines = &appender_of(op->file)->lines;
     struct slice tail = lines_kept(lines);
     if (tail.size == 0)
         return ERROR_NONE;
-    if (!has_lines(op->op.inode) && !op->file->inode->class->is_blob) {
-        (void)record_input_refuse(&op->file->input, "it is cut short after %zu bytes", tail.size);
+    if (!has_lines(op->op.inode) && !inode_is_blob(op->file->inode)) {
+        (void)record_input_refuse(&appender_of(op->file)->input, "it is cut short after %zu bytes",
+                                  tail.size);
         line_refused(op, ERROR_MALFORMED);
         return ERROR_MALFORMED;
     }
@@ -231,7 +233,7 @@ enum error append_build_tail(struct append_op *op)
     if (error == ERROR_NONE && is_keyless(op))
         error = ERROR_INVALID_RECORD;
     batch_builder_done(&build.builder);
-    blob_end(&op->file->blob, lines);
+    blob_end(&appender_of(op->file)->blob, lines);
     lines_drop_kept(lines);
     if (error != ERROR_NONE)
         append_batches_free(op);

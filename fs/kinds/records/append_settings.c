@@ -31,8 +31,8 @@ struct append_settings append_settings_of(struct tree *tree, const struct inode 
     const struct catalog_topic *topic = inode_topic(tree, inode);
     struct partition_config here;
     const struct partition_config *config = &here;
-    if (inode->partition != NULL && !partition_deleted(inode->partition))
-        config = partition_config(inode->partition);
+    if (records_of(inode)->partition != NULL && !partition_deleted(records_of(inode)->partition))
+        config = partition_config(records_of(inode)->partition);
     else
         here = broker_partition_config(tree->broker, topic == NULL ? NULL : topic->config);
     struct append_settings settings = {

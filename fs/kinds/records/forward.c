@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/kinds/records/remote.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
 #include "wire/api_produce.h"

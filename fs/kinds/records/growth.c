@@ -4,8 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/kernel/fuse.h"
-#include "fs/tree/tree.h"
+#include "fs/kinds/records/partition_file.h"
 
 #include <sched.h>
 #include <time.h>
@@ -15,7 +14,6 @@ enum { READER_LEAD_NS = 200000 };
 
 struct growth {
     struct tree *tree;
-    struct fuse_session *session;
     pthread_t thread;
     pthread_mutex_t lock; /* Around the next three; taken inside the monitor, never around it. */
     pthread_cond_t wake;
@@ -51,9 +49,9 @@ static void unwatch(struct watched *watched)
     ASSERT(!watched->busy);
     partition_wait_remove(&watched->wait);
     partition_unref(watched->partition);
-    watched->inode->is_watched = false;
-    watched->inode->has_pages = false;
-    watched->inode->watched = NULL;
+    records_of(watched->inode)->is_watched = false;
+    records_of(watched->inode)->has_pages = false;
+    records_of(watched->inode)->watched = NULL;
     answer_all(&watched->covered);
     answer_all(&watched->later);
     inode_unref(&growth->tree->inodes, watched->inode, 1);
@@ -99,54 +97,52 @@ static void woken(struct task *task)
 void growth_watch(struct tree *tree, struct inode *inode)
 {
     struct partition *replica = inode_replica(tree, inode);
-    if (tree->growth == NULL || inode->is_watched || replica == NULL ||
+    if (tree->kinds->growth == NULL || records_of(inode)->is_watched || replica == NULL ||
         inode->class->format != NULL || inode->class->follows)
         return;
     struct watched *watched = memory_allocate(sizeof *watched);
     if (watched == NULL)
         return;
-    inode->is_watched = true;
-    inode->watched = watched;
+    records_of(inode)->is_watched = true;
+    records_of(inode)->watched = watched;
     list_init(&watched->covered);
     list_init(&watched->later);
-    watched->growth = tree->growth;
+    watched->growth = tree->kinds->growth;
     watched->inode = inode_ref(inode);
     watched->partition = partition_ref(replica);
     list_init(&watched->queued);
     list_init(&watched->wait.link);
     list_init(&watched->wait.task.link);
     watched->wait.task.run = woken;
-    list_push(&tree->growth->all, &watched->link);
+    list_push(&tree->kinds->growth->all, &watched->link);
     look(watched);
 }
 
 bool growth_defers(struct op *op)
 {
     const struct inode *inode = op->sized;
-    if (!inode->has_pages)
+    if (!records_of(inode)->has_pages)
         return false;
-    if (inode->watched != NULL)
-        look(inode->watched); /* May end the watch. */
-    if (inode->watched == NULL || !inode->watched->busy)
+    if (records_of(inode)->watched != NULL)
+        look(records_of(inode)->watched); /* May end the watch. */
+    if (records_of(inode)->watched == NULL || !records_of(inode)->watched->busy)
         return false;
-    list_push(&inode->watched->later, &op->link);
+    list_push(&records_of(inode)->watched->later, &op->link);
     return true;
 }
 
-/* The last byte of a partition's text is a line end. Errors: the kernel has forgotten the file. */
+/* The last byte of a partition's text is a line end. */
 static void tell(const struct growth *growth, const struct watched *watched)
 {
-    static char line_end[] = "\n";
-    struct fuse_bufvec byte = FUSE_BUFVEC_INIT(1);
-    fuse_ino_t number = watched->inode->kernel_number;
-    off_t page = (off_t)watched->told & -(off_t)sysconf(_SC_PAGESIZE);
-    byte.buf[0].mem = line_end;
-    (void)fuse_lowlevel_notify_inval_inode(growth->session, number, page, 0);
+    const struct tree *tree = growth->tree;
+    uint64_t number = watched->inode->kernel_number;
+    tree->kernel->drop_pages(tree->session, number,
+                             watched->told & -(uint64_t)sysconf(_SC_PAGESIZE));
     /* A reader may still hold the dropped page, and looks at the size next. The kernel has no way
      * to wait for that, so the reader gets a lead. */
-    if (watched->inode->has_pages)
+    if (records_of(watched->inode)->has_pages)
         (void)nanosleep(&(struct timespec){.tv_nsec = READER_LEAD_NS}, NULL);
-    (void)fuse_lowlevel_notify_store(growth->session, number, (off_t)watched->size - 1, &byte, 0);
+    tree->kernel->raise_size(tree->session, number, watched->size);
 }
 
 static void *growth_run(void *context)
@@ -177,13 +173,12 @@ static void *growth_run(void *context)
     return NULL;
 }
 
-enum error growth_start(struct tree *tree, struct fuse_session *session)
+enum error growth_start(struct tree *tree)
 {
     struct growth *growth = memory_allocate(sizeof *growth);
     if (growth == NULL)
         return ERROR_OUT_OF_MEMORY;
     growth->tree = tree;
-    growth->session = session;
     list_init(&growth->queue);
     list_init(&growth->all);
     (void)pthread_mutex_init(&growth->lock, NULL); /* Cannot fail with default attributes. */
@@ -192,13 +187,13 @@ enum error growth_start(struct tree *tree, struct fuse_session *session)
         memory_free(growth);
         return ERROR_OUT_OF_MEMORY;
     }
-    tree->growth = growth;
+    tree->kinds->growth = growth;
     return ERROR_NONE;
 }
 
 void growth_stop(struct tree *tree)
 {
-    struct growth *growth = tree->growth;
+    struct growth *growth = tree->kinds->growth;
     if (growth == NULL)
         return;
     (void)pthread_mutex_lock(&growth->lock);
@@ -207,7 +202,7 @@ void growth_stop(struct tree *tree)
     (void)pthread_mutex_unlock(&growth->lock);
     (void)pthread_join(growth->thread, NULL);
     monitor_enter(tree->monitor);
-    tree->growth = NULL;
+    tree->kinds->growth = NULL;
     while (!list_empty(&growth->all)) {
         struct watched *watched = container_of(growth->all.next, struct watched, link);
         watched->busy = false;

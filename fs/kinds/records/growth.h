@@ -20,13 +20,12 @@
 
 #include <stdbool.h>
 
-struct fuse_session;
 struct growth;
 struct inode;
 struct op;
 struct tree;
 
-enum error growth_start(struct tree *tree, struct fuse_session *session);
+enum error growth_start(struct tree *tree);
 /* While workers still answer. Outside the monitor. Nothing happens when it was not started. */
 void growth_stop(struct tree *tree);
 

@@ -5,8 +5,8 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "fs/kinds/records/forward.h"
+#include "fs/kinds/records/replica.h"
 #include "fs/tree/kept.h"
-#include "fs/tree/tree.h"
 #include "handle/broker.h"
 #include "handle/records/producer_ids.h"
 
@@ -187,7 +187,7 @@ bool lane_producer_prepare(struct lane_producer *producer)
 /* False while there is no id: the lane is pumped again when it comes. */
 static bool epoch_begin(struct lane *lane)
 {
-    struct lane_producer *producer = lane->tree->producer;
+    struct lane_producer *producer = lane->tree->kinds->producer;
     if (!lane_producer_prepare(producer)) {
         if (list_empty(&lane->link))
             list_push(&producer->lanes, &lane->link);
@@ -203,7 +203,7 @@ static bool epoch_begin(struct lane *lane)
 /* Alone, a node finds what it appended in its own log, or does not: it needs no numbers for it. */
 static bool can_go_without(const struct lane *lane)
 {
-    return lane->tree->producer->finishing &&
+    return lane->tree->kinds->producer->finishing &&
            catalog_node_count(lane->tree->broker->catalog) == 1 &&
            inode_replica(lane->tree, lane->inode) != NULL;
 }
@@ -224,25 +224,25 @@ enum error lane_of(struct tree *tree, struct inode *inode, struct lane **ret_lan
         return ERROR_STALE; /* Deleted: there is nobody to wait for. */
     if (inode->first != NULL)
         inode = inode->first; /* One lane a partition. */
-    if (inode->lane == NULL) {
+    if (records_of(inode)->lane == NULL) {
         if (tree->kept != NULL || catalog_node_count(tree->broker->catalog) > 1 ||
             inode_replica(tree, inode) == NULL) {
-            inode->lane = memory_allocate(sizeof *inode->lane);
-            if (inode->lane == NULL)
+            records_of(inode)->lane = memory_allocate(sizeof *records_of(inode)->lane);
+            if (records_of(inode)->lane == NULL)
                 return ERROR_OUT_OF_MEMORY;
-            *inode->lane = (struct lane){.tree = tree,
-                                         .inode = inode,
-                                         .producer_id = PRODUCER_ID_NONE,
-                                         .retry_ms = RETRY_FIRST_MS,
-                                         .retry = {.fire = retry_due}};
-            list_init(&inode->lane->link);
-            list_push(&tree->producer->all, &inode->lane->member);
-            list_init(&inode->lane->waiting);
-            list_init(&inode->lane->sent);
-            list_init(&inode->lane->stored);
+            *records_of(inode)->lane = (struct lane){.tree = tree,
+                                                     .inode = inode,
+                                                     .producer_id = PRODUCER_ID_NONE,
+                                                     .retry_ms = RETRY_FIRST_MS,
+                                                     .retry = {.fire = retry_due}};
+            list_init(&records_of(inode)->lane->link);
+            list_push(&tree->kinds->producer->all, &records_of(inode)->lane->member);
+            list_init(&records_of(inode)->lane->waiting);
+            list_init(&records_of(inode)->lane->sent);
+            list_init(&records_of(inode)->lane->stored);
         }
     }
-    *ret_lane = inode->lane;
+    *ret_lane = records_of(inode)->lane;
     return ERROR_NONE;
 }
 

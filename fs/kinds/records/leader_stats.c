@@ -16,12 +16,25 @@ struct asked_stats {
     uint32_t at[];
 };
 
+static void stats_done(void *stats)
+{
+    memory_free(((struct leader_stats *)stats)->each);
+}
+
+struct leader_stats *leader_stats_of(struct node_op *op)
+{
+    static const struct op_state_class class = {sizeof(struct leader_stats), NULL, stats_done};
+    return node_op_state(op, &class);
+}
+
 bool leader_stats_make(struct node_op *op, uint32_t count)
 {
-    ASSERT(op->stats.each == NULL);
-    op->stats.each = memory_allocate_array(count, sizeof *op->stats.each);
-    op->stats.count = count;
-    if (op->stats.each == NULL && count > 0) {
+    if (leader_stats_of(op) == NULL)
+        return false;
+    ASSERT(leader_stats_of(op)->each == NULL);
+    leader_stats_of(op)->each = memory_allocate_array(count, sizeof *leader_stats_of(op)->each);
+    leader_stats_of(op)->count = count;
+    if (leader_stats_of(op)->each == NULL && count > 0) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return false;
     }
@@ -98,7 +111,7 @@ static void stats_gathered(struct node_op *op);
 
 static void stats_ask(struct node_op *op)
 {
-    struct leader_stats *stats = &op->stats;
+    struct leader_stats *stats = leader_stats_of(op);
     struct tree *tree = op->op.tree;
     for (uint32_t i = 0; i < stats->count; i++) {
         stats->each[i].leader = leader_find(tree, &stats->each[i]);
@@ -152,7 +165,7 @@ static void answer_take(struct leader_stats *stats, const struct ask *ask)
 
 static void stats_gathered(struct node_op *op)
 {
-    struct leader_stats *stats = &op->stats;
+    struct leader_stats *stats = leader_stats_of(op);
     struct tree *tree = op->op.tree;
     bool again = false;
     list_for_each(link, &op->asks)
@@ -175,7 +188,7 @@ static void stats_gathered(struct node_op *op)
 
 void leader_stats_gather(struct node_op *op, int64_t timeout_ms, void (*done)(struct node_op *op))
 {
-    op->stats.done = done;
-    op->stats.until_ms = executor_monotonic_ms(tree_executor(op->op.tree)) + timeout_ms;
+    leader_stats_of(op)->done = done;
+    leader_stats_of(op)->until_ms = executor_monotonic_ms(tree_executor(op->op.tree)) + timeout_ms;
     stats_ask(op);
 }

@@ -38,6 +38,9 @@ struct leader_stats {
     void (*done)(struct node_op *op);
 };
 
+/* The op's stats, after leader_stats_make. */
+struct leader_stats *leader_stats_of(struct node_op *op);
+
 /* Room for so many; false: out of memory, and the op is complete. */
 bool leader_stats_make(struct node_op *op, uint32_t count);
 

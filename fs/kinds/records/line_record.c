@@ -11,7 +11,7 @@
 bool has_lines(const struct inode *inode)
 {
     const struct inode_class *class = inode->class;
-    return !class->is_blob && (class->format == NULL || class->format->measure == NULL);
+    return !inode_is_blob(inode) && (class->format == NULL || class->format->measure == NULL);
 }
 
 void line_reason(const struct open_file *file, enum error error, char *out, size_t size)
@@ -20,13 +20,13 @@ void line_reason(const struct open_file *file, enum error error, char *out, size
     const char *kind = has_lines(file->inode) ? "line" : "record";
     const char *reason = error == ERROR_MESSAGE_TOO_LARGE
                              ? "the record is larger than max.message.bytes"
-                             : file->input.reason;
+                             : appender_of(file)->input.reason;
     if (format_is_stored(class->format))
         kind = "batch";
     if (class->format != NULL)
         (void)snprintf(out, size, "%s %llu: %s", kind,
-                       (unsigned long long)atomic_load(&file->line_count) + 1, reason);
-    else if (class->is_blob)
+                       (unsigned long long)atomic_load(&appender_of(file)->line_count) + 1, reason);
+    else if (inode_is_blob(file->inode))
         (void)snprintf(out, size, "the record is not stored: %s", reason);
 }
 
@@ -45,8 +45,9 @@ enum error line_prepare(const struct mount_options *options, struct open_file *f
     const struct record_format *format = file->inode->class->format;
     if (!has_lines(file->inode))
         return ERROR_NONE;
-    enum error error =
-        format == NULL ? ERROR_NONE : format_line_begin(format, is_first, line, &file->input);
+    enum error error = format == NULL
+                           ? ERROR_NONE
+                           : format_line_begin(format, is_first, line, &appender_of(file)->input);
     if (options->carriage == CARRIAGE_STRIP ||
         (options->carriage == CARRIAGE_DEFAULT && format != NULL))
         *line = typed_without_return(*line);
@@ -56,11 +57,11 @@ enum error line_prepare(const struct mount_options *options, struct open_file *f
 enum error line_to_record(struct open_file *file, struct slice line, int64_t now_ms,
                           struct record *ret_record)
 {
-    struct record_input *input = &file->input;
+    struct record_input *input = &appender_of(file)->input;
     const struct inode_class *class = file->inode->class;
     *ret_record = (struct record){.timestamp = now_ms, .value = line, .headers = SLICE_EMPTY};
-    if (class->is_blob) {
-        ret_record->key = file->blob.key;
+    if (inode_is_blob(file->inode)) {
+        ret_record->key = appender_of(file)->blob.key;
     } else if (class->format == NULL) {
         return ERROR_NONE;
     } else {
@@ -73,11 +74,11 @@ enum error line_to_record(struct open_file *file, struct slice line, int64_t now
         if (!input->has_timestamp)
             ret_record->timestamp = now_ms;
     }
-    if (file->settings.compacted && slice_is_null(ret_record->key)) {
+    if (appender_of(file)->settings.compacted && slice_is_null(ret_record->key)) {
         (void)record_input_refuse(input, "the topic is compacted: its records need a key");
         return ERROR_INVALID_RECORD;
     }
-    if (!timestamp_is_allowed(&file->settings, ret_record->timestamp, now_ms)) {
+    if (!timestamp_is_allowed(&appender_of(file)->settings, ret_record->timestamp, now_ms)) {
         (void)record_input_refuse(input, "ts is further from now than message.timestamp.before."
                                          "max.ms or message.timestamp.after.max.ms allows");
         return ERROR_INVALID_TIMESTAMP;
@@ -91,32 +92,33 @@ enum error line_to_batch(struct open_file *file, struct slice bytes, struct buff
     struct batch_facts facts;
     struct buffer *batch = NULL;
     enum error error =
-        raw_take(bytes, file->settings.compacted, &file->encoders, &file->input, &batch, &facts);
+        raw_take(bytes, appender_of(file)->settings.compacted, &appender_of(file)->encoders,
+                 &appender_of(file)->input, &batch, &facts);
     if (error != ERROR_NONE)
         return error;
-    bool keeps_offsets = file->restored_to >= 0;
+    bool keeps_offsets = appender_of(file)->restored_to >= 0;
     if (!keeps_offsets && facts.header.record_count == 0) {
         buffer_unref(batch);
         batch = NULL;
     }
-    if (keeps_offsets && facts.header.base_offset < file->restored_to) {
+    if (keeps_offsets && facts.header.base_offset < appender_of(file)->restored_to) {
         buffer_unref(batch);
-        return record_input_refuse(&file->input,
+        return record_input_refuse(&appender_of(file)->input,
                                    "its offsets are below those of the previous batch");
     }
     *ret_batch = batch;
     *ret_append = (struct partition_append){.facts = facts,
                                             .is_stored = true,
                                             .keeps_offsets = keeps_offsets,
-                                            .end_expected = file->restored_to};
+                                            .end_expected = appender_of(file)->restored_to};
     if (keeps_offsets)
-        file->restored_to = batch_last_offset(&facts.header) + 1;
+        appender_of(file)->restored_to = batch_last_offset(&facts.header) + 1;
     return ERROR_NONE;
 }
 
 bool line_is_cut(const struct open_file *file)
 {
-    if (file->inode->class->is_blob)
-        return writer_is_killed(file->opener) || writer_is_killed(file->cut_writer);
-    return file->cut_writer != 0 && !writer_is_well(file->cut_writer);
+    if (inode_is_blob(file->inode))
+        return writer_is_killed(file->opener) || writer_is_killed(appender_of(file)->cut_writer);
+    return appender_of(file)->cut_writer != 0 && !writer_is_well(appender_of(file)->cut_writer);
 }

@@ -4,16 +4,16 @@
 #ifndef FS_LINE_RECORD_H
 #define FS_LINE_RECORD_H
 
-#include "fs/tree/open_file.h"
-#include "fs/tree/options.h"
+#include "fs/kinds/records/appender.h"
 
 /* Takes off a line what an editor adds and the file does not store: see format_line_begin, and the
  * mount's option crlf. NOT_FOUND: the line holds no record. file->writing is held. */
 enum error line_prepare(const struct mount_options *options, struct open_file *file, bool is_first,
                         struct slice *line);
 
-/* The record lies in the line or in file->input until the next one; its offset is not set.
- * MALFORMED and others with a reason in file->input.reason; OUT_OF_MEMORY. file->writing is held.
+/* The record lies in the line or in appender_of(file)->input until the next one; its offset is not
+ * set. MALFORMED and others with a reason in appender_of(file)->input.reason; OUT_OF_MEMORY.
+ * appender_of(file)->writing is held.
  */
 enum error line_to_record(struct open_file *file, struct slice line, int64_t now_ms,
                           struct record *ret_record);

@@ -3,10 +3,9 @@
 #include "fs/kinds/records/notifier.h"
 
 #include "base/memory.h"
+#include "fs/kinds/records/topic_stat.h"
 #include "fs/process/capabilities.h"
 #include "fs/process/companion.h"
-#include "fs/tree/open_file.h"
-#include "fs/tree/tree.h"
 #include "handle/broker.h"
 
 #include <errno.h>
@@ -104,16 +103,17 @@ static int64_t end_of(struct tree *tree, const struct catalog_topic *topic, uint
 /* What was told of a topic's partitions. False: out of memory. */
 static bool ends_make(struct tree *tree, struct inode *inode, const struct catalog_topic *topic)
 {
-    if (inode->told_count == topic->partition_count)
+    if (topic_state_of(inode)->told_count == topic->partition_count)
         return true;
     int64_t *ends = memory_allocate_array(topic->partition_count, sizeof *ends);
     if (ends == NULL)
         return false;
     for (uint32_t i = 0; i < topic->partition_count; i++)
-        ends[i] = i < inode->told_count ? inode->told_ends[i] : end_of(tree, topic, i);
-    memory_free(inode->told_ends);
-    inode->told_ends = ends;
-    inode->told_count = topic->partition_count;
+        ends[i] = i < topic_state_of(inode)->told_count ? topic_state_of(inode)->told_ends[i]
+                                                        : end_of(tree, topic, i);
+    memory_free(topic_state_of(inode)->told_ends);
+    topic_state_of(inode)->told_ends = ends;
+    topic_state_of(inode)->told_count = topic->partition_count;
     return true;
 }
 
@@ -133,12 +133,12 @@ static int topic_look(struct notifier *notifier, struct inode *inode, int left)
     for (uint32_t i = 0; i < topic->partition_count && left > 0; i++) {
         char name[NAME_BYTES];
         int64_t end = end_of(tree, topic, i);
-        if (end <= inode->told_ends[i])
+        if (end <= topic_state_of(inode)->told_ends[i])
             continue;
         (void)snprintf(name, sizeof name, "%s/%u", inode->file_name, i);
         if (!tell(notifier, name))
             return 0;
-        inode->told_ends[i] = end;
+        topic_state_of(inode)->told_ends[i] = end;
         left--;
     }
     return left;
@@ -179,14 +179,17 @@ static bool replaced_look(struct notifier *notifier)
         const struct open_file *file = container_of(link, struct open_file, link);
         struct inode *inode = file->inode;
         const struct catalog_topic *topic =
-            inode->replaced && file->keeps_positions ? inode_topic(tree, inode) : NULL;
+            inode->replaced && file->keeps_positions && inode_is_partition(inode)
+                ? inode_topic(tree, inode)
+                : NULL;
         if (topic == NULL)
             continue;
         found = true;
         int64_t end = end_of(tree, topic, (uint32_t)inode->index);
-        bool is_due = end < 0 ? notifier->looks % BLIND_LOOKS == 0 : end != inode->told_end;
+        bool is_due =
+            end < 0 ? notifier->looks % BLIND_LOOKS == 0 : end != records_of(inode)->told_end;
         if (is_due && tell(notifier, replaced_name(inode, name)))
-            inode->told_end = end;
+            records_of(inode)->told_end = end;
     }
     return found;
 }
@@ -203,7 +206,7 @@ static void look_due(struct timer *timer)
         list_for_each(link, &table->buckets[i])
         {
             struct inode *inode = container_of(link, struct inode, bucket);
-            if (inode->class == &topic_class && left > 0)
+            if (inode->class->scope == SCOPE_TOPIC && left > 0)
                 left = topic_look(notifier, inode, left);
         }
     }
@@ -221,7 +224,7 @@ void notifier_start(struct notifier *notifier, struct tree *tree)
         return;
     notifier->tree = tree;
     notifier->timer.fire = look_due;
-    tree->notifier = notifier;
+    tree->kinds->notifier = notifier;
     notifier_wake(notifier);
 }
 
@@ -230,6 +233,6 @@ void notifier_stop(struct notifier *notifier)
     if (notifier == NULL || notifier->tree == NULL)
         return;
     executor_timer_stop(tree_executor(notifier->tree), &notifier->timer);
-    notifier->tree->notifier = NULL;
+    notifier->tree->kinds->notifier = NULL;
     notifier->tree = NULL;
 }

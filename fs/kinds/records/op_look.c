@@ -5,66 +5,87 @@
  *                                  '-- no replica here: the leader is asked --------------^
  *
  * Only other nodes are given a time. The disk is waited for, as by a call on a local file. */
-#include "fs/tree/op.h"
+#include "fs/kinds/records/op_look.h"
 
 #include "fs/kinds/records/partition_file.h"
-#include "fs/tree/tree.h"
+#include "fs/kinds/records/topic_stat.h"
 
 enum { SETTLING_RETRY_MS = 2 };
 
+static void look_cancel(void *state)
+{
+    struct op_look *look = state;
+    remote_look_stop(&look->remote);
+    log_lookup_end(&look->lookup);
+    file_count_stop(&look->count);
+}
+
+struct op_look *op_look_of(struct node_op *op)
+{
+    static const struct op_state_class class = {sizeof(struct op_look), look_cancel, NULL};
+    struct op_look *look = node_op_state(op, &class);
+    if (look != NULL)
+        look->op = op;
+    return look;
+}
+
 static void disk_answered(struct log_lookup *lookup)
 {
-    struct node_op *op = container_of(lookup, struct node_op, lookup);
+    struct node_op *op = container_of(lookup, struct op_look, lookup)->op;
     op->again(op);
 }
 
 static bool waits_for_disk(struct node_op *op, void (*again)(struct node_op *op))
 {
     op->again = again;
-    return log_lookup_wait(&op->lookup, tree_executor(op->op.tree), disk_answered);
+    return log_lookup_wait(&op_look_of(op)->lookup, tree_executor(op->op.tree), disk_answered);
 }
 
 static void look_end(struct node_op *op, enum error error)
 {
-    log_lookup_end(&op->lookup);
-    op->look.error = error;
-    op->looked(op);
+    struct op_look *look = op_look_of(op);
+    log_lookup_end(&look->lookup);
+    look->remote.error = error;
+    look->looked(op);
 }
 
 static enum error logs_await(struct node_op *op)
 {
+    struct op_look *look = op_look_of(op);
     struct tree *tree = op->op.tree;
-    struct inode *inode = op->settling;
-    if (inode->class == &topic_class)
-        (void)topic_logs_await(tree, inode_topic(tree, inode), &op->lookup);
-    struct partition *replica = inode->class->is_partition ? inode_replica(tree, inode) : NULL;
+    struct inode *inode = look->inode;
+    if (inode->class->scope == SCOPE_TOPIC)
+        (void)topic_logs_await(tree, inode_topic(tree, inode), &look->lookup);
+    struct partition *replica = inode_is_partition(inode) ? inode_replica(tree, inode) : NULL;
     if (replica == NULL)
         return ERROR_NONE;
-    return op->makes_log ? partition_await(replica, &op->lookup)
-                         : partition_await_stored(replica, &op->lookup);
+    return look->makes_log ? partition_await(replica, &look->lookup)
+                           : partition_await_stored(replica, &look->lookup);
 }
 
 static void log_attempt(struct node_op *op)
 {
+    struct op_look *look = op_look_of(op);
     enum error error = logs_await(op);
     if (!waits_for_disk(op, log_attempt))
-        look_end(op, error == ERROR_NONE ? op->look.error : error);
+        look_end(op, error == ERROR_NONE ? look->remote.error : error);
 }
 
 /* A replica may have come meanwhile. */
 static void leader_answered(struct remote_look *look)
 {
-    log_attempt(container_of(look, struct node_op, look));
+    log_attempt(container_of(look, struct op_look, remote)->op);
 }
 
 static void look_attempt(struct node_op *op)
 {
+    struct op_look *look = op_look_of(op);
     struct tree *tree = op->op.tree;
-    struct inode *inode = op->settling;
+    struct inode *inode = look->inode;
     enum error error = logs_await(op);
     if (waits_for_disk(op, look_attempt))
         return;
-    if (error != ERROR_NONE || !inode->class->is_partition) {
+    if (error != ERROR_NONE || !inode_is_partition(inode)) {
         look_end(op, error);
     } else if (!partition_file_is_settled(tree, inode)) {
         if (executor_monotonic_ms(tree_executor(tree)) < op->retry_until_ms)
@@ -72,39 +93,45 @@ static void look_attempt(struct node_op *op)
         else
             look_end(op, ERROR_REQUEST_TIMED_OUT);
     } else if (inode_replica(tree, inode) != NULL) {
-        error = view_places_find(tree, inode, &op->look, &op->lookup);
+        error = view_places_find(tree, inode, &look->remote, &look->lookup);
         if (!waits_for_disk(op, look_attempt))
             look_end(op, error);
     } else if (!inode->class->is_selection &&
-               remote_is_fresh(tree, &inode->topic_id, inode->index, op->look_age_ms)) {
+               remote_is_fresh(tree, &inode->topic_id, inode->index, look->age_ms)) {
         look_end(op, ERROR_NONE);
     } else {
-        remote_look_start(tree, &op->look);
+        remote_look_start(tree, &look->remote);
     }
 }
 
 void node_op_look(struct node_op *op, struct inode *inode, int64_t age_ms, int64_t timeout_ms,
                   void (*looked)(struct node_op *op))
 {
-    op->looked = looked;
-    op->settling = inode;
-    op->look_age_ms = age_ms;
-    op->look = (struct remote_look){.topic_id = inode->topic_id,
-                                    .index = inode->index,
-                                    .timeout_ms = timeout_ms,
-                                    .done = leader_answered};
-    if (inode->class->is_partition) {
+    struct op_look *look = op_look_of(op);
+    if (look == NULL)
+        return;
+    look->looked = looked;
+    look->inode = inode;
+    look->age_ms = age_ms;
+    look->remote = (struct remote_look){.topic_id = inode->topic_id,
+                                        .index = inode->index,
+                                        .timeout_ms = timeout_ms,
+                                        .done = leader_answered};
+    if (inode_is_partition(inode)) {
         op->retry_until_ms = executor_monotonic_ms(tree_executor(op->op.tree)) + timeout_ms;
         if (inode->class->is_selection)
-            view_places(op->op.tree, inode, &op->look);
+            view_places(op->op.tree, inode, &look->remote);
     }
     look_attempt(op);
 }
 
 void node_op_await_log(struct node_op *op, struct inode *inode, void (*looked)(struct node_op *op))
 {
-    op->looked = looked;
-    op->settling = inode;
-    op->look.error = ERROR_NONE;
+    struct op_look *look = op_look_of(op);
+    if (look == NULL)
+        return;
+    look->looked = looked;
+    look->inode = inode;
+    look->remote.error = ERROR_NONE;
     log_attempt(op);
 }

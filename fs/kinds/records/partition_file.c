@@ -18,14 +18,14 @@ enum { SUSPECT_BYTES = 2 << 20 };
 static void note_growth(struct tree *tree, struct inode *inode, struct log *log, uint64_t text_end)
 {
 
-    if (inode->modified_ms != 0 && text_end == inode->text_end_seen)
+    if (records_of(inode)->modified_ms != 0 && text_end == records_of(inode)->text_end_seen)
         return;
     int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
-    if (inode->modified_ms != 0)
-        inode->modified_ms = now_ms;
+    if (records_of(inode)->modified_ms != 0)
+        records_of(inode)->modified_ms = now_ms;
     else if (log_largest_timestamp(log) > 0)
-        inode->modified_ms = log_largest_timestamp(log);
-    inode->text_end_seen = text_end;
+        records_of(inode)->modified_ms = log_largest_timestamp(log);
+    records_of(inode)->text_end_seen = text_end;
 }
 
 /* A place, inside what is there. It becomes an offset at once: the end moves on between attempts.
@@ -57,12 +57,12 @@ enum error view_places_find(struct tree *tree, struct inode *inode, struct remot
                             struct log_lookup *lookup)
 {
     struct log *log;
-    if (look->place_count == 0 || !partition_has_log(inode->partition))
+    if (look->place_count == 0 || !partition_has_log(records_of(inode)->partition))
         return ERROR_NONE; /* All are at 0. */
-    enum error error = partition_log(inode->partition, &log);
+    enum error error = partition_log(records_of(inode)->partition, &log);
     for (uint32_t i = 0; error == ERROR_NONE && i < look->place_count; i++) {
         error = place_find(tree, log, &look->places[i], lookup);
-        look->places[i].text -= (uint64_t)inode->local_shift;
+        look->places[i].text -= (uint64_t)records_of(inode)->local_shift;
     }
     return error;
 }
@@ -125,12 +125,13 @@ void view_looked(struct inode *inode, const struct remote_look *look)
 {
     if (look->error != ERROR_NONE || look->place_count == 0)
         return;
-    inode->view_from = (struct view_edge){look->places[0].text, look->places[0].offset};
-    inode->view_to = VIEW_OPEN;
+    records_of(inode)->view_from = (struct view_edge){look->places[0].text, look->places[0].offset};
+    records_of(inode)->view_to = VIEW_OPEN;
     if (look->place_count > 1)
-        inode->view_to = (struct view_edge){look->places[1].text, look->places[1].offset};
-    if (inode->view_to.offset < inode->view_from.offset)
-        inode->view_to = inode->view_from;
+        records_of(inode)->view_to =
+            (struct view_edge){look->places[1].text, look->places[1].offset};
+    if (records_of(inode)->view_to.offset < records_of(inode)->view_from.offset)
+        records_of(inode)->view_to = records_of(inode)->view_from;
 }
 
 bool partition_file_is_settled(struct tree *tree, struct inode *inode)
@@ -138,7 +139,7 @@ bool partition_file_is_settled(struct tree *tree, struct inode *inode)
     struct partition *replica = inode_replica(tree, inode);
     if (replica != NULL && partition_await_stored(replica, NULL) == ERROR_PENDING)
         return false;
-    if (replica == NULL && inode->measuring != NULL && inode_is_led_here(tree, inode))
+    if (replica == NULL && records_of(inode)->measuring != NULL && inode_is_led_here(tree, inode))
         return false;
     if (replica == NULL ? !inode_is_led_here(tree, inode) : partition_is_settled(replica))
         return true;
@@ -163,7 +164,7 @@ bool partition_file_start(struct tree *tree, struct inode *inode, uint64_t *ret_
     }
     if (!partition_has_log(replica) || partition_log(replica, &log) != ERROR_NONE)
         return false;
-    *ret_text = log_view_start(log, tree_view(tree)) - (uint64_t)inode->local_shift;
+    *ret_text = log_view_start(log, tree_view(tree)) - (uint64_t)records_of(inode)->local_shift;
     *ret_offset = log_start_offset(log);
     return true;
 }
@@ -175,7 +176,8 @@ static uint64_t number_of(struct tree *tree, const struct inode *inode, uint64_t
                           int64_t start_offset)
 {
     uint64_t life = (uint64_t)start_offset;
-    if (inode->partition != NULL && partition_config(inode->partition)->compacted)
+    if (records_of(inode)->partition != NULL &&
+        partition_config(records_of(inode)->partition)->compacted)
         life = ((uint64_t)tree->started_ms << 20) + text_start;
     return inode_number_in(inode, life);
 }
@@ -202,12 +204,12 @@ bool partition_file_is_read(struct tree *tree, const struct inode *inode)
 static void fix_positions(struct tree *tree, struct inode *inode, uint64_t text_start,
                           int64_t start_offset)
 {
-    inode->keeps_number = inode->based && is_read(tree, inode, false);
-    inode->based = true;
-    inode->text_base = text_start;
-    inode->has_base_offset = true;
-    inode->base_offset = start_offset;
-    if (!inode->keeps_number)
+    records_of(inode)->keeps_number = records_of(inode)->based && is_read(tree, inode, false);
+    records_of(inode)->based = true;
+    records_of(inode)->text_base = text_start;
+    records_of(inode)->has_base_offset = true;
+    records_of(inode)->base_offset = start_offset;
+    if (!records_of(inode)->keeps_number)
         inode->number = number_of(tree, inode, text_start, start_offset);
 }
 
@@ -215,25 +217,26 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
 {
     uint64_t text_start;
     int64_t start_offset;
-    if (!inode->based || !partition_file_start(tree, inode, &text_start, &start_offset))
+    if (!records_of(inode)->based || !partition_file_start(tree, inode, &text_start, &start_offset))
         return inode;
     /* Where retention removed the anchor, a new source of the text may start at the old position.
      */
-    bool has_moved = text_start != inode->text_base ||
-                     (inode->has_base_offset && start_offset != inode->base_offset);
-    if (!has_moved && !inode->keeps_number)
+    bool has_moved =
+        text_start != records_of(inode)->text_base ||
+        (records_of(inode)->has_base_offset && start_offset != records_of(inode)->base_offset);
+    if (!has_moved && !records_of(inode)->keeps_number)
         return inode;
     if (has_moved && is_read(tree, inode, true)) {
         struct inode *fresh = inode_renew(&tree->inodes, inode);
         if (fresh == NULL)
             return inode; /* Its size counts what is gone, until there is memory. */
-        fresh->based = true;
-        notifier_wake(tree->notifier);
+        records_of(fresh)->based = true;
+        notifier_wake(tree->kinds->notifier);
         inode_unref(&tree->inodes, inode, 1);
         inode = fresh;
     } else if (has_moved) {
-        marks_clear(inode->marks);
-        inode->counted_size = 0;
+        marks_clear(records_of(inode)->marks);
+        records_of(inode)->counted_size = 0;
     }
     fix_positions(tree, inode, text_start, start_offset);
     return inode;
@@ -242,9 +245,9 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
 /* Positions are compared by their distance: with a shift they may lie below 0. */
 static uint64_t view_size(const struct inode *inode, uint64_t text_end)
 {
-    int64_t size = (int64_t)(text_end - inode->view_from.text);
-    int64_t most = (int64_t)(inode->view_to.text - inode->view_from.text);
-    if (inode->view_to.offset != VIEW_OPEN.offset && most < size)
+    int64_t size = (int64_t)(text_end - records_of(inode)->view_from.text);
+    int64_t most = (int64_t)(records_of(inode)->view_to.text - records_of(inode)->view_from.text);
+    if (records_of(inode)->view_to.offset != VIEW_OPEN.offset && most < size)
         size = most;
     return size > 0 ? (uint64_t)size : 0;
 }
@@ -255,16 +258,16 @@ static uint64_t remote_extent(struct tree *tree, struct inode *inode)
     const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
     if (known == NULL)
         return 0;
-    if (inode->modified_ms == 0)
-        inode->modified_ms = known->max_timestamp > 0 ? known->max_timestamp : 0;
-    else if (known->text_end != inode->text_end_seen)
-        inode->modified_ms = executor_wall_clock_ms(tree_executor(tree));
-    inode->text_end_seen = known->text_end;
+    if (records_of(inode)->modified_ms == 0)
+        records_of(inode)->modified_ms = known->max_timestamp > 0 ? known->max_timestamp : 0;
+    else if (known->text_end != records_of(inode)->text_end_seen)
+        records_of(inode)->modified_ms = executor_wall_clock_ms(tree_executor(tree));
+    records_of(inode)->text_end_seen = known->text_end;
     if (inode->class->is_selection)
         return view_size(inode, known->text_end);
-    if (!inode->based)
+    if (!records_of(inode)->based)
         fix_positions(tree, inode, known->text_start, known->log_start_offset);
-    return text_between(inode->text_base, known->text_end);
+    return text_between(records_of(inode)->text_base, known->text_end);
 }
 
 /* Where the file goes on if the replica goes. */
@@ -275,10 +278,10 @@ static void note_anchor(struct tree *tree, struct inode *inode, struct partition
     if (partition_offsets(replica, &offsets) != ERROR_NONE)
         return;
     int64_t offset = tree_end_offset(tree, offsets.high_watermark, offsets.last_stable_offset);
-    if (offset == inode->anchor_offset && inode->based)
+    if (offset == records_of(inode)->anchor_offset && records_of(inode)->based)
         return;
-    inode->anchor_offset = offset;
-    inode->anchor_text = text_end - (uint64_t)inode->local_shift;
+    records_of(inode)->anchor_offset = offset;
+    records_of(inode)->anchor_text = text_end - (uint64_t)records_of(inode)->local_shift;
     kept_anchor(tree->kept, inode);
 }
 
@@ -296,16 +299,17 @@ enum error partition_file_extent(struct tree *tree, struct inode *inode, uint64_
     uint64_t text_end = log_view_end(log, tree_view(tree));
     note_growth(tree, inode, log, text_end);
     if (inode->class->is_selection) {
-        *ret_size = view_size(inode, text_end - (uint64_t)inode->local_shift);
+        *ret_size = view_size(inode, text_end - (uint64_t)records_of(inode)->local_shift);
         return ERROR_NONE;
     }
     note_anchor(tree, inode, replica, text_end);
-    if (!inode->based)
+    if (!records_of(inode)->based)
         fix_positions(tree, inode,
-                      log_view_start(log, tree_view(tree)) - (uint64_t)inode->local_shift,
+                      log_view_start(log, tree_view(tree)) -
+                          (uint64_t)records_of(inode)->local_shift,
                       log_start_offset(log));
-    text_end -= (uint64_t)inode->local_shift;
-    *ret_size = text_between(inode->text_base, text_end);
+    text_end -= (uint64_t)records_of(inode)->local_shift;
+    *ret_size = text_between(records_of(inode)->text_base, text_end);
     return ERROR_NONE;
 }
 
@@ -316,18 +320,18 @@ enum error partition_file_open(struct tree *tree, struct open_file *file)
     struct inode *inode = file->inode;
     struct partition *replica = inode_replica(tree, inode);
     uint64_t size;
-    if (inode->class->format != NULL && inode->marks == NULL)
-        inode->marks = marks_new();
+    if (inode->class->format != NULL && records_of(inode)->marks == NULL)
+        records_of(inode)->marks = marks_new();
     if (replica == NULL && remote_find(tree, &inode->topic_id, inode->index) == NULL)
         return ERROR_REQUEST_TIMED_OUT;
     enum error error = partition_file_extent(tree, inode, &size);
     if (error != ERROR_NONE)
         return error;
-    file->text_base = inode->text_base;
+    partition_file_of(file)->text_base = records_of(inode)->text_base;
     if (inode->class->is_selection) {
-        file->text_base = inode->view_from.text;
-        file->first_offset = inode->view_from.offset;
-        file->limit_offset = inode->view_to.offset;
+        partition_file_of(file)->text_base = records_of(inode)->view_from.text;
+        partition_file_of(file)->first_offset = records_of(inode)->view_from.offset;
+        partition_file_of(file)->limit_offset = records_of(inode)->view_to.offset;
     }
     return ERROR_NONE;
 }
@@ -360,7 +364,7 @@ static enum error locate_attempt(struct partition_source *from, uint64_t *text_p
     enum error error = replica == NULL ? ERROR_PENDING : partition_log(replica, &log);
     if (error != ERROR_NONE)
         return error == ERROR_PENDING ? ERROR_LEADER_NOT_AVAILABLE : error;
-    uint64_t shift = (uint64_t)from->inode->local_shift;
+    uint64_t shift = (uint64_t)records_of(from->inode)->local_shift;
     uint64_t start = log_view_start(log, tree_view(tree));
     uint64_t wanted = anchor_text(tree, log, from->source.anchor, *text_position + shift, lookup);
     if (text_is_before(wanted, start))
@@ -434,8 +438,8 @@ void partition_file_suspect(struct tree *tree, struct inode *inode, uint64_t tex
     if (locate_here(&from, &text_position, &location) != ERROR_NONE)
         return;
     monitor_enter(tree->monitor);
-    if (location.slice.size > 0 && inode->partition != NULL)
-        partition_suspect(inode->partition, location.slice.base_offset, SUSPECT_BYTES);
+    if (location.slice.size > 0 && records_of(inode)->partition != NULL)
+        partition_suspect(records_of(inode)->partition, location.slice.base_offset, SUSPECT_BYTES);
     monitor_leave(tree->monitor);
     log_slice_release(&location.slice);
 }
@@ -461,12 +465,12 @@ void partition_source_init(struct partition_source *from, struct tree *tree, str
 {
     *from = (struct partition_source){
         .source = {.pool = &tree->blocks,
-                   .codecs = &file->decoders,
-                   .base = file->text_base,
-                   .first_offset = file->first_offset,
-                   .limit_offset = file->limit_offset,
+                   .codecs = &partition_file_of(file)->decoders,
+                   .base = partition_file_of(file)->text_base,
+                   .first_offset = partition_file_of(file)->first_offset,
+                   .limit_offset = partition_file_of(file)->limit_offset,
                    .format = file->inode->class->format,
-                   .marks = file->inode->marks,
+                   .marks = records_of(file->inode)->marks,
                    .locate = partition_locate},
         .tree = tree,
         .inode = file->inode,
@@ -480,10 +484,10 @@ void partition_source_fill(struct partition_source *from, struct open_file *file
                            size_t size)
 {
     size_t got = 0;
-    uint8_t *room = text_cache_room(&file->cache, from->source.pool, position);
-    if (room != NULL &&
-        text_reader_read(&file->reader, &from->source, position, room, size, &got) == ERROR_NONE)
-        file->cache.size = got;
+    uint8_t *room = text_cache_room(&partition_file_of(file)->cache, from->source.pool, position);
+    if (room != NULL && text_reader_read(&partition_file_of(file)->reader, &from->source, position,
+                                         room, size, &got) == ERROR_NONE)
+        partition_file_of(file)->cache.size = got;
     from->starved = false;
 }
 
@@ -493,11 +497,12 @@ static void fill_cache(struct partition_source *from, struct open_file *file, ui
 {
     uint64_t begin;
     size_t wanted;
-    const struct text_reader *reader = &file->reader;
+    const struct text_reader *reader = &partition_file_of(file)->reader;
     uint64_t next = reader->sequential ? reader->next_position : 0;
     if (text_trail_has(&reader->trail, position))
         next = position; /* The reader goes straight on. */
-    if (text_cache_wanted(&file->cache, from->source.pool, position, size, next, &begin, &wanted) &&
+    if (text_cache_wanted(&partition_file_of(file)->cache, from->source.pool, position, size, next,
+                          &begin, &wanted) &&
         !from->is_elsewhere)
         partition_source_fill(from, file, begin, wanted);
 }
@@ -509,21 +514,21 @@ enum error partition_source_read(struct partition_source *from, struct open_file
     size_t kept, got = 0;
     from->starved = false;
     from->source.paused = false;
-    (void)pthread_mutex_lock(&file->reading);
-    kept = text_cache_copy(&file->cache, position, out, size);
+    (void)pthread_mutex_lock(&partition_file_of(file)->reading);
+    kept = text_cache_copy(&partition_file_of(file)->cache, position, out, size);
     if (kept == 0) {
         fill_cache(from, file, position, size);
-        kept = text_cache_copy(&file->cache, position, out, size);
+        kept = text_cache_copy(&partition_file_of(file)->cache, position, out, size);
     } else {
-        file->cache.last = position;
+        partition_file_of(file)->cache.last = position;
     }
     if (kept < size)
-        error = text_reader_read(&file->reader, &from->source, position + kept, out + kept,
-                                 size - kept, &got);
+        error = text_reader_read(&partition_file_of(file)->reader, &from->source, position + kept,
+                                 out + kept, size - kept, &got);
     *ret_size = kept + (error == ERROR_NONE ? got : 0);
     if (kept > 0 && !from->starved)
         error = ERROR_NONE;
-    (void)pthread_mutex_unlock(&file->reading);
+    (void)pthread_mutex_unlock(&partition_file_of(file)->reading);
     text_piece_free(from->source.piece); /* Located, and not taken over. */
     from->source.piece = NULL;
     return from->starved ? ERROR_NONE : error;
@@ -533,11 +538,12 @@ enum error partition_source_read(struct partition_source *from, struct open_file
  * were removed (filesystem.md 0.5). */
 void partition_file_counted(struct inode *inode, uint64_t size)
 {
-    if (!inode->class->is_selection && inode->counted_base == inode->text_base &&
-        size < inode->counted_size)
+    if (!inode->class->is_selection &&
+        records_of(inode)->counted_base == records_of(inode)->text_base &&
+        size < records_of(inode)->counted_size)
         return;
-    inode->counted_size = size;
-    inode->counted_base = inode->text_base;
+    records_of(inode)->counted_size = size;
+    records_of(inode)->counted_base = records_of(inode)->text_base;
 }
 
 static bool partition_alive(struct tree *tree, const struct inode *inode)
@@ -549,14 +555,16 @@ static bool partition_alive(struct tree *tree, const struct inode *inode)
 const struct inode_class partition_class = {
     .name = "partition",
     .mode = S_IFREG | 0666,
-    .is_partition = true,
+    .file = &partition_file_ops,
+    .attributes = &partition_attributes,
     .alive = partition_alive,
 };
 
 const struct inode_class view_class = {
     .name = "view",
     .mode = S_IFREG | 0444,
-    .is_partition = true,
+    .file = &partition_file_ops,
+    .attributes = &partition_attributes,
     .is_selection = true,
     .alive = partition_alive,
 };

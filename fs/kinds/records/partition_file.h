@@ -3,9 +3,72 @@
 #ifndef FS_PARTITION_FILE_H
 #define FS_PARTITION_FILE_H
 
-#include "fs/tree/tree.h"
+#include "fs/kinds/records/appender.h"
+#include "fs/kinds/records/text_cache.h"
+#include "fs/kinds/records/text_reader.h"
 
-/* A directory with a topic's partitions (fs/kinds/topic.c): the look-up of N or N@SEL, as an inode
+extern const struct file_ops partition_file_ops; /* partition_ops.c */
+extern const struct inode_class partition_class; /* TOPIC/N */
+extern const struct inode_class view_class;      /* TOPIC/N@SEL */
+
+/* The state of an open partition file. */
+struct partition_file {
+    struct appender appender;
+    /* Its ftruncate(2) was refused: what is written next is the whole file again, from an editor
+     * that does not look (vim). */
+    atomic_bool rewrites;
+    struct polled *polled; /* See poll.h. NULL: it was not polled. */
+    int32_t ask_bytes;     /* What is asked of a leader elsewhere; grows while reading goes on. */
+
+    /* Around the reader; the monitor may be entered while it is held. */
+    pthread_mutex_t reading;
+    struct text_reader reader;
+    struct text_cache cache;
+    struct codec_context decoders;
+    uint64_t text_base;   /* The text position of position 0. */
+    int64_t first_offset; /* Of a view: where it begins, else -1, */
+    int64_t limit_offset; /* and where it ends; INT64_MAX: with the partition. */
+};
+
+static inline struct partition_file *partition_file_of(const struct open_file *file)
+{
+    return file->state;
+}
+
+/* Whether reading it waits at the end: a range that was named has an end. */
+static inline bool open_file_follows(const struct open_file *file)
+{
+    return file->inode->class->follows && partition_file_of(file)->limit_offset == INT64_MAX;
+}
+
+/* Puts the position of a format's reader into the hand-over store. */
+void kept_mark(struct tree *tree, struct open_file *file);
+/* The same for the inode's anchor, which is known anew. Inside the monitor. */
+void kept_anchor(struct kept *kept, const struct inode *inode);
+/* Takes the anchors of the previous program, before its inodes. Inside the monitor. */
+void partition_anchors_resume(struct tree *tree);
+
+/* The number of a partition file's bytes, and whether the log could be opened. Moves the inode's
+ * base when it is not set. */
+enum error partition_file_extent(struct tree *tree, struct inode *inode, uint64_t *ret_size);
+
+/* The size that a look-up states for a file that has to be counted, so that open(2) need not wait.
+ */
+#define VIEW_SIZE_UNKNOWN (INT64_C(1) << 46)
+
+/* For inode_ops.found. The size of "0@7:8" is the length of one record, so even a look-up needs
+ * READ. True: the op is complete. */
+bool selection_is_refused(struct node_op *op);
+
+/* Whether the thread has the file open only to append. It need not wait until the file is counted:
+ * fopen(3) with "a" asks for the end, which means nothing then. */
+bool is_appender(struct tree *tree, const struct inode *inode, pid_t thread);
+
+/* inode_ops.xattrs of partitions and topics (xattr.c). */
+void records_xattrs(struct tree *tree, struct inode *inode, const struct principal *caller,
+                    struct text *pairs);
+
+/* A directory with a topic's partitions (partition_names.c): the look-up of N or N@SEL, as an inode
  * of one of the classes, and the list of all N. Without `whole` N is N@end. The topic is there. */
 void partition_lookup(struct node_op *op, const struct inode_class *whole,
                       const struct inode_class *selection);
@@ -69,13 +132,13 @@ struct partition_source {
 void partition_source_init(struct partition_source *from, struct tree *tree,
                            struct open_file *file);
 
-/* As text_reader_read, under file->reading; starved it gives what there was before. Outside the
- * monitor. */
+/* As text_reader_read, under partition_file_of(file)->reading; starved it gives what there was
+ * before. Outside the monitor. */
 enum error partition_source_read(struct partition_source *from, struct open_file *file,
                                  uint64_t position, uint8_t *out, size_t size, size_t *ret_size);
 
-/* Fills file->cache with `size` bytes from `position` on, or fewer; what goes wrong is told by the
- * read that wants them. Under file->reading. */
+/* Fills partition_file_of(file)->cache with `size` bytes from `position` on, or fewer; what goes
+ * wrong is told by the read that wants them. Under file->reading. */
 void partition_source_fill(struct partition_source *from, struct open_file *file, uint64_t position,
                            size_t size);
 

@@ -3,25 +3,18 @@
 #include "fs/kinds/records/poll.h"
 
 #include "base/memory.h"
-#include "fs/kernel/fuse.h"
-#include "fs/kernel/ops.h"
-#include "fs/kinds/all/all_reader.h"
 #include "fs/kinds/records/text_position.h"
-
-#include <poll.h>
 
 enum {
     LOOK_MS = 20, /* How often a leader elsewhere is asked. */
     LOOK_WAIT_MS = 3000,
-    ALWAYS = POLLIN | POLLOUT | POLLRDNORM | POLLWRNORM,
 };
 
 /* One for each open file that was polled with nothing to read. */
 struct polled {
     struct tree *tree;
     struct open_file *file;
-    struct fuse_pollhandle *handle; /* NULL: nobody waits. */
-    struct partition *partition;    /* Counted, while it is waited for. */
+    struct partition *partition; /* Counted, while it is waited for. */
     struct partition_wait wait;
     struct timer timer;
     struct remote_look look;
@@ -35,14 +28,12 @@ static bool is_ready(struct tree *tree, struct open_file *file)
     struct inode *inode = file->inode;
     if (!inode_alive(tree, inode))
         return true; /* Reading says why. */
-    if (file->all_reader != NULL)
-        return all_reader_is_ready(file->all_reader);
-    if (pthread_mutex_trylock(&file->reading) != 0)
+    if (pthread_mutex_trylock(&partition_file_of(file)->reading) != 0)
         return false;
-    bool is_begun = text_reader_mark(&file->reader, &mark);
-    bool is_within_a_record = file->reader.newline_due;
-    (void)pthread_mutex_unlock(&file->reading);
-    uint64_t text = is_begun ? mark.text : file->text_base;
+    bool is_begun = text_reader_mark(&partition_file_of(file)->reader, &mark);
+    bool is_within_a_record = partition_file_of(file)->reader.newline_due;
+    (void)pthread_mutex_unlock(&partition_file_of(file)->reading);
+    uint64_t text = is_begun ? mark.text : partition_file_of(file)->text_base;
     struct partition *replica = inode_replica(tree, inode);
     const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
     if (is_within_a_record)
@@ -50,7 +41,8 @@ static bool is_ready(struct tree *tree, struct open_file *file)
     if (replica == NULL)
         return known != NULL && text_is_before(text, known->text_end);
     return partition_log(replica, &log) == ERROR_NONE &&
-           text_is_before(text, log_view_end(log, tree_view(tree)) - (uint64_t)inode->local_shift);
+           text_is_before(text, log_view_end(log, tree_view(tree)) -
+                                    (uint64_t)records_of(inode)->local_shift);
 }
 
 static void stop_waiting(struct polled *polled)
@@ -63,33 +55,25 @@ static void stop_waiting(struct polled *polled)
     remote_look_stop(&polled->look);
 }
 
-static void tell_or_wait(struct polled *polled)
+static void wait_for_growth(struct polled *polled)
 {
-    struct tree *tree = polled->tree;
+    struct partition *replica = inode_replica(polled->tree, polled->file->inode);
     stop_waiting(polled);
-    if (polled->handle == NULL)
-        return;
-    if (is_ready(tree, polled->file)) {
-        (void)fuse_lowlevel_notify_poll(polled->handle); /* Refused only when the mount has gone. */
-        fuse_pollhandle_destroy(polled->handle);
-        polled->handle = NULL;
-        return;
-    }
-    if (polled->file->all_reader != NULL)
-        return; /* It tells. */
-    struct partition *replica = inode_replica(tree, polled->file->inode);
     if (replica == NULL) {
-        executor_timer_start(tree_executor(tree), &polled->timer, LOOK_MS);
+        executor_timer_start(tree_executor(polled->tree), &polled->timer, LOOK_MS);
     } else {
         polled->partition = partition_ref(replica);
         partition_wait_add(replica, &polled->wait);
     }
 }
 
-void polled_tell(struct polled *polled)
+static void tell_or_wait(struct polled *polled)
 {
-    if (polled != NULL)
-        tell_or_wait(polled);
+    stop_waiting(polled);
+    if (is_ready(polled->tree, polled->file))
+        open_file_wake(polled->tree, polled->file);
+    else
+        wait_for_growth(polled);
 }
 
 static void has_grown(struct task *task)
@@ -134,42 +118,17 @@ void polled_free(struct polled *polled)
     if (polled == NULL)
         return;
     stop_waiting(polled);
-    if (polled->handle != NULL)
-        fuse_pollhandle_destroy(polled->handle);
     memory_free(polled);
 }
 
-/* `handle` is NULL when the program does not wait. Without memory the file is ready: its next read
- * waits instead. */
-static void ops_poll(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info,
-                     struct fuse_pollhandle *handle)
+/* Without memory the file is ready: its next read waits instead. */
+bool partition_poll(struct tree *tree, struct open_file *file, bool notifies)
 {
-    (void)number;
-    struct tree *tree = tree_of(request);
-    struct open_file *file = file_of(tree, info);
-    unsigned events = ALWAYS;
-    if (open_file_follows(file)) {
-        monitor_enter(tree->monitor);
-        if (file->polled == NULL)
-            file->polled = polled_new(tree, file);
-        if (file->polled != NULL && !is_ready(tree, file)) {
-            events = 0;
-            if (handle != NULL) {
-                if (file->polled->handle != NULL)
-                    fuse_pollhandle_destroy(file->polled->handle);
-                file->polled->handle = handle;
-                handle = NULL;
-                tell_or_wait(file->polled);
-            }
-        }
-        monitor_leave(tree->monitor);
-    }
-    if (handle != NULL)
-        fuse_pollhandle_destroy(handle);
-    (void)fuse_reply_poll(request, events);
-}
-
-void ops_fill_poll(struct fuse_lowlevel_ops *ops)
-{
-    ops->poll = ops_poll;
+    if (!open_file_follows(file) || is_ready(tree, file))
+        return true;
+    if (partition_file_of(file)->polled == NULL)
+        partition_file_of(file)->polled = polled_new(tree, file);
+    if (partition_file_of(file)->polled != NULL && notifies)
+        wait_for_growth(partition_file_of(file)->polled);
+    return partition_file_of(file)->polled == NULL;
 }

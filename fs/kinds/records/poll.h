@@ -4,12 +4,12 @@
 #ifndef FS_POLL_H
 #define FS_POLL_H
 
-struct polled;
+#include "fs/kinds/records/partition_file.h"
 
-/* The file is closed. Accepts NULL. Inside the monitor. */
+/* file_ops.poll. Inside the monitor, as the next. */
+bool partition_poll(struct tree *tree, struct open_file *file, bool notifies);
+
+/* Accepts NULL. */
 void polled_free(struct polled *polled);
-
-/* There may be something to read now. Accepts NULL. Inside the monitor. */
-void polled_tell(struct polled *polled);
 
 #endif

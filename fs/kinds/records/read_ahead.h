@@ -8,7 +8,7 @@
 #ifndef FS_READ_AHEAD_H
 #define FS_READ_AHEAD_H
 
-#include "fs/tree/tree.h"
+#include "fs/kinds/records/partition_file.h"
 
 /* All `size` bytes at `position`, when they were prepared: a block of tree->blocks, now the
  * caller's. NULL: they are to be read. Outside the monitor, like the other one. */

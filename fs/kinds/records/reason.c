@@ -102,7 +102,7 @@ const char *reason_of(struct tree *tree, const struct inode *inode, enum error e
                       char out[REASON_BYTES])
 {
     const struct broker *broker = tree->broker;
-    bool is_partition = inode->class->is_partition || inode->class->is_blob;
+    bool is_partition = inode_is_partition(inode) || inode_is_blob(inode);
     if (is_absence(error) && cluster_cause_no_controller(broker, out))
         return out;
     if (is_absence(error))

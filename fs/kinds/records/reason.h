@@ -4,14 +4,7 @@
 #ifndef FS_REASON_H
 #define FS_REASON_H
 
-#include "base/error.h"
-
-#include <stddef.h>
-
-struct inode;
-struct tree;
-
-enum { REASON_BYTES = 1000 };
+#include "fs/tree/tree.h"
 
 /* NULL: the error's own text says it all. Returns `out` else. */
 const char *reason_of(struct tree *tree, const struct inode *inode, enum error error,

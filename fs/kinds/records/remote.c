@@ -4,8 +4,8 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/kinds/records/replica.h"
 #include "fs/kinds/records/text_position.h"
-#include "fs/tree/tree.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
 #include "wire/call.h"
@@ -63,7 +63,7 @@ static void replicas_release(struct remote_topic *topic)
 
 void remotes_release_replicas(struct tree *tree)
 {
-    list_for_each(link, &tree->remotes.topics)
+    list_for_each(link, &tree->kinds->remotes.topics)
         replicas_release(container_of(link, struct remote_topic, link));
 }
 
@@ -78,7 +78,7 @@ static void topic_free(struct remote_topic *topic)
 /* With room for all partitions there are; NULL: out of memory, or it was deleted. */
 static struct remote_topic *topic_get(struct tree *tree, const struct uuid *topic_id)
 {
-    struct remote_topic *topic = topic_find(&tree->remotes, topic_id);
+    struct remote_topic *topic = topic_find(&tree->kinds->remotes, topic_id);
     const struct catalog_topic *known = catalog_held_find_id(tree->broker->catalog, topic_id);
     if (known == NULL)
         return NULL;
@@ -87,7 +87,7 @@ static struct remote_topic *topic_get(struct tree *tree, const struct uuid *topi
         if (topic == NULL)
             return NULL;
         topic->id = *topic_id;
-        list_push(&tree->remotes.topics, &topic->link);
+        list_push(&tree->kinds->remotes.topics, &topic->link);
     }
     if (topic->count < known->partition_count) {
         struct remote_partition *grown =
@@ -113,24 +113,25 @@ static void topic_deleted(struct catalog_watcher *watcher, const struct catalog_
 
 void remotes_init(struct tree *tree)
 {
-    list_init(&tree->remotes.topics);
-    list_init(&tree->remotes.calls);
-    tree->remotes.watcher.topic_deleted = topic_deleted;
-    tree->remotes.watcher.follows_trash = true; /* What is known of a topic there stays true. */
-    catalog_watch(tree->broker->catalog, &tree->remotes.watcher);
+    list_init(&tree->kinds->remotes.topics);
+    list_init(&tree->kinds->remotes.calls);
+    tree->kinds->remotes.watcher.topic_deleted = topic_deleted;
+    tree->kinds->remotes.watcher.follows_trash =
+        true; /* What is known of a topic there stays true. */
+    catalog_watch(tree->broker->catalog, &tree->kinds->remotes.watcher);
 }
 
 void remotes_done(struct tree *tree)
 {
-    ASSERT(list_empty(&tree->remotes.calls));
-    catalog_unwatch(tree->broker->catalog, &tree->remotes.watcher);
-    while (!list_empty(&tree->remotes.topics))
-        topic_free(container_of(tree->remotes.topics.next, struct remote_topic, link));
+    ASSERT(list_empty(&tree->kinds->remotes.calls));
+    catalog_unwatch(tree->broker->catalog, &tree->kinds->remotes.watcher);
+    while (!list_empty(&tree->kinds->remotes.topics))
+        topic_free(container_of(tree->kinds->remotes.topics.next, struct remote_topic, link));
 }
 
 struct remote_partition *remote_find(struct tree *tree, const struct uuid *topic_id, int32_t index)
 {
-    struct remote_topic *topic = topic_find(&tree->remotes, topic_id);
+    struct remote_topic *topic = topic_find(&tree->kinds->remotes, topic_id);
     if (topic == NULL || (uint32_t)index >= topic->count || !topic->partitions[index].known)
         return NULL;
     return &topic->partitions[index];
@@ -251,7 +252,7 @@ static const struct text_stat_response_partition_answer *answer_find(const struc
 
 static void answers_take(struct remote_call *call)
 {
-    struct remote_topic *topic = topic_find(&call->tree->remotes, &call->topic.topic_id);
+    struct remote_topic *topic = topic_find(&call->tree->kinds->remotes, &call->topic.topic_id);
     for (uint32_t i = 0; topic != NULL && i < call->topic.partitions_count; i++) {
         int32_t index = call->partitions[i].partition_index;
         const struct text_stat_response_partition_answer *answer = answer_find(call, index);
@@ -439,7 +440,7 @@ static void look_ask(struct remote_look *look)
         look_ended(look, ERROR_LEADER_NOT_AVAILABLE);
         return;
     }
-    list_for_each(link, &tree->remotes.calls)
+    list_for_each(link, &tree->kinds->remotes.calls)
     {
         struct remote_call *call = container_of(link, struct remote_call, link);
         if (!call_asks(call, look, partition.leader))
@@ -453,7 +454,7 @@ static void look_ask(struct remote_look *look)
         return;
     }
     list_push(&call->looks, &look->link);
-    list_push(&tree->remotes.calls, &call->link);
+    list_push(&tree->kinds->remotes.calls, &call->link);
     /* The tree waits for it as for an operation. */
     atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
     call_start(tree_executor(tree), &call->call);

@@ -10,7 +10,6 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/kernel/fuse.h"
 #include "fs/kinds/records/file_count.h"
 #include "fs/kinds/records/rewrite.h"
 #include "fs/kinds/records/text_position.h"
@@ -19,6 +18,7 @@
 #include "handle/broker.h"
 #include "wire/api_text_read.h"
 #include "wire/call.h"
+#include <errno.h>
 
 enum {
     ASK_BYTES_FIRST = 256 << 10,
@@ -270,8 +270,8 @@ static void call_begin(struct read_op *read, const struct remote_partition *know
     call_init(&read->call, tree->broker->caller, api_find(API_TEXT_READ), leader, CALL_READ,
               CALL_TIMEOUT_MS);
     int64_t position = (int64_t)read->from.wanted + known->shift;
-    if (file->ask_bytes == 0)
-        file->ask_bytes = ASK_BYTES_FIRST;
+    if (partition_file_of(file)->ask_bytes == 0)
+        partition_file_of(file)->ask_bytes = ASK_BYTES_FIRST;
     read->shift = known->shift;
     read->asked = read->from.wanted;
     text_read_request_init(&read->body);
@@ -281,9 +281,11 @@ static void call_begin(struct read_op *read, const struct remote_partition *know
     read->body.read_uncommitted = tree->options.read_uncommitted;
     read->body.position = position < 0 ? 0 : position;
     read->body.offset = read->from.wanted_anchor.offset;
-    read->body.max_bytes = read->ask_bytes > file->ask_bytes ? read->ask_bytes : file->ask_bytes;
-    if (file->ask_bytes < ASK_BYTES_MOST)
-        file->ask_bytes *= 2;
+    read->body.max_bytes = read->ask_bytes > partition_file_of(file)->ask_bytes
+                               ? read->ask_bytes
+                               : partition_file_of(file)->ask_bytes;
+    if (partition_file_of(file)->ask_bytes < ASK_BYTES_MOST)
+        partition_file_of(file)->ask_bytes *= 2;
     read->call.body = &read->body;
     if (read->op.caller != NULL)
         read->call.user = slice_of(read->op.caller->name);
@@ -300,7 +302,7 @@ static void log_awaited(struct log_lookup *lookup)
 
 static void read_here(struct read_op *read)
 {
-    enum error error = partition_await(read->op.inode->partition, &read->lookup);
+    enum error error = partition_await(records_of(read->op.inode)->partition, &read->lookup);
     if (log_lookup_wait(&read->lookup, tree_executor(read->op.tree), log_awaited))
         return;
     if (error == ERROR_NONE)
@@ -356,13 +358,13 @@ static bool read_reply(struct op *op)
 {
     struct read_op *read = read_of(op);
     if (op->error != ERROR_NONE)
-        return fuse_reply_err(op->fuse, error_to_errno(op->error)) == 0;
+        return reply_error(op->tree, op->fuse, op->error);
     if (read->rewrite != NULL)
-        return fuse_reply_write(op->fuse, read->rewrite->size) == 0;
+        return reply_written(op->tree, op->fuse, read->rewrite->size);
     if (read->used == 0 && !read->waits && open_file_follows(read->file))
-        return fuse_reply_err(op->fuse, EAGAIN) == 0;
+        return reply_errno(op->tree, op->fuse, EAGAIN);
     kept_mark(op->tree, read->file);
-    return fuse_reply_buf(op->fuse, (const char *)read->block, read->used) == 0;
+    return reply_data(op->tree, op->fuse, read->block, read->used);
 }
 
 static void read_release(struct op *op)
@@ -381,7 +383,7 @@ static void read_start(struct read_op *read, struct tree *tree, struct fuse_req 
 {
     if (read == NULL) {
         block_pool_give(&tree->blocks, block);
-        (void)fuse_reply_err(fuse, ENOMEM);
+        (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return;
     }
     op_begin(&read->op, tree, fuse, file->inode, read->rewrite == NULL ? "read" : "write");
@@ -445,10 +447,12 @@ static bool count_reply(struct op *op)
 {
     struct read_op *read = read_of(op);
     struct file_count *count = read->count;
-    uint64_t size = op->error == ERROR_NONE ? read->file->reader.output_position : 0;
+    uint64_t size =
+        op->error == ERROR_NONE ? partition_file_of(read->file)->reader.output_position : 0;
     /* Removed records still count, or `tail -f` would see a truncation. */
     if (!op->inode->class->is_selection)
-        size = marks_reach(op->inode->marks, read->file->text_base, size);
+        size = marks_reach(records_of(op->inode)->marks, partition_file_of(read->file)->text_base,
+                           size);
     open_file_free(op->tree, read->file);
     if (count == NULL)
         return true;

@@ -3,20 +3,20 @@
 #include "fs/kinds/records/rewrite.h"
 
 #include "base/memory.h"
-#include "fs/kernel/ops.h"
 #include "fs/kinds/records/remote_read.h"
 
 bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t position,
                          uint64_t *ret_end)
 {
-    if (position == atomic_load(&file->written_to) || position == atomic_load(&file->end_told))
+    if (position == atomic_load(&appender_of(file)->written_to) ||
+        position == atomic_load(&file->end_told))
         return false;
     *ret_end = 0;
     monitor_enter(tree->monitor);
     tree_block_for_log(tree, &file->inode->topic_id, file->inode->index);
     bool known = inode_alive(tree, file->inode) &&
                  partition_file_extent(tree, file->inode, ret_end) == ERROR_NONE;
-    bool is_counted = position > 0 && position == file->inode->counted_size;
+    bool is_counted = position > 0 && position == records_of(file->inode)->counted_size;
     monitor_leave(tree->monitor);
     if (file->inode->class->format != NULL) /* The extent is that of values. */
         return known && *ret_end > 0 && !is_counted;
@@ -40,8 +40,7 @@ void rewrite_write(struct tree *tree, struct fuse_req *fuse, struct open_file *f
     struct partition_source from;
     /* A comparison would tell the stored bytes to a user who may not read them. */
     if (file->inode->class->format != NULL || !guard_file_allows(tree, file, NEED_READ)) {
-        ops_refuse(fuse, file->inode->kernel_number, "write", NULL, ERROR_NOT_PERMITTED,
-                   REWRITE_REASON);
+        reply_refusal(tree, fuse, file->inode, "write", NULL, ERROR_NOT_PERMITTED, REWRITE_REASON);
         return;
     }
     struct rewrite rewrite = {.position = position, .end = end, .size = bytes.size};
@@ -51,7 +50,7 @@ void rewrite_write(struct tree *tree, struct fuse_req *fuse, struct open_file *f
         rewrite.size = tree->blocks.block_size;
     uint8_t *block = block_pool_take(&tree->blocks);
     if (block == NULL) {
-        (void)fuse_reply_err(fuse, ENOMEM);
+        (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return;
     }
     partition_source_init(&from, tree, file);
@@ -64,8 +63,8 @@ void rewrite_write(struct tree *tree, struct fuse_req *fuse, struct open_file *f
         error = rewrite_compare(file, &rewrite, bytes.data, slice_from(block, got));
     block_pool_give(&tree->blocks, block);
     if (error == ERROR_NONE)
-        (void)fuse_reply_write(fuse, rewrite.size);
+        (void)reply_written(tree, fuse, rewrite.size);
     else
-        ops_refuse(fuse, file->inode->kernel_number, "write", NULL, error,
-                   error == ERROR_NOT_PERMITTED ? REWRITE_REASON : NULL);
+        reply_refusal(tree, fuse, file->inode, "write", NULL, error,
+                      error == ERROR_NOT_PERMITTED ? REWRITE_REASON : NULL);
 }

@@ -3,7 +3,6 @@
  * stable storage (reliability.md 2), whatever the topic's durability is. */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/kernel/fuse.h"
 #include "fs/kinds/records/append.h"
 #include "fs/tree/kept.h"
 #include "handle/broker.h"
@@ -117,7 +116,7 @@ static void sync_cancel(struct op *op)
 
 static bool sync_reply(struct op *op)
 {
-    bool taken = fuse_reply_err(op->fuse, error_to_errno(op->error)) == 0;
+    bool taken = reply_error(op->tree, op->fuse, op->error);
     kept_answered(op->tree, op->request);
     return taken;
 }
@@ -234,9 +233,9 @@ static void tail_stored(struct append_watch *watch, enum error error)
         sync_finish(sync, error);
         return;
     }
-    (void)pthread_mutex_lock(&file->writing);
-    kept_write(sync->op.tree, file, &file->lines, 0, 0);
-    (void)pthread_mutex_unlock(&file->writing);
+    (void)pthread_mutex_lock(&appender_of(file)->writing);
+    kept_write(sync->op.tree, file, &appender_of(file)->lines, 0, 0);
+    (void)pthread_mutex_unlock(&appender_of(file)->writing);
     sync_start(sync);
 }
 
@@ -244,7 +243,7 @@ void append_sync(struct tree *tree, struct fuse_req *fuse, struct open_file *fil
 {
     struct sync_op *sync = memory_allocate(sizeof *sync);
     if (sync == NULL) {
-        (void)fuse_reply_err(fuse, ENOMEM);
+        (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return;
     }
     op_begin(&sync->op, tree, fuse, open_file_target(file), "fsync");

@@ -1,16 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Extended attributes user.kafka.* of topics and partitions: computed, read-only but for the key of
- * a record that is written as a blob. */
-#include "fs/kernel/ops.h"
+/* Extended attributes user.kafka.* of topics and partitions: computed, and read only. */
+#include "fs/kinds/records/partition_file.h"
 #include "handle/broker.h"
 
 #include <stdio.h>
 
 enum { VALUE_BYTES_MAX = 512 };
-
-static const char prefix[] = "user.kafka.";
-static const char user_space[] = "user.";
-static const char key_name[] = "user.kafka.key";
 
 /* What values are made from; partition things are there for partition files only. */
 struct xattr_subject {
@@ -95,9 +90,10 @@ static const struct {
     const char *name;
     xattr_value *value;
 } rows[] = {
-    {"topic.id", value_topic_id}, {"leader", value_leader},      {"replicas", value_replicas},
-    {"isr", value_isr},           {"hwm", value_high_watermark}, {"start", value_start},
-    {"lso", value_stable},        {"error", value_error},
+    {"user.kafka.topic.id", value_topic_id},  {"user.kafka.leader", value_leader},
+    {"user.kafka.replicas", value_replicas},  {"user.kafka.isr", value_isr},
+    {"user.kafka.hwm", value_high_watermark}, {"user.kafka.start", value_start},
+    {"user.kafka.lso", value_stable},         {"user.kafka.error", value_error},
 };
 
 /* From this node's replica, or as its leader said when the file was looked at last. */
@@ -127,13 +123,11 @@ static bool subject_of(struct tree *tree, struct inode *inode, const struct prin
                        struct xattr_subject *ret_subject)
 {
     *ret_subject = (struct xattr_subject){.inode = inode, .caller = caller};
-    if (inode->class != &topic_class && !inode->class->is_partition)
-        return false;
     tree_block_for_log(tree, &inode->topic_id, inode->index);
     ret_subject->topic = inode_topic(tree, inode);
     if (ret_subject->topic == NULL)
         return false;
-    if (inode->class->is_partition) {
+    if (inode_is_partition(inode)) {
         ret_subject->is_partition = catalog_partition_find(
             tree->broker->catalog, ret_subject->topic, inode->index, &ret_subject->partition);
         subject_measure(tree, inode, ret_subject);
@@ -141,95 +135,17 @@ static bool subject_of(struct tree *tree, struct inode *inode, const struct prin
     return true;
 }
 
-static void ops_getxattr(fuse_req_t request, fuse_ino_t number, const char *name, size_t size)
+void records_xattrs(struct tree *tree, struct inode *inode, const struct principal *caller,
+                    struct text *pairs)
 {
-    struct tree *tree = tree_of(request);
-    char value[VALUE_BYTES_MAX];
-    bool found = false;
-    if (ops_forbidden(request, number, NULL, NEED_SEE))
-        return;
-    if (strncmp(name, prefix, sizeof prefix - 1) == 0) {
-        struct xattr_subject subject;
-        const struct principal *caller = guard_caller(tree, request);
-        monitor_enter(tree->monitor);
-        if (subject_of(tree, inode_of(tree, number), caller, &subject)) {
-            for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
-                if (strcmp(rows[i].name, name + sizeof prefix - 1) == 0)
-                    found = rows[i].value(&subject, value);
-        }
-        monitor_leave(tree->monitor);
-    }
-    size_t needed = found ? strlen(value) : 0;
-    /* Of other name spaces than the users' there is nothing: whoever is told so once (ls -l, for
-     * security labels and access lists) asks no more, five questions less a directory. */
-    if (strncmp(name, user_space, sizeof user_space - 1) != 0)
-        (void)fuse_reply_err(request, ENOTSUP);
-    else if (!found)
-        (void)fuse_reply_err(request, ENODATA);
-    else if (size == 0)
-        (void)fuse_reply_xattr(request, needed);
-    else if (size < needed)
-        (void)fuse_reply_err(request, ERANGE);
-    else
-        (void)fuse_reply_buf(request, value, needed);
-}
-
-static void ops_listxattr(fuse_req_t request, fuse_ino_t number, size_t size)
-{
-    struct tree *tree = tree_of(request);
     struct xattr_subject subject;
-    char names[VALUE_BYTES_MAX], value[VALUE_BYTES_MAX];
-    size_t used = 0;
-    if (ops_forbidden(request, number, NULL, NEED_SEE))
+    char value[VALUE_BYTES_MAX];
+    if (!subject_of(tree, inode, caller, &subject))
         return;
-    const struct principal *caller = guard_caller(tree, request);
-    monitor_enter(tree->monitor);
-    if (subject_of(tree, inode_of(tree, number), caller, &subject)) {
-        for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
-            if (rows[i].value(&subject, value))
-                used += (size_t)snprintf(names + used, sizeof names - used, "%s%s", prefix,
-                                         rows[i].name) +
-                        1;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        if (!rows[i].value(&subject, value))
+            continue;
+        text_add_bytes(pairs, rows[i].name, strlen(rows[i].name) + 1);
+        text_add_bytes(pairs, value, strlen(value) + 1);
     }
-    monitor_leave(tree->monitor);
-    if (size == 0)
-        (void)fuse_reply_xattr(request, used);
-    else if (size < used)
-        (void)fuse_reply_err(request, ERANGE);
-    else
-        (void)fuse_reply_buf(request, names, used);
-}
-
-/* ENOTSUP is what cp -a and rsync -X pass over. */
-static void ops_setxattr(fuse_req_t request, fuse_ino_t number, const char *name, const char *value,
-                         size_t size, int flags)
-{
-    (void)flags;
-    struct inode *inode = inode_of(tree_of(request), number);
-    if (ops_forbidden(request, number, NULL, NEED_WRITE))
-        return;
-    if (inode->class->is_blob && strcmp(name, key_name) == 0)
-        blob_set_key(tree_of(request), request, inode, fuse_req_ctx(request)->pid,
-                     slice_from(value, size));
-    else
-        (void)fuse_reply_err(request, ENOTSUP);
-}
-
-static void ops_removexattr(fuse_req_t request, fuse_ino_t number, const char *name)
-{
-    struct inode *inode = inode_of(tree_of(request), number);
-    if (ops_forbidden(request, number, NULL, NEED_WRITE))
-        return;
-    if (inode->class->is_blob && strcmp(name, key_name) == 0)
-        blob_set_key(tree_of(request), request, inode, fuse_req_ctx(request)->pid, SLICE_NULL);
-    else
-        (void)fuse_reply_err(request, ENOTSUP);
-}
-
-void ops_fill_xattr(struct fuse_lowlevel_ops *ops)
-{
-    ops->getxattr = ops_getxattr;
-    ops->listxattr = ops_listxattr;
-    ops->setxattr = ops_setxattr;
-    ops->removexattr = ops_removexattr;
 }

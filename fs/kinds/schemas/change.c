@@ -3,6 +3,7 @@
 #include "fs/kinds/schemas/change.h"
 
 #include "base/memory.h"
+#include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/schemas/judge.h"
 #include "fs/kinds/schemas/schema_record.h"
 #include "fs/kinds/transactions/producer.h"
@@ -448,7 +449,7 @@ void change_start(struct node_op *op, const struct change_wanted *wanted)
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
     }
-    change->registry = tree->schemas;
+    change->registry = tree->kinds->schemas;
     change->op = op;
     change->wanted = *wanted;
     text_add_bytes(&change->subject, wanted->subject.data, wanted->subject.size);
@@ -464,7 +465,7 @@ void change_start(struct node_op *op, const struct change_wanted *wanted)
     }
     atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
     atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
-    list_push(&tree->schemas->changes, &change->link);
-    if (tree->schemas->changing == NULL)
-        begin(tree->schemas);
+    list_push(&tree->kinds->schemas->changes, &change->link);
+    if (tree->kinds->schemas->changing == NULL)
+        begin(tree->kinds->schemas);
 }

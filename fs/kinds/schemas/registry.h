@@ -74,4 +74,6 @@ const struct schema_version *schema_version_find(const struct schema_subject *su
 /* "BACKWARD", "FULL_TRANSITIVE", ...: its own, or that of all. */
 const char *registry_level(const struct registry *registry, const struct schema_subject *subject);
 
+extern const struct inode_class schemas_class; /* schemas.c */
+
 #endif

@@ -7,8 +7,10 @@
  * others */
 #include "base/memory.h"
 #include "fs/formats/name.h"
+#include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/schemas/change.h"
 #include "fs/kinds/schemas/judge.h"
+#include "fs/kinds/values/small_file.h"
 #include "fs/tree/tree.h"
 
 #include <stdio.h>
@@ -41,13 +43,13 @@ static void refresh(struct node_op *op, void (*next)(struct node_op *op))
     }
     *waiting = (struct waiting_op){.wait.done = refreshed, .op = op, .next = next};
     atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
-    registry_refresh(op->op.tree->schemas, &waiting->wait);
+    registry_refresh(op->op.tree->kinds->schemas, &waiting->wait);
 }
 
 static const struct schema_subject *subject_of(const struct tree *tree,
                                                const struct inode *directory)
 {
-    return registry_find(tree->schemas, directory->name);
+    return registry_find(tree->kinds->schemas, directory->name);
 }
 
 /* ---- versions ---- */
@@ -72,8 +74,10 @@ static void latest_render(struct node_op *op)
     refresh(op, latest_known);
 }
 
-static const struct inode_class latest_class = {
-    .name = "schema-latest", .mode = S_IFREG | 0444, .render = latest_render};
+static const struct inode_class latest_class = {.name = "schema-latest",
+                                                .mode = S_IFREG | 0444,
+                                                .file = &report_file_ops,
+                                                .render = latest_render};
 
 static void version_known(struct node_op *op)
 {
@@ -86,8 +90,10 @@ static void version_render(struct node_op *op)
     refresh(op, version_known);
 }
 
-static const struct inode_class version_class = {
-    .name = "schema-version", .mode = S_IFREG | 0444, .render = version_render};
+static const struct inode_class version_class = {.name = "schema-version",
+                                                 .mode = S_IFREG | 0444,
+                                                 .file = &report_file_ops,
+                                                 .render = version_render};
 
 /* ---- new ---- */
 
@@ -102,14 +108,17 @@ static void new_store(struct node_op *op)
     change_start(op, &wanted);
 }
 
-static const struct inode_class new_class = {
-    .name = "schema-new", .mode = S_IFREG | 0222, .value_kind = VALUE_DOCUMENT, .store = new_store};
+static const struct inode_class new_class = {.name = "schema-new",
+                                             .mode = S_IFREG | 0222,
+                                             .file = &value_file_ops,
+                                             .value_kind = VALUE_DOCUMENT,
+                                             .store = new_store};
 
 /* ---- compatibility ---- */
 
 static void level_known(struct node_op *op)
 {
-    const struct registry *registry = op->op.tree->schemas;
+    const struct registry *registry = op->op.tree->kinds->schemas;
     const struct inode *directory = op->op.inode->parent;
     const struct schema_subject *subject =
         directory->class == &schemas_class ? NULL : subject_of(op->op.tree, directory);
@@ -140,6 +149,7 @@ static void level_store(struct node_op *op)
 static const struct inode_class level_class = {
     .name = "schema-compatibility",
     .mode = S_IFREG | 0666,
+    .file = &value_file_ops,
     .render = level_render,
     .store = level_store,
 };
@@ -258,7 +268,7 @@ static void subjects_known(struct node_op *op)
 {
     const struct schema_subject *subject;
     const struct schema_subject *next;
-    HASH_ITER(hh, op->op.tree->schemas->subjects, subject, next)
+    HASH_ITER(hh, op->op.tree->kinds->schemas->subjects, subject, next)
     {
         char file_name[FILE_NAME_BYTES_MAX + 1];
         if (schema_latest(subject) != NULL && name_of_group(slice_of(subject->name), file_name))

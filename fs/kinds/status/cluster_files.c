@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .cluster/: who leads the metadata quorum, who is in it, what has happened. */
-#include "fs/tree/tree.h"
+#include "fs/kinds/status/status.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/feature_table.h"
@@ -183,7 +183,7 @@ static void cluster_racks_render(struct node_op *op)
 
 #define SMALL_FILE(variable, label, function)                                                      \
     static const struct inode_class variable = {                                                   \
-        .name = label, .mode = S_IFREG | 0444, .render = function}
+        .name = label, .mode = S_IFREG | 0444, .file = &report_file_ops, .render = function}
 
 SMALL_FILE(cluster_features_class, "cluster-features", cluster_features_render);
 SMALL_FILE(cluster_quorum_class, "cluster-quorum", cluster_quorum_render);

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "catalog/config.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/status/status.h"
 #include "handle/broker.h"
 #include "handle/cluster/reassignment.h"
 #include "wire/api_create_partitions.h"
@@ -128,6 +129,7 @@ static void key_store(struct node_op *op)
 static const struct inode_class key_class = {
     .name = "topic-config",
     .mode = S_IFREG | 0666,
+    .file = &value_file_ops,
     .size = key_size,
     .render = key_render,
     .needs_controller = true,
@@ -182,6 +184,7 @@ static void partitions_store(struct node_op *op)
 static const struct inode_class partitions_class = {
     .name = "topic-partitions",
     .mode = S_IFREG | 0666,
+    .file = &value_file_ops,
     .render = partitions_render,
     .needs_controller = true,
     .store = partitions_store,
@@ -268,6 +271,7 @@ static void replicas_store(struct node_op *op)
 static const struct inode_class replicas_class = {
     .name = "topic-replicas",
     .mode = S_IFREG | 0666,
+    .file = &value_file_ops,
     .render = replicas_render,
     .needs_controller = true,
     .store = replicas_store,
@@ -364,5 +368,6 @@ static void node_config_render(struct node_op *op)
 const struct inode_class node_config_class = {
     .name = "node-config",
     .mode = S_IFREG | 0400,
+    .file = &report_file_ops,
     .render = node_config_render,
 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .help: the manual on one page. */
-#include "fs/tree/tree.h"
+#include "fs/kinds/status/status.h"
 
 /* In parts: a C string of more than 4095 bytes is not portable. */
 static const char topics_part[] =
@@ -78,5 +78,6 @@ static void help_render(struct node_op *op)
 const struct inode_class help_class = {
     .name = "help",
     .mode = S_IFREG | 0444,
+    .file = &report_file_ops,
     .render = help_render,
 };

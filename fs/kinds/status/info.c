@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* topic/.info: one line a partition, tab-separated, under a line of column names. Offsets are the
  * leader's; where it does not answer, what this node's replica knows, or what was heard last. */
-#include "fs/tree/tree.h"
+#include "fs/kinds/records/leader_stats.h"
+#include "fs/kinds/status/status.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
 
@@ -116,8 +117,8 @@ static void info_gathered(struct node_op *op)
     }
     text_add(&op->text,
              "partition\tleader\treplicas\tisr\tstart\thwm\tlso\tend\tsize\tts-last\tlag\n");
-    for (uint32_t i = 0; i < op->stats.count; i++)
-        add_partition(op, topic, &op->stats.each[i]);
+    for (uint32_t i = 0; i < leader_stats_of(op)->count; i++)
+        add_partition(op, topic, &leader_stats_of(op)->each[i]);
     node_op_done(op, ERROR_NONE);
 }
 
@@ -130,11 +131,11 @@ static void info_render(struct node_op *op)
     }
     if (!leader_stats_make(op, topic->partition_count))
         return;
-    for (uint32_t i = 0; i < op->stats.count; i++) {
-        op->stats.each[i].topic_id = topic->id;
-        op->stats.each[i].index = (int32_t)i;
+    for (uint32_t i = 0; i < leader_stats_of(op)->count; i++) {
+        leader_stats_of(op)->each[i].topic_id = topic->id;
+        leader_stats_of(op)->each[i].index = (int32_t)i;
     }
-    op->stats.with_replicas = true;
+    leader_stats_of(op)->with_replicas = true;
     bool is_cut_off = broker_controller_id(op->op.tree->broker) < 0;
     leader_stats_gather(op, is_cut_off ? CUT_OFF_WAIT_MS : LEADERS_WAIT_MS, info_gathered);
 }
@@ -142,5 +143,6 @@ static void info_render(struct node_op *op)
 const struct inode_class topic_info_class = {
     .name = "info",
     .mode = S_IFREG | 0444,
+    .file = &report_file_ops,
     .render = info_render,
 };

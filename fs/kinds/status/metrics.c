@@ -5,7 +5,8 @@
  * tar would complain about, and whoever lists attributes would have it collected. */
 #include "page/metrics.h"
 #include "base/memory.h"
-#include "fs/tree/tree.h"
+#include "fs/kinds/records/kinds_state.h"
+#include "fs/kinds/status/status.h"
 
 enum { TURN_RETRY_MS = 10 };
 
@@ -27,7 +28,7 @@ static void metrics_read(struct work *work)
 {
     struct metrics_reading *reading = container_of(work, struct metrics_reading, work);
     struct node_op *op = reading->op;
-    op->op.tree->reads_metrics = false;
+    op->op.tree->kinds->reads_metrics = false;
     if (!op->op.complete) {
         op->text = reading->text;
         reading->text = (struct text){0};
@@ -41,7 +42,7 @@ static void metrics_read(struct work *work)
 static void metrics_render(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
-    if (tree->reads_metrics) {
+    if (tree->kinds->reads_metrics) {
         node_op_again(op, TURN_RETRY_MS, metrics_render);
         return;
     }
@@ -54,12 +55,13 @@ static void metrics_render(struct node_op *op)
     reading->work.run = metrics_run;
     reading->work.done = metrics_read;
     atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
-    tree->reads_metrics = true;
+    tree->kinds->reads_metrics = true;
     executor_work(tree_executor(tree), &reading->work);
 }
 
 const struct inode_class metrics_class = {
     .name = "metrics",
     .mode = S_IFREG | 0444,
+    .file = &report_file_ops,
     .render = metrics_render,
 };

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .errors, .health, and .brokers/: what is known of each node. */
+#include "fs/kinds/status/status.h"
 #include "base/memory.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/status/health_filter.h"
-#include "fs/tree/tree.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/proposal.h"
@@ -30,6 +30,7 @@ static size_t errors_file_read(struct tree *tree, const struct inode *inode, siz
 const struct inode_class errors_class = {
     .name = "errors",
     .mode = S_IFREG | 0444,
+    .file = &growing_file_ops,
     .size = errors_file_size,
     .read = errors_file_read,
 };
@@ -55,6 +56,7 @@ static size_t own_errors_read(struct tree *tree, const struct inode *inode, size
 const struct inode_class own_errors_class = {
     .name = "own-errors",
     .mode = S_IFREG | 0444,
+    .file = &growing_file_ops,
     .size = own_errors_size,
     .read = own_errors_read,
 };
@@ -85,6 +87,7 @@ static void health_render(struct node_op *op)
 const struct inode_class health_class = {
     .name = "health",
     .mode = S_IFREG | 0444,
+    .file = &report_file_ops,
     .render = health_render,
 };
 
@@ -257,13 +260,14 @@ static void control_store(struct node_op *op)
 static const struct inode_class control_class = {
     .name = "broker-control",
     .mode = S_IFREG | 0200,
+    .file = &value_file_ops,
     .needs_controller = true,
     .store = control_store,
 };
 
 #define STATUS_FILE(variable, label, function)                                                     \
     static const struct inode_class variable = {                                                   \
-        .name = label, .mode = S_IFREG | 0444, .render = function}
+        .name = label, .mode = S_IFREG | 0444, .file = &report_file_ops, .render = function}
 
 STATUS_FILE(node_host_class, "broker-host", node_host_render);
 STATUS_FILE(node_port_class, "broker-port", node_port_render);

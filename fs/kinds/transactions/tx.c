@@ -4,7 +4,7 @@
 
 #include "base/memory.h"
 #include "base/typed_text.h"
-#include "fs/kernel/ops.h"
+#include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/transactions/producer.h"
 #include "fs/kinds/work/membership.h"
 #include "fs/kinds/work/worker.h"
@@ -13,9 +13,10 @@
 #include "handle/broker.h"
 
 #include <errno.h>
+#include <pthread.h>
 
 struct tx {
-    struct list link; /* In tree->transactions. */
+    struct list link; /* In tree->kinds->transactions. */
     struct tree *tree;
     struct inode *inode; /* One reference. */
     uint32_t number;
@@ -43,6 +44,12 @@ struct write_op {
 
 static void go_on(struct tx *tx);
 
+/* The state of an open file. The struct outlives the file while it aborts. */
+static struct tx **tx_at(const struct open_file *file)
+{
+    return file->state;
+}
+
 /* ---- the end of writes ---- */
 
 static struct write_op *first_write(const struct tx *tx)
@@ -65,7 +72,8 @@ static void tx_note(struct tx *tx)
         text_add_bytes(&names, member->group.data, member->group.size);
         text_add_bytes(&names, member->topic.data, member->topic.size);
     }
-    kept_tx(tx->tree->kept, tx->file, &value, sizeof value, slice_from(names.bytes, names.size));
+    kept_put_with(tx->tree->kept, KEPT_TX, tx->file, &value, sizeof value,
+                  slice_from(names.bytes, names.size));
     text_done(&names);
 }
 
@@ -297,8 +305,8 @@ static void write_cancel(struct op *op)
 static bool write_reply(struct op *op)
 {
     if (op->error != ERROR_NONE)
-        return ops_reply_error(op->fuse, op->error) == 0;
-    return fuse_reply_write(op->fuse, write_op_of(op)->steps.accepted) == 0;
+        return reply_error(op->tree, op->fuse, op->error);
+    return reply_written(op->tree, op->fuse, write_op_of(op)->steps.accepted);
 }
 
 static void write_release(struct op *op)
@@ -325,7 +333,7 @@ static void write_start(struct tree *tree, struct fuse_req *request, struct tx *
     struct write_op *write = memory_allocate(sizeof *write);
     if (write == NULL) {
         if (request != NULL)
-            (void)fuse_reply_err(request, ENOMEM);
+            (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
         return;
     }
     write_cut(tx, &write->steps, bytes);
@@ -344,14 +352,16 @@ static void write_start(struct tree *tree, struct fuse_req *request, struct tx *
     op_settle(&write->op);
 }
 
-void tx_write(struct tree *tree, struct fuse_req *request, struct tx *tx, struct slice bytes)
+static void tx_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                     const struct file_io *io)
 {
-    write_start(tree, request, tx, bytes, "write", write_reply);
+    write_start(tree, request, *tx_at(file), io->bytes, "write", write_reply);
 }
 
 /* ---- a last line without a newline ---- */
 
-bool tx_awaits_newline(struct tx *tx)
+/* Whether `commit` or `abort` was written last, without a newline. */
+static bool tx_awaits_newline(struct tx *tx)
 {
     (void)pthread_mutex_lock(&tx->cutting);
     bool awaits = !atomic_load(&tx->drops_line) && steps_line_ends(lines_kept(&tx->lines));
@@ -361,40 +371,67 @@ bool tx_awaits_newline(struct tx *tx)
 
 static bool end_reply(struct op *op)
 {
-    return op->fuse == NULL || ops_reply_status(op);
+    return op->fuse == NULL || op_reply_status(op);
 }
 
-void tx_end_line(struct tree *tree, struct fuse_req *request, struct tx *tx, const char *verb)
+static void tx_end_line(struct tree *tree, struct fuse_req *request, struct tx *tx,
+                        const char *verb)
 {
     write_start(tree, request, tx, slice_of("\n"), verb, end_reply);
 }
 
 /* No write is being cut: the kernel has released the file. */
-bool tx_is_unfinished(const struct tx *tx)
+static bool tx_is_unfinished(const struct tx *tx)
 {
     bool has_line = typed_trim(lines_kept(&tx->lines)).size > 0;
     return list_empty(&tx->writes) && tx->broken == ERROR_NONE && !tx->is_aborting &&
            (tx->producer.is_open || has_line);
 }
 
-bool tx_has_inner_return(const struct tx *tx)
+/* `.tx` gets no flush: each child of a shell that has it open would wait in its exit, for a node
+ * that restarts or for another writer's commit. So its last line ends here, as a partition's does.
+ */
+static void tx_release(struct tree *tree, struct open_file *file)
 {
-    return typed_has_inner_return(lines_kept(&tx->lines));
+    char path[1024];
+    struct tx *tx = *tx_at(file);
+    if (tx_awaits_newline(tx)) {
+        tx_end_line(tree, NULL, tx, "close");
+        return;
+    }
+    monitor_enter(tree->monitor);
+    if (tx_is_unfinished(tx))
+        guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path),
+                   ERROR_INTERRUPTED,
+                   typed_has_inner_return(lines_kept(&tx->lines))
+                       ? TYPED_RETURN_PROBLEM "; the transaction is aborted"
+                       : "the file was closed without the line commit: its transaction is aborted");
+    monitor_leave(tree->monitor);
+}
+
+static void tx_fsync(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    if (tx_awaits_newline(*tx_at(file)))
+        tx_end_line(tree, request, *tx_at(file), "fsync");
+    else
+        (void)reply_error(tree, request, ERROR_NONE);
 }
 
 /* ---- read(2) ---- */
 
-void tx_read(struct tree *tree, struct fuse_req *request, struct tx *tx, size_t size,
-             uint64_t position, bool waits)
+static void tx_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                    const struct file_io *io)
 {
+    struct tx *tx = *tx_at(file);
     monitor_enter(tree->monitor);
     struct worker *reader = tx->reader; /* Stays until the file is closed. */
     monitor_leave(tree->monitor);
     if (reader != NULL)
-        worker_read(tree, request, reader, size, position, waits);
+        worker_read(tree, request, reader, io->size, io->position, io->waits);
     else
-        ops_refuse(request, tx->inode->kernel_number, "read", NULL, ERROR_INVALID_REQUEST,
-                   "write {\"group\":\"GROUP\",\"topic\":\"TOPIC\"} first: then it gives records");
+        reply_refusal(
+            tree, request, tx->inode, "read", NULL, ERROR_INVALID_REQUEST,
+            "write {\"group\":\"GROUP\",\"topic\":\"TOPIC\"} first: then it gives records");
 }
 
 /* ---- opening and closing ---- */
@@ -405,7 +442,7 @@ static uint32_t number_choose(const struct tree *tree)
     uint32_t number = 0;
     for (bool is_taken = true; is_taken; number += is_taken) {
         is_taken = false;
-        list_for_each(link, &tree->transactions) is_taken =
+        list_for_each(link, &tree->kinds->transactions) is_taken =
             is_taken || container_of(link, struct tx, link)->number == number;
     }
     return number;
@@ -431,43 +468,72 @@ static enum error past_take(struct tx *tx, struct slice past)
                           slice_from(names.data, was.group_bytes), topic, &tx->reader);
 }
 
-void tx_keep(struct tx *tx, uint64_t file)
+static void tx_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
 {
-    tx->file = file;
-    tx_note(tx);
+    (void)tree, (void)saved;
+    (*tx_at(file))->file = file->kernel_number;
+    tx_note(*tx_at(file));
 }
 
-enum error tx_open(struct tree *tree, struct inode *inode, struct principal *caller,
-                   struct slice past, struct tx **ret_tx)
+static enum error tx_new(struct tree *tree, struct open_file *file, struct slice past)
 {
     struct tx *tx = memory_allocate(sizeof *tx);
     if (tx == NULL)
         return ERROR_OUT_OF_MEMORY;
     tx->tree = tree;
-    tx->inode = inode_ref(inode);
+    tx->inode = inode_ref(file->inode);
     tx->number = number_choose(tree);
     tx->turn = (uint32_t)executor_wall_clock_ms(tree_executor(tree));
     producer_init(&tx->producer, tree, tx->number);
     tx->producer.done = step_done;
-    tx->producer.caller = caller;
+    tx->producer.caller = file->caller;
     list_init(&tx->writes);
     (void)pthread_mutex_init(&tx->cutting, NULL); /* Cannot fail like this. */
-    list_push(&tree->transactions, &tx->link);
+    list_push(&tree->kinds->transactions, &tx->link);
     atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
-    *ret_tx = tx;
+    *tx_at(file) = tx;
     return past_take(tx, past);
 }
 
-void tx_close(struct tx *tx)
+static void tx_open(struct node_op *op, struct inode *inode)
 {
+    if (open_file_begin(op, inode) != NULL)
+        node_op_done(op, tx_new(op->op.tree, op->file, SLICE_NULL));
+}
+
+static enum error tx_resume(struct tree *tree, struct open_file *file,
+                            const struct kept_file *saved)
+{
+    (void)saved;
+    return tx_new(tree, file, kept_left(tree->kept, KEPT_TX, file->kernel_number));
+}
+
+/* Aborts what is open. The struct frees itself when that is done. */
+static void tx_close(struct tree *tree, struct open_file *file)
+{
+    struct tx *tx = *tx_at(file);
+    (void)tree;
     if (tx == NULL)
         return;
     tx->is_closing = true;
     go_on(tx);
 }
 
+const struct file_ops tx_file_ops = {
+    .name = "transaction",
+    .state_size = sizeof(struct tx *),
+    .open = tx_open,
+    .read = tx_read,
+    .write = tx_write,
+    .fsync = tx_fsync,
+    .release = tx_release,
+    .save = tx_save,
+    .resume = tx_resume,
+    .close = tx_close,
+};
+
 const struct inode_class tx_class = {
     .name = "transaction",
     .mode = S_IFREG | 0666,
-    .is_tx = true,
+    .file = &tx_file_ops,
 };

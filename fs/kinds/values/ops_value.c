@@ -6,14 +6,42 @@
  *
  *   write "6048" -> kept      write "00000\n" -> kept, checked      close -> stored: 604800000 */
 #include "base/typed_text.h"
-#include "fs/kernel/ops.h"
-#include "fs/kinds/transactions/tx.h"
+#include "fs/kinds/values/small_file.h"
 #include "fs/process/writer.h"
+#include "fs/tree/kept.h"
 #include "handle/broker.h"
+
+#include <pthread.h>
 
 enum { CONTROLLER_RETRY_MS = 50 };
 
 #define LOST_REASON "the node restarted within this value, so nothing was changed: write it again"
+
+struct value_file {
+    /* Around `value`; may be taken inside the monitor, never the other way round. */
+    pthread_mutex_t writing;
+    struct value value;
+    bool is_restored; /* Its topic is being put back: see fs/tree/restore.h. */
+};
+
+static struct value_file *state_of(const struct open_file *file)
+{
+    return file->state;
+}
+
+/* A password is not written down: after a restart its writer is told to begin anew. Under the
+ * `writing` lock. */
+static void kept_value(struct tree *tree, const struct open_file *file)
+{
+    const struct value *written = &state_of(file)->value;
+    struct slice text = slice_from(written->text.bytes, written->text.size);
+    bool is_secret = !(file->inode->class->mode & 0444) && text.size > 0;
+    const struct kept_value value = {.size = sizeof value,
+                                     .is_refused = written->refused != ERROR_NONE || is_secret,
+                                     .begin = written->begin};
+    kept_put_with(tree->kept, KEPT_VALUE, file->kernel_number, &value, sizeof value,
+                  is_secret ? SLICE_EMPTY : text);
+}
 
 static const char *reason_of(enum error error)
 {
@@ -72,14 +100,14 @@ static void store_value(struct node_op *op)
 
 static struct slice written(const struct open_file *file)
 {
-    return slice_from(file->value.text.bytes, file->value.text.size);
+    return slice_from(state_of(file)->value.text.bytes, state_of(file)->value.text.size);
 }
 
 /* A copy of what was written so far. Under the `writing` lock. */
 static struct text copy_value(const struct open_file *file)
 {
     struct text copy = {0};
-    text_add_bytes(&copy, file->value.text.bytes, file->value.text.size);
+    text_add_bytes(&copy, state_of(file)->value.text.bytes, state_of(file)->value.text.size);
     return copy;
 }
 
@@ -88,7 +116,7 @@ static void give_input(struct node_op *op, const struct open_file *file, struct 
     op->op.caller = file->caller;
     op->input_text = input;
     op->input = slice_from(input.bytes, input.size);
-    op->by_maker = file->is_restored;
+    op->by_maker = state_of(file)->is_restored;
 }
 
 /* ---- write(2) ---- */
@@ -98,43 +126,45 @@ static bool reply_checked(struct op *op)
     struct node_op *node = node_op_of(op);
     struct open_file *file = node->file;
     if (op->error == ERROR_NONE)
-        return fuse_reply_write(op->fuse, node->number) == 0;
-    (void)pthread_mutex_lock(&file->writing);
+        return reply_written(op->tree, op->fuse, node->number);
+    (void)pthread_mutex_lock(&state_of(file)->writing);
     if (op->error == ERROR_INTERRUPTED)
-        value_interrupt(&file->value, node->number);
+        value_interrupt(&state_of(file)->value, node->number);
     else
-        value_refuse(&file->value, op->error);
-    (void)pthread_mutex_unlock(&file->writing);
-    return ops_reply_status(op);
+        value_refuse(&state_of(file)->value, op->error);
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
+    return op_reply_status(op);
 }
 
-void ops_value_write(fuse_req_t request, fuse_ino_t number, struct open_file *file,
-                     struct slice piece, off_t position, bool appends)
+static void value_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                        const struct file_io *io)
 {
-    struct tree *tree = tree_of(request);
-    (void)pthread_mutex_lock(&file->writing);
-    file->value.bytes_max = file->inode->class->value_bytes_max;
-    file->value.has_lines = file->inode->class->value_kind == VALUE_DOCUMENT;
-    bool was_refused = value_stays_refused(&file->value, position, appends);
-    bool is_lost = was_refused && file->value.is_lost;
-    file->value.is_lost = false;
-    enum error error = value_add(&file->value, position, appends, piece);
+    struct slice piece = io->bytes;
+    off_t position = (off_t)io->position;
+    (void)pthread_mutex_lock(&state_of(file)->writing);
+    state_of(file)->value.bytes_max = file->inode->class->value_bytes_max;
+    state_of(file)->value.has_lines = file->inode->class->value_kind == VALUE_DOCUMENT;
+    bool was_refused = value_stays_refused(&state_of(file)->value, position, io->appends);
+    bool is_lost = was_refused && state_of(file)->value.is_lost;
+    state_of(file)->value.is_lost = false;
+    enum error error = value_add(&state_of(file)->value, position, io->appends, piece);
     /* UTF-16 need not end in a newline byte, and is refused here all the same. */
-    bool is_line =
-        error == ERROR_NONE && (value_is_line(&file->value) || typed_is_utf16(written(file)));
+    bool is_line = error == ERROR_NONE &&
+                   (value_is_line(&state_of(file)->value) || typed_is_utf16(written(file)));
     kept_value(tree, file);
     struct text input = is_line ? copy_value(file) : (struct text){0};
-    (void)pthread_mutex_unlock(&file->writing);
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (was_refused && !is_lost) { /* The first reason stays the last line of .errors. */
-        (void)ops_reply_error(request, error);
+        (void)reply_error(tree, request, error);
         return;
     }
     if (error != ERROR_NONE) {
-        ops_refuse(request, number, "write", NULL, error, is_lost ? LOST_REASON : reason_of(error));
+        reply_refusal(tree, request, file->inode, "write", NULL, error,
+                      is_lost ? LOST_REASON : reason_of(error));
         return;
     }
     if (!is_line) {
-        (void)fuse_reply_write(request, piece.size);
+        (void)reply_written(tree, request, piece.size);
         return;
     }
     struct node_op *op = node_op_new(tree, request, file->inode, "write", reply_checked);
@@ -147,14 +177,19 @@ void ops_value_write(fuse_req_t request, fuse_ino_t number, struct open_file *fi
     op->number = piece.size;
     op->may_go_on = true;
     op->only_checks = true;
-    ops_run_for(op, NEED_WRITE, store_value);
+    node_op_run(op, NEED_WRITE, store_value);
 }
 
-void ops_value_restart(struct open_file *file)
+static void value_truncate(struct node_op *op)
 {
-    (void)pthread_mutex_lock(&file->writing);
-    value_reset(&file->value);
-    (void)pthread_mutex_unlock(&file->writing);
+    struct open_file *file = op->file;
+    if (file != NULL && op->number == 0) {
+        (void)pthread_mutex_lock(&state_of(file)->writing);
+        value_reset(&state_of(file)->value);
+        kept_value(op->op.tree, file);
+        (void)pthread_mutex_unlock(&state_of(file)->writing);
+    }
+    op->truncated(op);
 }
 
 /* ---- close(2) and fsync(2) ---- */
@@ -164,26 +199,26 @@ static bool reply_stored(struct op *op)
     struct open_file *file = node_op_of(op)->file;
     if (op->fuse == NULL)
         return true;
-    (void)pthread_mutex_lock(&file->writing);
+    (void)pthread_mutex_lock(&state_of(file)->writing);
     kept_value(op->tree, file);
-    (void)pthread_mutex_unlock(&file->writing);
-    return ops_reply_status(op);
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
+    return op_reply_status(op);
 }
 
 /* Stores what was written. `request` is NULL when nobody waits for the answer. */
-static void take_value(struct tree *tree, fuse_req_t request, struct open_file *file,
+static void take_value(struct tree *tree, struct fuse_req *request, struct open_file *file,
                        const char *verb)
 {
     struct text input = {0};
-    (void)pthread_mutex_lock(&file->writing);
-    enum error refused = file->value.refused;
-    bool is_empty = refused != ERROR_NONE || value_is_empty(&file->value);
+    (void)pthread_mutex_lock(&state_of(file)->writing);
+    enum error refused = state_of(file)->value.refused;
+    bool is_empty = refused != ERROR_NONE || value_is_empty(&state_of(file)->value);
     if (!is_empty)
         input = copy_value(file);
-    value_reset(&file->value);
-    (void)pthread_mutex_unlock(&file->writing);
+    value_reset(&state_of(file)->value);
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (is_empty) {
-        (void)ops_reply_error(request, refused);
+        (void)reply_error(tree, request, refused);
         return;
     }
     struct node_op *op = node_op_new(tree, request, file->inode, verb, reply_stored);
@@ -194,39 +229,19 @@ static void take_value(struct tree *tree, fuse_req_t request, struct open_file *
     give_input(op, file, input);
     op->file = request == NULL ? NULL : file; /* Without an answer to wait for it may be closed. */
     op->op.is_late = request == NULL && file->late.inode != NULL;
-    ops_run_for(op, NEED_WRITE, store_value);
+    node_op_run(op, NEED_WRITE, store_value);
 }
 
 /* A value whose writer was killed between two pieces. */
 static void drop_value(struct tree *tree, struct open_file *file)
 {
     char path[1024];
-    (void)pthread_mutex_lock(&file->writing);
-    value_refuse(&file->value, ERROR_INVALID_REQUEST);
-    (void)pthread_mutex_unlock(&file->writing);
+    (void)pthread_mutex_lock(&state_of(file)->writing);
+    value_refuse(&state_of(file)->value, ERROR_INVALID_REQUEST);
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
     monitor_enter(tree->monitor);
     guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path),
                ERROR_INTERRUPTED, "the writer was killed within a value: nothing was changed");
-    monitor_leave(tree->monitor);
-}
-
-/* `.tx` gets no flush: each child of a shell that has it open would wait in its exit, for a node
- * that restarts or for another writer's commit. So its last line ends here, as a partition's does.
- */
-static void tx_release(struct tree *tree, struct open_file *file)
-{
-    char path[1024];
-    if (tx_awaits_newline(file->tx)) {
-        tx_end_line(tree, NULL, file->tx, "close");
-        return;
-    }
-    monitor_enter(tree->monitor);
-    if (tx_is_unfinished(file->tx))
-        guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path),
-                   ERROR_INTERRUPTED,
-                   tx_has_inner_return(file->tx)
-                       ? TYPED_RETURN_PROBLEM "; the transaction is aborted"
-                       : "the file was closed without the line commit: its transaction is aborted");
     monitor_leave(tree->monitor);
 }
 
@@ -239,7 +254,7 @@ static bool reply_left(struct op *op)
     if (!op->inside)
         monitor_leave(op->tree->monitor);
     /* A signal only ends the check: the value is still there for the release. */
-    return ops_reply_error(op->fuse, op->error == ERROR_INTERRUPTED ? ERROR_NONE : op->error) == 0;
+    return reply_error(op->tree, op->fuse, op->error == ERROR_INTERRUPTED ? ERROR_NONE : op->error);
 }
 
 static void check_nothing(struct node_op *op)
@@ -249,14 +264,15 @@ static void check_nothing(struct node_op *op)
 
 /* A close that may not be the last: the value stays for the release, even if the check refuses it
  * now. A command that inherited the file is not told that its piece is no value yet. */
-static void leave_value(struct tree *tree, fuse_req_t request, struct open_file *file, pid_t closer)
+static void leave_value(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                        pid_t closer)
 {
-    (void)pthread_mutex_lock(&file->writing);
-    enum error refused = file->value.refused;
+    (void)pthread_mutex_lock(&state_of(file)->writing);
+    enum error refused = state_of(file)->value.refused;
     struct text input = refused == ERROR_NONE ? copy_value(file) : (struct text){0};
-    (void)pthread_mutex_unlock(&file->writing);
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (refused != ERROR_NONE) {
-        (void)ops_reply_error(request, refused);
+        (void)reply_error(tree, request, refused);
         return;
     }
     struct node_op *op = node_op_new(tree, request, file->inode, "close", reply_left);
@@ -267,30 +283,22 @@ static void leave_value(struct tree *tree, fuse_req_t request, struct open_file 
     give_input(op, file, input);
     op->file = file;
     op->only_checks = true;
-    ops_run_for(op, NEED_WRITE,
+    node_op_run(op, NEED_WRITE,
                 writer_is_other_process(closer, file->opener) ? check_nothing : store_value);
 }
 
 /* close(2) of any descriptor, also of a copy that a shell gave to a command. A value that is no
  * line yet may be gone on with by whoever has the file open still. */
-static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
+static void value_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
-    struct tree *tree = tree_of(request);
-    struct open_file *file = file_of(tree, info);
-    pid_t closer = fuse_req_ctx(request)->pid;
-    if (file->inode->class->is_blob && file->is_writable &&
-        ops_file_forbidden(request, number, file, "close", NEED_WRITE))
-        return;
-    if (file->inode->class->is_blob) {
-        blob_flush(tree, request, file, closer);
-        return;
-    }
-    (void)pthread_mutex_lock(&file->writing);
-    bool is_begun = !value_is_empty(&file->value) && !value_is_line(&file->value);
-    (void)pthread_mutex_unlock(&file->writing);
+    pid_t closer = request_thread(tree, request);
+    (void)pthread_mutex_lock(&state_of(file)->writing);
+    bool is_begun =
+        !value_is_empty(&state_of(file)->value) && !value_is_line(&state_of(file)->value);
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (is_begun && writer_is_killed(closer)) {
         drop_value(tree, file);
-        (void)fuse_reply_err(request, 0);
+        (void)reply_error(tree, request, ERROR_NONE);
         return;
     }
     enum close_kind kind =
@@ -300,26 +308,81 @@ static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_in
     else if (kind == CLOSE_UNKNOWN)
         leave_value(tree, request, file, closer);
     else
-        (void)fuse_reply_err(request, 0);
+        (void)reply_error(tree, request, ERROR_NONE);
 }
 
-void ops_value_sync(fuse_req_t request, struct open_file *file)
+static void value_fsync(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
-    if (file->tx != NULL && tx_awaits_newline(file->tx))
-        tx_end_line(tree_of(request), request, file->tx, "fsync");
-    else
-        take_value(tree_of(request), request, file, "fsync");
+    take_value(tree, request, file, "fsync");
 }
 
-void ops_value_release(struct tree *tree, struct open_file *file)
+static void value_release(struct tree *tree, struct open_file *file)
 {
-    if (file->tx != NULL)
-        tx_release(tree, file);
-    else if (file->value.refused == ERROR_NONE && !value_is_empty(&file->value))
+    if (state_of(file)->value.refused == ERROR_NONE && !value_is_empty(&state_of(file)->value))
         take_value(tree, NULL, file, "close");
 }
 
-void ops_fill_value(struct fuse_lowlevel_ops *ops)
+/* ---- opening, and the hand-over ---- */
+
+static void value_init(struct open_file *file)
 {
-    ops->flush = ops_flush;
+    (void)pthread_mutex_init(&state_of(file)->writing,
+                             NULL); /* Cannot fail with default attributes. */
 }
+
+static void value_open(struct node_op *op, struct inode *inode)
+{
+    struct open_file *file = open_file_begin(op, inode);
+    if (file == NULL)
+        return;
+    state_of(file)->is_restored = (op->flags & O_EXCL) != 0;
+    small_file_render(op);
+}
+
+static void value_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
+{
+    (void)tree;
+    saved->is_restored = state_of(file)->is_restored;
+}
+
+static enum error value_resume(struct tree *tree, struct open_file *file,
+                               const struct kept_file *saved)
+{
+    struct kept_value was;
+    struct value *value = &state_of(file)->value;
+    struct slice text =
+        kept_read(kept_left(tree->kept, KEPT_VALUE, file->kernel_number), &was, sizeof was);
+    state_of(file)->is_restored = saved->is_restored;
+    if (slice_is_null(text))
+        return ERROR_NONE;
+    text_add_bytes(&value->text, text.data, text.size);
+    value->begin = was.begin;
+    value->is_lost = was.is_refused || value->text.failed;
+    if (value->is_lost)
+        value_refuse(value, ERROR_INVALID_REQUEST);
+    kept_value(tree, file);
+    return ERROR_NONE;
+}
+
+static void value_file_done(struct tree *tree, struct open_file *file)
+{
+    (void)tree;
+    value_done(&state_of(file)->value);
+    (void)pthread_mutex_destroy(&state_of(file)->writing);
+}
+
+const struct file_ops value_file_ops = {
+    .name = "value",
+    .state_size = sizeof(struct value_file),
+    .init = value_init,
+    .open = value_open,
+    .truncate = value_truncate,
+    .read = small_file_read,
+    .write = value_write,
+    .fsync = value_fsync,
+    .flush = value_flush,
+    .release = value_release,
+    .save = value_save,
+    .resume = value_resume,
+    .done = value_file_done,
+};

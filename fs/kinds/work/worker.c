@@ -450,7 +450,8 @@ void worker_note(struct worker *worker)
         value.begin = worker->begin;
         value.given = worker->given;
     }
-    kept_work(worker->tree->kept, worker->file, &value, sizeof value, worker->membership.member_id);
+    kept_put_with(worker->tree->kept, KEPT_WORK, worker->file, &value, sizeof value,
+                  worker->membership.member_id);
 }
 
 enum error worker_open(struct tree *tree, struct inode *inode, struct principal *caller,
@@ -572,23 +573,23 @@ void worker_close(struct worker *worker)
 const struct inode_class next_class = {
     .name = "group-next",
     .mode = S_IFREG | 0666,
-    .is_worker = true,
+    .file = &queue_file_ops,
 };
 
 const struct inode_class take_class = {
     .name = "group-take",
     .mode = S_IFREG | 0666,
-    .is_worker = true,
+    .file = &queue_file_ops,
 };
 
 const struct inode_class next_json_class = {
     .name = "group-next-json",
     .mode = S_IFREG | 0666,
-    .is_worker = true,
+    .file = &queue_file_ops,
 };
 
 const struct inode_class take_json_class = {
     .name = "group-take-json",
     .mode = S_IFREG | 0666,
-    .is_worker = true,
+    .file = &queue_file_ops,
 };

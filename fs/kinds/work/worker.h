@@ -16,6 +16,7 @@
 
 struct worker;
 
+extern const struct file_ops queue_file_ops; /* queue_file.c */
 extern const struct inode_class next_class;
 extern const struct inode_class take_class;
 extern const struct inode_class next_json_class; /* Whole records. */

@@ -2,7 +2,6 @@
 /* Records handed to readers one by one. */
 #include "base/memory.h"
 #include "base/typed_text.h"
-#include "fs/kernel/ops.h"
 #include "fs/kinds/work/worker_state.h"
 
 #include <errno.h>
@@ -162,17 +161,17 @@ static bool reply_bytes(struct op *op)
 {
     const struct worker_op *read = worker_op_of(op);
     if (read->would_wait)
-        return fuse_reply_err(op->fuse, EAGAIN) == 0;
+        return reply_errno(op->tree, op->fuse, EAGAIN);
     if (op->error != ERROR_NONE)
-        return ops_reply_error(op->fuse, op->error) == 0;
-    return fuse_reply_buf(op->fuse, (const char *)read->bytes, read->size) == 0;
+        return reply_error(op->tree, op->fuse, op->error);
+    return reply_data(op->tree, op->fuse, read->bytes, read->size);
 }
 
-static bool reply_written(struct op *op)
+static bool reply_ack(struct op *op)
 {
     if (op->error != ERROR_NONE)
-        return ops_reply_error(op->fuse, op->error) == 0;
-    return fuse_reply_write(op->fuse, worker_op_of(op)->size) == 0;
+        return reply_error(op->tree, op->fuse, op->error);
+    return reply_written(op->tree, op->fuse, worker_op_of(op)->size);
 }
 
 /* NULL: out of memory, and answered. */
@@ -181,7 +180,7 @@ static struct worker_op *worker_op_new(struct worker *worker, struct fuse_req *r
 {
     struct worker_op *one = memory_allocate(sizeof *one);
     if (one == NULL) {
-        (void)fuse_reply_err(request, ENOMEM);
+        (void)reply_error(worker->tree, request, ERROR_OUT_OF_MEMORY);
         return NULL;
     }
     op_begin(&one->op, worker->tree, request, worker->inode, verb);
@@ -218,7 +217,7 @@ void worker_read(struct tree *tree, struct fuse_req *request, struct worker *wor
 void worker_write(struct tree *tree, struct fuse_req *request, struct worker *worker,
                   struct slice bytes)
 {
-    struct worker_op *ack = worker_op_new(worker, request, "write", bytes.size, reply_written);
+    struct worker_op *ack = worker_op_new(worker, request, "write", bytes.size, reply_ack);
     if (ack == NULL)
         return;
     monitor_enter(tree->monitor);

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The kind "blob": the bytes that an open file is given are one record. It is stored as an unended
+ * line is (append_tail). A blob has no `finish`: the record of a living writer is not whole. */
+#include "base/memory.h"
+#include "fs/kinds/all/all_writer.h"
+#include "fs/kinds/records/append.h"
+#include "fs/kinds/records/line_record.h"
+
+/* A key costs its length, and the growth of the lengths around it. */
+enum { KEY_EXTRA_BYTES = 10 };
+
+/* Under file->writing. */
+static size_t bytes_max(const struct open_file *file)
+{
+    size_t size = append_line_bytes_max(&appender_of(file)->settings, NULL);
+    size_t key = slice_is_null(appender_of(file)->blob.key)
+                     ? 0
+                     : appender_of(file)->blob.key.size + KEY_EXTRA_BYTES;
+    return size > key ? size - key : 0;
+}
+
+static const char *put_reason(enum error error)
+{
+    return error == ERROR_NOT_PERMITTED
+               ? "what was written before fsync(2) is a record, and records do not change"
+               : NULL;
+}
+
+static void blob_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                       const struct file_io *io)
+{
+    struct appender *appender = appender_of(file);
+    (void)pthread_mutex_lock(&appender->writing);
+    appender->cut_writer = request_thread(tree, request);
+    enum error error = blob_put(&appender->blob, &appender->lines, io->position, io->appends,
+                                io->bytes, bytes_max(file));
+    kept_write(tree, file, &appender->lines, error == ERROR_NONE ? op_asked() : 0, io->bytes.size);
+    (void)pthread_mutex_unlock(&appender->writing);
+    if (error == ERROR_NONE)
+        (void)reply_written(tree, request, io->bytes.size);
+    else
+        reply_refusal(tree, request, file->inode, "write", NULL, error, put_reason(error));
+}
+
+static void blob_truncate(struct node_op *op)
+{
+    if (op->file == NULL) {
+        node_op_fail(op, ERROR_NOT_PERMITTED, TRUNCATE_REASON);
+        return;
+    }
+    struct appender *appender = appender_of(op->file);
+    (void)pthread_mutex_lock(&appender->writing);
+    enum error error =
+        blob_resize(&appender->blob, &appender->lines, op->number, bytes_max(op->file));
+    kept_write(op->op.tree, op->file, &appender->lines, 0, 0);
+    (void)pthread_mutex_unlock(&appender->writing);
+    if (error == ERROR_NONE)
+        op->truncated(op);
+    else
+        op_complete(&op->op, error, put_reason(error));
+}
+
+static void blob_sync(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    monitor_enter(tree->monitor);
+    all_writer_end_line(tree, file);
+    monitor_leave(tree->monitor);
+    append_sync(tree, request, file);
+}
+
+/* A close that may not be the last: the record is checked, and stays for the release. */
+static void leave_record(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                         pid_t closer)
+{
+    char reason[200];
+    struct record record;
+    bool checks = !writer_is_other_process(closer, file->opener);
+    monitor_enter(tree->monitor);
+    late_begin(tree, &file->late, file->inode, LATE_RELEASE_MS);
+    enum error error = inode_alive(tree, file->inode) ? ERROR_NONE : ERROR_STALE;
+    int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
+    (void)pthread_mutex_lock(&appender_of(file)->writing);
+    if (error == ERROR_NONE && checks)
+        error = line_to_record(file, lines_kept(&appender_of(file)->lines), now_ms, &record);
+    if (error != ERROR_NONE && error != ERROR_STALE)
+        line_reason(file, error, reason, sizeof reason);
+    (void)pthread_mutex_unlock(&appender_of(file)->writing);
+    monitor_leave(tree->monitor);
+    if (error == ERROR_NONE)
+        (void)reply_error(tree, request, ERROR_NONE);
+    else
+        reply_refusal(tree, request, file->inode, "close", NULL, error,
+                      error == ERROR_STALE ? NULL : reason);
+}
+
+/* The record is stored when neither the closer nor the process that opened the file has it open
+ * still. Nothing is stored when its writer was killed. */
+static void blob_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    pid_t closer = request_thread(tree, request);
+    uint64_t number = file->inode->number;
+    (void)pthread_mutex_lock(&appender_of(file)->writing);
+    bool is_begun = lines_kept(&appender_of(file)->lines).size > 0;
+    bool is_cut = is_begun && line_is_cut(file);
+    (void)pthread_mutex_unlock(&appender_of(file)->writing);
+    if (is_cut) {
+        append_tail(tree, file); /* Which says so. */
+        (void)pthread_mutex_lock(&appender_of(file)->writing);
+        lines_drop_kept(&appender_of(file)->lines);
+        appender_of(file)->lines.refusing = ERROR_INTERRUPTED;
+        (void)pthread_mutex_unlock(&appender_of(file)->writing);
+    }
+    enum close_kind kind =
+        is_begun && !is_cut ? writer_close_kind(closer, file->opener, number) : CLOSE_OF_COPY;
+    if (kind == CLOSE_LAST)
+        blob_sync(tree, request, file);
+    else if (kind == CLOSE_UNKNOWN)
+        leave_record(tree, request, file, closer);
+    else
+        (void)reply_error(tree, request, ERROR_NONE);
+}
+
+/* The key is for the record that `thread` writes, or its parent process, or else the only writer.
+ * NULL: there is no such record. Inside the monitor. */
+static struct open_file *file_of_caller(struct tree *tree, const struct inode *inode, pid_t thread,
+                                        pid_t parent)
+{
+    struct open_file *any = NULL, *parents = NULL;
+    uint32_t count = 0;
+    list_for_each(link, &tree->open_files)
+    {
+        struct open_file *file = container_of(link, struct open_file, link);
+        if (file->inode != inode || !file->is_writable)
+            continue;
+        if (file->opener == thread)
+            return file;
+        if (parent != 0 && file->opener == parent)
+            parents = file;
+        any = file;
+        count++;
+    }
+    if (parents != NULL)
+        return parents;
+    return count == 1 ? any : NULL;
+}
+
+/* Under the `writing` lock. */
+static void kept_key(struct tree *tree, const struct open_file *file)
+{
+    struct slice key = appender_of(file)->blob.key;
+    if (slice_is_null(key))
+        kept_drop(tree->kept, KEPT_KEY, file->kernel_number);
+    else
+        kept_put(tree->kept, KEPT_KEY, file->kernel_number, key.data, key.size);
+}
+
+static void blob_set_key(struct tree *tree, struct fuse_req *request, struct inode *inode,
+                         struct slice key)
+{
+    pid_t thread = request_thread(tree, request);
+    pid_t parent = writer_parent(thread);
+    struct slice copy = SLICE_NULL;
+    if (!slice_is_null(key)) {
+        copy = slice_from(memory_allocate_raw(key.size + 1), key.size); /* Empty is not null. */
+        if (copy.data == NULL) {
+            (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
+            return;
+        }
+        if (key.size > 0)
+            memcpy((void *)copy.data, key.data, key.size);
+    }
+    monitor_enter(tree->monitor);
+    struct open_file *file = file_of_caller(tree, inode, thread, parent);
+    if (file != NULL) {
+        (void)pthread_mutex_lock(&appender_of(file)->writing);
+        blob_done(&appender_of(file)->blob);
+        appender_of(file)->blob.key = copy;
+        kept_key(tree, file);
+        (void)pthread_mutex_unlock(&appender_of(file)->writing);
+    }
+    monitor_leave(tree->monitor);
+    if (file != NULL) {
+        (void)reply_error(tree, request, ERROR_NONE);
+        return;
+    }
+    memory_free((void *)copy.data);
+    reply_refusal(
+        tree, request, inode, "setxattr", NULL, ERROR_INVALID_REQUEST,
+        "a key is for the record that is being written: set it between open and close, from "
+        "the process that opened the file");
+}
+
+/* `.blob/all` chooses a partition when its record is whole. */
+static enum error writer_make(struct open_file *file)
+{
+    if (file->inode->index >= 0)
+        return ERROR_NONE;
+    all_file_of(file)->all_writer = all_writer_new();
+    return all_file_of(file)->all_writer == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+static void blob_open(struct node_op *op, struct inode *inode)
+{
+    if ((op->flags & O_ACCMODE) == O_RDONLY)
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "this file is write-only: each open and close stores one record. Read the "
+                     "records in .bin");
+    else if (appender_open(op, inode) != NULL)
+        node_op_done(op, writer_make(op->file));
+}
+
+/* A file that is open to read and to write has nothing to read. */
+static void blob_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                      const struct file_io *io)
+{
+    (void)file, (void)io;
+    (void)reply_data(tree, request, "", 0);
+}
+
+static enum error blob_resume(struct tree *tree, struct open_file *file,
+                              const struct kept_file *saved)
+{
+    struct slice key = kept_left(tree->kept, KEPT_KEY, file->kernel_number);
+    (void)saved;
+    if (!slice_is_null(key))
+        appender_of(file)->blob.key = slice_from(memory_copy_text(key.data, key.size), key.size);
+    if (slice_is_null(key) != slice_is_null(appender_of(file)->blob.key) ||
+        writer_make(file) != ERROR_NONE)
+        return ERROR_OUT_OF_MEMORY;
+    appender_resume(tree, file, &appender_of(file)->lines);
+    kept_key(tree, file);
+    return ERROR_NONE;
+}
+
+const struct file_ops blob_file_ops = {
+    .name = "blob",
+    .state_size = sizeof(struct all_file),
+    .init = appender_init,
+    .open = blob_open,
+    .truncate = blob_truncate,
+    .read = blob_read,
+    .write = blob_write,
+    .fsync = blob_sync,
+    .flush = blob_flush,
+    .release = all_file_release,
+    .set_key = blob_set_key,
+    .resume = blob_resume,
+    .done = all_file_done,
+};

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The table of kinds, and the life of their shared state. */
+#include "fs/kinds/kinds.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+#include "fs/kinds/all/all_file.h"
+#include "fs/kinds/directories.h"
+#include "fs/kinds/records/growth.h"
+#include "fs/kinds/records/notifier.h"
+#include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/reason.h"
+#include "fs/kinds/schemas/registry.h"
+#include "fs/kinds/transactions/tx.h"
+#include "fs/kinds/values/small_file.h"
+#include "fs/kinds/work/worker.h"
+#include "fs/tree/resume.h"
+
+const struct file_ops *const file_kinds[] = {
+    &partition_file_ops, &all_file_ops,     &blob_file_ops,
+    &queue_file_ops,     &tx_file_ops,      &value_file_ops,
+    &report_file_ops,    &growing_file_ops, NULL,
+};
+
+static void state_free(struct kinds_state *state)
+{
+    registry_free(state->schemas);
+    lane_producer_free(state->producer);
+    memory_free(state);
+}
+
+enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker *broker,
+                      const struct mount_options *options, const struct kernel_ops *kernel)
+{
+    const struct tree_setup setup = {kernel, &root_class, guard_rows, reason_of};
+    enum error error = tree_init(tree, monitor, broker, options, &setup);
+    if (error != ERROR_NONE)
+        return error;
+    struct kinds_state *state = tree->kinds = memory_allocate(sizeof *state);
+    error = state == NULL ? ERROR_OUT_OF_MEMORY : lane_producer_new(tree, &state->producer);
+    if (error == ERROR_NONE)
+        error = registry_new(tree, &state->schemas);
+    if (error != ERROR_NONE) {
+        tree_done(tree);
+        if (state != NULL)
+            state_free(state);
+        return error;
+    }
+    list_init(&state->transactions);
+    remotes_init(tree);
+    return ERROR_NONE;
+}
+
+enum error kinds_resume(struct tree *tree)
+{
+    monitor_enter(tree->monitor);
+    partition_anchors_resume(tree);
+    monitor_leave(tree->monitor);
+    return resume(tree);
+}
+
+enum error kinds_start(struct tree *tree, struct notifier *notifier)
+{
+    monitor_enter(tree->monitor);
+    if (tree->kept != NULL)
+        (void)lane_producer_prepare(tree->kinds->producer); /* Before the first write wants it. */
+    notifier_start(notifier, tree);
+    monitor_leave(tree->monitor);
+    return growth_start(tree);
+}
+
+void kinds_stop(struct tree *tree)
+{
+    monitor_enter(tree->monitor);
+    notifier_stop(tree->kinds->notifier);
+    monitor_leave(tree->monitor);
+    growth_stop(tree);
+}
+
+void kinds_finish(struct tree *tree)
+{
+    monitor_enter(tree->monitor);
+    lane_producer_finish(tree->kinds->producer);
+    list_for_each(link, &tree->open_files)
+    {
+        struct open_file *file = container_of(link, struct open_file, link);
+        if (file->ops->finish != NULL)
+            file->ops->finish(tree, file);
+    }
+    monitor_leave(tree->monitor);
+}
+
+void kinds_close(struct tree *tree)
+{
+    ASSERT(list_empty(&tree->parked));
+    while (!list_empty(&tree->open_files))
+        open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
+    inode_table_close(&tree->inodes);
+    remotes_release_replicas(tree);
+}
+
+void kinds_done(struct tree *tree)
+{
+    ASSERT(list_empty(&tree->kinds->transactions));
+    tree_done(tree);
+    remotes_done(tree);
+    state_free(tree->kinds);
+}

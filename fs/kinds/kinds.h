@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The kinds of file together: their table, and the life of the state that they share. fs/kernel/
+ * includes nothing else of fs/kinds/.
+ *
+ *   kinds_init -> [kinds_resume] -> kinds_start -> ... -> kinds_stop -> [kinds_finish]
+ *              -> kinds_close -> kinds_done */
+#ifndef FS_KINDS_H
+#define FS_KINDS_H
+
+#include "fs/tree/tree.h"
+
+struct notifier;
+
+/* Every kind of open file; ended by NULL. tests/mount/kinds.sh tries each. */
+extern const struct file_ops *const file_kinds[];
+
+extern const struct guard_row guard_rows[]; /* fs/kinds/guard_rows.c */
+
+/* tree_init, with the root directory and the kinds' shared state. Inside the monitor. */
+enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker *broker,
+                      const struct mount_options *options, const struct kernel_ops *kernel);
+
+/* Continues where the previous program ended: see fs/tree/resume.h. Outside the monitor. */
+enum error kinds_resume(struct tree *tree);
+
+/* Starts and stops the work in the background. `notifier` may be NULL. Outside the monitor, while
+ * requests are answered. */
+enum error kinds_start(struct tree *tree, struct notifier *notifier);
+void kinds_stop(struct tree *tree);
+
+/* No program follows: unended lines become records while the partitions still take them. Outside
+ * the monitor. */
+void kinds_finish(struct tree *tree);
+
+/* No op is left: closes the open files, and gives the partitions back. Inside the monitor. */
+void kinds_close(struct tree *tree);
+
+/* Frees the shared state and the tree. Inside the monitor. */
+void kinds_done(struct tree *tree);
+
+#endif

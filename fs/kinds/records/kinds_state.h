@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state that the kinds of file share: tree->kinds. Inside the monitor. */
+#ifndef FS_KINDS_STATE_H
+#define FS_KINDS_STATE_H
+
+#include "fs/kinds/records/lane.h"
+#include "fs/kinds/records/remote.h"
+#include "fs/tree/tree.h"
+
+struct kinds_state {
+    struct lane_producer *producer;
+    struct remotes remotes;
+    struct notifier *notifier; /* NULL: watchers are not notified. */
+    struct growth *growth;     /* NULL: the kernel is not notified. */
+    struct registry *schemas;
+    struct list transactions; /* struct tx: open files, and aborts under way. */
+    bool reads_metrics;       /* See fs/kinds/status/metrics.c. */
+};
+
+#endif

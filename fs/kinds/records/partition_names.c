@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The partitions in a directory: looking them up, listing them, and adding one. */
+#include "fs/formats/name.h"
+#include "fs/kinds/records/partition_file.h"
+#include "handle/broker.h"
+#include "wire/api_create_partitions.h"
+
+#include <stdio.h>
+
+enum { CREATE_PARTITIONS_VERSION = 3, ADMIN_TIMEOUT_MS = 30000, PARTITION_NAME_BYTES = 16 };
+
+/* The inode of partition `index` seen through `class`; completes the op. */
+static void partition_found(struct node_op *op, const struct inode_class *class, int32_t index)
+{
+    struct tree *tree = op->op.tree;
+    struct inode *directory = op->op.inode;
+    struct inode_key key = {class, directory, NULL, index, slice_of(op->name), NULL};
+    node_op_found(op, inode_get(&tree->inodes, &key));
+}
+
+void partition_lookup(struct node_op *op, const struct inode_class *whole,
+                      const struct inode_class *selection)
+{
+    int32_t index;
+    char digits[PARTITION_NAME_BYTES];
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    size_t size = strcspn(op->name, "@");
+    if (topic == NULL || size >= sizeof digits) {
+        node_op_done(op, topic == NULL ? ERROR_STALE : ERROR_NOT_FOUND);
+        return;
+    }
+    memcpy(digits, op->name, size);
+    digits[size] = '\0';
+    if (whole == NULL && op->name[size] == '\0')
+        (void)snprintf(op->name + size, sizeof op->name - size, "@end");
+    bool is_selection = op->name[size] == '@';
+    if (is_selection && !view_name_valid(op->op.tree, op->name + size + 1)) {
+        op->op.verb = "open"; /* A name that nobody makes by mistake: who uses it wants to know. */
+        node_op_fail(op, ERROR_NOT_FOUND,
+                     "not a selector: use %s@N, @-N from the end, @start, @end, @-1h, "
+                     "@2026-08-23T10:00:00Z, or from one to another: @N:M",
+                     digits);
+        return;
+    }
+    if (!name_to_partition(digits, &index) || (uint32_t)index >= topic->partition_count)
+        node_op_done(op, ERROR_NOT_FOUND);
+    else
+        partition_found(op, is_selection ? selection : whole, index);
+}
+
+void partitions_list(struct node_op *op)
+{
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    for (uint32_t i = 0; i < topic->partition_count; i++) {
+        char name[PARTITION_NAME_BYTES];
+        (void)snprintf(name, sizeof name, "%u", i);
+        listing_add(&op->listing, false, name);
+    }
+    node_op_done(op, ERROR_NONE);
+}
+
+static void partition_added(struct node_op *op)
+{
+    const struct create_partitions_response *response = op->ask.request.response;
+    if (response->results_count != 1)
+        node_op_done(op, ERROR_UNKNOWN_SERVER);
+    else if (!node_op_creation_refused(op, response->results[0].error_code,
+                                       response->results[0].error_message)) {
+        op->flags &= ~O_EXCL; /* Nobody else can have made it. */
+        partition_found(op, op->makes, (int32_t)op->number);
+    }
+}
+
+bool topic_grow(struct node_op *op, const char *topic, int32_t count,
+                void (*answered)(struct node_op *op))
+{
+    if (!node_op_request(op, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION))
+        return false;
+    struct create_partitions_request *body = op->ask.request.body;
+    body->topics = arena_allocate_array(&op->ask.request.arena, 1, sizeof body->topics[0]);
+    struct slice name = arena_copy(&op->ask.request.arena, slice_of(topic));
+    if (body->topics == NULL || slice_is_null(name)) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return false;
+    }
+    create_partitions_request_create_partitions_topic_init(&body->topics[0]);
+    body->topics[0].name = name;
+    body->topics[0].count = count;
+    body->topics[0].assignments = NULL; /* Placed by the node. */
+    body->topics_count = 1;
+    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    body->validate_only = op->only_checks;
+    node_op_start(op, answered);
+    return true;
+}
+
+void partition_make(struct node_op *op, const struct inode_class *whole)
+{
+    int32_t index;
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    if (topic == NULL) {
+        node_op_done(op, ERROR_STALE);
+        return;
+    }
+    if (!name_to_partition(op->name, &index)) {
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "a topic holds partitions 0, 1, 2, ... and no other files");
+        return;
+    }
+    if ((uint32_t)index < topic->partition_count) {
+        /* Made by someone else just now, or with the topic by who makes it
+         * (fs/tree/restore.h).
+         */
+        partition_found(op, whole, index);
+        return;
+    }
+    if ((uint32_t)index != topic->partition_count && !op->by_maker) {
+        node_op_fail(
+            op, ERROR_INVALID_PARTITIONS,
+            "the next partition is %u: to add several, write their total to .config/partitions",
+            topic->partition_count);
+        return;
+    }
+    op->number = (uint64_t)index;
+    op->makes = whole;
+    (void)topic_grow(op, topic->name, index + 1, partition_added);
+}

@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The kind "partition": an open file of one partition, in any format. */
+#include "base/report.h"
+#include "fs/kinds/records/append.h"
+#include "fs/kinds/records/growth.h"
+#include "fs/kinds/records/leader_stats.h"
+#include "fs/kinds/records/op_look.h"
+#include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/poll.h"
+#include "fs/kinds/records/read_ahead.h"
+#include "fs/kinds/records/remote_read.h"
+#include "fs/kinds/records/rewrite.h"
+#include "handle/broker.h"
+#include "wire/api_text_stat.h"
+
+#include <stdio.h>
+
+/* ---- partitions that never held a record: emptying them takes nothing away ---- */
+
+static void emptiness_ask(struct node_op *op, const struct inode *inode,
+                          void (*known)(struct node_op *op))
+{
+    if (!leader_stats_make(op, 1))
+        return;
+    leader_stats_of(op)->each[0].topic_id = inode->topic_id;
+    leader_stats_of(op)->each[0].index = inode->index;
+    leader_stats_gather(op, op->op.tree->options.write_timeout_ms, known);
+}
+
+/* False: the op has failed and is complete. */
+static bool emptiness_take(struct node_op *op, bool must_be_empty, bool *ret_is_empty)
+{
+    const struct leader_stat *stat = &leader_stats_of(op)->each[0];
+    *ret_is_empty = stat->answer != NULL && stat->answer->log_end_offset == 0;
+    if (stat->answer == NULL)
+        node_op_done(op,
+                     stat->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : stat->error);
+    else if (*ret_is_empty || !must_be_empty)
+        return true;
+    else if (op->flags & O_EXCL)
+        node_op_fail(op, ERROR_EXISTS, "the partition has records already");
+    else
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "append only: write with >>, not with > (O_TRUNC); records are removed by "
+                     "retention or by deleting the topic");
+    return false;
+}
+
+static void truncate_emptiness_known(struct node_op *op)
+{
+    bool is_empty;
+    if (emptiness_take(op, true, &is_empty))
+        op->truncated(op);
+}
+
+/* rsync --append and cp end with the size that they have written, which takes nothing away. */
+static void truncate_looked(struct node_op *op)
+{
+    struct inode *inode = op->op.inode;
+    struct open_file *file = op->file;
+    uint64_t extent = 0;
+    (void)partition_file_extent(op->op.tree, inode, &extent); /* Offline counts as empty. */
+    uint64_t size = extent;
+    if (inode->class->format != NULL)
+        size = file != NULL ? atomic_load(&appender_of(file)->written_to)
+                            : records_of(inode)->counted_size;
+    if (op->number > 0 && op->number == size) {
+        op->truncated(op);
+        return;
+    }
+    if (file != NULL)
+        partition_file_of(file)->rewrites = extent > 0;
+    if (op->number == 0 && !inode->class->is_selection)
+        emptiness_ask(op, inode, truncate_emptiness_known);
+    else
+        node_op_fail(op, ERROR_NOT_PERMITTED, TRUNCATE_REASON);
+}
+
+static void file_truncate(struct node_op *op)
+{
+    node_op_await_log(op, op->op.inode, truncate_looked);
+}
+
+/* ---- opening ---- */
+
+static void file_init(struct open_file *file)
+{
+    struct partition_file *state = partition_file_of(file);
+    appender_init(file);
+    (void)pthread_mutex_init(&state->reading, NULL); /* Cannot fail with default attributes. */
+    codec_context_init(&state->decoders);
+    state->first_offset = -1;
+    state->limit_offset = INT64_MAX;
+}
+
+/* A file opened to be read shows the records that any node stored before. */
+static void open_looked(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    struct open_file *file = op->file;
+    struct inode *inode = file->inode;
+    const struct remote_look *look = &op_look_of(op)->remote;
+    enum error error = look->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : look->error;
+    uint64_t end = 0;
+    if (inode->class->is_selection)
+        view_looked(inode, look);
+    if (error == ERROR_NONE && (file->keeps_positions || inode_replica(tree, inode) != NULL))
+        error = partition_file_open(tree, file);
+    if (error == ERROR_NONE)
+        error = partition_file_extent(tree, inode, &end);
+    if (error == ERROR_NONE && file->keeps_positions && end == 0)
+        growth_watch(tree, inode); /* sendfile(2) asks nothing about an empty file. */
+    if (inode->class->format != NULL && end > 0)
+        end = UINT64_MAX; /* The size has not been counted. */
+    atomic_store(&file->end_told, end);
+    atomic_store(&appender_of(file)->written_to, end);
+    node_op_done(op, error);
+}
+
+static void open_start(struct node_op *op, struct inode *inode, bool is_empty)
+{
+    struct op_look *look = op_look_of(op);
+    struct open_file *file = look == NULL ? NULL : appender_open(op, inode);
+    if (file == NULL)
+        return;
+    appender_of(file)->restored_to = is_empty ? 0 : -1;
+    look->makes_log = true;
+    if (file->keeps_positions)
+        node_op_look(op, inode, 0, op->op.tree->options.write_timeout_ms, open_looked);
+    else /* An appender waits for the leader in write(2), not here. */
+        node_op_await_log(op, inode, open_looked);
+}
+
+static void open_emptiness_known(struct node_op *op)
+{
+    bool is_empty;
+    if (emptiness_take(op, (op->flags & (O_TRUNC | O_EXCL)) != 0, &is_empty))
+        open_start(op, op->found != NULL ? op->found : op->op.inode, is_empty);
+}
+
+static void file_open(struct node_op *op, struct inode *inode)
+{
+    /* Stored batches keep their offsets in a partition that is empty. */
+    bool restores = format_is_stored(inode->class->format) && (op->flags & O_ACCMODE) != O_RDONLY;
+    if (inode->class->is_selection || (!restores && !(op->flags & (O_TRUNC | O_EXCL))))
+        open_start(op, inode, false);
+    else if (!appender_refuses(op, inode))
+        emptiness_ask(op, inode, open_emptiness_known);
+}
+
+/* ---- reading and writing ---- */
+
+/* Checks this node's disk. A leader elsewhere checks its own. */
+static void report_damage(struct tree *tree, const struct open_file *file, uint64_t position)
+{
+    struct inode *inode = file->inode;
+    partition_file_suspect(tree, inode, partition_file_of(file)->text_base + position);
+    char subject[TOPIC_NAME_BYTES_MAX + 40];
+    (void)snprintf(subject, sizeof subject, "topic=%s partition=%d", topic_around(inode)->name,
+                   inode->index);
+    report(REPORT_ERROR, "batch_damaged", subject,
+           "text_position=%llu lost=\"a batch behind this position is not served\" "
+           "do=\"restore the partition from a copy\"",
+           (unsigned long long)position);
+}
+
+/* The kernel reads for its page cache, on behalf of nobody: sendfile(2), splice(2) and such. */
+static void watch_growth(struct tree *tree, struct inode *inode)
+{
+    records_of(inode)->has_pages = true;
+    if (tree->kinds->growth == NULL || records_of(inode)->is_watched)
+        return;
+    monitor_enter(tree->monitor);
+    growth_watch(tree, inode);
+    monitor_leave(tree->monitor);
+}
+
+static void read_took(struct tree *tree, int64_t started_ns)
+{
+    latency_add(&tree->broker->latencies[TIMED_FILE_READ],
+                executor_monotonic_ns(tree_executor(tree)) - started_ns);
+}
+
+/* With the `got` bytes in `block`, which is taken over. */
+static void reply_text(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                       uint64_t position, size_t size, uint8_t *block, size_t got)
+{
+    open_file_hold(file); /* Once the answer is taken it may be closed. */
+    (void)reply_data(tree, request, block, got);
+    block_pool_give(&tree->blocks, block);
+    if (got == size)
+        read_ahead(tree, file, position + got, size);
+    open_file_release_outside(tree, file);
+}
+
+static void file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                      const struct file_io *io)
+{
+    uint64_t position = io->position;
+    size_t size = io->size;
+    if (io->for_page_cache)
+        watch_growth(tree, file->inode);
+    int64_t started_ns = executor_monotonic_ns(tree_executor(tree));
+    uint8_t *block = read_ahead_take(tree, file, position, size);
+    if (block != NULL) {
+        read_took(tree, started_ns);
+        reply_text(tree, request, file, position, size, block, size);
+        return;
+    }
+    block = block_pool_take(&tree->blocks);
+    if (block == NULL) {
+        (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    size_t got;
+    struct partition_source from;
+    partition_source_init(&from, tree, file);
+    enum error error = partition_source_read(&from, file, position, block, size, &got);
+    bool waits = got == 0 && open_file_follows(file);
+    if (error == ERROR_NONE && (from.starved || from.source.paused || waits)) {
+        remote_read(tree, request, file, position, block, got, size, &from, io->waits);
+        return;
+    }
+    read_took(tree, started_ns);
+    if (error == ERROR_NONE && got < size)
+        kept_mark(tree, file);
+    if (error == ERROR_NONE) {
+        reply_text(tree, request, file, position, size, block, got);
+        return;
+    }
+    block_pool_give(&tree->blocks, block);
+    if (error == ERROR_CORRUPT_MESSAGE) {
+        report_damage(tree, file, position);
+        reply_refusal(tree, request, file->inode, "read", NULL, ERROR_STORAGE,
+                      "a batch on the disk is damaged; the records before it can be read");
+    } else {
+        reply_refusal(tree, request, file->inode, "read", NULL, error, NULL);
+    }
+}
+
+static void file_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                       const struct file_io *io)
+{
+    uint64_t end;
+    if (partition_file_of(file)->rewrites)
+        reply_refusal(tree, request, file->inode, "write", NULL, ERROR_NOT_PERMITTED,
+                      "append only: the partition cannot be truncated, so this write would repeat "
+                      "its records; write with >>");
+    else if (!io->appends && rewrite_falls_below(tree, file, io->position, &end))
+        rewrite_write(tree, request, file, io->bytes, io->position, end);
+    else
+        append_write(tree, request, file, io->bytes, io->position);
+}
+
+/* ---- the hand-over, and closing ---- */
+
+/* A mark in the middle of a record is none: the one before it stays. */
+void kept_mark(struct tree *tree, struct open_file *file)
+{
+    struct mark mark;
+    struct partition_file *state = partition_file_of(file);
+    if (tree->kept == NULL || file->inode->class->format == NULL)
+        return;
+    if (pthread_mutex_trylock(&state->reading) != 0)
+        return; /* Another read is further. */
+    bool is_mark = text_reader_mark(&state->reader, &mark) &&
+                   mark.position <= state->reader.next_position && mark.offset >= 0;
+    (void)pthread_mutex_unlock(&state->reading);
+    if (is_mark)
+        kept_put(tree->kept, KEPT_MARK, file->kernel_number, &mark, sizeof mark);
+}
+
+static void mark_resume(struct tree *tree, struct open_file *file)
+{
+    struct mark mark;
+    struct partition_file *state = partition_file_of(file);
+    struct inode_records *records = records_of(file->inode);
+    struct slice value = kept_left(tree->kept, KEPT_MARK, file->kernel_number);
+    if (records->marks == NULL)
+        records->marks = marks_new();
+    if (value.size != sizeof mark)
+        return;
+    memcpy(&mark, value.data, sizeof mark);
+    marks_restart(records->marks, state->text_base, &mark);
+    text_reader_resume(&state->reader, &mark);
+    (void)marks_reach(records->marks, state->text_base, mark.position);
+    kept_put(tree->kept, KEPT_MARK, file->kernel_number, &mark, sizeof mark);
+}
+
+static void file_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
+{
+    const struct partition_file *state = partition_file_of(file);
+    (void)tree;
+    saved->text_base = state->text_base;
+    saved->first_offset = state->first_offset;
+    saved->limit_offset = state->limit_offset;
+}
+
+static enum error file_resume(struct tree *tree, struct open_file *file,
+                              const struct kept_file *saved)
+{
+    struct partition_file *state = partition_file_of(file);
+    state->text_base = saved->text_base;
+    state->first_offset = saved->first_offset;
+    state->limit_offset = saved->limit_offset;
+    if (file->inode->class->format != NULL)
+        mark_resume(tree, file);
+    appender_resume(tree, file, &state->appender.lines);
+    return ERROR_NONE;
+}
+
+static void file_finish(struct tree *tree, struct open_file *file)
+{
+    (void)append_tail_inside(tree, file, NULL); /* A failure is reported there. */
+}
+
+static void file_close(struct tree *tree, struct open_file *file)
+{
+    (void)tree;
+    polled_free(partition_file_of(file)->polled);
+    partition_file_of(file)->polled = NULL;
+}
+
+static void file_done(struct tree *tree, struct open_file *file)
+{
+    struct partition_file *state = partition_file_of(file);
+    text_reader_done(&state->reader, &tree->blocks);
+    text_cache_done(&state->cache, &tree->blocks);
+    codec_context_done(&state->decoders);
+    (void)pthread_mutex_destroy(&state->reading);
+    appender_done(file);
+}
+
+const struct file_ops partition_file_ops = {
+    .name = "partition",
+    .state_size = sizeof(struct partition_file),
+    .init = file_init,
+    .open = file_open,
+    .poll = partition_poll,
+    .truncate = file_truncate,
+    .read = file_read,
+    .write = file_write,
+    .fsync = append_sync,
+    .release = appender_release,
+    .save = file_save,
+    .resume = file_resume,
+    .finish = file_finish,
+    .close = file_close,
+    .done = file_done,
+};

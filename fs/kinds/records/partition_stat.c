@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The attributes of partition files, and their inodes in the hand-over store. */
+#include "fs/kinds/records/growth.h"
+#include "fs/kinds/records/notifier.h"
+#include "fs/kinds/records/op_look.h"
+#include "fs/kinds/records/partition_file.h"
+#include "handle/broker.h"
+
+enum { STAT_BLOCK_BYTES = 512 };
+
+static void partition_stat(struct tree *tree, struct inode *inode, struct stat *stat)
+{
+    uint64_t size = 0;
+    struct log *log;
+    const struct inode_records *records = records_of(inode);
+    stat->st_blksize = READ_BYTES_WANTED;
+    /* A followed file has nothing yet. An offline partition has its name; open(2) says the rest. */
+    if (inode->class->follows || partition_file_extent(tree, inode, &size) != ERROR_NONE)
+        return;
+    stat->st_size = (off_t)(inode->class->format == NULL ? size : records->counted_size);
+    struct partition *replica = inode_replica(tree, inode);
+    const struct remote_partition *known =
+        replica == NULL ? remote_find(tree, &inode->topic_id, inode->index) : NULL;
+    uint64_t bytes = known == NULL ? 0 : (uint64_t)known->log_size_bytes;
+    if (replica != NULL && partition_has_log(replica) && partition_log(replica, &log) == ERROR_NONE)
+        bytes = log_size_bytes(log);
+    stat->st_blocks = (blkcnt_t)((bytes + STAT_BLOCK_BYTES - 1) / STAT_BLOCK_BYTES);
+    if (records->modified_ms > 0)
+        stat_set_time(stat, records->modified_ms);
+}
+
+static bool partition_must_wait(struct tree *tree, struct inode *inode)
+{
+    const struct inode_class *class = inode->class;
+    if (records_of(inode)->has_pages)
+        return true;
+    return !class->follows &&
+           (class->format != NULL || class->is_selection || inode_replica(tree, inode) == NULL ||
+            !partition_file_is_settled(tree, inode));
+}
+
+/* A file with a format is counted only for a stat(2) that asks again. */
+static void partition_describe(const struct inode *inode, struct inode_entry *entry)
+{
+    if (inode->class->format == NULL || inode->class->follows)
+        entry->stat_seconds = STAT_ONCE_SECONDS;
+}
+
+/* ---- stat(2) ---- */
+
+bool is_appender(struct tree *tree, const struct inode *inode, pid_t thread)
+{
+    list_for_each(link, &tree->open_files)
+    {
+        const struct open_file *file = container_of(link, struct open_file, link);
+        if (file->inode == inode && !file->keeps_positions && file->opener == thread)
+            return true;
+    }
+    return false;
+}
+
+static void stat_counted(struct file_count *count)
+{
+    struct node_op *op = container_of(count, struct op_look, count)->op;
+    if (count->error == ERROR_NONE)
+        partition_file_counted(op->op.inode, count->size);
+    guard_stat(op->op.tree, op->op.caller, op->op.inode, &op->found_stat);
+    node_op_done(op, count->error);
+}
+
+static void stat_looked(struct node_op *op)
+{
+    struct op_look *look = op_look_of(op);
+    struct inode *inode = op->op.inode;
+    enum error error = look->remote.error;
+    if (inode->class->is_selection)
+        view_looked(inode, &look->remote);
+    if (inode->class->format != NULL && error == ERROR_NONE &&
+        !is_appender(op->op.tree, inode, op->thread)) {
+        look->count.done = stat_counted;
+        file_count_start(op->op.tree, inode, &look->count);
+        return;
+    }
+    guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
+    node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : ERROR_NONE);
+}
+
+/* A file elsewhere is as large as its leader said a moment ago, or when it last answered. */
+static void partition_getattr(struct node_op *op)
+{
+    node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, stat_looked);
+}
+
+/* ---- look-ups ---- */
+
+static void found_counted(struct file_count *count)
+{
+    struct node_op *op = container_of(count, struct op_look, count)->op;
+    if (count->error == ERROR_NONE) {
+        partition_file_counted(op->found, count->size);
+        op->found_stat.st_size = (off_t)records_of(op->found)->counted_size;
+    }
+    node_op_found_end(op);
+}
+
+/* The size of a file with a format is not waited for, unless the file is being read: the kernel has
+ * one size for all readers, and `tail -f` would be told this one. */
+static void found_looked(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    struct op_look *look = op_look_of(op);
+    const struct inode_class *class = op->found->class;
+    if (class->is_selection)
+        view_looked(op->found, &look->remote);
+    else if (!notifier_is_own_name(op->name))
+        op->found = partition_file_renew(tree, op->found);
+    guard_stat(tree, op->op.caller, op->found, &op->found_stat);
+    bool is_counted = class->format != NULL && !class->follows;
+    if (is_counted)
+        op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
+    look->count.done = found_counted;
+    if (is_counted && op->opens == NULL && partition_file_is_read(tree, op->found))
+        file_count_start(tree, op->found, &look->count);
+    else
+        node_op_found_end(op);
+}
+
+bool selection_is_refused(struct node_op *op)
+{
+    char reason[GUARD_REASON_BYTES];
+    if (!op->found->class->is_selection || op->found->class->follows)
+        return false;
+    enum error error = guard_check(op->op.tree, op->op.caller, op->found, NEED_READ, reason);
+    if (error == ERROR_NONE)
+        return false;
+    op->op.verb = "open"; /* So that .errors names the missing rule. */
+    op_complete(&op->op, error, reason);
+    return true;
+}
+
+static void partition_found(struct node_op *op)
+{
+    if (!selection_is_refused(op))
+        node_op_look(op, op->found, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, found_looked);
+}
+
+/* ---- the hand-over ---- */
+
+void kept_anchor(struct kept *kept, const struct inode *inode)
+{
+    const struct inode_records *records = records_of(inode);
+    const struct kept_anchor value = {
+        .size = sizeof value, .offset = records->anchor_offset, .text = records->anchor_text};
+    if (inode->is_kept)
+        kept_put(kept, KEPT_ANCHOR, inode->kernel_number, &value, sizeof value);
+}
+
+static void partition_save(struct tree *tree, const struct inode *inode, struct kept_inode *saved)
+{
+    const struct inode_records *records = records_of(inode);
+    saved->is_partition = true;
+    saved->text_base = records->text_base;
+    saved->is_based = records->based;
+    saved->keeps_number = records->keeps_number;
+    kept_anchor(tree->kept, inode);
+}
+
+static void partition_resume(struct tree *tree, struct inode *inode, const struct kept_inode *saved)
+{
+    struct inode_records *records = records_of(inode);
+    records->text_base = saved->text_base;
+    records->based = saved->is_based;
+    records->keeps_number = saved->keeps_number;
+    (void)inode_replica(tree, inode); /* It is measured before the first request needs it. */
+}
+
+/* Text positions continue from a place that both programs know: the furthest one that was noted,
+ * unless the log has lost it. */
+static void anchor_take(struct tree *tree, uint64_t inode_number, int64_t offset, uint64_t text)
+{
+    struct log *log;
+    struct uuid topic_id;
+    struct kept_inode was;
+    struct slice value = kept_left(tree->kept, KEPT_INODE, inode_number);
+    if (slice_is_null(kept_read(value, &was, sizeof was)) || !was.is_partition)
+        return;
+    memcpy(topic_id.bytes, was.topic_id, sizeof topic_id.bytes);
+    tree_block_for_log(tree, &topic_id, was.index);
+    struct partition *replica =
+        partition_table_find_id(tree->broker->partitions, &topic_id, was.index);
+    if (replica == NULL ||
+        (partition_log(replica, &log) == ERROR_NONE && log_end_offset(log) >= offset))
+        (void)remote_seed(tree, &topic_id, was.index, offset, text);
+}
+
+static void inode_anchor_take(void *tree, uint64_t id, struct slice value)
+{
+    struct kept_anchor anchor;
+    if (!slice_is_null(kept_read(value, &anchor, sizeof anchor)))
+        anchor_take(tree, id, anchor.offset, anchor.text);
+}
+
+/* A place that the user has named is known by its offset, too. */
+static void file_anchor_take(void *tree, uint64_t id, struct slice value)
+{
+    struct kept_file was;
+    (void)id;
+    if (!slice_is_null(kept_read(value, &was, sizeof was)) && was.first_offset >= 0)
+        anchor_take(tree, was.inode, was.first_offset, was.text_base);
+}
+
+void partition_anchors_resume(struct tree *tree)
+{
+    ledger_left_each(kept_ledger(tree->kept), KEPT_ANCHOR, inode_anchor_take, tree);
+    ledger_left_each(kept_ledger(tree->kept), KEPT_FILE, file_anchor_take, tree);
+}
+
+const struct inode_ops partition_attributes = {
+    .state_size = sizeof(struct inode_records),
+    .stat = partition_stat,
+    .must_wait = partition_must_wait,
+    .getattr = partition_getattr,
+    .found = partition_found,
+    .describe = partition_describe,
+    .defers_answer = growth_defers,
+    .xattrs = records_xattrs,
+    .save = partition_save,
+    .resume = partition_resume,
+    .close = inode_records_close,
+    .done = inode_records_done,
+};

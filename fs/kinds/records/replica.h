@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of an inode that stands for a partition, and this node's replica behind it. Inside the
+ * monitor, except where said. */
+#ifndef FS_REPLICA_H
+#define FS_REPLICA_H
+
+#include "base/assertion.h"
+#include "fs/kinds/records/kinds_state.h"
+#include "log/lookup.h"
+#include "partition/partition.h"
+
+/* Where a view begins or ends. */
+struct view_edge {
+    uint64_t text;
+    int64_t offset;
+};
+#define VIEW_OPEN ((struct view_edge){UINT64_MAX, INT64_MAX}) /* It follows the partition. */
+
+struct inode_records {
+    /* Counted; NULL: this node has no replica, or none to go by yet. Looked up with inode_replica
+     * whenever it is used: replicas come and go. */
+    struct partition *partition;
+    int64_t local_shift; /* The replica's text positions less the file's; 0 unless it came late. */
+    struct measuring *measuring; /* Owned; NULL unless that shift waits for the disk. */
+    /* A place the replica had when it was last looked at: where the file goes on elsewhere. */
+    int64_t anchor_offset;
+    uint64_t anchor_text;
+
+    /* The text position that is position 0 of the file. It is fixed when the inode becomes known,
+     * so that sizes never shrink. */
+    uint64_t text_base;
+    bool based;                 /* text_base is set. */
+    bool has_base_offset;       /* Not in an inode of the previous program. */
+    bool keeps_number;          /* Its positions have moved, but the file is being read. */
+    int64_t base_offset;        /* The log start that text_base stands for. */
+    struct view_edge view_from; /* Selections: as node_op_look found them last. */
+    struct view_edge view_to;
+    uint64_t text_end_seen;
+    int64_t modified_ms; /* When the text was seen to grow; 0: not looked at yet. */
+
+    /* Files with a format: the size when it was last counted, and from where. */
+    uint64_t counted_size;
+    uint64_t counted_base;
+    struct marks *marks; /* NULL: none, or no memory for them. */
+
+    /* See growth.h and notifier.h. Any thread may read the two flags. */
+    atomic_bool is_watched;
+    atomic_bool has_pages; /* It was read through the page cache while watched. */
+    struct watched *watched;
+    int64_t told_end;
+
+    struct lane *lane; /* NULL until the file is written. */
+};
+
+/* Files of one partition, of all partitions, and blobs have it. Any thread. */
+static inline struct inode_records *records_of(const struct inode *inode)
+{
+    ASSERT(inode->state != NULL && !S_ISDIR(inode->class->mode));
+    return inode->state;
+}
+
+extern const struct inode_ops partition_attributes; /* partition_stat.c */
+extern const struct inode_ops blob_attributes;      /* Nothing can be read there. */
+
+/* Whether it shows the records of one partition, in any format. */
+static inline bool inode_is_partition(const struct inode *inode)
+{
+    return inode->class->attributes == &partition_attributes;
+}
+
+/* Whether all that is written between open(2) and close(2) is one record. */
+static inline bool inode_is_blob(const struct inode *inode)
+{
+    return inode->class->attributes == &blob_attributes;
+}
+
+/* inode_ops.close and inode_ops.done for this state. */
+void inode_records_close(struct inode *inode);
+void inode_records_done(struct inode *inode);
+
+/* This node's replica behind a partition's inode; NULL: it has none, or none to go by yet (it is
+ * being given one). Held by the inode: valid until the monitor is left. */
+struct partition *inode_replica(struct tree *tree, struct inode *inode);
+
+/* Open files whose replica was removed hand in their anchors. Before an anchor is used. */
+void tree_leave_replicas(struct tree *tree);
+
+/* For the few operations that are no ops and need a replica's log: while it is being opened or is
+ * lent, the thread leaves the monitor and waits. Never on a pool thread. */
+void tree_block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t index);
+
+/* This node leads the partition: where it has no replica to go by, that is a matter of moments. */
+bool inode_is_led_here(struct tree *tree, const struct inode *inode);
+
+#endif

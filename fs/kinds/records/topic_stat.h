@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The attributes of a topic's directory. Inside the monitor. */
+#ifndef FS_TOPIC_STAT_H
+#define FS_TOPIC_STAT_H
+
+#include "fs/kinds/records/replica.h"
+
+extern const struct inode_ops topic_attributes;
+extern const struct inode_ops deleted_topic_attributes;
+
+struct topic_state {
+    bool deleted_name_explained; /* .errors says it once. */
+    int64_t *told_ends;          /* See notifier.h. */
+    uint32_t told_count;
+};
+
+static inline struct topic_state *topic_state_of(const struct inode *topic)
+{
+    return topic->state;
+}
+
+/* False while one of its logs here is being opened or is lent; `lookup` may be NULL. */
+bool topic_logs_await(struct tree *tree, const struct catalog_topic *topic,
+                      struct log_lookup *lookup);
+
+#endif

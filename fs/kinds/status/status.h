@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The files and directories that describe the node, the cluster and a topic. */
+#ifndef FS_STATUS_H
+#define FS_STATUS_H
+
+#include "fs/kinds/values/small_file.h"
+
+extern const struct inode_class topic_info_class;   /* info.c */
+extern const struct inode_class topic_config_class; /* config_files.c: TOPIC/.config/ */
+extern const struct inode_class node_config_class;  /* config_files.c: .config */
+extern const struct inode_class metrics_class;      /* metrics.c */
+extern const struct inode_class help_class;         /* help.c */
+extern const struct inode_class cluster_class;      /* cluster_files.c */
+extern const struct inode_class health_class;       /* status.c, as the next three */
+extern const struct inode_class errors_class;
+extern const struct inode_class own_errors_class;
+extern const struct inode_class brokers_class;
+
+#endif

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The kinds of small file. A class supplies their contents: see `render`, `store` and `read` in
+ * fs/tree/inode.h. */
+#ifndef FS_SMALL_FILE_H
+#define FS_SMALL_FILE_H
+
+#include "fs/tree/tree.h"
+
+/* Read only. Reading gives the text that was rendered at open(2). */
+extern const struct file_ops report_file_ops;
+/* The same, and the text that is written between open(2) and close(2) is one value. */
+extern const struct file_ops value_file_ops;
+/* Read only. The file grows while it is open, as a log does. */
+extern const struct file_ops growing_file_ops;
+
+/* For value_file_ops: renders op->file if it is opened to be read, and completes the op. */
+void small_file_render(struct node_op *op);
+void small_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                     const struct file_io *io);
+
+#endif
