@@ -69,6 +69,7 @@ TESTS_LANDING = ("broker/handle/nodes/peer_",)
 # Files that keep state of their own outside any struct, and why.
 MUTABLE_GLOBALS = {
     "broker/base/memory.c": "the refusals that tests arm reach every allocation",
+    "broker/base/json_document.c": "jansson passes no context to its allocator",
     "broker/base/shortage.c": "descriptors and memory are the whole process's",
     "broker/base/report.c": "anyone may report, before anything else is set up",
     "broker/base/report_output.c": "a process has one standard error",

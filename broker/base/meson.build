@@ -4,7 +4,7 @@ base_sources = files(
     'buffer.c',
     'crc32c.c',
     'error.c',
-    'json.c',
+    'json_document.c',
     'latency.c',
     'memory.c',
     'monitor.c',
@@ -25,6 +25,6 @@ base_sources = files(
     'base64.c',
 )
 base_library = static_library('base', base_sources,
-    include_directories: root_include, dependencies: [isal, pcre2, threads])
+    include_directories: root_include, dependencies: [isal, jansson, pcre2, threads])
 base_dep = declare_dependency(link_with: base_library, include_directories: root_include,
-    dependencies: [isal, pcre2, threads])
+    dependencies: [isal, jansson, pcre2, threads])

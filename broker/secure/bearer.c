@@ -2,7 +2,7 @@
 /* Reads OAUTHBEARER's message and a token's claims. */
 #include "secure/bearer.h"
 
-#include "base/json.h"
+#include "base/json_document.h"
 #include "catalog/config.h"
 #include "secure/scram.h"
 
@@ -84,16 +84,12 @@ static enum error refuse(struct failure *failure, const char *why)
     return failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED, "%s", why);
 }
 
-static bool is_blank(const struct json *string)
+static bool is_blank(const json_t *string)
 {
-    for (size_t i = 1; i + 1 < string->text.size; i++) {
-        if (string->text.data[i] != ' ')
-            return false;
-    }
-    return true;
+    return strspn(json_string_value(string), " ") == json_string_length(string);
 }
 
-static bool is_listed(const char *list, const struct json *value)
+static bool is_listed(const char *list, const json_t *value)
 {
     struct slice element;
     while (config_list_next(&list, &element)) {
@@ -105,50 +101,65 @@ static bool is_listed(const char *list, const struct json *value)
 
 /* One audience, or an array of them. A token for others is refused also where no audience is
  * expected: it was not issued for this cluster. */
-static bool audience_fits(const struct bearer_rules *rules, const struct json *claims)
+static bool audience_fits(const struct bearer_rules *rules, const json_t *claims)
 {
-    struct json audience, name, one;
+    const json_t *audience = json_object_get(claims, "aud");
     const char *expected = rules->audiences == NULL ? "" : rules->audiences;
-    if (!json_member(claims, "aud", &audience))
+    if (audience == NULL)
         return *expected == '\0';
-    if (audience.kind != JSON_ARRAY)
-        return is_listed(expected, &audience);
-    while (json_next(&audience, &name, &one)) {
-        if (is_listed(expected, &one))
+    for (size_t i = 0; i < json_array_size(audience); i++) {
+        if (is_listed(expected, json_array_get(audience, i)))
             return true;
     }
-    return false;
+    return is_listed(expected, audience);
 }
 
-static bool scope_valid(const struct bearer_rules *rules, const struct json *claims)
+static bool is_scope(const json_t *value)
 {
-    struct json scope, name, one;
-    if (!json_member(claims, rules->scope_claim, &scope))
-        return true;
-    if (scope.kind == JSON_STRING)
-        return !is_blank(&scope);
-    while (json_next(&scope, &name, &one)) {
-        if (one.kind != JSON_STRING || is_blank(&one))
+    return json_is_string(value) && !is_blank(value);
+}
+
+static bool scope_valid(const struct bearer_rules *rules, const json_t *claims)
+{
+    json_t *scope = json_object_get(claims, rules->scope_claim);
+    for (size_t i = 0; i < json_array_size(scope); i++) {
+        if (!is_scope(json_array_get(scope, i)))
             return false;
     }
+    for (void *at = json_object_iter(scope); at != NULL; at = json_object_iter_next(scope, at)) {
+        if (!is_scope(json_object_iter_value(at)))
+            return false;
+    }
+    return !json_is_string(scope) || !is_blank(scope);
+}
+
+/* The whole seconds of a time. False: it is no number, or beyond 64 bits. As a double, INT64_MAX
+ * is 2^63. */
+static bool time_read(const json_t *claims, const char *name, int64_t *ret_seconds)
+{
+    const json_t *value = json_object_get(claims, name);
+    double seconds = json_number_value(value);
+    if (!json_is_number(value) || seconds < -0x1p63 || seconds > 0x1p63)
+        return false;
+    *ret_seconds = seconds < 0x1p63 ? (int64_t)seconds : INT64_MAX;
     return true;
 }
 
-static enum error times_check(const struct bearer_rules *rules, const struct json *claims,
+static enum error times_check(const struct bearer_rules *rules, const json_t *claims,
                               int64_t now_ms, int64_t *ret_ends_ms, struct failure *failure)
 {
-    struct json value;
     int64_t ends, issued, begins;
     int64_t latest = now_ms / 1000 + rules->skew_seconds;
-    if (!json_member(claims, "exp", &value) || !json_integer(&value, &ends))
+    if (!time_read(claims, "exp", &ends))
         return refuse(failure, "the token does not say when it ends (exp)");
     if (ends <= now_ms / 1000 - rules->skew_seconds)
         return refuse(failure, "the token has expired");
     if (rules->life_seconds_max > 0 && ends > latest + rules->life_seconds_max)
         return refuse(failure, "the token ends beyond topicfs.oauthbearer.lifetime.max.seconds");
-    if (!json_member(claims, "iat", &value) || !json_integer(&value, &issued))
+    if (!time_read(claims, "iat", &issued))
         return refuse(failure, "the token does not say when it was issued (iat)");
-    if (json_member(claims, "nbf", &value) && (!json_integer(&value, &begins) || begins > latest))
+    if (json_object_get(claims, "nbf") != NULL &&
+        (!time_read(claims, "nbf", &begins) || begins > latest))
         return refuse(failure, "the token is not valid yet (nbf)");
     if (issued > latest)
         return refuse(failure, "the token was issued in the future: check the clocks (iat)");
@@ -157,7 +168,7 @@ static enum error times_check(const struct bearer_rules *rules, const struct jso
 }
 
 /* Blanks around it do not count. */
-static bool name_read(const struct json *value, char ret_name[USER_NAME_BYTES_MAX + 1])
+static bool name_read(const json_t *value, char ret_name[USER_NAME_BYTES_MAX + 1])
 {
     if (!json_text(value, ret_name, USER_NAME_BYTES_MAX + 1))
         return false;
@@ -173,24 +184,37 @@ static bool name_read(const struct json *value, char ret_name[USER_NAME_BYTES_MA
     return ret_name[0] != '\0';
 }
 
+static enum error claims_check(const struct bearer_rules *rules, const json_t *claims,
+                               int64_t now_ms, struct bearer_user *ret_user,
+                               struct failure *failure)
+{
+    if (!json_is_object(claims))
+        return refuse(failure, "the token's claims are not readable");
+    enum error error = times_check(rules, claims, now_ms, &ret_user->ends_ms, failure);
+    if (error != ERROR_NONE)
+        return error;
+    if (rules->issuer != NULL && rules->issuer[0] != '\0' &&
+        !json_equals_text(json_object_get(claims, "iss"), rules->issuer))
+        return refuse(failure, "the token is not of sasl.oauthbearer.expected.issuer");
+    if (!audience_fits(rules, claims))
+        return refuse(failure, "the token is not for sasl.oauthbearer.expected.audience");
+    if (!scope_valid(rules, claims))
+        return refuse(failure, "the token's scope is empty");
+    if (!name_read(json_object_get(claims, rules->subject_claim), ret_user->name))
+        return refuse(failure, "the token names no user: see sasl.oauthbearer.sub.claim.name");
+    return ERROR_NONE;
+}
+
 enum error bearer_claims_check(const struct bearer_rules *rules, struct slice payload,
                                int64_t now_ms, struct bearer_user *ret_user,
                                struct failure *failure)
 {
-    struct json claims, value;
-    if (!json_parse(payload, &claims) || claims.kind != JSON_OBJECT)
-        return refuse(failure, "the token's claims are not readable");
-    enum error error = times_check(rules, &claims, now_ms, &ret_user->ends_ms, failure);
-    if (error != ERROR_NONE)
-        return error;
-    if (rules->issuer != NULL && rules->issuer[0] != '\0' &&
-        (!json_member(&claims, "iss", &value) || !json_equals_text(&value, rules->issuer)))
-        return refuse(failure, "the token is not of sasl.oauthbearer.expected.issuer");
-    if (!audience_fits(rules, &claims))
-        return refuse(failure, "the token is not for sasl.oauthbearer.expected.audience");
-    if (!scope_valid(rules, &claims))
-        return refuse(failure, "the token's scope is empty");
-    if (!json_member(&claims, rules->subject_claim, &value) || !name_read(&value, ret_user->name))
-        return refuse(failure, "the token names no user: see sasl.oauthbearer.sub.claim.name");
-    return ERROR_NONE;
+    struct arena arena;
+    struct json_document claims;
+    arena_init(&arena, JOSE_ARENA_BYTES_MAX);
+    enum error error = json_document_parse(payload, JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &claims);
+    if (error != ERROR_OUT_OF_MEMORY)
+        error = claims_check(rules, claims.root, now_ms, ret_user, failure);
+    arena_done(&arena);
+    return error;
 }

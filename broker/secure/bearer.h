@@ -34,7 +34,7 @@ struct bearer_user {
     int64_t ends_ms; /* Wall clock: the token's end. */
 };
 
-/* SASL_AUTHENTICATION_FAILED: the failure says why, without a word of the token. */
+/* SASL_AUTHENTICATION_FAILED: the failure says why, without a word of the token. OUT_OF_MEMORY. */
 enum error bearer_claims_check(const struct bearer_rules *rules, struct slice payload,
                                int64_t now_ms, struct bearer_user *ret_user,
                                struct failure *failure);

@@ -4,25 +4,26 @@
 
 #include "base/assertion.h"
 #include "base/base64.h"
-#include "base/json.h"
+#include "base/json_document.h"
 #include "base/memory.h"
+#include "base/typed_text.h"
 
 #include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/param_build.h>
 
+#define NO_SET "is no JSON Web Key Set: "
+
 enum { ED25519_BYTES = 32, COORDINATE_BYTES_MAX = 66, UNCOMPRESSED = 4 }; /* Begins a point. */
 
 /* The bytes of a member in base64url; 0: it has none, or more than `size_max`. Some providers
  * publish padding or plain base64, against RFC 7518; Apache Kafka takes both. */
-static size_t bytes_read(const struct json *key, const char *name, uint8_t *ret_bytes,
-                         size_t size_max)
+static size_t bytes_read(const json_t *key, const char *name, uint8_t *ret_bytes, size_t size_max)
 {
     char text[BASE64_TEXT_BYTES(JWK_RSA_BYTES_MAX)];
-    struct json value;
     size_t size = 0;
-    if (!json_member(key, name, &value) || !json_text(&value, text, sizeof text))
+    if (!json_text(json_object_get(key, name), text, sizeof text))
         return 0;
     size_t length = strlen(text);
     while (length > 0 && text[length - 1] == '=')
@@ -36,8 +37,7 @@ static size_t bytes_read(const struct json *key, const char *name, uint8_t *ret_
 
 /* Exactly `size` bytes. Providers written in Java may drop leading zeros, or add one for the sign.
  */
-static bool coordinate_read(const struct json *key, const char *name, uint8_t *ret_bytes,
-                            size_t size)
+static bool coordinate_read(const json_t *key, const char *name, uint8_t *ret_bytes, size_t size)
 {
     uint8_t bytes[COORDINATE_BYTES_MAX + 1];
     size_t got = bytes_read(key, name, bytes, size + 1);
@@ -62,7 +62,7 @@ static EVP_PKEY *key_make(const char *type, OSSL_PARAM_BLD *builder)
     return key;
 }
 
-static EVP_PKEY *rsa_read(const struct json *value)
+static EVP_PKEY *rsa_read(const json_t *value)
 {
     uint8_t modulus[JWK_RSA_BYTES_MAX], exponent[sizeof(uint64_t)];
     size_t modulus_size = bytes_read(value, "n", modulus, sizeof modulus);
@@ -88,7 +88,7 @@ static EVP_PKEY *rsa_read(const struct json *value)
 }
 
 /* OpenSSL refuses a point that is not on its curve. */
-static EVP_PKEY *ec_read(const struct json *value, const struct json *curve)
+static EVP_PKEY *ec_read(const json_t *value, const json_t *curve)
 {
     static const struct {
         const char *name;
@@ -116,7 +116,7 @@ static EVP_PKEY *ec_read(const struct json *value, const struct json *curve)
     return NULL;
 }
 
-static EVP_PKEY *ed25519_read(const struct json *value, const struct json *curve)
+static EVP_PKEY *ed25519_read(const json_t *value, const json_t *curve)
 {
     uint8_t bytes[ED25519_BYTES];
     if (!json_equals_text(curve, "Ed25519") ||
@@ -126,53 +126,72 @@ static EVP_PKEY *ed25519_read(const struct json *value, const struct json *curve
 }
 
 /* "" when the member is not there. False: it is no text, or too long. */
-static bool text_read(const struct json *value, const char *name, char *ret_text, size_t size)
+static bool text_read(const json_t *value, const char *name, char *ret_text, size_t size)
 {
-    struct json member;
+    const json_t *member = json_object_get(value, name);
     *ret_text = '\0';
-    return !json_member(value, name, &member) || json_text(&member, ret_text, size);
+    return member == NULL || json_text(member, ret_text, size);
 }
 
 /* False: it is of no use here. */
-static bool key_read(const struct json *value, struct jwk *ret_key)
+static bool key_read(const json_t *value, struct jwk *ret_key)
 {
-    struct json type, use, curve = {0};
-    if (!json_member(value, "kty", &type) ||
-        (json_member(value, "use", &use) && !json_equals_text(&use, "sig")) ||
+    const json_t *type = json_object_get(value, "kty"), *use = json_object_get(value, "use");
+    const json_t *curve = json_object_get(value, "crv");
+    if ((use != NULL && !json_equals_text(use, "sig")) ||
         !text_read(value, "kid", ret_key->id, sizeof ret_key->id) ||
         !text_read(value, "alg", ret_key->algorithm, sizeof ret_key->algorithm))
         return false;
-    (void)json_member(value, "crv", &curve);
-    if (json_equals_text(&type, "RSA"))
+    if (json_equals_text(type, "RSA"))
         ret_key->key = rsa_read(value);
-    else if (json_equals_text(&type, "EC"))
-        ret_key->key = ec_read(value, &curve);
-    else if (json_equals_text(&type, "OKP"))
-        ret_key->key = ed25519_read(value, &curve);
+    else if (json_equals_text(type, "EC"))
+        ret_key->key = ec_read(value, curve);
+    else if (json_equals_text(type, "OKP"))
+        ret_key->key = ed25519_read(value, curve);
     ERR_clear_error();
     return ret_key->key != NULL;
 }
 
-enum error jwks_parse(struct slice text, struct jwks **ret_keys, struct failure *failure)
+static enum error keys_read(const json_t *list, struct jwks **ret_keys, struct failure *failure)
 {
-    struct json set, list, rest, name, value;
-    if (!json_parse(text, &set) || !json_member(&set, "keys", &list) || list.kind != JSON_ARRAY)
-        return failure_because(failure, ERROR_INVALID_CONFIG, "is no JSON Web Key Set");
-    uint32_t count = 0;
-    for (rest = list; count < JWKS_KEYS_MAX && json_next(&rest, &name, &value);)
-        count++;
+    if (!json_is_array(list))
+        return failure_because(failure, ERROR_INVALID_CONFIG, NO_SET "it has no array \"keys\"");
+    size_t count = json_array_size(list) < JWKS_KEYS_MAX ? json_array_size(list) : JWKS_KEYS_MAX;
     struct jwks *keys = memory_allocate(sizeof *keys + count * sizeof keys->keys[0]);
     if (keys == NULL)
         return ERROR_OUT_OF_MEMORY;
     atomic_init(&keys->references, 1);
-    for (rest = list; count > 0 && json_next(&rest, &name, &value); count--)
-        keys->count += key_read(&value, &keys->keys[keys->count]);
+    for (size_t i = 0; i < count; i++)
+        keys->count += key_read(json_array_get(list, i), &keys->keys[keys->count]);
     if (keys->count == 0) {
         jwks_unref(keys);
         return failure_because(failure, ERROR_INVALID_CONFIG, "has no key for signatures");
     }
     *ret_keys = keys;
     return ERROR_NONE;
+}
+
+enum error jwks_parse(struct slice text, struct jwks **ret_keys, struct failure *failure)
+{
+    struct arena arena;
+    struct json_document set;
+    if (typed_is_utf16(text))
+        return failure_because(failure, ERROR_INVALID_CONFIG, NO_SET TYPED_UTF16_PROBLEM);
+    arena_init(&arena, JOSE_ARENA_BYTES_MAX);
+    enum error error =
+        json_document_parse(typed_without_mark(text), JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &set);
+    /* jansson ends its message with a quote of the text, which may be a private key. */
+    const char *quote = error == ERROR_MALFORMED ? strstr(set.problem.text, " near '") : NULL;
+    if (error == ERROR_MALFORMED)
+        error = failure_because(failure, ERROR_INVALID_CONFIG, NO_SET "line %d, column %d: %.*s",
+                                set.problem.line, set.problem.column,
+                                quote == NULL ? JSON_ERROR_TEXT_LENGTH
+                                              : (int)(quote - set.problem.text),
+                                set.problem.text);
+    else if (error == ERROR_NONE)
+        error = keys_read(json_object_get(set.root, "keys"), ret_keys, failure);
+    arena_done(&arena);
+    return error;
 }
 
 struct jwks *jwks_ref(struct jwks *keys)

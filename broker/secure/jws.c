@@ -3,7 +3,7 @@
 #include "secure/jws.h"
 
 #include "base/base64.h"
-#include "base/json.h"
+#include "base/json_document.h"
 
 #include <openssl/bn.h>
 #include <openssl/ec.h>
@@ -11,7 +11,8 @@
 #include <openssl/evp.h>
 #include <openssl/rsa.h>
 
-enum { EC_SIGNATURE_BYTES_MAX = 160 }; /* As OpenSSL wants it. */
+enum { EC_SIGNATURE_BYTES_MAX = 160 };       /* As OpenSSL wants it. */
+enum { HEADER_ARENA_BYTES_MAX = 512 << 10 }; /* A header is parsed before any login. */
 
 /* "none", and HS*, whose key would be a secret that both sides know, have no row. */
 static const struct algorithm {
@@ -51,24 +52,36 @@ static bool part_take(struct slice *rest, struct slice *ret_part)
     return true;
 }
 
-static enum error header_read(struct slice text, struct signature *signature,
-                              struct failure *failure)
+static enum error header_check(const json_t *header, struct signature *signature,
+                               struct failure *failure)
 {
-    struct json header, value;
-    if (!json_parse(text, &header) || !json_member(&header, "alg", &value))
+    const json_t *name = json_object_get(header, "alg"), *key_id = json_object_get(header, "kid");
+    if (name == NULL)
         return refuse(failure, "the token's header is not readable");
     for (size_t i = 0; i < sizeof algorithms / sizeof algorithms[0]; i++) {
-        if (json_equals_text(&value, algorithms[i].name))
+        if (json_equals_text(name, algorithms[i].name))
             signature->algorithm = &algorithms[i];
     }
     if (signature->algorithm == NULL)
         return refuse(failure, "the token is not signed by an algorithm with a public key");
-    if (json_member(&header, "crit", &value))
+    if (json_object_get(header, "crit") != NULL)
         return refuse(failure, "the token wants an extension that is not known here");
-    if (json_member(&header, "kid", &value) &&
-        !json_text(&value, signature->key_id, sizeof signature->key_id))
+    if (key_id != NULL && !json_text(key_id, signature->key_id, sizeof signature->key_id))
         return refuse(failure, "the id of the token's key is too long");
     return ERROR_NONE;
+}
+
+static enum error header_read(struct slice text, struct signature *signature,
+                              struct failure *failure)
+{
+    struct arena arena;
+    struct json_document header;
+    arena_init(&arena, HEADER_ARENA_BYTES_MAX);
+    enum error error = json_document_parse(text, JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &header);
+    if (error != ERROR_OUT_OF_MEMORY)
+        error = header_check(header.root, signature, failure);
+    arena_done(&arena);
+    return error;
 }
 
 static bool fits(const struct jwk *key, const struct signature *signature)

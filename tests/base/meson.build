@@ -4,7 +4,7 @@ foreach name : [
     'buffer_test',
     'crc32c_test',
     'error_test',
-    'json_test',
+    'json_document_test',
     'latency_test',
     'memory_test',
     'monitor_test',

@@ -4,6 +4,7 @@
 #include "fs/kinds/schemas/schema_record.h"
 
 #include <cmocka.h>
+#include <stdio.h>
 
 static const char version_key[] =
     "{\"keytype\":\"SCHEMA\",\"subject\":\"orders-value\",\"version\":3,\"magic\":1}";
@@ -74,9 +75,29 @@ static void other_records_are_passed_over(void **state)
     assert_false(schema_record_read(slice_of(version_key), slice_of("{}"), &record));
 }
 
+/* A value that could not be parsed would read as a version that was deleted for good. */
+static void refused_memory_deletes_no_version(void **state)
+{
+    static char value[20000];
+    struct schema_record record;
+    bool is_read = false;
+    (void)state;
+    (void)snprintf(value, sizeof value, "{\"id\":7,\"schema\":\"%19000s\"}", "x");
+    for (long granted = 0; !is_read; granted++) {
+        memory_fault_arm(granted);
+        is_read = schema_record_read(slice_of(version_key), slice_of(value), &record);
+        assert_int_equal(is_read, !memory_fault_fired());
+        memory_fault_arm(-1);
+        assert_int_equal(record.lacked_memory, !is_read);
+    }
+    assert_int_equal(strlen(record.text), 19000);
+    schema_record_done(&record);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(refused_memory_deletes_no_version),
         cmocka_unit_test(a_version_is_read_and_written),
         cmocka_unit_test(levels_and_deletions_are_read),
         cmocka_unit_test(other_records_are_passed_over),

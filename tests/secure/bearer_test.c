@@ -104,6 +104,8 @@ static void the_right_claims_let_in(void **state)
         "{" TIMES ",\"iss\":\"https:\\/\\/issuer\",\"aud\":[\"x\",\"other\"],\"sub\":\"ann\"}",
         "{" TIMES "," PLACES ",\"sub\":\"ann\",\"scope\":[\"a\",\"b\"]}",
         "{" TIMES "," PLACES ",\"sub\":\"ann\",\"scope\":null}",
+        "{" TIMES "," PLACES ",\"sub\":\"ann\",\"id\":18446744073709551616,\"x\":\"\\u0000\"}",
+        "{" TIMES "," PLACES ",\"sub\":\"bob\",\"sub\":\"ann\"}",
         "{\"iat\":1000030,\"exp\":1000060.5," PLACES ",\"sub\":\"ann\"}",
     };
     struct bearer_user user;
@@ -136,6 +138,10 @@ static void any_other_claims_do_not(void **state)
         "{\"iat\":999990," PLACES ",\"sub\":\"ann\"}",
         "{\"exp\":1000060," PLACES ",\"sub\":\"ann\"}",
         "{\"iat\":1,\"exp\":999970," PLACES ",\"sub\":\"ann\"}",
+        "{\"iat\":1,\"exp\":1e19," PLACES ",\"sub\":\"ann\"}",
+        "{" TIMES ",\"nbf\":null," PLACES ",\"sub\":\"ann\"}",
+        "{" TIMES ",\"iss\":\"https://issuer\\u0000\",\"aud\":\"kafka\",\"sub\":\"ann\"}",
+        "{" TIMES "," PLACES ",\"sub\\u0000\":\"ann\"}",
         "{\"iat\":1,\"exp\":-1," PLACES ",\"sub\":\"ann\"}",
         "{\"iat\":1,\"exp\":\"1000060\"," PLACES ",\"sub\":\"ann\"}",
         "{\"iat\":1000031,\"exp\":1000060," PLACES ",\"sub\":\"ann\"}",

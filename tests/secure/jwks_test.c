@@ -109,7 +109,8 @@ static void anything_else_is_no_set(void **state)
         struct jwks *keys;
         struct failure failure = {0};
         assert_int_equal(jwks_parse(slice_of(texts[i]), &keys, &failure), ERROR_INVALID_CONFIG);
-        assert_string_equal(failure.where, "is no JSON Web Key Set");
+        assert_non_null(strstr(failure.where, "is no JSON Web Key Set: "));
+        assert_null(strstr(failure.where, "near '"));
     }
 }
 

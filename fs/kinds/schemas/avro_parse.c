@@ -8,7 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { DEPTH_MAX = 100, ARENA_BYTES_MAX = 64 << 20 };
+enum { DEPTH_MAX = 100, ARENA_BYTES_MAX = 128 << 20 };
 
 struct parser {
     struct avro *schema;
@@ -406,8 +406,6 @@ static const struct avro_type *type_parse(struct parser *parser, const json_t *j
 static enum error json_refused(const json_error_t *failure, bool *ret_is_cut_off, char *reason)
 {
     enum json_error_code code = json_error_code(failure);
-    if (code == json_error_out_of_memory)
-        return ERROR_OUT_OF_MEMORY;
     *ret_is_cut_off = code == json_error_premature_end_of_input;
     (void)snprintf(reason, AVRO_REASON_BYTES, "no JSON, line %d, column %d: %s", failure->line,
                    failure->column, failure->text);
@@ -417,7 +415,7 @@ static enum error json_refused(const json_error_t *failure, bool *ret_is_cut_off
 enum error avro_parse(struct slice text, struct avro **ret_schema, bool *ret_is_cut_off,
                       char reason[AVRO_REASON_BYTES])
 {
-    json_error_t failure;
+    struct json_document document;
     struct avro *schema = memory_allocate(sizeof *schema);
     reason[0] = '\0';
     *ret_schema = NULL;
@@ -425,12 +423,13 @@ enum error avro_parse(struct slice text, struct avro **ret_schema, bool *ret_is_
     if (schema == NULL)
         return ERROR_OUT_OF_MEMORY;
     arena_init(&schema->arena, ARENA_BYTES_MAX);
-    schema->json = json_loadb((const char *)text.data, text.size,
-                              JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &failure);
     struct parser parser = {.schema = schema, .reason = reason};
-    if (schema->json == NULL)
-        parser.error = json_refused(&failure, ret_is_cut_off, reason);
-    else
+    parser.error = json_document_parse(text, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY,
+                                       JSON_PARSER_MAX_DEPTH, &schema->arena, &document);
+    schema->json = document.root;
+    if (parser.error == ERROR_MALFORMED)
+        parser.error = json_refused(&document.problem, ret_is_cut_off, reason);
+    else if (parser.error == ERROR_NONE)
         schema->type = type_parse(&parser, schema->json, "");
     if (parser.error != ERROR_NONE) {
         avro_free(schema);
@@ -444,7 +443,6 @@ void avro_free(struct avro *schema)
 {
     if (schema == NULL)
         return;
-    json_decref(schema->json);
     arena_done(&schema->arena);
     memory_free(schema);
 }

@@ -4,9 +4,8 @@
 #define FS_SCHEMAS_AVRO_TYPE_H
 
 #include "base/arena.h"
+#include "base/json_document.h"
 #include "fs/kinds/schemas/avro.h"
-
-#include <jansson.h>
 
 enum avro_kind {
     AVRO_NULL,

@@ -199,8 +199,10 @@ static void schema_format_write(const struct record_place *place, const struct r
 {
     struct schema_record parsed;
     (void)place;
-    if (!schema_record_read(record->key, record->value, &parsed))
+    if (!schema_record_read(record->key, record->value, &parsed)) {
+        line->failed |= parsed.lacked_memory;
         return;
+    }
     text_add_bytes(line, &parsed, sizeof parsed);
     add_text(line, parsed.subject);
     add_text(line, parsed.type);
@@ -383,7 +385,6 @@ enum error registry_new(struct tree *tree, struct registry **ret_registry)
     struct registry *registry = memory_allocate(sizeof *registry);
     if (registry == NULL)
         return ERROR_OUT_OF_MEMORY;
-    json_set_alloc_funcs(memory_allocate_raw, memory_free);
     registry->tree = tree;
     registry->next = -1;
     list_init(&registry->changes);

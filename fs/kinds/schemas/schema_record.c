@@ -19,15 +19,23 @@ static int32_t number_of(const json_t *object, const char *key)
     return number < 0 || number > INT32_MAX ? -1 : (int32_t)number;
 }
 
-static json_t *parse(struct slice text)
+enum { ARENA_BYTES_MAX = 128 << 20 };
+
+static const json_t *parse(struct slice text, struct arena *arena, bool *lacked_memory)
 {
-    return slice_is_null(text) ? NULL : json_loadb((const char *)text.data, text.size, 0, NULL);
+    struct json_document document;
+    enum error error = json_document_parse(text, 0, JSON_PARSER_MAX_DEPTH, arena, &document);
+    *lacked_memory |= error == ERROR_OUT_OF_MEMORY;
+    return document.root;
 }
 
 bool schema_record_read(struct slice key, struct slice value, struct schema_record *ret_record)
 {
-    json_t *its_key = parse(key);
-    json_t *its_value = parse(value);
+    struct arena arena;
+    bool lacked_memory = false;
+    arena_init(&arena, ARENA_BYTES_MAX);
+    const json_t *its_key = parse(key, &arena, &lacked_memory);
+    const json_t *its_value = parse(value, &arena, &lacked_memory);
     const char *name = json_string_value(json_object_get(its_key, "keytype"));
     int kind = 0;
     while (name != NULL && kind < KINDS && strcmp(name, kind_names[kind]) != 0)
@@ -43,22 +51,22 @@ bool schema_record_read(struct slice key, struct slice value, struct schema_reco
         .type = type == NULL ? "AVRO" : type,
         .text = json_string_value(json_object_get(its_value, "schema")),
         .level = json_string_value(json_object_get(its_value, "compatibilityLevel")),
-        .key = its_key,
-        .value = its_value,
+        .arena = arena,
     };
     bool has_subject = ret_record->subject != NULL || kind == SCHEMA_RECORD_LEVEL;
     bool has_text =
         kind != SCHEMA_RECORD_VERSION || ret_record->is_gone || ret_record->text != NULL;
-    if (name != NULL && kind < KINDS && has_subject && has_text && ret_record->version >= 0)
+    if (!lacked_memory && name != NULL && kind < KINDS && has_subject && has_text &&
+        ret_record->version >= 0)
         return true;
     schema_record_done(ret_record);
+    ret_record->lacked_memory = lacked_memory;
     return false;
 }
 
 void schema_record_done(struct schema_record *record)
 {
-    json_decref(record->key);
-    json_decref(record->value);
+    arena_done(&record->arena);
     *record = (struct schema_record){0};
 }
 

@@ -11,9 +11,8 @@
 #define FS_SCHEMAS_SCHEMA_RECORD_H
 
 #include "base/error.h"
+#include "base/json_document.h"
 #include "base/slice.h"
-
-#include <jansson.h>
 
 enum schema_record_kind {
     SCHEMA_RECORD_VERSION,
@@ -31,11 +30,11 @@ struct schema_record {
     const char *type; /* "AVRO", "JSON", "PROTOBUF" */
     const char *text;
     const char *level;
-    json_t *key; /* What was read; the texts lie in them. */
-    json_t *value;
+    struct arena arena; /* Holds the texts of a record that was read. */
+    bool lacked_memory;
 };
 
-/* False: it says nothing that matters here. */
+/* False: it says nothing that matters here, or `lacked_memory` is set. */
 bool schema_record_read(struct slice key, struct slice value, struct schema_record *ret_record);
 void schema_record_done(struct schema_record *record);
 
