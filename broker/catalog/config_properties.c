@@ -196,6 +196,8 @@ static enum error read_lines(struct properties *in,
                              void *context, uint32_t *ret_line)
 {
     for (;;) {
+        /* Any line may begin with a byte order mark: cat joins files that each have one. */
+        in->at = in->end - typed_without_mark(slice_from(in->at, (size_t)(in->end - in->at))).size;
         skip_blanks(in);
         while (skip_continuation(in)) /* Of an empty line: the next may still be a comment. */
             continue;
@@ -228,8 +230,7 @@ enum error config_parse_properties(const char *text, size_t size,
                                                       const char *value),
                                    void *context, uint32_t *ret_line)
 {
-    size_t mark = size - typed_without_mark(slice_from(text, size)).size;
-    struct properties in = {.at = text + mark, .end = text + size, .line = 1};
+    struct properties in = {.at = text, .end = text + size, .line = 1};
     in.key = memory_allocate_raw(size + 1);
     in.value = memory_allocate_raw(size + 1);
     enum error error = ERROR_OUT_OF_MEMORY;

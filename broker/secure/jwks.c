@@ -165,7 +165,9 @@ static enum error keys_read(const json_t *list, struct jwks **ret_keys, struct f
         keys->count += key_read(json_array_get(list, i), &keys->keys[keys->count]);
     if (keys->count == 0) {
         jwks_unref(keys);
-        return failure_because(failure, ERROR_INVALID_CONFIG, "has no key for signatures");
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               "has no key for signatures: it needs kty RSA with n of 2048 bits "
+                               "and e, EC with crv, x and y, or OKP with crv Ed25519 and x");
     }
     *ret_keys = keys;
     return ERROR_NONE;

@@ -3,6 +3,8 @@
 #include "secure/peer_token.h"
 
 #include "base/byteorder.h"
+#include "base/report.h"
+#include "base/typed_text.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -36,6 +38,23 @@ static bool is_space(uint8_t byte)
     return byte == '\n' || byte == '\r' || byte == ' ' || byte == '\t';
 }
 
+/* NULL, or the trace of an editor in the token. It stays part of the token, because nodes of
+ * earlier releases read the same file that way. */
+static const char *editor_trace(struct slice token)
+{
+    if (typed_is_utf16(token))
+        return "is UTF-16";
+    if (typed_without_mark(token).size < token.size)
+        return "begins with a byte order mark";
+    if (!text_is_utf8(token)) /* Random bytes may be anything. */
+        return NULL;
+    if (is_space(token.data[0]))
+        return "begins with a blank or an empty line";
+    if (token.data[0] == '#' && memchr(token.data, '\n', token.size) != NULL)
+        return "begins with a comment";
+    return typed_has_inner_return(token) ? "has a carriage return inside" : NULL;
+}
+
 /* One byte more than may be, so that too much is noticed. */
 static enum error file_read(int descriptor, const char *path, struct peer_token *token,
                             struct failure *failure)
@@ -61,6 +80,12 @@ static enum error file_read(int descriptor, const char *path, struct peer_token 
     if (error == ERROR_NONE) {
         *token = (struct peer_token){.size = size};
         memcpy(token->bytes, bytes, size);
+        const char *trace = editor_trace(slice_from(bytes, size));
+        if (trace != NULL)
+            report(REPORT_WARNING, "token_file_edited", "",
+                   "reason=\"%s %s, and that counts as part of the token\" lost=nothing "
+                   "do=\"if other nodes refuse this one, copy their token file byte for byte\"",
+                   path, trace);
     }
     OPENSSL_cleanse(bytes, sizeof bytes);
     return error;

@@ -3,6 +3,7 @@
 #include "secure/tls_store.h"
 
 #include "base/memory.h"
+#include "base/typed_text.h"
 #include "secure/tls_pkcs12.h"
 
 #include <ctype.h>
@@ -56,7 +57,9 @@ static const char *next_block(const char *text, const char *from)
         const char *start = at;
         while (start > text && (start[-1] == '#' || isblank((unsigned char)start[-1])))
             start--;
-        bool begins_line = start == text || start[-1] == '\n';
+        if (start - text >= 3 && typed_without_mark(slice_from(start - 3, 3)).size == 0)
+            start -= 3;
+        bool begins_line = start == text || start[-1] == '\n' || start[-1] == '\r';
         if (!begins_line || memchr(start, '#', (size_t)(at - start)) == NULL)
             return at;
     }
@@ -204,6 +207,14 @@ static bool is_jks(const char *bytes, size_t size)
            (memcmp(bytes, "\xfe\xed\xfe\xed", 4) == 0 || memcmp(bytes, "\xce\xce\xce\xce", 4) == 0);
 }
 
+/* Looks at the whole file: PowerShell's >> appends UTF-16 to UTF-8, and a reader of text would stop
+ * there without a word. The marker is the same in both byte orders. */
+static bool has_utf16_pem(const char *bytes, size_t size)
+{
+    static const char marker[] = "-\0-\0B\0E\0G\0I\0N\0 ";
+    return memmem(bytes, size, marker, sizeof marker - 1) != NULL;
+}
+
 static enum error read_file(const struct tls_store_settings *settings, bool wants_key,
                             struct tls_store *store, struct failure *failure)
 {
@@ -219,6 +230,8 @@ static enum error read_file(const struct tls_store_settings *settings, bool want
                                 "%.60s is a JKS store: keytool -importkeystore -srckeystore %.50s "
                                 "-destkeystore new.p12 -deststoretype PKCS12",
                                 path, path);
+    else if (has_utf16_pem(bytes, size))
+        error = refuse(failure, path, TYPED_UTF16_PROBLEM);
     else if (strstr(bytes, "-----BEGIN ") != NULL)
         error = read_pem(pem, wants_key ? &pem : NULL, settings->key_password, store, failure);
     else
@@ -274,6 +287,8 @@ static enum error pem_load(const char *path, struct pem *pem, char **ret_bytes, 
     enum error error =
         watched_file_read(path, WATCHED_FILE_BYTES_MAX, ret_bytes, ret_size, failure);
     *pem = (struct pem){.text = *ret_bytes, .name = path};
+    if (error == ERROR_NONE && has_utf16_pem(*ret_bytes, *ret_size))
+        return refuse(failure, path, TYPED_UTF16_PROBLEM);
     return error;
 }
 

@@ -46,6 +46,7 @@ static void comments_are_skipped(void **state)
     reads("# a=1\n  ! b=2\n\n \t\nc=3 # not a comment\r\n#end\\\nd=4",
           "[c][3 # not a comment][d][4]");
     reads("", "");
+    reads("a=1\n\xef\xbb\xbf# joined by cat\n\xef\xbb\xbfx=2", "[a][1][x][2]");
     reads("\xef\xbb\xbf# saved by an editor of Windows\r\na=1\r\n", "[a][1]");
     reads("\xef\xbb\xbf"
           "a=1",

@@ -4,7 +4,7 @@
 # shellcheck disable=SC2034,SC2317 # The harness reads variables and calls functions.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../harness.sh"
-needs kcat jq iconv
+needs kcat jq iconv openssl setpriv
 
 forms=(crlf mark unended blank-lines windows)
 # saved FORM LINE...: prints the lines as that editor saves them.
@@ -30,9 +30,19 @@ say() { echo "$2" > "$1"; }
 reason_has() { grep -v 'event=' .errors | tail -n 1 | grep -qF -- "$1"; }
 records() { jq -ac '[.key, .payload]' "$1/.json/all" | sort | tr -d '\n'; }
 has_records() { [ "$(records "$1")" = "$2" ]; }
-logs_in() {
+acks() { # FORM
+    local status
+    mkdir ".groups/acks-$1"
+    saved "$1" ack > "$TEST_DIR/saved"
+    exec 6<> ".groups/acks-$1/orders/next"
+    read -r _ <&6 && cat "$TEST_DIR/saved" >&6 && [ "$(cat ".groups/acks-$1/orders/0")" = 1 ]
+    status=$?
+    exec 6<&-
+    return $status
+}
+logs_in() { # PASSWORD [OPTION...]
     kcat -L -m 10 -b "$users" -X security.protocol=SASL_PLAINTEXT -X sasl.mechanisms=SCRAM-SHA-256 \
-        -X sasl.username=ann -X "sasl.password=$1" > /dev/null
+        -X sasl.username=ann -X "sasl.password=$1" "${@:2}" > /dev/null
 }
 
 choose_port
@@ -58,6 +68,7 @@ for form in "${forms[@]}"; do
     check "$form: a quota" grep -q "producer_byte_rate=${number}00000" .users/ann/quota
     put .users/ann/password "$form" "# pass $number "
     check "$form: a password keeps its blanks and its #" logs_in "# pass $number "
+    check "$form: an ack" acks "$form"
     check "$form: a command" put "$(echo .brokers/*)/.ctl" "$form" undrain
     put ".schemas/s$number/new" "$form" '{"type":"enum","name":"E",' '"symbols":["A"]}'
     check "$form: a schema" grep -q symbols ".schemas/s$number/latest"
@@ -143,8 +154,84 @@ put "$MOUNT/kept/.kv/all" crlf $'b\t2'
 check_equal 'crlf=keep holds' '["a","1\r"]["b","2\r"]' "$(records "$MOUNT/kept")"
 stop_node
 
+# ---- the files outside the mount, and the rules, which need an authorizer ----
+cd "$TEST_DIR" || exit 1
+chmod 755 .
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=node -keyout key -out certificate 2> /dev/null
+declare -A texts=(
+    [server.properties]="# the node
+listeners=PLAINTEXT://$BOOTSTRAP,SASL_SSL://$users
+log.dirs=$TEST_DIR/secured
+topicfs.nodes=$BOOTSTRAP
+topicfs.token.file=$TEST_DIR/token
+topicfs.mount.principals.file=$TEST_DIR/principals
+authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+ssl.keystore.location=$TEST_DIR/node.pem
+sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
+sasl.oauthbearer.jwks.endpoint.url=file://$TEST_DIR/keys.json
+sasl.oauthbearer.expected.audience=kafka
+listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_ann=\"# secret\";
+num.partitions=3"
+    [principals]=$'# the users\nuid 61002 User:bob\nuid 61001 User:eve'
+    [node.pem]=$(cat certificate key)
+    [keys.json]='{"keys":[{"kty":"EC","crv":"P-256",
+"x":"MKBCTNIcKUSDii11ySs3526iDZ8AiTo7Tu6KPAqv7D4","y":"4Etl6SRW2YiLUrN5vfvVHuhp7x8PxltmWWlbbM4IFyM"}]}'
+    [token]=0123456789abcdefghij
+)
+save_all() { # FORM [FILE...]
+    local form=$1 file lines
+    shift
+    [ $# -gt 0 ] || set -- "${!texts[@]}"
+    for file; do
+        mapfile -t lines <<< "${texts[$file]}"
+        (umask 077 && saved "$form" "${lines[@]}" > "$file")
+    done
+}
+start_saved() {
+    "$TOPICFS" -f -c server.properties "$MOUNT" >> "$NODE_LOG" 2>&1 &
+    NODE_PID=$!
+    wait_for 20 node_is_up && node_runs
+}
+eve_reads() { [ "$(setpriv --reuid=61001 --regid=61001 --clear-groups cat "$MOUNT/$1/0" 2>&1)" = x ]; }
+for form in "${forms[@]}"; do
+    save_all "$form"
+    save_all crlf token # Other forms change the token: see below.
+    check "$form: a node starts, with its key set" start_saved
+    wait_for 60 mkdir "$MOUNT/$form" 2> /dev/null
+    check "$form: server.properties" test -e "$MOUNT/$form/2"
+    check "$form: JAAS" logs_in '# secret' -X security.protocol=SASL_SSL -X sasl.mechanisms=PLAIN \
+        -X enable.ssl.certificate.verification=false
+    check "$form: a PEM file" grep -q 'CN *= *node' <(openssl s_client -connect "$users" < /dev/null 2>&1)
+    check_not "$form: no warning about a plain token" grep -q token_file_edited "$NODE_LOG"
+    if [ "$(id -u)" -eq 0 ]; then
+        echo x >> "$MOUNT/$form/0"
+        check_not "$form: no rule, no access" eve_reads "$form"
+        put "$MOUNT/.acls" "$form" '# for eve' "TOPIC LITERAL $form ALLOW READ * User:eve"
+        check "$form: a rule, and the principals file" wait_for 5 eve_reads "$form"
+    else
+        skip "$form: only root can read as another user"
+    fi
+    stop_node
+done
+refused_start() { timeout 20 "$TOPICFS" -f -c server.properties "$MOUNT"; }
+for file in server.properties principals node.pem keys.json; do
+    save_all utf16 "$file"
+    check_error "$file in UTF-16" 'the text is UTF-16' refused_start
+    save_all crlf "$file"
+done
+saved utf16 "$(cat certificate)" >> node.pem
+check_error 'UTF-16 appended to a PEM file' 'the text is UTF-16' refused_start
+save_all crlf node.pem
+for form in mark blank-lines utf16; do
+    save_all "$form" token
+    : > "$NODE_LOG"
+    start_saved
+    check "$form: the token file gets a warning" wait_for 10 grep -q event=token_file_edited "$NODE_LOG"
+    stop_node
+done
+cd / || exit 1
+
 saved utf16 client.id=a > "$TEST_DIR/properties"
-check_error 'server.properties in UTF-16' 'line 1: the text is UTF-16' "$TOPICFS" -f -c "$TEST_DIR/properties" --no-mount
 check_error 'client properties in UTF-16' 'line 1: the text is UTF-16' "$TOPICFS" mount -F "$TEST_DIR/properties" "$BOOTSTRAP" "$MOUNT"
 check_error 'client properties of Windows are read to their last line' 'line 5: "wrong" is not' \
     "$TOPICFS" mount -F <(saved windows client.id=a '# note' wrong) "$BOOTSTRAP" "$MOUNT"

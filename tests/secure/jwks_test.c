@@ -60,7 +60,7 @@ static void keys_of_no_use_are_passed_over(void **state)
         struct failure failure = {0};
         (void)snprintf(text, sizeof text, "{\"keys\":[%s]}", others[i]);
         assert_int_equal(jwks_parse(slice_of(text), &keys, &failure), ERROR_INVALID_CONFIG);
-        assert_string_equal(failure.where, "has no key for signatures");
+        assert_non_null(strstr(failure.where, "has no key for signatures"));
         (void)snprintf(text, sizeof text, "{\"keys\":[%s,%s]}", others[i], object);
         assert_int_equal(jwks_parse(slice_of(text), &keys, NULL), ERROR_NONE);
         assert_int_equal(keys->count, 1);
