@@ -47,6 +47,9 @@ struct record_format {
     /* The record of a line, which is without its '\n', or of the bytes that were measured. They
      * stay while the record is used. MALFORMED with a reason; OUT_OF_MEMORY. */
     enum error (*read)(struct slice line, struct record_input *input);
+    /* True if a line that begins so is wrong whatever follows, once `read` refuses this much of it.
+     * NULL where records are no lines. */
+    bool (*is_decided)(struct slice start);
 };
 
 enum { RECORD_HEAD_BYTES = 64 };

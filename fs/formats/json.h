@@ -7,6 +7,7 @@
 
 /* See struct record_format. */
 enum error json_read(struct slice line, struct record_input *input);
+bool json_is_decided(struct slice start);
 
 /* Where a record stood or is to go. */
 struct json_place {
@@ -20,5 +21,8 @@ struct json_place {
 /* Reads a line of `.tx`, which may have a group and no payload. */
 enum error json_place_read(struct slice line, struct record_input *input,
                            struct json_place *ret_place);
+
+/* For lines_cut_check on the lines of `.tx`: it judges objects, and leaves words such as commit. */
+extern const struct record_format json_place_format;
 
 #endif

@@ -5,6 +5,7 @@
 #include "fs/formats/json.h"
 
 #include "base/base64.h"
+#include "base/typed_text.h"
 #include "fs/formats/selector.h"
 
 #include <stdio.h>
@@ -470,3 +471,42 @@ enum error json_read(struct slice line, struct record_input *input)
             record_input_refuse(input, "payload is missing: null removes a compacted topic's key");
     return error;
 }
+
+/* ---- lines that have not ended ---- */
+
+static bool has_whole_object(struct slice start)
+{
+    size_t depth = 0;
+    bool is_in_string = false;
+    start = typed_trim(start);
+    if (start.size == 0 || start.data[0] != '{')
+        return false;
+    for (size_t i = 0; i < start.size; i++) {
+        uint8_t byte = start.data[i];
+        if (byte == '"')
+            is_in_string = !is_in_string;
+        else if (is_in_string)
+            i += byte == '\\';
+        else if (byte == '{')
+            depth++;
+        else if (byte == '}' && --depth == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A first byte beyond ASCII may be part of a byte order mark. */
+bool json_is_decided(struct slice start)
+{
+    struct slice text = typed_trim(start);
+    return (text.size > 0 && text.data[0] != '{' && text.data[0] < 0x80) || has_whole_object(text);
+}
+
+static enum error place_line_read(struct slice line, struct record_input *input)
+{
+    struct json_place place;
+    return json_place_read(line, input, &place);
+}
+
+const struct record_format json_place_format = {.read = place_line_read,
+                                                .is_decided = has_whole_object};

@@ -127,4 +127,5 @@ const struct record_format json_format = {
     .extra_bytes = FIELD_BYTES_MAX,
     .write = json_write,
     .read = json_read,
+    .is_decided = json_is_decided,
 };

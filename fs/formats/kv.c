@@ -175,10 +175,22 @@ static enum error kv_read(struct slice line, struct record_input *input)
     return ERROR_NONE;
 }
 
+/* Nothing can mend a second tab. */
+static bool kv_is_decided(struct slice start)
+{
+    int tabs = 0;
+    for (size_t i = 0; i < start.size && tabs < 2; i++) {
+        tabs += start.data[i] == '\t';
+        i += start.data[i] == '\\';
+    }
+    return tabs == 2;
+}
+
 const struct record_format kv_format = {
     .expansion = 2,
     .extra_bytes = EXTRA_BYTES,
     .has_raw_bytes = true,
     .write = kv_write,
     .read = kv_read,
+    .is_decided = kv_is_decided,
 };

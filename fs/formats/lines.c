@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/typed_text.h"
 #include "fs/formats/format.h"
 
 enum { KEPT_BYTES_MIN = 256, KEPT_IDLE_BYTES_MAX = 64 << 10 };
@@ -79,6 +80,32 @@ void lines_cut_start(struct lines_cut *cut, struct lines *lines, struct slice by
     };
 }
 
+void lines_cut_check(struct lines_cut *cut, const struct record_format *format,
+                     struct record_input *input)
+{
+    cut->measure = format == NULL ? NULL : format->measure;
+    cut->format = format;
+    cut->input = input;
+}
+
+/* NOT_FOUND unless the unended rest is wrong already. A line that began earlier is left alone, so
+ * that a long one is not read again with each request. */
+static enum error rest_check(struct lines_cut *cut)
+{
+    const struct record_format *format = cut->format;
+    struct slice line = typed_without_mark(cut->rest);
+    if (format == NULL || format->is_decided == NULL || cut->joins || !format->is_decided(line))
+        return ERROR_NOT_FOUND;
+    enum error error = format_line_begin(format, false, &line, cut->input);
+    if (error == ERROR_NONE) {
+        error = format->read(line, cut->input);
+        if (error == ERROR_MALFORMED && typed_has_inner_return(line))
+            error = record_input_refuse(cut->input, TYPED_RETURN_PROBLEM);
+    }
+    cut->is_rest_wrong = error == ERROR_MALFORMED;
+    return error == ERROR_NONE ? ERROR_NOT_FOUND : error;
+}
+
 /* What is known of the next line. */
 struct next_line {
     uint64_t size; /* So far, or as long as it says it is; without the '\n'. */
@@ -123,7 +150,7 @@ enum error lines_cut_next(struct lines_cut *cut, struct slice *ret_line)
     if (next.size > cut->line_bytes_max)
         return ERROR_MESSAGE_TOO_LARGE;
     if (!next.ends)
-        return ERROR_NOT_FOUND;
+        return rest_check(cut);
 
     struct slice line = {cut->rest.data, next.here};
     if (cut->joins) {
@@ -204,5 +231,6 @@ void lines_cut_refuse(struct lines_cut *cut, enum error error)
      * lines say their length nobody knows where the next one begins: nothing more is taken. */
     bool ends_here = cut->measure == NULL && cut->rest.size > 0 &&
                      memchr(cut->rest.data, '\n', cut->rest.size) != NULL;
-    lines->refusing = begun_before && !(was_refusing && ends_here) ? error : ERROR_NONE;
+    bool goes_on = cut->is_rest_wrong || (begun_before && !(was_refusing && ends_here));
+    lines->refusing = goes_on ? error : ERROR_NONE;
 }

@@ -20,6 +20,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct record_format;
+struct record_input;
+
 /* A zero-filled one is empty. */
 struct lines {
     uint8_t *kept; /* The line begun and not ended. */
@@ -41,14 +44,23 @@ struct lines_cut {
     /* How long a line is, by its first bytes; NULL: it ends with '\n'. Set behind lines_cut_start.
      */
     uint64_t (*measure)(struct slice bytes);
-    size_t taken; /* Bytes of this request in lines given out. */
-    bool joins;   /* The next line begins with the kept bytes. */
-    bool joined;  /* A line that began with the kept bytes was given out. */
+    size_t taken;                       /* Bytes of this request in lines given out. */
+    bool joins;                         /* The next line begins with the kept bytes. */
+    bool joined;                        /* A line that began with the kept bytes was given out. */
+    const struct record_format *format; /* These two are set by lines_cut_check. */
+    struct record_input *input;
+    bool is_rest_wrong; /* The line that has not ended was refused. */
 };
 
 /* `bytes` are borrowed until the cut is over. */
 void lines_cut_start(struct lines_cut *cut, struct lines *lines, struct slice bytes,
                      size_t line_bytes_max);
+
+/* Cuts as the format says; it may be NULL. A line that begins in this request and does not end in
+ * it is then refused at once if it is certain to be wrong: MALFORMED, with the reason in `input`.
+ * Otherwise only close(2) could tell, and shells ignore that. */
+void lines_cut_check(struct lines_cut *cut, const struct record_format *format,
+                     struct record_input *input);
 
 /* The next whole line, without its '\n'; it lies in the request or in lines->kept and is valid
  * until lines_cut_finish or the next change of `lines`. NOT_FOUND: no whole line is left.

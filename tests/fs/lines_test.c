@@ -3,6 +3,7 @@
 #include "fs/formats/lines.h"
 
 #include "base/memory.h"
+#include "fs/formats/json.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -196,10 +197,63 @@ static void a_line_may_be_refused_after_it_was_given_out(void **state)
     lines_done(&lines);
 }
 
+static enum error unended(const struct record_format *format, struct slice bytes,
+                          const char *reason)
+{
+    struct lines lines = {0};
+    struct record_input input = {0};
+    struct lines_cut cut;
+    struct slice line;
+    lines_cut_start(&cut, &lines, bytes, 1000);
+    lines_cut_check(&cut, format, &input);
+    enum error error = lines_cut_next(&cut, &line);
+    assert_non_null(strstr(input.reason, reason));
+    if (error == ERROR_MALFORMED) { /* The rest of the refused line is no line of its own. */
+        lines_cut_refuse(&cut, error);
+        lines_cut_start(&cut, &lines, slice_of("k\tv\n"), 1000);
+        assert_int_equal(lines_cut_next(&cut, &line), ERROR_MALFORMED);
+    }
+    record_input_done(&input);
+    lines_done(&lines);
+    return error;
+}
+
+static void an_unended_line_is_refused_only_when_nothing_can_mend_it(void **state)
+{
+    (void)state;
+    static const struct {
+        const struct record_format *format;
+        const char *line, *reason; /* No reason: the line is right, and so is each start of it. */
+    } cases[] = {
+        {&kv_format, "\xef\xbb\xbfk\\\te\\\\\tv\\\t\r\\x41\r", NULL},
+        {&json_format, "\xef\xbb\xbf {\"headers\":{\"a\":\"}\"},\r\"payload\":\"\\\"}\\\\\"} \r",
+         NULL},
+        {&json_place_format, "{\"group\":\"g\",\"topic\":\"t\",\"partition\":0,\"offset\":1}",
+         NULL},
+        {&json_place_format, "commit", NULL},
+        {&kv_format, "a\t1\rb\t2\r", "carriage return inside"},
+        {&kv_format, "a\t1\t", "second tab"},
+        {&json_format, "{\"payload\":\"a\"}\r{", "carriage return inside"},
+        {&json_format, "{\"value\":\"a\"}", "no field value"},
+        {&json_format, "[", "not an array"},
+        {&json_place_format, "{\"topic\":\"t\",\"payload\":\"a\"}\rcommit\r",
+         "carriage return inside"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct slice line = slice_of(cases[i].line);
+        if (cases[i].reason != NULL)
+            assert_int_equal(unended(cases[i].format, line, cases[i].reason), ERROR_MALFORMED);
+        for (size_t size = 0; cases[i].reason == NULL && size <= line.size; size++)
+            assert_int_equal(unended(cases[i].format, slice_from(line.data, size), ""),
+                             ERROR_NOT_FOUND);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_line_may_be_refused_after_it_was_given_out),
+        cmocka_unit_test(an_unended_line_is_refused_only_when_nothing_can_mend_it),
         cmocka_unit_test(lines_come_whole_over_any_request_edges),
         cmocka_unit_test(a_failed_write_is_as_if_it_had_not_come),
         cmocka_unit_test(a_cut_without_its_rest_keeps_nothing),

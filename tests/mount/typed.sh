@@ -14,6 +14,7 @@ saved() {
     text=$(printf '%s\n' "$@")
     case $form in
     crlf) printf '%s\r\n' "$@" ;;
+    cr) printf '%s\r' "$@" ;;
     mark) printf '\xef\xbb\xbf%s\n' "$text" ;;
     unended) printf '%s' "$text" ;;
     blank-lines) printf '\n%s\n\n' "$@" ;;
@@ -96,11 +97,19 @@ for file in orders/.kv/0 orders/.kv/all orders/.json/0 orders/.json/all .tx; do
     line='{"topic":"orders","payload":"x"}'
     [[ $file != */.kv/* ]] || line=$'a\t1'
     before=$(grep -c 'carriage return inside' .errors)
-    printf '%s\r' "$line" "$line" >> "$file"
+    check_not "$file refuses the write of lines that end with CR alone" put "$file" cr "$line" "$line" 2> /dev/null
     return_is_named() { [ "$(grep -c 'carriage return inside' .errors)" -gt "$before" ]; }
     check "$file reports lines that end with CR alone" wait_for 10 return_is_named
 done
 check_equal 'and no record came of it' 100 "$(wc -l < orders/0)"
+say_unended() { printf '%s\n%s' "$2" "$3" >> "$1"; }
+for file in 0 all; do
+    mkdir "last-$file"
+    check_not ".json/$file refuses the write of a wrong last line without a newline" \
+        say_unended "last-$file/.json/$file" '{"payload":"a"}' '{"value":"b"}' 2> /dev/null
+    check 'names it' reason_has 'line 2: there is no field value'
+    check 'and stores the line before it' has_records "last-$file" '[null,"a"]'
+done
 
 mkdir bytes copy
 put bytes/0 windows a b

@@ -259,7 +259,7 @@ static enum error lines_spread(struct part_write *write, struct slice bytes, int
     const struct record_format *format = file->inode->class->format;
     lines_cut_start(&cut, &all_file_of(file)->all_writer->kept, bytes,
                     append_line_bytes_max(&appender_of(file)->settings, format));
-    cut.measure = format->measure;
+    lines_cut_check(&cut, format, &appender_of(file)->input);
     for (;; write->line_count++) {
         struct record record;
         size_t before = cut.taken;

@@ -170,7 +170,7 @@ enum error append_build(struct append_op *op)
     if (op->watch != NULL) /* One partition's share of `all`, which has read the file's start. */
         build.is_first = false;
     lines_cut_start(&cut, lines, op->bytes, op->settings.line_bytes_max);
-    cut.measure = has_lines(op->op.inode) ? NULL : op->op.inode->class->format->measure;
+    lines_cut_check(&cut, op->op.inode->class->format, &appender_of(op->file)->input);
     struct slice line;
     enum error ended, error = ERROR_NONE;
     op->line_count = 0;

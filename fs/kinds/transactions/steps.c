@@ -263,13 +263,13 @@ void steps_cut(struct steps *ret_steps, struct lines *lines, struct record_input
     list_init(&ret_steps->list);
     input->reason[0] = '\0';
     lines_cut_start(&cut, lines, bytes, STEP_LINE_BYTES_MAX);
+    lines_cut_check(&cut, &json_place_format, input);
     enum error error = ERROR_NONE;
     while (error == ERROR_NONE && !ends) {
         error = lines_cut_next(&cut, &line);
-        if (error == ERROR_NONE) {
-            count++;
+        count += error != ERROR_NOT_FOUND;
+        if (error == ERROR_NONE)
             error = line_take(&cutter, line, &ends);
-        }
     }
     bool is_whole = error == ERROR_NOT_FOUND; /* No line is left: what is, is kept. */
     if (is_whole || error == ERROR_NONE)
