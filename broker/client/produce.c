@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Builds the body of a Produce and reads its response. */
+/* Builds the bodies of a Produce and of a sync, and reads their responses. */
 #include "client/produce.h"
+
+#include "wire/api_text_stat.h"
 
 /* Names topics by id, and the leader adds the partition to a transaction by itself (KIP-890). */
 enum { PRODUCE_VERSION = 13 };
@@ -64,4 +66,40 @@ enum error client_produce_error(struct client_request *request)
     const struct produce_response_partition_produce_response *answer =
         client_produce_answer(request);
     return answer == NULL ? ERROR_NETWORK : error_from_kafka(answer->error_code);
+}
+
+static enum error sync_prepare(struct client_request *request, int32_t wait_ms)
+{
+    struct text_stat_request *body = request->body;
+    body->max_wait_ms = wait_ms;
+    return ERROR_NONE;
+}
+
+static enum error sync_error(struct client_request *request)
+{
+    const struct text_stat_response *response = request->response;
+    return error_from_kafka(response->error_code);
+}
+
+bool client_sync_fill(struct client_request *request, struct uuid topic_id, int32_t partition)
+{
+    struct text_stat_request *body = request->body;
+    struct text_stat_request_partition *synced = arena_allocate(&request->arena, sizeof *synced);
+    body->topics = arena_allocate(&request->arena, sizeof *body->topics);
+    if (synced == NULL || body->topics == NULL)
+        return false;
+    text_stat_request_partition_init(synced);
+    synced->partition_index = partition;
+    text_stat_request_topic_init(body->topics);
+    body->topics->topic_id = topic_id;
+    body->topics->partitions = synced;
+    body->topics->partitions_count = 1;
+    body->topics_count = 1;
+    body->sync = true;
+    request->target = client_to_leader(topic_id, partition);
+    request->channel = CALL_READ;
+    request->grace_ms = CLIENT_GRACE_MS;
+    request->prepare = sync_prepare;
+    request->error_of = sync_error;
+    return true;
 }

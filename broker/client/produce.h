@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A Produce request of one batch for one partition. Inside the monitor. */
+/* Writing to one partition: a Produce request of one batch, and a sync. Inside the monitor. */
 #ifndef BROKER_CLIENT_PRODUCE_H
 #define BROKER_CLIENT_PRODUCE_H
 
@@ -25,5 +25,9 @@ enum error client_produce_error(struct client_request *request);
 /* The leader's answer for the partition, never NULL after a success. */
 const struct produce_response_partition_produce_response *
 client_produce_answer(const struct client_request *request);
+
+/* Fills a TextStat request that succeeds once all records that the partition has now are committed
+ * and on stable storage. False: out of memory. */
+bool client_sync_fill(struct client_request *request, struct uuid topic_id, int32_t partition);
 
 #endif

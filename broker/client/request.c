@@ -195,7 +195,8 @@ static void attempt_end(struct client_request *request, enum error error)
 static void handler_answered(struct request *local)
 {
     struct client_request *request = container_of(local, struct client_request, attempt.local);
-    request->response = local->response;
+    /* A handler that ran out of memory half way leaves an incomplete response. */
+    request->response = local->close_connection ? NULL : local->response;
     attempt_end(request, local->is_cancelled ? ERROR_REQUEST_TIMED_OUT : ERROR_OUT_OF_MEMORY);
 }
 

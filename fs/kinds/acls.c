@@ -99,7 +99,7 @@ static void store_next(struct node_op *op);
 
 static void rules_made(struct node_op *op)
 {
-    const struct create_acls_response *response = op->ask.request.response;
+    const struct create_acls_response *response = op->request.response;
     for (uint32_t i = 0; i < response->results_count; i++)
         if (!rule_answered(op, response->results[i].error_code, response->results[i].error_message))
             return;
@@ -108,7 +108,7 @@ static void rules_made(struct node_op *op)
 
 static void rules_removed(struct node_op *op)
 {
-    const struct delete_acls_response *response = op->ask.request.response;
+    const struct delete_acls_response *response = op->request.response;
     for (uint32_t i = 0; i < response->filter_results_count; i++) {
         const struct delete_acls_response_delete_acls_filter_result *result =
             &response->filter_results[i];
@@ -119,17 +119,14 @@ static void rules_removed(struct node_op *op)
                       : !rule_answered(op, result->error_code, result->error_message))
             return;
     }
-    if (op->ask.request.close_connection) /* The handler ran out of memory. */
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-    else
-        store_next(op);
+    store_next(op);
 }
 
 /* False: out of memory. */
 static bool rules_make(struct node_op *op, const struct acl_line *lines, uint32_t count)
 {
-    struct create_acls_request *body = op->ask.request.body;
-    body->creations = arena_allocate_array(&op->ask.request.arena, count, sizeof *body->creations);
+    struct create_acls_request *body = op->request.body;
+    body->creations = arena_allocate_array(&op->request.arena, count, sizeof *body->creations);
     if (body->creations == NULL)
         return false;
     for (uint32_t i = 0; i < count; i++)
@@ -149,8 +146,8 @@ static bool rules_make(struct node_op *op, const struct acl_line *lines, uint32_
 
 static bool rules_remove(struct node_op *op, const struct acl_line *lines, uint32_t count)
 {
-    struct delete_acls_request *body = op->ask.request.body;
-    body->filters = arena_allocate_array(&op->ask.request.arena, count, sizeof *body->filters);
+    struct delete_acls_request *body = op->request.body;
+    body->filters = arena_allocate_array(&op->request.arena, count, sizeof *body->filters);
     if (body->filters == NULL)
         return false;
     for (uint32_t i = 0; i < count; i++)
@@ -191,7 +188,7 @@ static void store_next(struct node_op *op)
                       : !node_op_request(op, API_CREATE_ACLS, CREATE_ACLS_VERSION))
         return;
     struct acl_line *lines =
-        arena_allocate_array(&op->ask.request.arena, REQUEST_RULES_MAX, sizeof *lines);
+        arena_allocate_array(&op->request.arena, REQUEST_RULES_MAX, sizeof *lines);
     uint32_t count = 0;
     reader = reader_resume(op);
     while (lines != NULL && count < REQUEST_RULES_MAX && line_next(&reader, &lines[count]) &&

@@ -3,7 +3,7 @@
 #include "catalog/catalog.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/directories.h"
-#include "fs/kinds/groups/group_files.h"
+#include "fs/kinds/groups/groups.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/schemas/registry.h"
@@ -125,7 +125,7 @@ static bool topic_name_allowed(struct node_op *op, char name[FILE_NAME_BYTES_MAX
 
 static void topic_created(struct node_op *op)
 {
-    const struct create_topics_response *response = op->ask.request.response;
+    const struct create_topics_response *response = op->request.response;
     if (response->topics_count != 1) {
         node_op_done(op, ERROR_UNKNOWN_SERVER);
         return;
@@ -153,9 +153,9 @@ static void root_make_directory(struct node_op *op)
         return;
     if (!node_op_request(op, API_CREATE_TOPICS, CREATE_TOPICS_VERSION))
         return;
-    struct create_topics_request *body = op->ask.request.body;
-    body->topics = arena_allocate_array(&op->ask.request.arena, 1, sizeof body->topics[0]);
-    struct slice copy = arena_copy(&op->ask.request.arena, slice_of(name));
+    struct create_topics_request *body = op->request.body;
+    body->topics = arena_allocate_array(&op->request.arena, 1, sizeof body->topics[0]);
+    struct slice copy = arena_copy(&op->request.arena, slice_of(name));
     if (body->topics == NULL || slice_is_null(copy)) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
@@ -182,7 +182,7 @@ static void root_make_file(struct node_op *op)
 
 static void topic_removed(struct node_op *op)
 {
-    const struct delete_topics_response *response = op->ask.request.response;
+    const struct delete_topics_response *response = op->request.response;
     if (response->responses_count != 1)
         node_op_done(op, ERROR_UNKNOWN_SERVER);
     else if (!node_op_refused(op, response->responses[0].error_code,
@@ -194,10 +194,9 @@ void topic_delete(struct node_op *op)
 {
     if (!node_op_request(op, API_DELETE_TOPICS, DELETE_TOPICS_VERSION))
         return;
-    struct delete_topics_request *body = op->ask.request.body;
-    body->topic_names =
-        arena_allocate_array(&op->ask.request.arena, 1, sizeof body->topic_names[0]);
-    struct slice copy = arena_copy(&op->ask.request.arena, slice_of(op->topic_name));
+    struct delete_topics_request *body = op->request.body;
+    body->topic_names = arena_allocate_array(&op->request.arena, 1, sizeof body->topic_names[0]);
+    struct slice copy = arena_copy(&op->request.arena, slice_of(op->topic_name));
     if (body->topic_names == NULL || slice_is_null(copy)) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
@@ -205,14 +204,14 @@ void topic_delete(struct node_op *op)
     body->topic_names[0] = copy;
     body->topic_names_count = 1;
     body->timeout_ms = ADMIN_TIMEOUT_MS;
-    op->ask.request.requester.program = slice_of(op->program);
+    op->request.program = slice_of(op->program);
     node_op_start(op, topic_removed);
 }
 
 static void emptiness_known(struct node_op *op)
 {
     for (uint32_t i = 0; i < leader_stats_of(op)->count; i++) {
-        const struct leader_stat *stat = &leader_stats_of(op)->each[i];
+        const struct client_stat *stat = &leader_stats_of(op)->each[i];
         if (stat->answer == NULL) {
             node_op_fail(op, stat->error,
                          "cannot tell whether partition %d is empty: its leader does not answer",
@@ -232,12 +231,8 @@ static void emptiness_known(struct node_op *op)
 
 static void topic_delete_empty(struct node_op *op, const struct catalog_topic *topic)
 {
-    if (!leader_stats_make(op, topic->partition_count))
+    if (leader_stats_of_topic(op, topic) == NULL)
         return;
-    for (uint32_t i = 0; i < topic->partition_count; i++) {
-        leader_stats_of(op)->each[i].topic_id = topic->id;
-        leader_stats_of(op)->each[i].index = (int32_t)i;
-    }
     leader_stats_gather(op, op->op.tree->options.write_timeout_ms, emptiness_known);
 }
 

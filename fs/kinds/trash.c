@@ -95,7 +95,7 @@ static void trash_remove_directory(struct node_op *op)
 
 static void topic_restored(struct node_op *op)
 {
-    const struct restore_topic_response *response = op->ask.request.response;
+    const struct restore_topic_response *response = op->request.response;
     if (!node_op_refused(op, response->error_code, response->error_message))
         node_op_done(op, ERROR_NONE);
 }
@@ -131,11 +131,11 @@ static void trash_move(struct node_op *op)
     }
     if (!node_op_request(op, API_RESTORE_TOPIC, 0))
         return;
-    struct restore_topic_request *body = op->ask.request.body;
-    body->in_trash = arena_copy(&op->ask.request.arena, slice_of(in_trash));
-    body->name = arena_copy(&op->ask.request.arena, slice_of(name));
+    struct restore_topic_request *body = op->request.body;
+    body->in_trash = arena_copy(&op->request.arena, slice_of(in_trash));
+    body->name = arena_copy(&op->request.arena, slice_of(name));
     body->timeout_ms = RESTORE_TIMEOUT_MS;
-    op->ask.request.requester.program = slice_of(op->program);
+    op->request.program = slice_of(op->program);
     if (slice_is_null(body->in_trash) || slice_is_null(body->name))
         node_op_done(op, ERROR_OUT_OF_MEMORY);
     else

@@ -28,7 +28,7 @@ static const struct config_set *user_kept(const struct tree *tree, struct slice 
 /* True when the op was completed. */
 static bool change_refused(struct node_op *op)
 {
-    const struct alter_user_scram_credentials_response *response = op->ask.request.response;
+    const struct alter_user_scram_credentials_response *response = op->request.response;
     if (response->results_count == 1)
         return node_op_refused(op, response->results[0].error_code,
                                response->results[0].error_message);
@@ -58,8 +58,8 @@ static void password_store_next(struct node_op *op)
     enum sasl_mechanism mechanism = mechanisms[op->number++];
     if (!node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0))
         return;
-    if (user_password_fill(op->ask.request.body, &op->ask.request.arena,
-                           inode_name(op->op.inode->parent), mechanism, op->input) != ERROR_NONE)
+    if (user_password_fill(op->request.body, &op->request.arena, inode_name(op->op.inode->parent),
+                           mechanism, op->input) != ERROR_NONE)
         node_op_done(op, ERROR_OUT_OF_MEMORY);
     else
         node_op_start(op, password_stored);
@@ -134,7 +134,7 @@ static void quota_render(struct node_op *op)
 
 static void quota_stored(struct node_op *op)
 {
-    const struct alter_client_quotas_response *response = op->ask.request.response;
+    const struct alter_client_quotas_response *response = op->request.response;
     if (response->entries_count != 1)
         node_op_done(op, ERROR_UNKNOWN_SERVER);
     else if (!node_op_refused(op, response->entries[0].error_code,
@@ -178,8 +178,8 @@ static void quota_store(struct node_op *op)
 {
     if (!node_op_request(op, API_ALTER_CLIENT_QUOTAS, 1))
         return;
-    struct arena *arena = &op->ask.request.arena;
-    struct alter_client_quotas_request *body = op->ask.request.body;
+    struct arena *arena = &op->request.arena;
+    struct alter_client_quotas_request *body = op->request.body;
     struct alter_client_quotas_request_entry_data *entry = arena_allocate(arena, sizeof *entry);
     struct alter_client_quotas_request_entity_data *entity = arena_allocate(arena, sizeof *entity);
     struct alter_client_quotas_request_op_data *changes =
@@ -309,14 +309,14 @@ static void user_remove_next(struct node_op *op)
     while (at < MECHANISMS && config_set_get(kept, sasl_mechanism_name(mechanisms[at])) == NULL)
         at++;
     if (at == MECHANISMS) {
-        node_op_done(op, op->has_ask ? ERROR_NONE : ERROR_NOT_FOUND);
+        node_op_done(op, op->request.body != NULL ? ERROR_NONE : ERROR_NOT_FOUND);
         return;
     }
     if (!node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0))
         return;
-    struct alter_user_scram_credentials_request *body = op->ask.request.body;
-    body->deletions = arena_allocate(&op->ask.request.arena, sizeof *body->deletions);
-    struct slice copy = arena_copy(&op->ask.request.arena, slice_from(name, size));
+    struct alter_user_scram_credentials_request *body = op->request.body;
+    body->deletions = arena_allocate(&op->request.arena, sizeof *body->deletions);
+    struct slice copy = arena_copy(&op->request.arena, slice_from(name, size));
     if (body->deletions == NULL || slice_is_null(copy)) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;

@@ -3,6 +3,7 @@
 #include "fs/tree/ask.h"
 
 #include "base/assertion.h"
+#include "client/target.h"
 #include "fs/tree/principals.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
@@ -48,7 +49,8 @@ static void answered_there(struct call *call)
 {
     struct ask *ask = container_of(call, struct ask, call);
     ask->running = false;
-    ask->error = call->error;
+    /* The other node does not know this one yet. */
+    ask->error = call->error == ERROR_CLUSTER_AUTHORIZATION_FAILED ? ERROR_NETWORK : call->error;
     ask->request.response = call->response;
     ask->done(ask);
 }
@@ -93,4 +95,12 @@ void ask_done(struct ask *ask)
     ASSERT(!ask->running);
     request_done(&ask->request);
     call_done(&ask->call);
+}
+
+int32_t ask_coordinator(struct tree *tree, struct slice group_id)
+{
+    struct client_route route;
+    struct client_target target = client_to_group(group_id);
+    (void)client_target_find(tree->broker, &target, &route);
+    return route.node_id;
 }

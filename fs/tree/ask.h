@@ -44,4 +44,7 @@ void ask_cancel(struct ask *ask);
 /* Frees the body and the answer; not while it runs. */
 void ask_done(struct ask *ask);
 
+/* The node that coordinates the group; -1: none. */
+int32_t ask_coordinator(struct tree *tree, struct slice group_id);
+
 #endif

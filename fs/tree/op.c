@@ -265,9 +265,7 @@ static void node_op_release(struct op *op)
 {
     struct node_op *node = node_op_of(op);
     ASSERT(node->found == NULL);
-    if (node->has_ask)
-        ask_done(&node->ask);
-    node_op_gather_clear(node);
+    client_request_done(&node->request);
     for (struct op_state *part; (part = node->states) != NULL; memory_free(part)) {
         node->states = part->next;
         if (part->class->done != NULL)
@@ -289,12 +287,7 @@ static void node_op_cancel(struct op *op)
     if (node->found != NULL)
         inode_unref(&op->tree->inodes, node->found, 1);
     node->found = NULL;
-    if (node->has_ask)
-        ask_cancel(&node->ask);
-    list_for_each(link, &node->asks)
-    {
-        ask_cancel(container_of(link, struct ask, link));
-    }
+    client_request_cancel(&node->request);
     op_complete(op, ERROR_INTERRUPTED, NULL);
 }
 
@@ -308,7 +301,6 @@ struct node_op *node_op_new(struct tree *tree, struct fuse_req *fuse, struct ino
         return NULL;
     }
     op_begin(&op->op, tree, fuse, inode, verb);
-    list_init(&op->asks);
     op->op.reply = reply;
     op->op.cancel = node_op_cancel;
     op->op.release = node_op_release;

@@ -13,9 +13,9 @@
 #ifndef FS_OP_H
 #define FS_OP_H
 
+#include "client/request.h"
 #include "fs/formats/listing.h"
 #include "fs/process/writer.h"
-#include "fs/tree/ask.h"
 #include "fs/tree/guard.h"
 #include "fs/tree/inode.h"
 #include "fs/tree/open_file.h"
@@ -124,22 +124,14 @@ struct node_op {
     char reason[200];                     /* Why it failed, "" : the error says it. */
     uint64_t number;                      /* For the class. */
     int64_t value;                        /* The same. */
-    struct ask ask;                       /* The request under way, or answered. */
-    bool has_ask;
+    struct client_request request;        /* The one under way, or answered. */
     void (*answered)(struct node_op *op);
-    struct list asks; /* Of a gathering: see node_op_gather_add. */
-    uint32_t asks_running;
-    void (*gathered)(struct node_op *op);
-    void (*replied)(
-        struct node_op *op); /* These two: see group_ask (fs/kinds/groups/group_files.h). */
-    void (*restart)(struct node_op *op);
     struct op_state *states; /* See node_op_state. */
     struct timer retry;      /* See node_op_again. */
     void (*again)(struct node_op *op);
     void (*start)(struct node_op *op); /* These two: see node_op_run. */
     enum need need;
     int64_t retry_until_ms; /* Monotonic; 0: nothing was retried yet. */
-    int64_t cut_off_ms; /* Monotonic: since when a group's files find the node cut off; 0: not. */
 };
 
 /* Zeroed, begun; NULL when out of memory (then ENOMEM was answered). `fuse` may be NULL. */
@@ -183,23 +175,23 @@ void node_op_done(struct node_op *op, enum error error);
 void node_op_fail(struct node_op *op, enum error error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* A handler call on behalf of the op: prepare, fill ask.request.body, start; `answered` then comes
+/* A handler call on behalf of the op: prepare, fill request.body, start; `answered` then comes
  * inside the monitor with the response, unless the op was interrupted. The body is zeroed, with
  * the defaults of its message. False: out of memory, and the op is complete. */
 bool node_op_request(struct node_op *op, int16_t api_key, int16_t version);
 void node_op_start(struct node_op *op, void (*answered)(struct node_op *op));
 
-/* The same of any node, this one included; `answered` comes without a response too: ask.error. */
-void node_op_ask(struct node_op *op, int32_t node_id, int64_t timeout_ms,
-                 void (*answered)(struct node_op *op));
+/* The same for a request whose target and callbacks the caller has set. `answered` comes after a
+ * failure too: see request.error. */
+void node_op_send(struct node_op *op, int64_t timeout_ms, void (*answered)(struct node_op *op));
 
-/* Several at once: add each (NULL: out of memory, and the op is complete), fill its body, gather.
- * `gathered` comes when each has an answer or an error; at once when there is none. Answers stay in
- * op->asks until they are cleared or the op ends; more may be gathered. */
-void node_op_gather_clear(struct node_op *op);
-struct ask *node_op_gather_add(struct node_op *op, int16_t api_key, int16_t version,
-                               int32_t node_id);
-void node_op_gather(struct node_op *op, int64_t timeout_ms, void (*gathered)(struct node_op *op));
+/* For other work of broker/client: call node_op_wait before it starts, and make node_op_wake its
+ * callback, with the op as the context. `answered` then comes unless the op was interrupted. */
+void node_op_wait(struct node_op *op, void (*answered)(struct node_op *op));
+void node_op_wake(void *context);
+
+/* The user whose rights are checked for the op's requests. */
+struct slice node_op_user(const struct node_op *op);
 
 /* Runs `again` after a while, unless the op is interrupted before. */
 void node_op_again(struct node_op *op, int64_t delay_ms, void (*again)(struct node_op *op));

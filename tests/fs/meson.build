@@ -48,9 +48,9 @@ endforeach
 foreach name : [
     'ask_test',
     'forward_test',
-    'group_ask_test',
     'group_lag_test',
     'group_list_test',
+    'group_request_test',
     'guard_test',
     'leader_stats_test',
     'ops_memory_test',

@@ -3,20 +3,20 @@
 #include "fs/kinds/all/all_writer.h"
 
 #include "base/memory.h"
+#include "client/gather.h"
+#include "client/produce.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/line_record.h"
 #include "fs/tree/kept.h"
 #include "handle/broker.h"
 #include "record/batch.h"
 #include "record/partitioner.h"
-#include "wire/api_text_stat.h"
 
 #include <stdio.h>
 
 enum {
     STICKY_BYTES = 16384, /* batch.size of the Java client: then another partition is chosen. */
     PART_NAME_BYTES = 16,
-    SYNC_RETRY_MS = 50,
 };
 
 /* Inside the monitor, but for `kept`, which the file's `writing` lock is around. */
@@ -448,72 +448,66 @@ struct sync_tail {
     struct node_op *op; /* One reference. */
 };
 
-static void parts_sync(struct node_op *op);
+struct part_syncs {
+    struct client_gather gather;
+    struct node_op *op;
+    enum error error; /* The first one. */
+};
 
-/* Leaders move: all are asked again, for a while. */
-static void parts_synced(struct node_op *op)
+static void syncs_cancel(void *state)
 {
-    struct tree *tree = op->op.tree;
-    enum error error = ERROR_NONE;
-    list_for_each(link, &op->asks)
-    {
-        const struct ask *ask = container_of(link, struct ask, link);
-        const struct text_stat_response *response = ask->request.response;
-        if (error == ERROR_NONE)
-            error = ask->error != ERROR_NONE ? ask->error : error_from_kafka(response->error_code);
-    }
-    if (error == ERROR_NONE && op->number > 0)
-        error = ERROR_LEADER_NOT_AVAILABLE;
-    if (remote_error_passes(tree, &op->op.inode->topic_id, error) &&
-        executor_monotonic_ms(tree_executor(tree)) < op->retry_until_ms)
-        node_op_again(op, SYNC_RETRY_MS, parts_sync);
-    else
-        node_op_done(op, error);
+    client_gather_cancel(&((struct part_syncs *)state)->gather);
 }
 
-/* Asks the leader of each partition that was written until all its records are on stable storage.
- */
+static void syncs_done(void *state)
+{
+    client_gather_done(&((struct part_syncs *)state)->gather);
+}
+
+static const struct op_state_class syncs_class = {
+    .size = sizeof(struct part_syncs), .cancel = syncs_cancel, .done = syncs_done};
+
+static void part_synced(struct client_gather *gather, struct client_request *request)
+{
+    struct part_syncs *syncs = container_of(gather, struct part_syncs, gather);
+    if (syncs->error == ERROR_NONE)
+        syncs->error = request->error;
+}
+
+static void syncs_ended(struct client_gather *gather)
+{
+    node_op_wake(container_of(gather, struct part_syncs, gather)->op);
+}
+
+static void parts_synced(struct node_op *op)
+{
+    const struct part_syncs *syncs = node_op_state(op, &syncs_class);
+    node_op_done(op, inode_topic(op->op.tree, op->op.inode) == NULL ? ERROR_STALE : syncs->error);
+}
+
+/* Waits until each partition that was written has all its records on stable storage. */
 static void parts_sync(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     const struct all_writer *writer = all_file_of(op->file)->all_writer;
-    const struct catalog_topic *topic = inode_topic(tree, op->op.inode);
     int64_t left_ms = op->retry_until_ms - executor_monotonic_ms(tree_executor(tree));
-    node_op_gather_clear(op);
-    op->number = 0; /* Partitions without a leader. */
-    for (uint32_t i = 0; topic != NULL && i < writer->count; i++) {
-        int32_t leader = leader_of(tree, topic, i);
+    struct part_syncs *syncs = node_op_state(op, &syncs_class);
+    if (syncs == NULL)
+        return;
+    syncs->op = op;
+    client_gather_init(&syncs->gather, tree->broker, node_op_user(op));
+    syncs->gather.answered = part_synced;
+    for (uint32_t i = 0; i < writer->count && syncs->error == ERROR_NONE; i++) {
         if (writer->parts[i] == NULL)
             continue;
-        if (leader < 0) {
-            op->number++;
-            continue;
-        }
-        struct ask *ask = node_op_gather_add(op, API_TEXT_STAT, 0, leader);
-        if (ask == NULL)
-            return;
-        struct text_stat_request *body = ask->request.body;
-        body->topics = arena_allocate(&ask->request.arena, sizeof *body->topics);
-        struct text_stat_request_partition *partition =
-            arena_allocate(&ask->request.arena, sizeof *partition);
-        if (body->topics == NULL || partition == NULL) {
-            node_op_done(op, ERROR_OUT_OF_MEMORY);
-            return;
-        }
-        text_stat_request_topic_init(body->topics);
-        text_stat_request_partition_init(partition);
-        partition->partition_index = (int32_t)i;
-        body->topics->topic_id = topic->id;
-        body->topics->partitions = partition;
-        body->topics->partitions_count = 1;
-        body->topics_count = 1;
-        body->sync = true;
-        body->max_wait_ms = (int32_t)left_ms;
+        struct client_request *request = client_gather_add(&syncs->gather, API_TEXT_STAT, 0);
+        if (request != NULL && client_sync_fill(request, op->op.inode->topic_id, (int32_t)i))
+            client_gather_send(request, left_ms);
+        else
+            syncs->error = ERROR_OUT_OF_MEMORY;
     }
-    if (topic == NULL)
-        node_op_done(op, ERROR_STALE);
-    else
-        node_op_gather(op, left_ms + SYNC_RETRY_MS, parts_synced);
+    node_op_wait(op, parts_synced);
+    client_gather_wait(&syncs->gather, syncs_ended);
 }
 
 static void tail_stored(struct append_watch *watch, enum error error)

@@ -61,20 +61,15 @@ void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
         node_op_done(op, ERROR_STALE);
         return;
     }
-    if (!leader_stats_make(op, topic->partition_count))
+    if (leader_stats_of_topic(op, topic) == NULL)
         return;
-    for (uint32_t i = 0; i < topic->partition_count; i++) {
-        leader_stats_of(op)->each[i].topic_id = topic->id;
-        leader_stats_of(op)->each[i].index = (int32_t)i;
-    }
     selectors_of(tree, inode, &from, &to);
-    leader_stats_of(op)->places[0] = place_elsewhere(&from);
-    leader_stats_of(op)->places[1] = place_elsewhere(&to);
-    leader_stats_of(op)->place_count = 2;
+    leader_stats_add_place(leader_stats_of(op), place_elsewhere(&from));
+    leader_stats_add_place(leader_stats_of(op), place_elsewhere(&to));
     leader_stats_gather(op, timeout_ms, done);
 }
 
-static enum error answer_error(struct node_op *op, const struct leader_stat *stat)
+static enum error answer_error(struct node_op *op, const struct client_stat *stat)
 {
     enum error error = stat->error;
     if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION || error == ERROR_UNKNOWN_TOPIC_ID)

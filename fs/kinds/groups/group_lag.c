@@ -5,7 +5,6 @@
  *   coordinator: committed offsets, members --> leaders of the partitions: ends --> lines */
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/records/leader_stats.h"
-#include "wire/api_text_stat.h"
 #include "wire/consumer_protocol.h"
 
 #include <stdlib.h>
@@ -26,13 +25,19 @@ struct assignments {
     uint32_t room;
 };
 
+static void assignments_done(void *state)
+{
+    struct assignments *all = state;
+    arena_done(&all->arena);
+}
+
+static const struct op_state_class assignments_class = {.size = sizeof(struct assignments),
+                                                        .done = assignments_done};
+
 static int compare_assigned(const void *left, const void *right)
 {
     const struct assigned *a = left, *b = right;
-    size_t size = a->topic.size < b->topic.size ? a->topic.size : b->topic.size;
-    int order = size == 0 ? 0 : memcmp(a->topic.data, b->topic.data, size);
-    if (order == 0)
-        order = (a->topic.size > b->topic.size) - (a->topic.size < b->topic.size);
+    int order = slice_compare(a->topic, b->topic);
     return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
@@ -62,7 +67,7 @@ static void assignment_add(struct assignments *all, struct slice member, struct 
     }
 }
 
-/* Once to count, once to fill. False: out of memory. */
+/* Once to count, once to fill. Copies what it keeps. False: out of memory. */
 static bool assignments_read(struct assignments *all, const group_description *group)
 {
     arena_init(&all->arena, ASSIGNMENT_BYTES_MAX);
@@ -72,8 +77,17 @@ static bool assignments_read(struct assignments *all, const group_description *g
         all->each = arena_allocate_array(&all->arena, all->room, sizeof *all->each);
         if (all->each == NULL)
             return false;
-        for (uint32_t i = 0; i < group->members_count; i++)
-            assignment_add(all, group->members[i].member_id, group->members[i].member_assignment);
+        for (uint32_t i = 0; i < group->members_count; i++) {
+            struct slice member = group->members[i].member_id;
+            struct slice bytes = group->members[i].member_assignment;
+            if (round == 1 && bytes.size > 0) {
+                member = arena_copy(&all->arena, member);
+                bytes = arena_copy(&all->arena, bytes);
+                if (slice_is_null(member) || slice_is_null(bytes))
+                    return false;
+            }
+            assignment_add(all, member, bytes);
+        }
     }
     if (all->count > all->room)
         all->count = all->room;
@@ -86,7 +100,7 @@ static bool assignments_read(struct assignments *all, const group_description *g
 
 static void add_line(const struct tree *tree, struct text *text, struct slice topic,
                      const struct offset_fetch_response_partitions *committed,
-                     const struct leader_stat *stat, const struct assignments *all)
+                     const struct client_stat *stat, const struct assignments *all)
 {
     char member[256] = "-";
     struct assigned wanted = {.topic = topic, .partition = committed->partition_index};
@@ -105,67 +119,39 @@ static void add_line(const struct tree *tree, struct text *text, struct slice to
     int64_t end =
         tree_end_offset(tree, stat->answer->high_watermark, stat->answer->last_stable_offset);
     int64_t lag = end - (committed->committed_offset < 0 ? 0 : committed->committed_offset);
-    text_add(text, "\t%lld\t%lld\t%s\n", (long long)end, (long long)(lag > 0 ? lag : 0), member);
+    if (lag < 0 || client_stat_is_read_up(stat))
+        lag = 0;
+    text_add(text, "\t%lld\t%lld\t%s\n", (long long)end, (long long)lag, member);
 }
 
-/* The two answers come first among op->asks. */
-static void lag_answers(const struct node_op *op, const struct ask **ret_group,
-                        const struct ask **ret_offsets)
+static void ends_known(struct node_op *op)
 {
-    const struct list *first = op->asks.next;
-    *ret_group = container_of(first, struct ask, link);
-    *ret_offsets = container_of(first->next, struct ask, link);
-}
-
-static void lag_stats_gathered(struct node_op *op)
-{
-    const struct ask *group_ask, *offsets_ask;
-    const group_description *group;
-    const group_offsets *offsets;
-    struct assignments all = {.count = 0};
-    lag_answers(op, &group_ask, &offsets_ask);
-    enum error error = group_looked(group_ask, &group);
-    if (error == ERROR_NONE)
-        error = group_fetched(offsets_ask, &offsets);
-    if (error == ERROR_NONE && !assignments_read(&all, group))
-        error = ERROR_OUT_OF_MEMORY;
-    const struct leader_stat *stat = leader_stats_of(op)->each;
+    const group_offsets *offsets = group_fetched(op);
+    const struct assignments *all = node_op_state(op, &assignments_class);
+    const struct client_stat *stat = leader_stats_of(op)->each;
     text_add(&op->text, "topic\tpartition\tcommitted\tend\tlag\tmember\n");
-    for (uint32_t i = 0; error == ERROR_NONE && i < offsets->topics_count; i++) {
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
         for (uint32_t k = 0; k < topic->partitions_count; k++)
-            add_line(op->op.tree, &op->text, topic->name, &topic->partitions[k], stat++, &all);
+            add_line(op->op.tree, &op->text, topic->name, &topic->partitions[k], stat++, all);
     }
-    arena_done(&all.arena);
-    node_op_done(op, error);
+    node_op_done(op, ERROR_NONE);
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
-static void lag_render(struct node_op *op);
-
-static void lag_gathered(struct node_op *op)
+static void offsets_known(struct node_op *op)
 {
-    const struct ask *group_ask, *offsets_ask;
-    const group_description *group;
-    const group_offsets *offsets = NULL;
-    lag_answers(op, &group_ask, &offsets_ask);
-    enum error error = group_ask->error != ERROR_NONE ? group_ask->error : offsets_ask->error;
-    if (error == ERROR_NONE)
-        error = group_looked(group_ask, &group);
-    if (error == ERROR_NONE)
-        error = group_fetched(offsets_ask, &offsets);
-    if (error != ERROR_NONE) {
-        if (!group_retry(op, error, lag_render))
-            node_op_done(op, error);
-        return;
-    }
+    const group_offsets *offsets = group_fetched(op);
     uint32_t count = 0;
+    if (offsets == NULL)
+        return;
     for (uint32_t i = 0; i < offsets->topics_count; i++)
         count += offsets->topics[i].partitions_count;
-    if (!leader_stats_make(op, count))
+    struct client_stats *stats = leader_stats_make(op, count);
+    if (stats == NULL)
         return;
-    struct leader_stat *stat = leader_stats_of(op)->each;
+    struct client_stat *stat = stats->each;
     for (uint32_t i = 0; i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
         const struct catalog_topic *known =
@@ -173,35 +159,31 @@ static void lag_gathered(struct node_op *op)
         for (uint32_t k = 0; k < topic->partitions_count; k++, stat++) {
             stat->topic_id = known == NULL ? UUID_ZERO : known->id;
             stat->index = topic->partitions[k].partition_index;
+            stat->places[0].value = topic->partitions[k].committed_offset;
         }
     }
-    leader_stats_gather(op, ENDS_WAIT_MS, lag_stats_gathered);
+    stats->place_count = 1;
+    leader_stats_gather(op, ENDS_WAIT_MS, ends_known);
+}
+
+static void members_known(struct node_op *op)
+{
+    if (op->request.error != ERROR_NONE) {
+        node_op_done(op, op->request.error);
+        return;
+    }
+    struct assignments *all = node_op_state(op, &assignments_class);
+    if (all == NULL)
+        return;
+    if (assignments_read(all, client_group_description(&op->request)))
+        group_fetch(op, group_id_of(op->op.inode), SLICE_NULL, -1, offsets_known);
+    else
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
 }
 
 static void lag_render(struct node_op *op)
 {
-    struct slice id = group_id_of(op->op.inode);
-    int32_t node_id = group_coordinator_node(op->op.tree, id);
-    node_op_gather_clear(op);
-    if (!group_topic_exists(op->op.tree)) {
-        node_op_done(op, ERROR_GROUP_ID_NOT_FOUND);
-        return;
-    }
-    if (node_id < 0) {
-        (void)group_retry(op, ERROR_COORDINATOR_NOT_AVAILABLE, lag_render);
-        return;
-    }
-    struct ask *group =
-        node_op_gather_add(op, API_DESCRIBE_GROUPS, DESCRIBE_GROUPS_VERSION, node_id);
-    struct ask *offsets =
-        group == NULL ? NULL
-                      : node_op_gather_add(op, API_OFFSET_FETCH, OFFSET_FETCH_VERSION, node_id);
-    if (offsets == NULL)
-        return;
-    if (group_look_fill(group, id) && group_fetch_fill(offsets, id, NULL, -1))
-        node_op_gather(op, group_attempt_ms(op), lag_gathered);
-    else
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    group_look(op, group_id_of(op->op.inode), members_known);
 }
 
 const struct inode_class group_lag_class = {

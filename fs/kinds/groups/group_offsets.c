@@ -7,12 +7,11 @@
 #include "fs/formats/name.h"
 #include "fs/formats/selector.h"
 #include "fs/kinds/groups/group_files.h"
+#include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/work/worker.h"
-#include "handle/topics/topic_creation.h"
 #include "wire/api_offset_commit.h"
 #include "wire/api_offset_delete.h"
-#include "wire/api_text_stat.h"
 
 #include <stdio.h>
 
@@ -20,46 +19,35 @@ enum { OFFSET_COMMIT_VERSION = 9, OFFSET_DELETE_VERSION = 0, PARTITION_NAME_BYTE
 
 /* ---- what is committed ---- */
 
-/* The committed offset, -1 when there is none. */
-static enum error committed_of(const struct node_op *op, int64_t *ret_offset)
+/* The committed offset, -1 when there is none. False: the op has failed. */
+static bool committed_of(struct node_op *op, int64_t *ret_offset)
 {
-    const group_offsets *offsets;
-    enum error error = group_fetched(&op->ask, &offsets);
-    if (error != ERROR_NONE)
-        return error;
-    if (offsets->topics_count == 0) {
-        *ret_offset = -1;
-        return ERROR_NONE;
-    }
-    if (offsets->topics_count != 1 || offsets->topics[0].partitions_count != 1)
-        return ERROR_NETWORK;
-    *ret_offset = offsets->topics[0].partitions[0].committed_offset;
-    return error_from_kafka(offsets->topics[0].partitions[0].error_code);
+    const group_offsets *offsets = group_fetched(op);
+    if (offsets == NULL)
+        return false;
+    *ret_offset =
+        offsets->topics_count == 0 ? -1 : offsets->topics[0].partitions[0].committed_offset;
+    return true;
 }
-
-static void offset_render(struct node_op *op);
 
 static void offset_render_fetched(struct node_op *op)
 {
-    int64_t offset = -1;
-    enum error error = committed_of(op, &offset);
-    if (group_retry(op, error, offset_render))
+    int64_t offset;
+    if (!committed_of(op, &offset))
         return;
-    if (error == ERROR_NONE && offset >= 0)
+    if (offset >= 0)
         text_add(&op->text, "%lld\n", (long long)offset);
-    node_op_done(op, error);
+    node_op_done(op, ERROR_NONE);
 }
 
 static void offset_render(struct node_op *op)
 {
     const struct inode *topic = op->op.inode->parent;
-    group_fetch(op, inode_name(topic->parent), topic->name, op->op.inode->index, offset_render,
+    group_fetch(op, inode_name(topic->parent), inode_name(topic), op->op.inode->index,
                 offset_render_fetched);
 }
 
 /* ---- committing: op->value is the offset ---- */
-
-static void offset_commit(struct node_op *op);
 
 static void refuse_members(struct node_op *op)
 {
@@ -67,14 +55,17 @@ static void refuse_members(struct node_op *op)
                  "the group has members: they commit its offsets, see .members");
 }
 
+static enum error commit_error(struct client_request *request)
+{
+    const struct offset_commit_response *response = request->response;
+    if (response->topics_count != 1 || response->topics[0].partitions_count != 1)
+        return ERROR_NETWORK;
+    return error_from_kafka(response->topics[0].partitions[0].error_code);
+}
+
 static void offset_committed(struct node_op *op)
 {
-    const struct offset_commit_response *response = op->ask.request.response;
-    bool answered = response->topics_count == 1 && response->topics[0].partitions_count == 1;
-    int16_t code = answered ? response->topics[0].partitions[0].error_code : -1;
-    enum error error = error_from_kafka(code);
-    if (group_retry(op, error, offset_commit))
-        return;
+    enum error error = op->request.error;
     if (error == ERROR_UNKNOWN_MEMBER_ID || error == ERROR_ILLEGAL_GENERATION ||
         error == ERROR_REBALANCE_IN_PROGRESS)
         refuse_members(op);
@@ -85,11 +76,8 @@ static void offset_committed(struct node_op *op)
 /* A commit would be refused while the group has members. */
 static void offset_check_looked(struct node_op *op)
 {
-    const group_description *group;
-    enum error error = group_looked(&op->ask, &group);
-    if (group_retry(op, error, offset_commit))
-        return;
-    if (error == ERROR_NONE && group->members_count > 0)
+    enum error error = op->request.error;
+    if (error == ERROR_NONE && client_group_description(&op->request)->members_count > 0)
         refuse_members(op);
     else
         node_op_done(op, error == ERROR_GROUP_ID_NOT_FOUND ? ERROR_NONE : error);
@@ -99,17 +87,13 @@ static void offset_commit(struct node_op *op)
 {
     const struct inode *topic = op->op.inode->parent;
     if (op->only_checks) {
-        group_look(op, inode_name(topic->parent), offset_commit, offset_check_looked);
-        return;
-    }
-    if (offsets_topic_partitions(op->op.tree->broker, true) == 0) {
-        (void)group_retry(op, ERROR_COORDINATOR_NOT_AVAILABLE, offset_commit);
+        group_look(op, inode_name(topic->parent), offset_check_looked);
         return;
     }
     if (!node_op_request(op, API_OFFSET_COMMIT, OFFSET_COMMIT_VERSION))
         return;
-    struct arena *arena = &op->ask.request.arena;
-    struct offset_commit_request *body = op->ask.request.body;
+    struct arena *arena = &op->request.arena;
+    struct offset_commit_request *body = op->request.body;
     body->topics = arena_allocate_array(arena, 1, sizeof body->topics[0]);
     struct offset_commit_request_partition *partition = arena_allocate(arena, sizeof *partition);
     body->group_id = arena_copy(arena, inode_name(topic->parent));
@@ -129,7 +113,9 @@ static void offset_commit(struct node_op *op)
     body->topics[0].partitions = partition;
     body->topics[0].partitions_count = 1;
     body->topics_count = 1;
-    group_ask(op, inode_name(topic->parent), offset_commit, offset_committed);
+    op->request.target = client_to_group(body->group_id);
+    op->request.error_of = commit_error;
+    group_send(op, offset_committed);
 }
 
 /* ---- what the text means ---- */
@@ -178,31 +164,23 @@ static void selector_of(const struct node_op *op, struct selector *ret_selector)
     (void)selector_parse(text, executor_wall_clock_ms(tree_executor(op->op.tree)), ret_selector);
 }
 
-static void offset_measure(struct node_op *op);
-
 static void offset_measured(struct node_op *op)
 {
     struct selector selector = {.kind = SELECTOR_END};
-    const struct inode *inode = op->op.inode;
-    const struct text_stat_response *response = op->ask.request.response;
-    enum error error = op->ask.error;
+    const struct client_stat *stat = leader_stats_of(op)->each;
+    enum error error = stat->error;
     selector_of(op, &selector);
-    if (error == ERROR_NONE &&
-        (response->topics_count != 1 || response->topics[0].partitions_count != 1 ||
-         response->topics[0].partitions[0].places_count != 1))
-        error = ERROR_NETWORK;
     if (error == ERROR_NONE)
-        error = error_from_kafka(response->topics[0].partitions[0].error_code);
-    if (error != ERROR_NONE && remote_error_passes(op->op.tree, &inode->topic_id, error)) {
-        (void)group_retry(op, ERROR_LEADER_NOT_AVAILABLE, offset_measure);
-        return;
-    }
-    if (error == ERROR_NONE)
-        error = offset_resolve(op, &selector, &response->topics[0].partitions[0], &op->value);
+        error = offset_resolve(op, &selector, stat->answer, &op->value);
     if (error == ERROR_NONE)
         offset_commit(op);
+    else if (error_is_retriable(error))
+        node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
+                     "the partition's leader did not say where it ends (%s), so nothing was "
+                     "committed: see .health, and write it again",
+                     error_text(error));
     else
-        node_op_done(op, error);
+        node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
 }
 
 /* Asks the partition's leader from where to where it reaches, and for the place. */
@@ -210,70 +188,39 @@ static void offset_measure(struct node_op *op)
 {
     struct selector selector = {.kind = SELECTOR_END};
     const struct inode *inode = op->op.inode;
-    struct catalog_partition partition;
-    const struct catalog_topic *topic = inode_topic(op->op.tree, inode);
+    struct client_stats *stats = leader_stats_make(op, 1);
+    if (stats == NULL)
+        return;
     selector_of(op, &selector);
-    if (topic == NULL ||
-        !catalog_partition_find(op->op.tree->broker->catalog, topic, inode->index, &partition)) {
-        node_op_done(op, ERROR_STALE);
-        return;
-    }
-    if (partition.leader < 0) {
-        (void)group_retry(op, ERROR_LEADER_NOT_AVAILABLE, offset_measure);
-        return;
-    }
-    if (!node_op_request(op, API_TEXT_STAT, 0))
-        return;
-    struct arena *arena = &op->ask.request.arena;
-    struct text_stat_request *body = op->ask.request.body;
-    struct text_stat_request_partition *asked = arena_allocate(arena, sizeof *asked);
-    struct text_stat_request_place *place = arena_allocate(arena, sizeof *place);
-    body->topics = arena_allocate(arena, sizeof *body->topics);
-    if (asked == NULL || place == NULL || body->topics == NULL) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    struct remote_place wanted = place_elsewhere(&selector);
-    text_stat_request_place_init(place);
-    text_stat_request_partition_init(asked);
-    text_stat_request_topic_init(body->topics);
-    place->kind = (int8_t)wanted.kind;
-    place->value = wanted.value;
-    asked->partition_index = inode->index;
-    asked->places = place;
-    asked->places_count = 1;
-    body->topics[0].topic_id = topic->id;
-    body->topics[0].partitions = asked;
-    body->topics[0].partitions_count = 1;
-    body->topics_count = 1;
-    node_op_ask(op, partition.leader, GROUP_ATTEMPT_MS, offset_measured);
+    stats->each[0] = (struct client_stat){.topic_id = inode->topic_id, .index = inode->index};
+    stats->must_be_exact = true;
+    leader_stats_add_place(stats, place_elsewhere(&selector));
+    leader_stats_gather(op, group_time_left_ms(op), offset_measured);
 }
 
 /* ---- forgetting: OffsetDelete ---- */
 
 static void offset_forget(struct node_op *op);
 
+static enum error removal_error(struct client_request *request)
+{
+    const struct offset_delete_response *response = request->response;
+    if (response->error_code != 0)
+        return error_from_kafka(response->error_code);
+    if (response->topics_count != 1 || response->topics[0].partitions_count != 1)
+        return ERROR_NETWORK;
+    return error_from_kafka(response->topics[0].partitions[0].error_code);
+}
+
 static void offset_removed(struct node_op *op)
 {
-    const struct offset_delete_response *response = op->ask.request.response;
-    int16_t code = response->error_code;
-    if (code == 0)
-        code = response->topics_count == 1 && response->topics[0].partitions_count == 1
-                   ? response->topics[0].partitions[0].error_code
-                   : -1;
-    if (code != 0 && group_retry(op, error_from_kafka(code), offset_forget))
-        return;
-    if (!node_op_refused(op, code, SLICE_NULL))
-        node_op_done(op, ERROR_NONE);
+    node_op_done(op, op->request.error);
 }
 
 static void offset_forget_looked(struct node_op *op)
 {
-    const group_description *group;
-    enum error error = group_looked(&op->ask, &group);
-    if (group_retry(op, error, offset_forget))
-        return;
-    if (error != ERROR_NONE || group->members_count == 0) {
+    enum error error = op->request.error;
+    if (error != ERROR_NONE || client_group_description(&op->request)->members_count == 0) {
         node_op_done(op, error);
         return;
     }
@@ -286,18 +233,18 @@ static void offset_forget_looked(struct node_op *op)
 static void offset_forget(struct node_op *op)
 {
     const struct inode *topic = op->op.inode->parent;
-    if (!group_topic_exists(op->op.tree)) {
+    if (!client_groups_exist(op->op.tree->broker)) {
         node_op_done(op, ERROR_GROUP_ID_NOT_FOUND);
         return;
     }
     if (op->only_checks) {
-        group_look(op, inode_name(topic->parent), offset_forget, offset_forget_looked);
+        group_look(op, inode_name(topic->parent), offset_forget_looked);
         return;
     }
     if (!node_op_request(op, API_OFFSET_DELETE, OFFSET_DELETE_VERSION))
         return;
-    struct arena *arena = &op->ask.request.arena;
-    struct offset_delete_request *body = op->ask.request.body;
+    struct arena *arena = &op->request.arena;
+    struct offset_delete_request *body = op->request.body;
     body->topics = arena_allocate_array(arena, 1, sizeof body->topics[0]);
     struct offset_delete_request_partition *partition = arena_allocate(arena, sizeof *partition);
     body->group_id = arena_copy(arena, inode_name(topic->parent));
@@ -313,22 +260,17 @@ static void offset_forget(struct node_op *op)
     body->topics[0].partitions = partition;
     body->topics[0].partitions_count = 1;
     body->topics_count = 1;
-    group_ask(op, inode_name(topic->parent), offset_forget, offset_removed);
+    op->request.target = client_to_group(body->group_id);
+    op->request.error_of = removal_error;
+    group_send(op, offset_removed);
 }
 
 /* ---- the file ---- */
 
-static void offset_store(struct node_op *op);
-
 static void offset_store_fetched(struct node_op *op)
 {
-    enum error error = committed_of(op, &op->value);
-    if (group_retry(op, error, offset_store))
-        return;
-    if (error == ERROR_NONE)
+    if (committed_of(op, &op->value))
         offset_measure(op);
-    else
-        node_op_done(op, error);
 }
 
 static void offset_store(struct node_op *op)
@@ -343,7 +285,7 @@ static void offset_store(struct node_op *op)
             op, ERROR_INVALID_REQUEST,
             "an offset is N, start, end, +N, -N, @-1h, @2026-08-23T10:00:00Z, @MS or none");
     else if (selector.kind == SELECTOR_FORWARD || selector.kind == SELECTOR_BACKWARD)
-        group_fetch(op, inode_name(topic->parent), topic->name, op->op.inode->index, offset_store,
+        group_fetch(op, inode_name(topic->parent), inode_name(topic), op->op.inode->index,
                     offset_store_fetched);
     else
         offset_measure(op);
@@ -382,19 +324,16 @@ static void offset_found(struct node_op *op, int32_t index)
     node_op_found(op, inode_get(&op->op.tree->inodes, &key));
 }
 
-static void group_topic_lookup(struct node_op *op);
-
 static void group_topic_fetched(struct node_op *op)
 {
     int32_t index;
-    int64_t offset = -1;
-    enum error error = committed_of(op, &offset);
-    if (group_retry(op, error, group_topic_lookup) || !partition_of(op, &index))
+    int64_t offset;
+    if (!committed_of(op, &offset) || !partition_of(op, &index))
         return;
-    if (error == ERROR_NONE && offset >= 0)
+    if (offset >= 0)
         offset_found(op, index);
     else
-        node_op_done(op, error == ERROR_NONE ? ERROR_NOT_FOUND : error);
+        node_op_done(op, ERROR_NOT_FOUND);
 }
 
 /* Reached by name only: reading them takes records away from others. */
@@ -415,8 +354,7 @@ static void group_topic_lookup(struct node_op *op)
     if (op->finds != NULL)
         offset_found(op, index);
     else
-        group_fetch(op, inode_name(topic->parent), topic->name, index, group_topic_lookup,
-                    group_topic_fetched);
+        group_fetch(op, inode_name(topic->parent), inode_name(topic), index, group_topic_fetched);
 }
 
 static void group_topic_make_file(struct node_op *op)
@@ -426,16 +364,13 @@ static void group_topic_make_file(struct node_op *op)
         offset_found(op, index);
 }
 
-static void group_topic_list(struct node_op *op);
-
 static void group_topic_list_fetched(struct node_op *op)
 {
     char name[PARTITION_NAME_BYTES];
-    const group_offsets *offsets;
-    enum error error = group_fetched(&op->ask, &offsets);
-    if (group_retry(op, error, group_topic_list))
+    const group_offsets *offsets = group_fetched(op);
+    if (offsets == NULL)
         return;
-    for (uint32_t i = 0; error == ERROR_NONE && i < offsets->topics_count; i++) {
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
         if (!slice_equals(topic->name, inode_name(op->op.inode)))
             continue;
@@ -444,13 +379,12 @@ static void group_topic_list_fetched(struct node_op *op)
             listing_add(&op->listing, false, name);
         }
     }
-    node_op_done(op, error);
+    node_op_done(op, ERROR_NONE);
 }
 
 static void group_topic_list(struct node_op *op)
 {
-    group_fetch(op, inode_name(op->op.inode->parent), NULL, -1, group_topic_list,
-                group_topic_list_fetched);
+    group_fetch(op, inode_name(op->op.inode->parent), SLICE_NULL, -1, group_topic_list_fetched);
 }
 
 /* rm -r on a group, which is refused, would have taken its offsets on the way. */

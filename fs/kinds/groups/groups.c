@@ -3,7 +3,6 @@
  * fs/kinds/groups/group_lag.c, their offsets are the files of fs/kinds/groups/group_offsets.c. */
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
-#include "handle/topics/topic_creation.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_offset_commit.h"
 
@@ -11,16 +10,13 @@ enum { DELETE_GROUPS_VERSION = 2, OFFSET_COMMIT_VERSION = 9 };
 
 /* ---- .groups/GROUP/.state, .members, .coordinator ---- */
 
-/* False when the op was completed or will try again. */
-static bool description_of(struct node_op *op, const group_description **ret_group,
-                           void (*again)(struct node_op *op))
+/* NULL: the request has failed, and the op is complete. */
+static const group_description *description_of(struct node_op *op)
 {
-    enum error error = group_looked(&op->ask, ret_group);
-    if (error == ERROR_NONE)
-        return true;
-    if (!group_retry(op, error, again))
-        node_op_done(op, error);
-    return false;
+    if (op->request.error == ERROR_NONE)
+        return client_group_description(&op->request);
+    node_op_done(op, op->request.error);
+    return NULL;
 }
 
 static void add_escaped(struct text *text, struct slice value)
@@ -29,12 +25,10 @@ static void add_escaped(struct text *text, struct slice value)
     text_add(text, "%s", report_escape(value.data, value.size, shown, sizeof shown));
 }
 
-static void state_render(struct node_op *op);
-
 static void state_looked(struct node_op *op)
 {
-    const group_description *group;
-    if (!description_of(op, &group, state_render))
+    const group_description *group = description_of(op);
+    if (group == NULL)
         return;
     text_add(&op->text, "state\tprotocol-type\tprotocol\tcoordinator\tmembers\n");
     add_escaped(&op->text, group->group_state);
@@ -42,21 +36,19 @@ static void state_looked(struct node_op *op)
     add_escaped(&op->text, group->protocol_type);
     text_add(&op->text, "\t");
     add_escaped(&op->text, group->protocol_data);
-    text_add(&op->text, "\t%d\t%u\n", op->ask.node_id, group->members_count);
+    text_add(&op->text, "\t%d\t%u\n", op->request.route.node_id, group->members_count);
     node_op_done(op, ERROR_NONE);
 }
 
 static void state_render(struct node_op *op)
 {
-    group_look(op, group_id_of(op->op.inode), state_render, state_looked);
+    group_look(op, group_id_of(op->op.inode), state_looked);
 }
-
-static void members_render(struct node_op *op);
 
 static void members_looked(struct node_op *op)
 {
-    const group_description *group;
-    if (!description_of(op, &group, members_render))
+    const group_description *group = description_of(op);
+    if (group == NULL)
         return;
     text_add(&op->text, "member\tinstance\tclient\thost\n");
     for (uint32_t i = 0; i < group->members_count; i++) {
@@ -74,15 +66,13 @@ static void members_looked(struct node_op *op)
 
 static void members_render(struct node_op *op)
 {
-    group_look(op, group_id_of(op->op.inode), members_render, members_looked);
+    group_look(op, group_id_of(op->op.inode), members_looked);
 }
-
-static void protocol_render(struct node_op *op);
 
 static void protocol_looked(struct node_op *op)
 {
-    const group_description *group;
-    if (!description_of(op, &group, protocol_render))
+    const group_description *group = description_of(op);
+    if (group == NULL)
         return;
     add_escaped(&op->text, group->protocol_data);
     text_add(&op->text, "\n");
@@ -91,12 +81,15 @@ static void protocol_looked(struct node_op *op)
 
 static void protocol_render(struct node_op *op)
 {
-    group_look(op, group_id_of(op->op.inode), protocol_render, protocol_looked);
+    group_look(op, group_id_of(op->op.inode), protocol_looked);
 }
 
 static void coordinator_render(struct node_op *op)
 {
-    text_add(&op->text, "%d\n", group_coordinator_node(op->op.tree, group_id_of(op->op.inode)));
+    struct client_route route; /* -1 without a coordinator. */
+    struct client_target target = client_to_group(group_id_of(op->op.inode));
+    (void)client_target_find(op->op.tree->broker, &target, &route);
+    text_add(&op->text, "%d\n", route.node_id);
     node_op_done(op, ERROR_NONE);
 }
 
@@ -180,23 +173,20 @@ static void list_topic(struct node_op *op, struct slice topic)
         listing_add(&op->listing, true, name);
 }
 
-static void group_list(struct node_op *op);
-
 static void group_list_fetched(struct node_op *op)
 {
-    const group_offsets *offsets;
-    enum error error = group_fetched(&op->ask, &offsets);
-    if (group_retry(op, error, group_list))
+    const group_offsets *offsets = group_fetched(op);
+    if (offsets == NULL)
         return;
-    for (uint32_t i = 0; error == ERROR_NONE && i < offsets->topics_count; i++)
+    for (uint32_t i = 0; i < offsets->topics_count; i++)
         list_topic(op, offsets->topics[i].name);
     fixed_list(op, group_entries);
-    node_op_done(op, error);
+    node_op_done(op, ERROR_NONE);
 }
 
 static void group_list(struct node_op *op)
 {
-    group_fetch(op, inode_name(op->op.inode), NULL, -1, group_list, group_list_fetched);
+    group_fetch(op, inode_name(op->op.inode), SLICE_NULL, -1, group_list_fetched);
 }
 
 const struct inode_class group_class = {
@@ -237,18 +227,10 @@ static void group_found(struct node_op *op, pid_t maker)
     node_op_found(op, group);
 }
 
-static void groups_lookup(struct node_op *op);
-
 static void groups_looked(struct node_op *op)
 {
-    const group_description *group;
-    enum error error = group_looked(&op->ask, &group);
-    if (group_retry(op, error, groups_lookup))
-        return;
-    if (error == ERROR_NONE)
+    if (description_of(op) != NULL)
         group_found(op, 0);
-    else
-        node_op_done(op, error);
 }
 
 static void groups_lookup(struct node_op *op)
@@ -258,30 +240,28 @@ static void groups_lookup(struct node_op *op)
     if (op->finds != NULL)
         group_found(op, 0);
     else if (group_id_parse(op, ERROR_NOT_FOUND, id, &name))
-        group_look(op, name, groups_lookup, groups_looked);
+        group_look(op, name, groups_looked);
 }
 
 /* ---- mkdir ---- */
 
-static void groups_make_directory(struct node_op *op);
-static void group_make(struct node_op *op);
+enum { MAKING = 1, MAKE_AGAIN_MS = 50 }; /* op->number: a commit was sent. */
 
-enum { MAKING = 1 }; /* op->number: a commit was sent. */
+static void group_make(struct node_op *op);
 
 static void groups_make_looked(struct node_op *op)
 {
-    const group_description *group;
-    enum error error = group_looked(&op->ask, &group);
-    if (error == ERROR_GROUP_ID_NOT_FOUND && op->number == MAKING)
-        error = ERROR_NOT_COORDINATOR; /* Another one was sent the commit, or it was refused. */
-    if (group_retry(op, error, op->number == MAKING ? group_make : groups_make_directory))
-        return;
-    if (error == ERROR_GROUP_ID_NOT_FOUND)
-        group_make(op);
-    else if (error == ERROR_NONE && op->number == MAKING)
+    enum error error = op->request.error;
+    if (error == ERROR_NONE && op->number == MAKING)
         group_found(op, op->thread);
-    else
+    else if (error != ERROR_GROUP_ID_NOT_FOUND)
         node_op_done(op, error == ERROR_NONE ? ERROR_EXISTS : error);
+    else if (op->number != MAKING)
+        group_make(op);
+    else if (group_time_left_ms(op) > 0) /* The coordinator was loading, or has moved. */
+        node_op_again(op, MAKE_AGAIN_MS, group_make);
+    else
+        group_timed_out(op, error_text(ERROR_NOT_COORDINATOR));
 }
 
 static void groups_make_directory(struct node_op *op)
@@ -293,7 +273,7 @@ static void groups_make_directory(struct node_op *op)
     if (name.size == 0)
         node_op_fail(op, ERROR_INVALID_GROUP_ID, "the empty group id cannot be used");
     else
-        group_look(op, name, groups_make_directory, groups_make_looked);
+        group_look(op, name, groups_make_looked);
 }
 
 /* A commit of nothing makes the group. Its answer has no place for an error, so the group is looked
@@ -304,45 +284,35 @@ static void group_make(struct node_op *op)
     struct slice name;
     if (!group_id_parse(op, ERROR_INVALID_GROUP_ID, id, &name))
         return;
-    if (offsets_topic_partitions(op->op.tree->broker, true) == 0) {
-        (void)group_retry(op, ERROR_COORDINATOR_NOT_AVAILABLE, group_make);
-        return;
-    }
     if (!node_op_request(op, API_OFFSET_COMMIT, OFFSET_COMMIT_VERSION))
         return;
-    struct offset_commit_request *body = op->ask.request.body;
-    body->group_id = arena_copy(&op->ask.request.arena, name);
+    struct offset_commit_request *body = op->request.body;
+    body->group_id = arena_copy(&op->request.arena, name);
     body->member_id = SLICE_EMPTY;
     body->topics = WIRE_EMPTY;
+    op->request.target = client_to_group(body->group_id);
     op->number = MAKING;
     if (slice_is_null(body->group_id))
         node_op_done(op, ERROR_OUT_OF_MEMORY);
     else
-        group_ask(op, name, group_make, groups_make_directory);
+        group_send(op, groups_make_directory);
 }
 
 /* ---- rmdir ---- */
 
-static void groups_remove_directory(struct node_op *op);
-
-enum { DELETING = 2 }; /* op->number: a deletion was sent, and its answer did not come. */
-
-static void group_delete_again(struct node_op *op)
+static enum error deletion_error(struct client_request *request)
 {
-    op->number = DELETING;
-    groups_remove_directory(op);
+    const struct delete_groups_response *response = request->response;
+    if (response->results_count != 1)
+        return ERROR_NETWORK;
+    enum error error = error_from_kafka(response->results[0].error_code);
+    /* An earlier attempt has deleted it, and its answer was lost. */
+    return error == ERROR_GROUP_ID_NOT_FOUND && request->maybe_applied ? ERROR_NONE : error;
 }
 
 static void group_deleted(struct node_op *op)
 {
-    const struct delete_groups_response *response = op->ask.request.response;
-    int16_t code = response->results_count == 1 ? response->results[0].error_code : -1;
-    if (code == error_to_kafka(ERROR_GROUP_ID_NOT_FOUND) && op->number == DELETING)
-        code = 0;
-    if (code != 0 && group_retry(op, error_from_kafka(code), group_delete_again))
-        return;
-    if (!node_op_refused(op, code, SLICE_NULL))
-        node_op_done(op, ERROR_NONE);
+    node_op_done(op, op->request.error);
 }
 
 /* DeleteGroups, EBUSY while the group has members. */
@@ -352,14 +322,14 @@ static void groups_remove_directory(struct node_op *op)
     struct slice name;
     if (!group_id_parse(op, ERROR_NOT_FOUND, id, &name))
         return;
-    if (!group_topic_exists(op->op.tree)) {
+    if (!client_groups_exist(op->op.tree->broker)) {
         node_op_done(op, ERROR_GROUP_ID_NOT_FOUND);
         return;
     }
     if (!node_op_request(op, API_DELETE_GROUPS, DELETE_GROUPS_VERSION))
         return;
-    struct arena *arena = &op->ask.request.arena;
-    struct delete_groups_request *body = op->ask.request.body;
+    struct arena *arena = &op->request.arena;
+    struct delete_groups_request *body = op->request.body;
     body->groups_names = arena_allocate_array(arena, 1, sizeof body->groups_names[0]);
     struct slice copy = arena_copy(arena, name);
     if (body->groups_names == NULL || slice_is_null(copy)) {
@@ -368,7 +338,9 @@ static void groups_remove_directory(struct node_op *op)
     }
     body->groups_names[0] = copy;
     body->groups_names_count = 1;
-    group_ask(op, name, group_delete_again, group_deleted);
+    op->request.target = client_to_group(copy);
+    op->request.error_of = deletion_error;
+    group_send(op, group_deleted);
 }
 
 const struct inode_class groups_class = {

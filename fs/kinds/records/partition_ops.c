@@ -30,7 +30,7 @@ static void emptiness_ask(struct node_op *op, const struct inode *inode,
 /* False: the op has failed and is complete. */
 static bool emptiness_take(struct node_op *op, bool must_be_empty, bool *ret_is_empty)
 {
-    const struct leader_stat *stat = &leader_stats_of(op)->each[0];
+    const struct client_stat *stat = &leader_stats_of(op)->each[0];
     *ret_is_empty = stat->answer != NULL && stat->answer->log_end_offset == 0;
     if (stat->answer == NULL)
         node_op_done(op,

@@ -99,9 +99,9 @@ static void add_quorum_member(struct text *text,
 
 static void quorum_described(struct node_op *op)
 {
-    const struct describe_quorum_response *response = op->ask.request.response;
-    if (op->ask.error == ERROR_NONE && response->error_code == 0 && response->topics_count == 1 &&
-        response->topics[0].partitions_count == 1 &&
+    const struct describe_quorum_response *response = op->request.response;
+    if (op->request.error == ERROR_NONE && response->error_code == 0 &&
+        response->topics_count == 1 && response->topics[0].partitions_count == 1 &&
         response->topics[0].partitions[0].error_code == 0) {
         const struct describe_quorum_response_partition_data *quorum =
             &response->topics[0].partitions[0];
@@ -143,8 +143,8 @@ static void cluster_quorum_render(struct node_op *op)
     }
     if (!node_op_request(op, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION))
         return;
-    struct arena *arena = &op->ask.request.arena;
-    struct describe_quorum_request *body = op->ask.request.body;
+    struct arena *arena = &op->request.arena;
+    struct describe_quorum_request *body = op->request.body;
     struct describe_quorum_request_partition_data *partition =
         arena_allocate(arena, sizeof *partition);
     body->topics = arena_allocate(arena, sizeof *body->topics);
@@ -158,7 +158,9 @@ static void cluster_quorum_render(struct node_op *op)
     body->topics[0].partitions = partition;
     body->topics[0].partitions_count = 1;
     body->topics_count = 1;
-    node_op_ask(op, controller, QUORUM_WAIT_MS, quorum_described);
+    op->request.target = client_to_node(controller);
+    op->request.should_retry = client_never_retry;
+    node_op_send(op, QUORUM_WAIT_MS, quorum_described);
 }
 
 /* ---- features ---- */

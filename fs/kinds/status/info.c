@@ -33,7 +33,8 @@ static bool columns_here(struct tree *tree, const struct catalog_topic *topic, i
     *ret_columns = (struct info_columns){.max_timestamp = -1};
     if (partition != NULL && !partition_has_log(partition))
         return true;
-    if (partition != NULL && partition_offsets(partition, &ret_columns->offsets) == ERROR_NONE &&
+    if (partition != NULL && partition_is_settled(partition) &&
+        partition_offsets(partition, &ret_columns->offsets) == ERROR_NONE &&
         partition_log(partition, &log) == ERROR_NONE) {
         ret_columns->size_bytes = (int64_t)log_size_bytes(log);
         ret_columns->max_timestamp = log_largest_timestamp(log);
@@ -81,7 +82,7 @@ static void add_lags(struct text *text, const struct catalog_partition *partitio
 }
 
 static void add_partition(struct node_op *op, const struct catalog_topic *topic,
-                          const struct leader_stat *stat)
+                          const struct client_stat *stat)
 {
     struct catalog_partition partition;
     struct info_columns columns;
@@ -129,12 +130,8 @@ static void info_render(struct node_op *op)
         node_op_done(op, ERROR_STALE);
         return;
     }
-    if (!leader_stats_make(op, topic->partition_count))
+    if (leader_stats_of_topic(op, topic) == NULL)
         return;
-    for (uint32_t i = 0; i < leader_stats_of(op)->count; i++) {
-        leader_stats_of(op)->each[i].topic_id = topic->id;
-        leader_stats_of(op)->each[i].index = (int32_t)i;
-    }
     leader_stats_of(op)->with_replicas = true;
     bool is_cut_off = broker_controller_id(op->op.tree->broker) < 0;
     leader_stats_gather(op, is_cut_off ? CUT_OFF_WAIT_MS : LEADERS_WAIT_MS, info_gathered);

@@ -4,8 +4,8 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/work/membership.h"
+#include "fs/tree/tree.h"
 #include "handle/security/access.h"
 #include "handle/topics/topic_creation.h"
 #include "handle/transactions/coordination.h"
@@ -258,7 +258,7 @@ static bool passes(const struct producer *producer, enum error error)
     case ERROR_OUT_OF_MEMORY:
         return true;
     default:
-        return group_error_passes(error);
+        return error_is_retriable(error);
     }
 }
 
@@ -316,7 +316,7 @@ static int32_t receiver(struct producer *producer, int16_t *ret_api_key, int16_t
         *ret_api_key = API_TXN_OFFSET_COMMIT;
         *ret_version = TXN_OFFSET_COMMIT_VERSION;
         (void)offsets_topic_partitions(broker, true); /* The first group of all makes it. */
-        return group_coordinator_node(producer->tree, step->group);
+        return ask_coordinator(producer->tree, step->group);
     }
     bool ends = step != NULL && step->kind == STEP_COMMIT;
     *ret_api_key = ends ? API_END_TXN : API_INIT_PRODUCER_ID;

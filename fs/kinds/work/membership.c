@@ -2,8 +2,8 @@
 /* Requests to the group's coordinator, one after the other. */
 #include "fs/kinds/work/membership.h"
 
-#include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/work/assignor.h"
+#include "fs/tree/tree.h"
 #include "handle/topics/topic_creation.h"
 #include "wire/api_heartbeat.h"
 #include "wire/api_join_group.h"
@@ -88,7 +88,7 @@ static bool joins_again(struct membership *membership, enum error error)
         join_later(membership);
         return true;
     default:
-        if (!group_error_passes(error))
+        if (!error_is_retriable(error))
             return false;
         join_later(membership);
         return true;
@@ -265,7 +265,7 @@ static void join(struct membership *membership)
     struct ask *ask = &membership->join;
     struct tree *tree = membership->tree;
     membership->generation = -1;
-    int32_t node_id = group_coordinator_node(tree, membership->group);
+    int32_t node_id = ask_coordinator(tree, membership->group);
     if (node_id < 0) {
         (void)offsets_topic_partitions(tree->broker, true); /* The first group of all makes it. */
         join_later(membership);
@@ -304,7 +304,7 @@ static void beaten(struct ask *ask)
         leave_go_on(membership);
     else if (membership->generation < 0)
         return; /* It joins again already. */
-    else if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY || group_error_passes(error))
+    else if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY || error_is_retriable(error))
         beat_later(membership);
     else if (!joins_again(membership, error))
         membership->failed(membership, error);
@@ -314,7 +314,7 @@ static void beat_due(struct timer *timer)
 {
     struct membership *membership = container_of(timer, struct membership, timer);
     struct ask *ask = &membership->beat;
-    int32_t node_id = group_coordinator_node(membership->tree, membership->group);
+    int32_t node_id = ask_coordinator(membership->tree, membership->group);
     if (node_id < 0 || !begin(membership, ask, API_HEARTBEAT, HEARTBEAT_VERSION, beaten)) {
         beat_later(membership);
         return;
@@ -350,7 +350,7 @@ static void leave_go_on(struct membership *membership)
     struct ask *ask = &membership->join;
     if (ask->running || membership->sync.running || membership->beat.running)
         return;
-    int32_t node_id = group_coordinator_node(membership->tree, membership->group);
+    int32_t node_id = ask_coordinator(membership->tree, membership->group);
     if (membership->member_id.size == 0 || node_id < 0 ||
         !begin(membership, ask, API_LEAVE_GROUP, LEAVE_GROUP_VERSION, left)) {
         membership->ended(membership);

@@ -3,8 +3,9 @@
 #include "fs/kinds/work/worker_state.h"
 
 #include "base/memory.h"
-#include "fs/kinds/groups/group_files.h"
+#include "client/groups.h"
 #include "fs/tree/kept.h"
+#include "fs/tree/tree.h"
 #include "fs/tree/values.h"
 #include "wire/api_offset_commit.h"
 
@@ -156,7 +157,7 @@ static void committed(struct ask *ask)
                   error == ERROR_REBALANCE_IN_PROGRESS;
     if (doubts)
         membership_doubt(&worker->membership);
-    if (doubts || error == ERROR_OUT_OF_MEMORY || group_error_passes(error))
+    if (doubts || error == ERROR_OUT_OF_MEMORY || error_is_retriable(error))
         retry_later(worker);
     else if (error != ERROR_NONE)
         worker->error = error;
@@ -207,7 +208,7 @@ void worker_commit(struct worker *worker)
     struct tree *tree = worker->tree;
     if (worker->is_tx || ask->running || worker->seeking || !worker_owes_commit(worker))
         return;
-    int32_t node_id = group_coordinator_node(tree, worker->membership.group);
+    int32_t node_id = ask_coordinator(tree, worker->membership.group);
     if (worker->membership.generation < 0 || node_id < 0) {
         retry_later(worker); /* Once it is a member again. */
         return;
@@ -295,10 +296,11 @@ static void past_seek(struct worker *worker)
 static void sought(struct ask *ask)
 {
     struct worker *worker = container_of(ask, struct worker, ask);
-    const group_offsets *offsets;
+    const struct offset_fetch_response *response = ask->request.response;
     enum error error = ask->error;
+    const group_offsets *offsets = error == ERROR_NONE ? response->groups : NULL;
     if (error == ERROR_NONE)
-        error = group_fetched(ask, &offsets);
+        error = response->groups_count == 1 ? error_from_kafka(offsets->error_code) : ERROR_NETWORK;
     for (uint32_t i = 0; error == ERROR_NONE && i < offsets->topics_count; i++) {
         if (!slice_equals(offsets->topics[i].name, worker->membership.topic))
             continue; /* The group reads others, too. */
@@ -322,7 +324,7 @@ static void sought(struct ask *ask)
         return;
     }
     if (error != ERROR_NONE) {
-        if (group_error_passes(error) || error == ERROR_OUT_OF_MEMORY ||
+        if (error_is_retriable(error) || error == ERROR_OUT_OF_MEMORY ||
             error == ERROR_UNSTABLE_OFFSET_COMMIT)
             retry_later(worker);
         else
@@ -369,7 +371,7 @@ static void seek(struct worker *worker)
 {
     struct ask *ask = &worker->ask;
     struct tree *tree = worker->tree;
-    int32_t node_id = group_coordinator_node(tree, worker->membership.group);
+    int32_t node_id = ask_coordinator(tree, worker->membership.group);
     if (node_id < 0 ||
         ask_init(ask, tree, worker->caller, API_OFFSET_FETCH, OFFSET_FETCH_VERSION) != ERROR_NONE) {
         if (node_id >= 0)

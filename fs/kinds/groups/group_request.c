@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Requests to a group's coordinator on behalf of an op. */
+#include "fs/kinds/groups/group_files.h"
+
+enum { ATTEMPT_MS = 3000, ATTEMPT_MIN_MS = 50, CUT_OFF_WAIT_MS = 2000 };
+
+struct coordinator_wait {
+    void (*answered)(struct node_op *op);
+    int64_t cut_off_ms; /* Since when the node has no controller; 0: it has one. */
+    bool is_cut_off;    /* That is why the request was given up. */
+};
+
+static const struct op_state_class wait_class = {.size = sizeof(struct coordinator_wait)};
+
+struct slice group_id_of(const struct inode *inode)
+{
+    while (inode->class != &group_class)
+        inode = inode->parent;
+    return inode_name(inode);
+}
+
+int64_t group_time_left_ms(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    int64_t now_ms = executor_monotonic_ms(tree_executor(tree));
+    if (op->retry_until_ms == 0)
+        op->retry_until_ms = now_ms + tree->options.write_timeout_ms;
+    return op->retry_until_ms - now_ms;
+}
+
+/* A node without a controller coordinates nothing and cannot know who does. So a reader waits only
+ * as long as an election takes. A writer waits for timeo like any writer. */
+static int64_t cut_off_left_ms(struct client_request *request)
+{
+    struct node_op *op = container_of(request, struct node_op, request);
+    struct coordinator_wait *wait = request->context;
+    const char *verb = op->op.verb;
+    bool only_reads = verb == NULL || strcmp(verb, "open") == 0 || strcmp(verb, "readdir") == 0;
+    int64_t now_ms = executor_monotonic_ms(request->broker->executor);
+    if (!only_reads || broker_controller_id(request->broker) >= 0) {
+        wait->cut_off_ms = 0;
+        return INT64_MAX;
+    }
+    if (wait->cut_off_ms == 0)
+        wait->cut_off_ms = now_ms;
+    return wait->cut_off_ms + CUT_OFF_WAIT_MS - now_ms;
+}
+
+static enum error attempt_limit(struct client_request *request, int32_t wait_ms)
+{
+    int64_t left_ms = cut_off_left_ms(request);
+    (void)wait_ms;
+    request->attempt_ms = left_ms < ATTEMPT_MS ? left_ms : ATTEMPT_MS;
+    if (request->attempt_ms < ATTEMPT_MIN_MS)
+        request->attempt_ms = ATTEMPT_MIN_MS;
+    return ERROR_NONE;
+}
+
+static bool should_retry(struct client_request *request, enum error error)
+{
+    struct coordinator_wait *wait = request->context;
+    wait->is_cut_off = error_is_retriable(error) && cut_off_left_ms(request) <= 0;
+    return error_is_retriable(error) && !wait->is_cut_off;
+}
+
+void group_timed_out(struct node_op *op, const char *why)
+{
+    if (op->op.verb == NULL)
+        op->op.verb = "lookup"; /* Only ops with a verb get a line in .errors. */
+    node_op_fail(op, ERROR_REQUEST_TIMED_OUT, "the group's coordinator does not answer: %s", why);
+}
+
+static void request_ended(struct node_op *op)
+{
+    const struct coordinator_wait *wait = op->request.context;
+    if (wait->is_cut_off)
+        group_timed_out(op, "this node is cut off from the controller");
+    else if (op->request.timed_out)
+        group_timed_out(op, error_text(op->request.error));
+    else
+        wait->answered(op);
+}
+
+void group_send(struct node_op *op, void (*answered)(struct node_op *op))
+{
+    struct coordinator_wait *wait = node_op_state(op, &wait_class);
+    if (wait == NULL)
+        return;
+    wait->answered = answered;
+    op->request.context = wait;
+    op->request.prepare = attempt_limit;
+    op->request.should_retry = should_retry;
+    node_op_send(op, group_time_left_ms(op), request_ended);
+}
+
+/* Reading must not create the topic of the groups. Without that topic there is no group. */
+static void send_if_groups_exist(struct node_op *op, void (*answered)(struct node_op *op))
+{
+    if (client_groups_exist(op->op.tree->broker)) {
+        group_send(op, answered);
+        return;
+    }
+    op->request.error = ERROR_GROUP_ID_NOT_FOUND;
+    answered(op);
+}
+
+void group_look(struct node_op *op, struct slice id, void (*answered)(struct node_op *op))
+{
+    if (!node_op_request(op, API_DESCRIBE_GROUPS, DESCRIBE_GROUPS_VERSION))
+        return;
+    if (client_group_describe_fill(&op->request, id))
+        send_if_groups_exist(op, answered);
+    else
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+}
+
+void group_fetch(struct node_op *op, struct slice id, struct slice topic, int32_t index,
+                 void (*answered)(struct node_op *op))
+{
+    if (!node_op_request(op, API_OFFSET_FETCH, OFFSET_FETCH_VERSION))
+        return;
+    if (client_group_offsets_fill(&op->request, id, topic, index))
+        send_if_groups_exist(op, answered);
+    else
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+}
+
+const group_offsets *group_fetched(struct node_op *op)
+{
+    static const group_offsets nothing;
+    if (op->request.error == ERROR_NONE)
+        return client_group_offsets(&op->request);
+    if (op->request.error == ERROR_GROUP_ID_NOT_FOUND)
+        return &nothing;
+    node_op_done(op, op->request.error);
+    return NULL;
+}
