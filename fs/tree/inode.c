@@ -32,14 +32,24 @@ uint64_t inode_number_in(const struct inode *inode, uint64_t life)
     return life == 0 ? inode->identity : mix(inode->identity + life);
 }
 
-/* FNV-1a with a final mix: equal on every node and in every life. */
+static bool is_in_topic(const struct inode_key *key)
+{
+    enum inode_scope scope = key->class->scope;
+    for (const struct inode *up = key->parent; up != NULL && scope == SCOPE_NONE; up = up->parent)
+        scope = up->class->scope;
+    return scope == SCOPE_TOPIC || scope == SCOPE_DELETED_TOPIC;
+}
+
+/* FNV-1a with a final mix: equal on every node and in every life. In a topic's directory the
+ * topic's id stands for the path, and the class tells its views apart. Log shippers remember those
+ * numbers, so they must not change between releases. */
 static uint64_t hash_identity(const struct inode_key *key, const struct uuid *topic_id)
 {
     uint64_t hash = UINT64_C(0xcbf29ce484222325);
     uint64_t parent = key->parent == NULL ? 0 : key->parent->identity;
     hash = hash_bytes(hash, key->class->name, strlen(key->class->name) + 1);
     hash = hash_bytes(hash, topic_id->bytes, sizeof topic_id->bytes);
-    if (uuid_is_zero(topic_id))
+    if (!is_in_topic(key))
         hash = hash_bytes(hash, &parent, sizeof parent);
     hash = hash_bytes(hash, key->name.data, key->name.size);
     return mix(hash);

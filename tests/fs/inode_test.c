@@ -85,6 +85,23 @@ static void a_number_is_the_same_in_the_next_life(void **state)
     assert_int_not_equal(topic->generation, 0);
 }
 
+/* The constant is the number that earlier releases gave. */
+static void files_of_a_topic_keep_their_numbers_and_those_of_groups_differ(void **state)
+{
+    static const struct inode_class topic_class = {.name = "topic", .scope = SCOPE_TOPIC};
+    struct fixture *f = *state;
+    struct uuid id = {{7}};
+    struct inode *topic = get(f, f->root, &topic_class, &id, "orders");
+    assert_int_equal(get(f, topic, &file_class, NULL, "0")->number, UINT64_C(0xe496ac046b18be61));
+    struct inode *blue = get(f, f->root, &directory_class, NULL, "blue");
+    struct inode *green = get(f, f->root, &directory_class, NULL, "green");
+    blue = get(f, blue, &directory_class, &id, "orders");
+    green = get(f, green, &directory_class, &id, "orders");
+    assert_int_not_equal(blue->number, green->number);
+    assert_int_not_equal(get(f, blue, &file_class, NULL, "0")->number,
+                         get(f, green, &file_class, NULL, "0")->number);
+}
+
 /* The name leads to the new one; the old one lives until its users are gone. */
 static void a_renewed_inode_takes_the_name(void **state)
 {
@@ -173,6 +190,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_it_stands_for_decides_which_inode_it_is, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_number_is_the_same_in_the_next_life, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            files_of_a_topic_keep_their_numbers_and_those_of_groups_differ, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_renewed_inode_takes_the_name, set_up, tear_down),
         cmocka_unit_test_setup_teardown(each_life_has_its_number, set_up, tear_down),
         cmocka_unit_test_setup_teardown(many_inodes_are_found_after_the_table_grew, set_up,
