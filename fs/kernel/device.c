@@ -20,6 +20,7 @@ struct device_mark device_mark_of(struct slice request)
     struct fuse_in_header header;
     struct fuse_poll_in poll;
     struct fuse_interrupt_in interrupt;
+    struct fuse_flush_in flush;
     struct device_mark mark = {.opcode = 0};
     if (request.size < sizeof header)
         return mark;
@@ -37,6 +38,10 @@ struct device_mark device_mark_of(struct slice request)
         mark.waits_for_poll = (poll.flags & FUSE_POLL_SCHEDULE_NOTIFY) != 0;
         mark.poll_file = poll.fh;
         mark.poll_handle = poll.kh;
+    }
+    if (header.opcode == FUSE_FLUSH && size >= sizeof flush) {
+        memcpy(&flush, body, sizeof flush);
+        mark.flushed_file = flush.fh;
     }
     if (header.opcode == FUSE_INTERRUPT && size >= sizeof interrupt) {
         memcpy(&interrupt, body, sizeof interrupt);

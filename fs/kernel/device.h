@@ -23,6 +23,7 @@ struct device_mark {
     pid_t thread;       /* The caller; 0: it is outside this pid namespace. */
     bool waits_for_poll;
     uint64_t poll_file, poll_handle; /* See device_wake_poll. */
+    uint64_t flushed_file;           /* The handle that a close(2) is for; else 0. */
     uint64_t interrupts; /* The answer_to of the request that a signal came for; else 0. */
 };
 

@@ -295,6 +295,14 @@ static bool question_answer(struct keeper *keeper, const struct waiting *waiting
     return true;
 }
 
+/* A killed process closes its files as it exits, and would wait for the next node there. It may go
+ * if that node can be told not to store what it has left unfinished. */
+static bool abandoned_store(struct keeper *keeper, const struct device_mark *mark)
+{
+    return mark->flushed_file != 0 && writer_is_killed(mark->thread) &&
+           request_store(keeper, slice_from(&mark->flushed_file, sizeof mark->flushed_file)) >= 0;
+}
+
 /* Everything but looks at the root waits for the next node. */
 static void request_read(struct keeper *keeper, uint8_t *buffer, struct waiting *waiting)
 {
@@ -308,6 +316,8 @@ static void request_read(struct keeper *keeper, uint8_t *buffer, struct waiting 
                            keeper->gid);
     } else if (mark.interrupts != 0) {
         waiting_interrupt(waiting, keeper, mark.interrupts, request);
+    } else if (abandoned_store(keeper, &mark)) {
+        device_answer_error(keeper->device, mark.answer_to, 0);
     } else if (!device_mark_has_answer(&mark)) {
         if (!keeper->asks_again)
             (void)request_store(keeper, request);
@@ -406,6 +416,14 @@ bool keeper_take(const struct kept_mount *wanted, struct keeper *ret_keeper,
     ret_keeper->asked = files[2];
     memcpy(ret_point, answer.point, PATH_MAX);
     return true;
+}
+
+uint64_t keeper_abandoned_file(struct slice request)
+{
+    uint64_t file = 0;
+    if (request.size == sizeof file)
+        memcpy(&file, request.data, sizeof file);
+    return file;
 }
 
 void keeper_asked_each(int asked, void (*each)(void *context, uint8_t *request, size_t size),

@@ -10,6 +10,8 @@
 #ifndef FS_KEEPER_H
 #define FS_KEEPER_H
 
+#include "base/slice.h"
+
 #include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -29,7 +31,7 @@ struct keeper {
     int listener;      /* -1: nobody can ask. */
     int device;        /* Opened; the keeper's, like the next two. */
     int ledger;
-    int asked; /* What was asked meanwhile, if the kernel cannot ask again; -1: nothing. */
+    int asked; /* What the kernel will not tell the next node again; -1: nothing. */
     int64_t keep_ms;
     bool asks_again; /* The kernel can. */
     bool unmounts;   /* When nobody comes: the node has ended by itself. */
@@ -62,5 +64,9 @@ bool keeper_take(const struct kept_mount *wanted, struct keeper *ret_keeper,
 /* The requests in the file `asked`, in their order. Each is valid until the next one. */
 void keeper_asked_each(int asked, void (*each)(void *context, uint8_t *request, size_t size),
                        void *context);
+
+/* One of those may be no request, but the handle of a file that a killed process had open; else 0.
+ * Earlier releases skip it, as it is too short for a request. */
+uint64_t keeper_abandoned_file(struct slice request);
 
 #endif

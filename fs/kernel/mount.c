@@ -48,6 +48,7 @@ struct mount {
     /* Answers what was asked while no program ran, on the device that it was read from; NULL: the
      * kernel asks again. */
     struct fuse_session *former;
+    uint64_t former_last; /* The highest number of a request that it was given. */
     struct mount_worker workers[MOUNT_THREADS_MAX];
     uint32_t worker_count;
     atomic_uint running;
@@ -72,6 +73,10 @@ static void request_look(struct mount *mount, const struct fuse_buf *buffer, siz
     op_ask(mark.request, mark.is_again);
     if (mark.waits_for_poll)
         kept_poll(mount->tree.kept, mark.poll_file, mark.poll_handle);
+    /* libfuse looks for an interrupted request only in the session that has it. */
+    if (mark.interrupts != 0 && mark.interrupts <= mount->former_last)
+        fuse_session_process_buf(mount->former,
+                                 &(struct fuse_buf){.mem = buffer->mem, .size = size});
 }
 
 static void *worker_run(void *context)
@@ -263,11 +268,16 @@ static void former_begin(struct mount *mount, struct slice first_request)
 
 static void asked_give(void *context, uint8_t *request, size_t size)
 {
-    const struct mount *mount = context;
+    struct mount *mount = context;
     struct slice bytes = slice_from(request, size);
     struct device_mark mark = device_mark_of(bytes);
+    struct open_file *abandoned = kept_file_of(mount->tree.kept, keeper_abandoned_file(bytes));
+    if (abandoned != NULL && abandoned->is_writable && abandoned->ops->abandon != NULL)
+        abandoned->ops->abandon(&mount->tree, abandoned);
     if (mark.opcode == 0) /* Its caller was stopped. */
         return;
+    if (mark.request > mount->former_last)
+        mount->former_last = mark.request;
     op_ask(mark.request, false);
     request_give(mount->former, bytes);
     op_ask(0, false);

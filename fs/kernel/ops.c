@@ -263,6 +263,7 @@ static void ops_opendir(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     struct inode *inode = inode_of(tree, number);
     if (ops_forbidden(request, number, "opendir", NEED_LIST))
         return;
+    restore_note_open(inode);
     struct principal *caller = guard_caller(tree, request);
     monitor_enter(tree->monitor);
     bool alive = inode_alive(tree, inode);

@@ -107,6 +107,7 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     op->flags = info->flags;
     op->uid = caller->uid;
     op->thread = caller->pid;
+    restore_note_open(inode);
     node_op_run(op, NEED_SEE, open_start);
 }
 

@@ -141,7 +141,7 @@ static void topic_created(struct node_op *op)
     }
     struct inode *made = topic_inode(op->op.tree, op->op.inode, topic);
     if (made != NULL)
-        atomic_store(&made->maker, op->thread);
+        atomic_store(&made->maker, op->thread != 0 ? op->thread : MAKER_UNSEEN);
     node_op_found(op, made);
 }
 

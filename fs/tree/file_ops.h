@@ -61,6 +61,9 @@ struct file_ops {
     /* close(2) of any descriptor, also of a copy that a shell gave to a command. NULL: close(2)
      * does not wait for the node. */
     void (*flush)(struct tree *tree, struct fuse_req *request, struct open_file *file);
+    /* In place of `flush`, when a process that had the file open was killed while no node ran:
+     * drops what may be unfinished, so that `release` does not store it. */
+    void (*abandon)(struct tree *tree, struct open_file *file);
     /* Follows the last close(2), which does not wait for it. */
     void (*release)(struct tree *tree, struct open_file *file);
     /* Sets user.kafka.key; a null key removes it. setxattr(2) names no open file. */

@@ -99,8 +99,9 @@ struct inode {
     bool is_former;                /* The kernel has it from another life too: one reference. */
     atomic_bool is_kept;           /* It was written down for the next life. */
     struct uuid topic_id;          /* Of topics and what is inside them, else zero. */
-    /* Of topics and groups: the thread whose mkdir(2) made it, else 0. Any thread. */
+    /* Of topics and groups: the thread whose mkdir(2) made it, MAKER_UNSEEN, or 0. Any thread. */
     atomic_int maker;
+    atomic_int restore_signs; /* See restore_note_found. Any thread. */
     /* The thread that last opened it for writing, or set a directory's time; else 0. Any thread. */
     atomic_int writer;
     int32_t index; /* Of partitions, else -1. */

@@ -18,6 +18,9 @@ static bool is_near(const struct inode *inode, const struct inode *stored)
     /* .errors is the only place that tells of a late failure. */
     if (inode->class->read != NULL || uuid_equals(&inode->topic_id, &stored->topic_id))
         return true;
+    /* The one document in the root holds the access rules, which concern every file. */
+    if (stored->class->value_kind == VALUE_DOCUMENT && stored->parent->parent == NULL)
+        return true;
     /* A group's files show its offsets, which lie in directories beside them. */
     for (const struct inode *above = stored; above->parent != NULL; above = above->parent) {
         if (above == inode->parent)

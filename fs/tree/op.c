@@ -384,6 +384,8 @@ void node_op_found(struct node_op *op, struct inode *found)
         node_op_done(op, ERROR_NOT_FOUND);
         return;
     }
+    if (op->creation == CREATION_UNKNOWN)
+        restore_note_found(op, found);
     op->found = found;
     if (inode_ops_of(found)->found != NULL) {
         inode_ops_of(found)->found(op);

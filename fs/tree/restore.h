@@ -17,6 +17,9 @@
 #include <sys/types.h>
 
 struct inode;
+struct node_op;
+
+enum { MAKER_UNSEEN = -1 /* A thread outside this pid namespace. */ };
 
 /* What `thread`, which waits for its lookup in `directory`, makes there; NONE unless it made the
  * topic or group. Outside the monitor. */
@@ -25,5 +28,14 @@ enum creation restore_creation(const struct inode *directory, pid_t thread);
 /* Whether the thread made the topic or group that `inode` is or lies in, or its parent did: one
  * process of an rsync makes directories and another one files. Outside the monitor. */
 bool restore_is_by_maker(const struct inode *inode, pid_t thread);
+
+/* A look-up with CREATION_UNKNOWN has found its name. If the caller was creating it, the kernel
+ * fails the call with EEXIST and does not tell the node. But cp and tar run into both a directory
+ * and a file before they open anything: then .errors gets a line with the way out. Inside the
+ * monitor. */
+void restore_note_found(struct node_op *op, const struct inode *found);
+
+/* A file or directory is being opened. Any thread. */
+void restore_note_open(const struct inode *inode);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 #include <fcntl.h>
+#include <unistd.h>
 
 enum { ALLOCATIONS_MAX = 2000, TEXT_BYTES = 1 << 16, OTHER_NODE = 2 };
 
@@ -276,6 +277,8 @@ static void rules_survive_refused_memory(void **state)
     fixture_set(*state, "authorizer.class.name",
                 "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
     begin(&kernel, *state);
+    kernel.caller.pid =
+        getpid(); /* The close of a writer that the node can see stores the rules. */
     fixture_raise_level(*state);
     sweep(&kernel, change_rules, 0);
     kernel_umount(&kernel);

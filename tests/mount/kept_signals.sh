@@ -49,17 +49,18 @@ signals_between_nodes() {
     local topic=$1 name partition=0
     mkdir "$MOUNT/$topic"
     echo 4 > "$MOUNT/$topic/.config/partitions"
-    for name in follower interrupted_follower later_follower; do
+    for name in follower interrupted_follower; do
         prepare $name read "$topic/.follow/0"
         call $name
     done
+    prepare later_follower read "$topic/.follow/0"
     # The kernel itself queues the appenders of one file, and the callers of mkdir in one directory.
     for name in alarmed killed terminated interrupted; do prepare $name write "$topic/$((partition++))"; done
     prepare maker mkdir "$topic-made"
     prepare killed_maker mkdir "$topic-unmade"
     kill "-$1" "$NODE_PID"
     wait "$NODE_PID" 2> /dev/null
-    for name in alarmed killed terminated interrupted killed_maker; do call $name; done
+    for name in alarmed killed terminated interrupted killed_maker later_follower; do call $name; done
     for name in alarmed killed terminated later_follower; do
         kill -ALRM "${callers[$name]}"
         kill -CHLD "${callers[$name]}"
@@ -93,6 +94,21 @@ asks_again=no
 start_node topicfs.mount.keep.ms=600000
 signals_between_nodes KILL
 signals_between_nodes USR2
+
+# A killed writer closes its file as it exits. That does not wait for a node, and no node stores its piece.
+mkdir "$MOUNT/pieces"
+for name in .blob/0 .config/retention.ms; do
+    { printf 8640 && echo begun >&3 && exec sleep 600; } 3> "$TEST_DIR/piece.out" > "$MOUNT/pieces/$name" &
+    callers[piece]=$!
+    disown
+    wait_for 10 grep -qs begun "$TEST_DIR/piece.out"
+    rm "$TEST_DIR/piece.out"
+    kill_node
+    check "SIGKILL ends a writer of $name" is_ended_by KILL piece
+    start_node topicfs.mount.keep.ms=600000
+    check 'which the next node reports' wait_for 10 grep -q "close.pieces/$name.*killed" "$MOUNT/.errors"
+done
+check_equal 'and neither piece is stored' -1 "$(cat "$MOUNT/pieces/0" "$MOUNT/pieces/.config/retention.ms")"
 
 # The keeper refuses nobody for the number of callers.
 cat > "$TEST_DIR/crowd.py" << 'PYTHON'

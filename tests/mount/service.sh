@@ -75,6 +75,12 @@ check 'a program that executes another closes its value' timeout -s KILL 20 setp
 os.write(os.open(sys.argv[1], os.O_WRONLY), b"604800000")
 os.execv("/bin/true", ["true"])' "$setting"
 check_equal 'which is stored' 604800000 "$(cat "$setting")"
+as_user bash -c '{ echo "{\"type\":"; /bin/true; echo "\"string\"}"; } > "$0"' "$MOUNT/.schemas/lines/new"
+check 'a schema of several lines is one value' grep -q string "$MOUNT/.schemas/lines/1"
+as_user bash -c '{ echo "{"; /bin/true; echo more; /bin/true; echo "\"long\""; } > "$0"' "$MOUNT/.schemas/broken/new" 2> /dev/null
+check_not 'and no line of a refused one is' test -e "$MOUNT/.schemas/broken/1"
+as_user bash -c '{ sh -c "printf 8640; kill -9 \$\$"; /bin/true; echo 0000; } > "$0"' "$setting" 2> /dev/null
+check_equal 'the rest after a killed command is no value' 604800000 "$(cat "$setting")"
 check_not 'the inspector answered all of that' grep event=inspector_failed "$NODE_LOG"
 
 kill -STOP "$inspector"

@@ -37,6 +37,10 @@ values_stay_whole() {
     check_equal "$1: a count of partitions" 12 "$(cat "$topic/.config/partitions")"
     in_pieces ".schemas/$topic/new" '{"type":' '"string"}'
     check "$1: a schema" grep -q string ".schemas/$topic/1"
+    in_pieces ".schemas/$topic-lines/new" $'{"type":\n' $'"string"\n' $'}\n'
+    check "$1: a schema whose pieces are lines" grep -q string ".schemas/$topic-lines/1"
+    in_pieces ".schemas/$topic-broken/new" $'{"type":\n' $'and more\n' $'"long"\n' 2> /dev/null
+    check_not "$1: no line of a refused one is a schema" test -e ".schemas/$topic-broken/1"
     in_pieces "$topic-blobs/.blob/0" one two three
     check_equal "$1: a blob is one record" onetwothree "$(cat "$topic-blobs/0")"
     in_pieces "$topic-blobs/.blob/all" four five
@@ -61,12 +65,31 @@ values_stay_whole() {
     check_equal "$1: no record was deleted" 100 "$(wc -l < "$topic/0")"
 }
 
+# $1: where the node runs.
+restore_names_the_way_out() {
+    local saved=$TEST_DIR/$1.saved
+    cp -r "$1" "$saved"
+    as_writer "mkdir $1-used && echo 2 > $1-used/.config/partitions && echo one >> $1-used/0 && ls -l $1-used > /dev/null"
+    check_not "$1: no hint for a topic that is made and used" grep "$1-used.EEXIST" .errors
+    check_error "$1: cp -r of a saved topic fails" 'File exists' as_writer "cp -r $saved $1-copy"
+    check "$1: .errors names the form that works" grep -q "$1-copy.EEXIST.*cp -r SAVED/.config TOPIC/; cp SAVED/\* TOPIC/$" .errors
+    tar -C "$TEST_DIR" -cf "$saved.tar" "$1.saved"
+    check_error "$1: tar x fails" 'File exists' as_writer "tar -xf $saved.tar"
+    check "$1: with the same hint" grep -q "$1.saved.EEXIST.*cp -r" .errors
+    check "$1: that form works" as_writer "rmdir $1-copy && mkdir $1-copy && cp -r $saved/.config $1-copy/ && cp $saved/* $1-copy/"
+    cp -r .groups/billing "$saved-group"
+    as_writer "mkdir .groups/$1 && cp -r $saved-group/. .groups/$1/"
+    check_equal "$1: so does the form for a group" 100 "$(cat ".groups/$1/$1/0")"
+    check_equal "$1: with records and settings" "$(cat "$1/0" "$1/.config"/*)" "$(cat "$1-copy/0" "$1-copy/.config"/*)"
+}
+
 # The service, after it has lost the process that reads /proc for it.
 program=$TOPICFS
 use_service_rights
 start_node log.retention.check.interval.ms=100
 pkill -KILL -P "$NODE_PID" -x topicfs-inspect
 values_stay_whole service
+restore_names_the_way_out service
 as_writer 'exec 5> service/.config/retention.ms; printf 9 >&5; kill -9 $$' 2> /dev/null
 check_equal 'service: a killed writer stores nothing' 800000000 "$(cat service/.config/retention.ms)"
 check 'service: the loss is reported' grep -q 'event=inspector_failed.*has ended' "$NODE_LOG"
@@ -87,6 +110,7 @@ start_node log.retention.check.interval.ms=100 "listeners=PLAINTEXT://127.0.0.1:
     listener.security.protocol.map=PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT allow.everyone.if.no.acl.found=true \
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 values_stay_whole container
+restore_names_the_way_out container
 # Only root may write these.
 check 'container: users can be made' wait_for 60 append_line .users/ann/password first
 { printf sec; /bin/true; printf ret; } > .users/ann/password
@@ -95,6 +119,8 @@ check 'container: a password in pieces' kcat -L -m 10 -b "$users" -X security.pr
     -X sasl.mechanisms=SCRAM-SHA-256 -X sasl.username=ann -X sasl.password=secret -t container
 { printf 'TOPIC LITERAL pay ALLOW READ * User:ann'; /bin/true; printf ette; } > .acls
 check_equal 'container: a rule in pieces' User:annette "$(grep -o 'User:.*' .acls)"
+{ echo 'TOPIC LITERAL pay ALLOW READ * User:bob'; /bin/true; echo wrong; /bin/true; echo 'TOPIC LITERAL pay ALLOW READ * User:eve'; } > .acls 2> /dev/null
+check_equal 'container: no line of refused rules applies' User:annette "$(grep -o 'User:.*' .acls)"
 cd / || exit 1
 pkill -TERM -P "$NODE_PID" # unshare does not pass signals on.
 stop_node

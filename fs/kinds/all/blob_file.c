@@ -95,6 +95,26 @@ static void leave_record(struct tree *tree, struct fuse_req *request, struct ope
 
 /* The record is stored when neither the closer nor the process that opened the file has it open
  * still. Nothing is stored when its writer was killed. */
+static void blob_abandon(struct tree *tree, struct open_file *file)
+{
+    char path[1024];
+    struct appender *appender = appender_of(file);
+    (void)pthread_mutex_lock(&appender->writing);
+    bool is_begun = lines_kept(&appender->lines).size > 0;
+    if (is_begun) {
+        lines_drop_kept(&appender->lines);
+        appender->lines.refusing = ERROR_INTERRUPTED;
+        kept_write(tree, file, &appender->lines, 0, 0);
+    }
+    (void)pthread_mutex_unlock(&appender->writing);
+    if (!is_begun)
+        return;
+    monitor_enter(tree->monitor);
+    guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path),
+               ERROR_INTERRUPTED, "the writer was killed: the record it had begun is not stored");
+    monitor_leave(tree->monitor);
+}
+
 static void blob_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     pid_t closer = request_thread(tree, request);
@@ -103,13 +123,8 @@ static void blob_flush(struct tree *tree, struct fuse_req *request, struct open_
     bool is_begun = lines_kept(&appender_of(file)->lines).size > 0;
     bool is_cut = is_begun && line_is_cut(file);
     (void)pthread_mutex_unlock(&appender_of(file)->writing);
-    if (is_cut) {
-        append_tail(tree, file); /* Which says so. */
-        (void)pthread_mutex_lock(&appender_of(file)->writing);
-        lines_drop_kept(&appender_of(file)->lines);
-        appender_of(file)->lines.refusing = ERROR_INTERRUPTED;
-        (void)pthread_mutex_unlock(&appender_of(file)->writing);
-    }
+    if (is_cut)
+        blob_abandon(tree, file);
     enum close_kind kind =
         is_begun && !is_cut ? writer_close_kind(closer, file->opener, number) : CLOSE_OF_COPY;
     if (kind == CLOSE_LAST)
@@ -242,6 +257,7 @@ const struct file_ops blob_file_ops = {
     .write = blob_write,
     .fsync = blob_sync,
     .flush = blob_flush,
+    .abandon = blob_abandon,
     .release = all_file_release,
     .set_key = blob_set_key,
     .resume = blob_resume,

@@ -21,7 +21,8 @@ struct value_file {
     /* Around `value`; may be taken inside the monitor, never the other way round. */
     pthread_mutex_t writing;
     struct value value;
-    bool is_restored; /* Its topic is being put back: see fs/tree/restore.h. */
+    bool is_within_line; /* The last piece, even if it was refused, did not end with a newline. */
+    bool is_restored;    /* Its topic is being put back: see fs/tree/restore.h. */
 };
 
 static struct value_file *state_of(const struct open_file *file)
@@ -103,6 +104,11 @@ static struct slice written(const struct open_file *file)
     return slice_from(state_of(file)->value.text.bytes, state_of(file)->value.text.size);
 }
 
+static bool ends_within_line(struct slice text)
+{
+    return text.size > 0 && text.data[text.size - 1] != '\n';
+}
+
 /* A copy of what was written so far. Under the `writing` lock. */
 static struct text copy_value(const struct open_file *file)
 {
@@ -128,10 +134,12 @@ static bool reply_checked(struct op *op)
     if (op->error == ERROR_NONE)
         return reply_written(op->tree, op->fuse, node->number);
     (void)pthread_mutex_lock(&state_of(file)->writing);
-    if (op->error == ERROR_INTERRUPTED)
+    if (op->error == ERROR_INTERRUPTED) {
         value_interrupt(&state_of(file)->value, node->number);
-    else
+        state_of(file)->is_within_line = ends_within_line(written(file));
+    } else {
         value_refuse(&state_of(file)->value, op->error);
+    }
     (void)pthread_mutex_unlock(&state_of(file)->writing);
     return op_reply_status(op);
 }
@@ -147,6 +155,7 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
     bool was_refused = value_stays_refused(&state_of(file)->value, position, io->appends);
     bool is_lost = was_refused && state_of(file)->value.is_lost;
     state_of(file)->value.is_lost = false;
+    state_of(file)->is_within_line = ends_within_line(piece);
     enum error error = value_add(&state_of(file)->value, position, io->appends, piece);
     /* UTF-16 need not end in a newline byte, and is refused here all the same. */
     bool is_line = error == ERROR_NONE &&
@@ -232,13 +241,27 @@ static void take_value(struct tree *tree, struct fuse_req *request, struct open_
     node_op_run(op, NEED_WRITE, store_value);
 }
 
-/* A value whose writer was killed between two pieces. */
-static void drop_value(struct tree *tree, struct open_file *file)
+/* Whether its writer may go on with the value. A refused value stays refused for that long, or its
+ * rest would be taken for a whole one. Under the `writing` lock. */
+static bool is_unfinished(const struct open_file *file)
+{
+    const struct value_file *state = state_of(file);
+    return (!value_is_empty(&state->value) || state->value.refused != ERROR_NONE) &&
+           (state->is_within_line || file->inode->class->value_kind == VALUE_DOCUMENT);
+}
+
+static void value_abandon(struct tree *tree, struct open_file *file)
 {
     char path[1024];
     (void)pthread_mutex_lock(&state_of(file)->writing);
-    value_refuse(&state_of(file)->value, ERROR_INVALID_REQUEST);
+    bool drops = is_unfinished(file) && !value_is_empty(&state_of(file)->value);
+    if (drops) {
+        value_refuse(&state_of(file)->value, ERROR_INVALID_REQUEST);
+        kept_value(tree, file);
+    }
     (void)pthread_mutex_unlock(&state_of(file)->writing);
+    if (!drops)
+        return;
     monitor_enter(tree->monitor);
     guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path),
                ERROR_INTERRUPTED, "the writer was killed within a value: nothing was changed");
@@ -287,22 +310,25 @@ static void leave_value(struct tree *tree, struct fuse_req *request, struct open
                 writer_is_other_process(closer, file->opener) ? check_nothing : store_value);
 }
 
-/* close(2) of any descriptor, also of a copy that a shell gave to a command. A value that is no
- * line yet may be gone on with by whoever has the file open still. */
+/* close(2) of any descriptor, also of a copy that a shell gave to a command. */
 static void value_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     pid_t closer = request_thread(tree, request);
     (void)pthread_mutex_lock(&state_of(file)->writing);
-    bool is_begun =
-        !value_is_empty(&state_of(file)->value) && !value_is_line(&state_of(file)->value);
+    bool may_go_on = is_unfinished(file);
+    enum error refused = state_of(file)->value.refused;
     (void)pthread_mutex_unlock(&state_of(file)->writing);
-    if (is_begun && writer_is_killed(closer)) {
-        drop_value(tree, file);
+    if (may_go_on && writer_is_killed(closer)) {
+        value_abandon(tree, file);
         (void)reply_error(tree, request, ERROR_NONE);
         return;
     }
+    if (may_go_on && refused != ERROR_NONE) {
+        (void)reply_error(tree, request, refused);
+        return;
+    }
     enum close_kind kind =
-        is_begun ? writer_close_kind(closer, file->opener, file->inode->number) : CLOSE_LAST;
+        may_go_on ? writer_close_kind(closer, file->opener, file->inode->number) : CLOSE_LAST;
     if (kind == CLOSE_LAST)
         take_value(tree, request, file, "close");
     else if (kind == CLOSE_UNKNOWN)
@@ -358,6 +384,7 @@ static enum error value_resume(struct tree *tree, struct open_file *file,
     text_add_bytes(&value->text, text.data, text.size);
     value->begin = was.begin;
     value->is_lost = was.is_refused || value->text.failed;
+    state_of(file)->is_within_line = value->is_lost || ends_within_line(text);
     if (value->is_lost)
         value_refuse(value, ERROR_INVALID_REQUEST);
     kept_value(tree, file);
@@ -381,6 +408,7 @@ const struct file_ops value_file_ops = {
     .write = value_write,
     .fsync = value_fsync,
     .flush = value_flush,
+    .abandon = value_abandon,
     .release = value_release,
     .save = value_save,
     .resume = value_resume,
