@@ -3,6 +3,7 @@
 #include "fs/kinds/records/partition_file.h"
 
 #include "base/assertion.h"
+#include "base/memory.h"
 #include "fs/formats/selector.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/text_position.h"
@@ -374,6 +375,8 @@ static enum error locate_attempt(struct partition_source *from, uint64_t *text_p
                 : log_view_locate(log, tree_view(tree), wanted, lookup, ret_location);
     if (error == ERROR_PENDING)
         return error;
+    if (error == ERROR_NONE)
+        error = log_view_extend(log, tree_view(tree), SIZE_MAX, ret_location);
     from->source.anchor->moves = log_text_moves(log);
     from->source.below_start = wanted == start && *text_position + shift != start;
     from->text_end = log_view_end(log, tree_view(tree));
@@ -425,6 +428,9 @@ static enum error locate_there(struct partition_source *from, uint64_t *text_pos
     ret_location->slice.file = &from->piece->file;
     ret_location->slice.size = from->piece->bytes.size;
     ret_location->text_position = from->batch_text;
+    ret_location->holes = from->piece->holes;
+    ret_location->hole_count = from->piece->hole_count;
+    from->piece->holes = NULL;
     from->source.piece = from->piece;
     from->piece = NULL;
     return ERROR_NONE;
@@ -442,6 +448,7 @@ void partition_file_suspect(struct tree *tree, struct inode *inode, uint64_t tex
         partition_suspect(records_of(inode)->partition, location.slice.base_offset, SUSPECT_BYTES);
     monitor_leave(tree->monitor);
     log_slice_release(&location.slice);
+    memory_free(location.holes);
 }
 
 static enum error partition_locate(struct text_source *source, uint64_t text_position,

@@ -225,6 +225,8 @@ static enum error answer_take(struct read_op *read, bool *ret_again)
     *ret_again = false;
     if (error == ERROR_NONE)
         error = text_piece_new(read->call.frame, response->records.data, &from->piece, &needed);
+    if (error == ERROR_NONE && from->piece != NULL)
+        error = text_piece_set_holes(from->piece, response);
     if (error != ERROR_NONE)
         return error;
     if (needed > BATCH_BYTES_MAX)
@@ -279,6 +281,7 @@ static void call_begin(struct read_op *read, const struct remote_partition *know
     read->body.partition_index = inode->index;
     read->body.leader_epoch = known->epoch;
     read->body.read_uncommitted = tree->options.read_uncommitted;
+    read->body.takes_holes = true;
     read->body.position = position < 0 ? 0 : position;
     read->body.offset = read->from.wanted_anchor.offset;
     read->body.max_bytes = read->ask_bytes > partition_file_of(file)->ask_bytes
