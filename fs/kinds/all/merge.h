@@ -36,7 +36,7 @@ struct merge {
     uint32_t heap_count;
     bool has_heap;   /* False: it has to be made again. */
     size_t bytes;    /* That all jobs take. */
-    uint64_t skip;   /* So many offsets are passed over first. */
+    uint64_t skip;   /* So many records are passed over first. */
     struct job *job; /* Begun; NULL: none. */
     size_t given;    /* Of its line. */
 };

@@ -92,7 +92,7 @@ struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret
     *ret_error = range == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     if (range == NULL)
         return NULL;
-    uint64_t offsets = 0;
+    uint64_t records = 0;
     selectors_of(op->op.tree, inode, &from, &to);
     range->count = count;
     range->has_end = to.kind != SELECTOR_END;
@@ -114,10 +114,11 @@ struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret
             range->each[i].to = begin->offset;
             continue;
         }
-        offsets += (uint64_t)(end->offset - begin->offset);
+        /* An older leader does not count records. */
+        records += (uint64_t)(begin->records >= 0 ? begin->records : end->offset - begin->offset);
         range->text_bytes += (uint64_t)(end->position - begin->position);
     }
-    if (from.kind == SELECTOR_BACKWARD && offsets > (uint64_t)from.value)
-        range->skip = offsets - (uint64_t)from.value;
+    if (from.kind == SELECTOR_BACKWARD && records > (uint64_t)from.value)
+        range->skip = records - (uint64_t)from.value;
     return range;
 }

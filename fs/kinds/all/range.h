@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* From where to where the partitions of a topic are read together. A place means the same for all
- * of them: a time, the start, the end. `-N` are the last N offsets in merged order:
+ * of them: a time, the start, the end. `-N` are the last N records in merged order:
  *
  *   all@-100      from 100 before the end in each partition, but the first (100 * partitions - 100)
  *
@@ -18,7 +18,7 @@ struct edge {
 
 struct range {
     uint64_t text_bytes; /* Of values with a '\n' each; too many with `skip`. */
-    uint64_t skip;       /* Offsets to pass over first. */
+    uint64_t skip;       /* Records to pass over first. */
     int64_t newest_ms;   /* Of the newest record; -1: there is none. */
     bool has_end;        /* It was named, and is not where the partitions end now. */
     uint32_t count;

@@ -42,7 +42,14 @@ static enum error place_find(struct tree *tree, struct log *log, struct remote_p
             return error;
         place->value = found.offset >= 0 ? found.offset : end;
     } else if (place->kind == REMOTE_BEFORE_END) {
-        place->value = end - place->value;
+        struct log_last last;
+        if (place->offset == 0 || place->offset > end)
+            place->offset = end; /* Later attempts count from the same end. */
+        enum error error =
+            log_view_last(log, tree_view(tree), place->offset, place->value, lookup, &last);
+        if (error != ERROR_NONE)
+            return error;
+        place->value = last.offset;
     }
     place->kind = REMOTE_OFFSET;
     if (place->value >= end) {
