@@ -483,6 +483,7 @@ void partition_source_init(struct partition_source *from, struct tree *tree, str
                    .base = partition_file_of(file)->text_base,
                    .first_offset = partition_file_of(file)->first_offset,
                    .limit_offset = partition_file_of(file)->limit_offset,
+                   .start_offset = records_of(file->inode)->base_offset,
                    .format = file->inode->class->format,
                    .marks = records_of(file->inode)->marks,
                    .locate = partition_locate},
