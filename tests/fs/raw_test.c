@@ -5,6 +5,8 @@
 #include "base/buffer.h"
 #include "base/memory.h"
 #include "elsewhere_fixture.h"
+#include "handle/produce_fixture.h"
+#include "partition/deletion.h"
 #include "record/build.h"
 
 #include <cmocka.h>
@@ -149,6 +151,96 @@ static void a_leader_elsewhere_takes_a_copy_once(void **state)
     elsewhere_end(&e);
 }
 
+static struct partition *partition_of(struct broker_fixture *f, const char *topic)
+{
+    const struct catalog_topic *found = catalog_topic_find(f->broker.catalog, slice_of(topic));
+    return partition_table_find_id(f->broker.partitions, &found->id, 0);
+}
+
+static void deleted(struct partition_deletion *deletion)
+{
+    assert_int_equal(deletion->error, ERROR_NONE);
+}
+
+static void assert_offsets(struct broker_fixture *f, const char *topic, int64_t start, int64_t end)
+{
+    struct partition_offsets offsets;
+    assert_int_equal(partition_offsets(partition_of(f, topic), &offsets), ERROR_NONE);
+    assert_int_equal(offsets.log_start_offset, start);
+    assert_int_equal(offsets.log_end_offset, end);
+}
+
+/* Six records in two batches, the first compressed. The start moves through all of them. */
+static void trimmed_copies_check(struct broker_fixture *f, struct kernel *kernel)
+{
+    static const char lines[] = "a\nb\nc\nd\ne\nf\n";
+    static uint8_t saved[BYTES_MAX], again[BYTES_MAX];
+    struct batch_options options = batch_options_default();
+    struct batch_builder builder;
+    struct codec_context context;
+    struct buffer *batch;
+    options.codec = CODEC_ZSTD;
+    options.level = codec_level_default(CODEC_ZSTD);
+    codec_context_init(&context);
+    batch_builder_init(&builder, &options);
+    for (size_t i = 0; i < 4; i++)
+        assert_int_equal(batch_builder_append_next(&builder, SIMULATED_WALL_CLOCK_MS + (int64_t)i,
+                                                   slice_of("key"), slice_from(lines + 2 * i, 1)),
+                         ERROR_NONE);
+    assert_int_equal(batch_builder_finish(&builder, &context, &batch), ERROR_NONE);
+    batch_builder_done(&builder);
+    codec_context_done(&context);
+    struct send send = send_of(batch);
+    assert_int_equal(fixture_send(f, &send).error_code, 0);
+    buffer_unref(batch);
+    assert_int_equal(kernel_append(kernel, "orders/0", "e\nf\n"), 0);
+
+    fixture_topic(f, "part", 1);
+    assert_int_equal(write_file(kernel, "part/.raw/0", O_TRUNC,
+                                read_file(kernel, "orders/.raw/0@1:5", saved), BYTES_MAX),
+                     0);
+    simulated_executor_run_for(f->executor, 1000);
+    assert_file(kernel, "part/0", "b\nc\nd\ne\n");
+
+    for (int start = 1; start <= 6; start++) {
+        char topic[16], path[32];
+        struct partition_deletion deletion = {.offset = start, .done = deleted};
+        partition_delete_records(partition_of(f, "orders"), &deletion);
+        simulated_executor_run_for(f->executor, 1000);
+        (void)snprintf(topic, sizeof topic, "copy%d", start);
+        (void)snprintf(path, sizeof path, "%s/.raw/0", topic);
+        fixture_topic(f, topic, 1);
+        struct slice stored = read_file(kernel, "orders/.raw/0", saved);
+        assert_int_equal(write_file(kernel, path, O_TRUNC, stored, start % 2 == 0 ? 50 : BYTES_MAX),
+                         0);
+        assert_offsets(f, topic, start, 6);
+        simulated_executor_run_for(f->executor, 1000);
+        assert_true(slice_equals(read_file(kernel, path, again), stored));
+        assert_int_equal(write_file(kernel, path, O_APPEND, stored, BYTES_MAX), 0);
+        assert_offsets(f, topic, start, 12 - start); /* Behind other records it deletes nothing. */
+        (void)snprintf(path, sizeof path, "%s/0@0:6", topic);
+        assert_file(kernel, path, lines + (size_t)start * 2);
+    }
+}
+
+static void a_copy_has_the_log_start_and_nothing_below_it(void **state)
+{
+    struct kernel kernel;
+    fixture_topic(*state, "orders", 1);
+    kernel_mount(&kernel, *state, "");
+    trimmed_copies_check(*state, &kernel);
+    kernel_umount(&kernel);
+}
+
+static void so_has_a_copy_from_and_to_another_node(void **state)
+{
+    struct elsewhere e;
+    fixture_topic(*state, "orders", 1);
+    elsewhere_start(&e, *state, "timeo=5");
+    trimmed_copies_check(*state, &e.kernel);
+    elsewhere_end(&e);
+}
+
 static void assert_gap(int64_t offset, int64_t end, int64_t covered)
 {
     uint8_t gap[BATCH_HEADER_BYTES];
@@ -183,6 +275,8 @@ int main(void)
         WITH_BROKER(a_copy_reads_equal_byte_for_byte),
         WITH_BROKER(what_is_damaged_is_refused),
         WITH_BROKER(a_leader_elsewhere_takes_a_copy_once),
+        WITH_BROKER(a_copy_has_the_log_start_and_nothing_below_it),
+        WITH_BROKER(so_has_a_copy_from_and_to_another_node),
         cmocka_unit_test(an_empty_batch_covers_what_is_free),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
