@@ -14,6 +14,7 @@ import contenders
 import figures
 import figures_connections
 import figures_groups
+import figures_reads
 import figures_tls
 import figures_transactions
 import figures_wait
@@ -27,6 +28,7 @@ FIGURES = {**figures.FIGURES, "hold": figures_wait.figure_hold, "busy": figures_
            "connections": figures_connections.figure_connections,
            "connections-tls": figures_connections.figure_connections_tls, "watch": figures_watch.figure_watch,
            "groups": figures_groups.figure_groups,
+           "head": figures_reads.figure_head, "aborted": figures_reads.figure_aborted,
            "transactions": figures_transactions.figure_transactions,
            "before": figures_transactions.figure_before}
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
