@@ -49,22 +49,31 @@ struct decoder {
     struct place *place;
     const fetched_partition *data;
     struct codec_context codecs;
-    bool *ended; /* Of each aborted transaction: its marker was passed. */
+    uint32_t aborted_next; /* The first aborted transaction of `data` that has not begun. */
+    int64_t *aborting;     /* The producers of those that have begun and not ended. */
+    uint32_t aborting_count;
     uint32_t count;
     size_t size;
     struct record_place at; /* For the format. */
     struct text line;
 };
 
-/* Whether a transaction that was aborted wrote the batch; a marker ends it. */
+/* Whether an aborted transaction wrote the batch; a marker ends it. Our leaders list these
+ * transactions by first offset, so a batch is compared only with those that are open there. */
 static bool is_aborted(struct decoder *decoder, const struct batch_header *header)
 {
-    for (uint32_t i = 0; i < decoder->data->aborted_transactions_count; i++) {
-        const aborted_transaction *aborted = &decoder->data->aborted_transactions[i];
-        if (decoder->ended[i] || aborted->producer_id != header->producer_id ||
-            aborted->first_offset > batch_last_offset(header))
+    const fetched_partition *data = decoder->data;
+    for (; decoder->aborted_next < data->aborted_transactions_count; decoder->aborted_next++) {
+        const aborted_transaction *aborted = &data->aborted_transactions[decoder->aborted_next];
+        if (aborted->first_offset > batch_last_offset(header))
+            break;
+        decoder->aborting[decoder->aborting_count++] = aborted->producer_id;
+    }
+    for (uint32_t i = 0; i < decoder->aborting_count; i++) {
+        if (decoder->aborting[i] != header->producer_id)
             continue;
-        decoder->ended[i] = batch_is_control(header);
+        if (batch_is_control(header))
+            decoder->aborting[i] = decoder->aborting[--decoder->aborting_count];
         return true;
     }
     return false;
@@ -182,15 +191,15 @@ static void decode_run(struct work *work)
     struct slice bytes;
     uint32_t aborted = decoder.data->aborted_transactions_count;
     codec_context_init(&decoder.codecs);
-    decoder.ended = memory_allocate_array(aborted + 1, sizeof *decoder.ended);
-    enum error error = decoder.ended == NULL
+    decoder.aborting = memory_allocate_array(aborted + 1, sizeof *decoder.aborting);
+    enum error error = decoder.aborting == NULL
                            ? ERROR_OUT_OF_MEMORY
                            : bytes_gather(&decoder.data->records, &buffer, &bytes);
     if (error == ERROR_NONE)
         error = batches_decode(&decoder, bytes);
     place->decode_error = error;
     buffer_unref(buffer);
-    memory_free(decoder.ended);
+    memory_free(decoder.aborting);
     codec_context_done(&decoder.codecs);
     text_done(&decoder.line);
 }
