@@ -37,7 +37,7 @@ check 'the topic is everywhere' wait_for 20 is_everywhere orders/1
 
 # Odd numbers are committed, even ones aborted. The last two transactions go to partition 1.
 for ((number = 1; number <= TRANSACTIONS + 2; number++)); do
-    printf '{"topic":"orders","partition":%d,"ts":%d,"payload":"%d"}\n' $((number > TRANSACTIONS)) $((EPOCHSECONDS / 100000 * 100000000 + number)) $number
+    printf '{"topic":"orders","partition":%d,"ts":%d,"payload":"%d"}\n' $((number > TRANSACTIONS)) $((1700000000000 + number)) $number
     if ((number % 2 == 1)); then echo commit; else echo abort; fi
 done > "$TEST_DIR/steps"
 check 'transactions are written' bash -c "while read -r line; do echo \"\$line\"; done < '$TEST_DIR/steps' > '$one/.tx'"
