@@ -12,7 +12,7 @@ static const char topics_part[] =
     "  echo hello >> orders/0              append a record; every line is one\n"
     "  cat orders/0; tail -f orders/0      read records; follow them\n"
     "  grep ERROR */[0-9]*                 search all topics\n"
-    "  cat orders/0@-100                   the last 100 offsets; also 0@1500, 0@1500:1600,\n"
+    "  cat orders/0@-100                   the last 100 records; also 0@1500, 0@1500:1600,\n"
     "                                      0@-1h, 0@2026-08-23T10:00:00Z, 0@start, 0@end\n"
     "  cat orders/.follow/0                wait for new records; also .follow/.json/0\n"
     "  cat orders/.all                     all partitions by timestamp; also .json/all@-10m,\n"
