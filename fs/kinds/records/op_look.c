@@ -96,10 +96,11 @@ static void look_attempt(struct node_op *op)
         error = view_places_find(tree, inode, &look->remote, &look->lookup);
         if (!waits_for_disk(op, look_attempt))
             look_end(op, error);
-    } else if (!inode->class->is_selection &&
+    } else if (!inode->class->is_selection && !format_is_stored(inode->class->format) &&
                remote_is_fresh(tree, &inode->topic_id, inode->index, look->age_ms)) {
         look_end(op, ERROR_NONE);
     } else {
+        /* Places, and the start and end offsets of a `.raw` copy, must be those of now. */
         remote_look_start(tree, &look->remote);
     }
 }
