@@ -88,6 +88,7 @@ static void stat_looked(struct node_op *op)
 /* A file elsewhere is as large as its leader said a moment ago, or when it last answered. */
 static void partition_getattr(struct node_op *op)
 {
+    records_of(op->op.inode)->size_is_wanted = true;
     node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, stat_looked);
 }
 
@@ -103,8 +104,9 @@ static void found_counted(struct file_count *count)
     node_op_found_end(op);
 }
 
-/* The size of a file with a format is not waited for, unless the file is being read: the kernel has
- * one size for all readers, and `tail -f` would be told this one. */
+/* The size of a file with a format is not waited for, unless a reader has asked for it: the kernel
+ * has one size for all readers, and `tail -f` would be told this one. The count then goes on from
+ * where that reader's ended. */
 static void found_looked(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
@@ -119,7 +121,10 @@ static void found_looked(struct node_op *op)
     if (is_counted)
         op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
     look->count.done = found_counted;
-    if (is_counted && op->opens == NULL && partition_file_is_read(tree, op->found))
+    struct inode_records *records = records_of(op->found);
+    if (is_counted && records->size_is_wanted)
+        records->size_is_wanted = partition_file_is_read(tree, op->found);
+    if (is_counted && op->opens == NULL && records->size_is_wanted)
         file_count_start(tree, op->found, &look->count);
     else
         node_op_found_end(op);
@@ -171,6 +176,7 @@ static void partition_resume(struct tree *tree, struct inode *inode, const struc
     records->text_base = saved->text_base;
     records->based = saved->is_based;
     records->keeps_number = saved->keeps_number;
+    records->size_is_wanted = true;
     (void)inode_replica(tree, inode); /* It is measured before the first request needs it. */
 }
 

@@ -41,6 +41,7 @@ struct inode_records {
     /* Files with a format: the size when it was last counted, and from where. */
     uint64_t counted_size;
     uint64_t counted_base;
+    bool size_is_wanted; /* A reader may rely on the size that the kernel holds. */
     struct marks *marks; /* NULL: none, or no memory for them. */
 
     /* See growth.h and notifier.h. Any thread may read the two flags. */
