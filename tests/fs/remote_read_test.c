@@ -59,6 +59,33 @@ static void lost_answers_are_asked_for_again(void **state)
     elsewhere_end(&e);
 }
 
+/* Text positions hold for one leader epoch, so the reader looks at the partition again. */
+static void a_read_goes_on_in_a_new_leader_epoch(void **state)
+{
+    struct elsewhere e;
+    fuse_ino_t node;
+    struct fuse_file_info info;
+    fixture_topic(*state, "orders", 1);
+    elsewhere_start(&e, *state, "timeo=5");
+    assert_int_equal(kernel_append(&e.kernel, "orders/0", "one\ntwo\n"), 0);
+    assert_int_equal(kernel_path(&e.kernel, "orders/0", &node), 0);
+    assert_int_equal(kernel_open(&e.kernel, node, O_RDONLY, &info), 0);
+    int32_t epoch = fixture_partition(*state, "orders", 0).leader_epoch;
+    fixture_fence(*state, 1, true);
+    struct fuse_req *request = request_new(&e.kernel);
+    e.kernel.ops.read(request, node, 4096, 4, &info);
+    simulated_executor_run_for(e.far->executor, 1000);
+    assert_int_equal(request->answers, 0);
+    fixture_fence(*state, 1, false);
+    assert_int_equal(request_finish(request), 0);
+    assert_string_equal(request->bytes, "two\n");
+    assert_true(fixture_partition(*state, "orders", 0).leader_epoch > epoch);
+    request_free(request);
+    kernel_release(&e.kernel, node, &info);
+    kernel_forget(&e.kernel, node);
+    elsewhere_end(&e);
+}
+
 /* An interrupt ends a read at once, and after timeo it ends by itself. */
 static void a_read_that_waits_is_let_go(void **state)
 {
@@ -119,6 +146,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BROKER(a_long_file_is_read_whole),
         WITH_BROKER(lost_answers_are_asked_for_again),
+        WITH_BROKER(a_read_goes_on_in_a_new_leader_epoch),
         WITH_BROKER(a_read_that_waits_is_let_go),
         WITH_BROKER(places_are_read_in_any_order),
     };

@@ -2,19 +2,16 @@
 /* Asking leaders, and translating their text positions. */
 #include "fs/kinds/records/remote.h"
 
-#include "base/assertion.h"
 #include "base/memory.h"
+#include "client/request.h"
 #include "fs/kinds/records/replica.h"
 #include "fs/kinds/records/text_position.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
-#include "wire/call.h"
 
 enum {
     CALL_PARTITIONS_MAX = 512,
     CALL_TIMEOUT_MS = 2000,
-    RETRY_FIRST_MS = 20,
-    RETRY_MOST_MS = 250,
     STALE_MS = 250, /* Others of the topic that are older are asked for in the same call. */
 };
 
@@ -25,18 +22,14 @@ struct remote_topic {
     struct remote_partition *partitions;
 };
 
-/* One request to one leader. Each partition has the anchor as its first place; the places of a look
- * follow in a call of its own. */
+/* The request of a look. Its first partition is the look's. Each partition has the anchor as its
+ * first place. */
 struct remote_call {
-    struct list link;
-    struct call call;
+    struct client_request request;
     struct tree *tree;
-    struct list looks;
-    int32_t leader;
-    bool has_places;
-    struct text_stat_request body;
+    struct remote_look *look; /* NULL: it was stopped. */
     struct text_stat_request_topic topic;
-    struct text_stat_request_partition *partitions;
+    uint32_t partitions_max;
     struct text_stat_request_place *places;
 };
 
@@ -114,7 +107,6 @@ static void topic_deleted(struct catalog_watcher *watcher, const struct catalog_
 void remotes_init(struct tree *tree)
 {
     list_init(&tree->kinds->remotes.topics);
-    list_init(&tree->kinds->remotes.calls);
     tree->kinds->remotes.watcher.topic_deleted = topic_deleted;
     tree->kinds->remotes.watcher.follows_trash =
         true; /* What is known of a topic there stays true. */
@@ -123,7 +115,6 @@ void remotes_init(struct tree *tree)
 
 void remotes_done(struct tree *tree)
 {
-    ASSERT(list_empty(&tree->kinds->remotes.calls));
     catalog_unwatch(tree->broker->catalog, &tree->kinds->remotes.watcher);
     while (!list_empty(&tree->kinds->remotes.topics))
         topic_free(container_of(tree->kinds->remotes.topics.next, struct remote_topic, link));
@@ -233,257 +224,188 @@ static void partition_heard(struct tree *tree, struct remote_partition *known,
     known->max_timestamp = answer->max_timestamp;
 }
 
-static const struct text_stat_response_partition_answer *answer_find(const struct remote_call *call,
-                                                                     int32_t index)
+/* The answer for the request's partition at `position`; NULL: the response has another shape. */
+static const struct text_stat_response_partition_answer *answer_at(const struct remote_call *call,
+                                                                   uint32_t position)
 {
-    const struct text_stat_response *response = call->call.response;
+    const struct text_stat_response *response = call->request.response;
+    const struct text_stat_request_partition *asked = &call->topic.partitions[position];
     if (response->topics_count != 1 ||
         response->topics[0].partitions_count != call->topic.partitions_count)
         return NULL;
-    for (uint32_t i = 0; i < call->topic.partitions_count; i++) {
-        const struct text_stat_response_partition_answer *answer =
-            &response->topics[0].partitions[i];
-        if (answer->partition_index == index &&
-            answer->places_count == call->partitions[i].places_count)
-            return answer;
-    }
-    return NULL;
+    const struct text_stat_response_partition_answer *answer =
+        &response->topics[0].partitions[position];
+    bool fits = answer->partition_index == asked->partition_index &&
+                answer->places_count == asked->places_count;
+    return fits ? answer : NULL;
 }
 
-static void answers_take(struct remote_call *call)
+/* Takes in all answers, and gives the error of the look's partition. */
+static enum error call_error_of(struct client_request *request)
 {
+    struct remote_call *call = container_of(request, struct remote_call, request);
     struct remote_topic *topic = topic_find(&call->tree->kinds->remotes, &call->topic.topic_id);
-    for (uint32_t i = 0; topic != NULL && i < call->topic.partitions_count; i++) {
-        int32_t index = call->partitions[i].partition_index;
-        const struct text_stat_response_partition_answer *answer = answer_find(call, index);
-        if (answer != NULL && answer->error_code == 0)
-            partition_heard(call->tree, &topic->partitions[index], answer);
+    if (topic == NULL)
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    for (uint32_t i = 0; i < call->topic.partitions_count; i++) {
+        const struct text_stat_response_partition_answer *answer = answer_at(call, i);
+        if (answer == NULL)
+            return ERROR_NETWORK;
+        if (answer->error_code == 0)
+            partition_heard(call->tree, &topic->partitions[answer->partition_index], answer);
     }
-}
-
-/* What came of one look. */
-static enum error look_result(struct remote_call *call, struct remote_look *look)
-{
-    if (call->call.error != ERROR_NONE)
-        return call->call.error;
-    const struct text_stat_response_partition_answer *answer = answer_find(call, look->index);
-    const struct remote_partition *known = remote_find(call->tree, &look->topic_id, look->index);
-    if (answer == NULL)
-        return ERROR_NETWORK;
-    enum error error = error_from_kafka(answer->error_code);
-    if (error == ERROR_NONE && known == NULL)
-        error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    for (uint32_t i = 0; error == ERROR_NONE && i < look->place_count; i++) {
-        look->places[i].offset = answer->places[i + 1].offset;
-        look->places[i].text = to_ours(known, answer->places[i + 1].position);
-    }
-    return error;
+    return error_from_kafka(answer_at(call, 0)->error_code);
 }
 
 /* ---- looking ---- */
 
-static void look_again(struct timer *timer);
-
-static void look_end(struct remote_look *look, enum error error)
-{
-    look->error = error;
-    look->done(look);
-}
-
-static void look_ended(struct remote_look *look, enum error error)
-{
-    struct executor *executor = tree_executor(look->tree);
-    if (error == ERROR_UNKNOWN_TOPIC_ID)
-        error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (!remote_error_passes(look->tree, &look->topic_id, error)) {
-        look_end(look, error);
-        return;
-    }
-    if (executor_monotonic_ms(executor) >= look->deadline_ms) {
-        look_end(look, ERROR_REQUEST_TIMED_OUT);
-        return;
-    }
-    look->timer.fire = look_again;
-    executor_timer_start(executor, &look->timer, look->retry_ms);
-    look->retry_ms = look->retry_ms * 2 < RETRY_MOST_MS ? look->retry_ms * 2 : RETRY_MOST_MS;
-}
-
 static void call_free(struct remote_call *call)
 {
-    call_done(&call->call);
-    memory_free(call->partitions);
-    memory_free(call->places);
+    client_request_done(&call->request);
     memory_free(call);
 }
 
-static void call_ended(struct call *ended)
+static void call_ended(struct client_request *request)
 {
-    struct remote_call *call = container_of(ended, struct remote_call, call);
+    struct remote_call *call = container_of(request, struct remote_call, request);
+    struct remote_look *look = call->look;
     struct tree *tree = call->tree;
-    list_remove(&call->link);
-    if (ended->error == ERROR_NONE)
-        answers_take(call);
-    for (struct list *link; (link = list_take(&call->looks)) != NULL;) {
-        struct remote_look *look = container_of(link, struct remote_look, link);
-        look_ended(look, look_result(call, look));
+    if (look != NULL) {
+        look->call = NULL;
+        look->error = request->timed_out ? ERROR_REQUEST_TIMED_OUT : request->error;
+        const struct remote_partition *known = remote_find(tree, &look->topic_id, look->index);
+        for (uint32_t i = 0; look->error == ERROR_NONE && i < look->place_count; i++) {
+            const struct text_stat_response_place_answer *place =
+                &answer_at(call, 0)->places[i + 1];
+            look->places[i].offset = place->offset;
+            look->places[i].text = to_ours(known, place->position);
+        }
+        look->done(look);
     }
     call_free(call);
     atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
 }
 
-/* Those of the topic that the same node leads and that are not fresh, from `look` on. */
-static void call_gather(struct remote_call *call, const struct remote_look *look,
-                        const struct catalog_topic *topic)
+static void call_add_partition(struct remote_call *call, struct remote_topic *topic, int32_t index)
 {
-    struct tree *tree = call->tree;
-    uint32_t count = 0, most = call->has_places ? 1 : CALL_PARTITIONS_MAX;
-    tree_leave_replicas(tree);
-    for (uint32_t i = (uint32_t)look->index; i < topic->partition_count && count < most; i++) {
+    struct remote_partition *known = &topic->partitions[index];
+    struct text_stat_request_partition *asked =
+        &call->topic.partitions[call->topic.partitions_count];
+    text_stat_request_partition_init(asked);
+    asked->partition_index = index;
+    asked->places = &call->places[call->topic.partitions_count++];
+    asked->places_count = 1;
+    asked->places[0] = (struct text_stat_request_place){
+        .kind = REMOTE_COMMITTED, .value = known->known ? known->anchor_offset : 0};
+    known->asked_until_ms = executor_monotonic_ms(tree_executor(call->tree)) + STALE_MS;
+}
+
+/* `ls -l` looks at the following partitions next: those of the same leader go along. */
+static void call_add_stale(struct remote_call *call, struct remote_topic *topic)
+{
+    struct broker *broker = call->tree->broker;
+    int64_t now_ms = executor_monotonic_ms(broker->executor);
+    const struct catalog_topic *held = catalog_held_find_id(broker->catalog, &topic->id);
+    tree_leave_replicas(call->tree);
+    for (int32_t i = call->look->index + 1;
+         (uint32_t)i < topic->count && call->topic.partitions_count < call->partitions_max; i++) {
         struct catalog_partition partition;
-        bool wanted =
-            i == (uint32_t)look->index ||
-            (catalog_partition_find(tree->broker->catalog, topic, (int32_t)i, &partition) &&
-             partition.leader == call->leader &&
-             !remote_is_fresh(tree, &topic->id, (int32_t)i, STALE_MS) &&
-             partition_table_find_id(tree->broker->partitions, &topic->id, (int32_t)i) == NULL);
-        if (!wanted)
-            continue;
-        const struct remote_partition *known = remote_find(tree, &topic->id, (int32_t)i);
-        struct text_stat_request_partition *asked = &call->partitions[count];
-        text_stat_request_partition_init(asked);
-        asked->partition_index = (int32_t)i;
-        asked->places = &call->places[count++];
-        asked->places_count = 1;
-        text_stat_request_place_init(asked->places);
-        asked->places[0].kind = REMOTE_COMMITTED;
-        asked->places[0].value = known == NULL ? 0 : known->anchor_offset;
-    }
-    call->topic.partitions = call->partitions;
-    call->topic.partitions_count = count;
-}
-
-static void call_add_places(struct remote_call *call, const struct remote_look *look)
-{
-    struct text_stat_request_partition *asked = &call->partitions[0];
-    for (uint32_t i = 0; i < look->place_count; i++) {
-        struct text_stat_request_place *place = &asked->places[asked->places_count++];
-        text_stat_request_place_init(place);
-        place->kind = (int8_t)look->places[i].kind;
-        place->value = look->places[i].value;
+        if (topic->partitions[i].asked_until_ms <= now_ms &&
+            catalog_partition_find(broker->catalog, held, i, &partition) &&
+            partition.leader == call->request.route.node_id &&
+            partition_table_find_id(broker->partitions, &topic->id, i) == NULL)
+            call_add_partition(call, topic, i);
     }
 }
 
-/* NULL: out of memory. */
-static struct remote_call *call_new(struct remote_look *look, const struct catalog_topic *topic,
-                                    int32_t leader)
+static enum error call_prepare(struct client_request *request, int32_t wait_ms)
 {
+    struct remote_call *call = container_of(request, struct remote_call, request);
+    const struct remote_look *look = call->look;
+    (void)wait_ms;
+    if (request->route.node_id == request->broker->node_id)
+        return ERROR_LEADER_NOT_AVAILABLE; /* The replica here is not ready yet. */
+    struct remote_topic *topic = topic_get(call->tree, &look->topic_id);
+    if (topic == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    call->topic.partitions_count = 0;
+    call_add_partition(call, topic, look->index);
+    struct text_stat_request_partition *asked = &call->topic.partitions[0];
+    for (uint32_t i = 0; i < look->place_count; i++)
+        asked->places[asked->places_count++] = (struct text_stat_request_place){
+            .kind = (int8_t)look->places[i].kind, .value = look->places[i].value};
+    call_add_stale(call, topic);
+    return ERROR_NONE;
+}
+
+static enum error call_init_for(struct remote_call *call, struct remote_look *look)
+{
+    struct client_request *request = &call->request;
     struct tree *tree = look->tree;
-    uint32_t most = topic->partition_count - (uint32_t)look->index;
-    struct remote_call *call = memory_allocate(sizeof *call);
-    if (call == NULL)
-        return NULL;
-    if (look->place_count > 0)
-        most = 1;
-    else if (most > CALL_PARTITIONS_MAX)
-        most = CALL_PARTITIONS_MAX;
-    call_init(&call->call, tree->broker->caller, api_find(API_TEXT_STAT), leader, CALL_READ,
-              CALL_TIMEOUT_MS);
-    call->tree = tree;
-    call->leader = leader;
-    call->has_places = look->place_count > 0;
-    list_init(&call->looks);
-    list_init(&call->link);
-    call->partitions = memory_allocate_array(most, sizeof *call->partitions);
-    call->places = memory_allocate_array(most + REMOTE_PLACES_MAX, sizeof *call->places);
-    if (call->partitions == NULL || call->places == NULL || topic_get(tree, &topic->id) == NULL) {
-        call_free(call);
-        return NULL;
-    }
-    text_stat_request_init(&call->body);
-    call->body.read_uncommitted = tree->options.read_uncommitted;
-    text_stat_request_topic_init(&call->topic);
-    call->topic.topic_id = topic->id;
-    call_gather(call, look, topic);
-    call_add_places(call, look);
-    call->body.topics = &call->topic;
-    call->body.topics_count = 1;
-    call->call.body = &call->body;
-    call->call.done = call_ended;
-    return call;
-}
-
-static bool call_asks(const struct remote_call *call, const struct remote_look *look,
-                      int32_t leader)
-{
-    if (call->has_places || look->place_count > 0 || call->leader != leader ||
-        !uuid_equals(&call->topic.topic_id, &look->topic_id))
-        return false;
-    for (uint32_t i = 0; i < call->topic.partitions_count; i++)
-        if (call->partitions[i].partition_index == look->index)
-            return true;
-    return false;
-}
-
-/* Joins a call that is under way, or begins one. */
-static void look_ask(struct remote_look *look)
-{
-    struct tree *tree = look->tree;
-    struct catalog_partition partition;
+    enum error error = client_request_init(request, tree->broker, SLICE_NULL, API_TEXT_STAT, 0);
+    if (error != ERROR_NONE)
+        return error;
     const struct catalog_topic *topic =
         catalog_held_find_id(tree->broker->catalog, &look->topic_id);
-    if (topic == NULL ||
-        !catalog_partition_find(tree->broker->catalog, topic, look->index, &partition)) {
-        look_end(look, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
-        return;
-    }
-    if (partition.leader < 0 || partition.leader == tree->broker->node_id) {
-        look_ended(look, ERROR_LEADER_NOT_AVAILABLE);
-        return;
-    }
-    list_for_each(link, &tree->kinds->remotes.calls)
-    {
-        struct remote_call *call = container_of(link, struct remote_call, link);
-        if (!call_asks(call, look, partition.leader))
-            continue;
-        list_push(&call->looks, &look->link);
-        return;
-    }
-    struct remote_call *call = call_new(look, topic, partition.leader);
-    if (call == NULL) {
-        look_end(look, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    list_push(&call->looks, &look->link);
-    list_push(&tree->kinds->remotes.calls, &call->link);
-    /* The tree waits for it as for an operation. */
-    atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
-    call_start(tree_executor(tree), &call->call);
+    if (topic == NULL)
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    uint32_t most = look->place_count > 0 ? 1 : topic->partition_count;
+    call->tree = tree;
+    call->look = look;
+    call->partitions_max = most < CALL_PARTITIONS_MAX ? most : CALL_PARTITIONS_MAX;
+    text_stat_request_topic_init(&call->topic);
+    call->topic.topic_id = look->topic_id;
+    call->topic.partitions =
+        arena_allocate_array(&request->arena, call->partitions_max, sizeof *call->topic.partitions);
+    call->places = arena_allocate_array(&request->arena, call->partitions_max + REMOTE_PLACES_MAX,
+                                        sizeof *call->places);
+    struct text_stat_request *body = request->body;
+    body->read_uncommitted = tree->options.read_uncommitted;
+    body->topics = &call->topic;
+    body->topics_count = 1;
+    request->target = client_to_leader(look->topic_id, look->index);
+    request->target.includes_trash = true;
+    request->channel = CALL_READ;
+    request->attempt_ms = CALL_TIMEOUT_MS;
+    request->prepare = call_prepare;
+    request->error_of = call_error_of;
+    request->done = call_ended;
+    return call->topic.partitions == NULL || call->places == NULL ? ERROR_OUT_OF_MEMORY
+                                                                  : ERROR_NONE;
 }
 
-static void look_again(struct timer *timer)
+static void look_begin(struct timer *timer)
 {
-    look_ask(container_of(timer, struct remote_look, timer));
+    struct remote_look *look = container_of(timer, struct remote_look, start);
+    struct remote_call *call = memory_allocate(sizeof *call);
+    look->error = call == NULL ? ERROR_OUT_OF_MEMORY : call_init_for(call, look);
+    if (look->error != ERROR_NONE) {
+        if (call != NULL)
+            call_free(call);
+        look->done(look);
+        return;
+    }
+    look->call = call;
+    /* The tree waits for it as for an operation. */
+    atomic_fetch_add_explicit(&look->tree->operations, 1, memory_order_relaxed);
+    client_request_start(&call->request, look->timeout_ms);
 }
 
 void remote_look_start(struct tree *tree, struct remote_look *look)
 {
     look->tree = tree;
-    look->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + look->timeout_ms;
-    look->retry_ms = RETRY_FIRST_MS;
-    look->timer.fire = look_again;
-    list_init(&look->link);
-    executor_timer_start(tree_executor(tree), &look->timer, 0);
-}
-
-bool remote_look_running(const struct remote_look *look)
-{
-    return look->tree != NULL && (!list_empty(&look->link) || timer_running(&look->timer));
+    look->start.fire = look_begin;
+    executor_timer_start(tree_executor(tree), &look->start, 0);
 }
 
 void remote_look_stop(struct remote_look *look)
 {
-    if (look->tree == NULL)
+    struct remote_call *call = look->call;
+    if (look->tree != NULL)
+        executor_timer_stop(tree_executor(look->tree), &look->start);
+    if (call == NULL)
         return;
-    executor_timer_stop(tree_executor(look->tree), &look->timer);
-    list_remove(&look->link);
+    look->call = NULL;
+    call->look = NULL;
+    client_request_cancel(&call->request);
 }

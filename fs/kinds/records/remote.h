@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What is known of partitions this node has no replica of, asked of their leaders by TextStat.
  *
- *   remote_look --> call to the leader, one for all of the topic it leads --> known, done
- *                     '-- no leader, not it, no answer: again, until the time is over
+ *   remote_look --> request to the leader, also for its other partitions of the topic --> done
  *
  * Text positions count in each leader's own log. Here they are kept in one text of the tree's that
  * goes on when the leader changes: `shift` is the difference, found anew in each leader epoch from
@@ -25,9 +24,10 @@ struct remote_partition {
     int64_t shift; /* Its text position less ours. */
     int64_t anchor_offset;
     uint64_t anchor_text;
-    int64_t looked_ms;   /* Monotonic; of the last answer. */
-    uint64_t text_start; /* In the tree's text. */
-    uint64_t text_end;   /* Never goes back. */
+    int64_t looked_ms;      /* Monotonic; of the last answer. */
+    int64_t asked_until_ms; /* Until then other requests do not take it along. */
+    uint64_t text_start;    /* In the tree's text. */
+    uint64_t text_end;      /* Never goes back. */
     int64_t log_start_offset;
     int64_t high_watermark;
     int64_t last_stable_offset;
@@ -42,7 +42,6 @@ struct remote_partition {
 
 struct remotes {
     struct list topics;
-    struct list calls;
     struct catalog_watcher watcher;
 };
 
@@ -71,10 +70,8 @@ struct remote_look {
     void (*done)(struct remote_look *look);
     /* Its own. */
     struct tree *tree;
-    struct list link;
-    struct timer timer;
-    int64_t deadline_ms;
-    int64_t retry_ms;
+    struct timer start;
+    struct remote_call *call; /* NULL: no request is under way. */
 };
 
 void remotes_init(struct tree *tree);
@@ -102,7 +99,6 @@ void remote_forget_age(struct tree *tree, const struct uuid *topic_id, int32_t i
 void remote_look_start(struct tree *tree, struct remote_look *look);
 /* Ends it without done. Accepts one that is not under way. */
 void remote_look_stop(struct remote_look *look);
-bool remote_look_running(const struct remote_look *look);
 
 /* Errors that pass when another leader is there, or when it has learnt of the topic. */
 bool remote_error_passes(struct tree *tree, const struct uuid *topic_id, enum error error);

@@ -2,7 +2,7 @@
 /* Reads that go to the leader.
  *
  *   ask --> TextRead --> walk (pool thread) --> answer, or ask for what is behind
- *    '-- no leader, another one, no answer: look where it is, again, until timeo
+ *    '-- a new leader epoch has other text positions: look first (remote.h)
  *
  * A file that is followed has no end: there the read waits until the partition has grown, and walks
  * again. */
@@ -10,6 +10,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "client/request.h"
 #include "fs/kinds/records/file_count.h"
 #include "fs/kinds/records/rewrite.h"
 #include "fs/kinds/records/text_position.h"
@@ -17,7 +18,6 @@
 #include "fs/tree/op.h"
 #include "handle/broker.h"
 #include "wire/api_text_read.h"
-#include "wire/call.h"
 #include <errno.h>
 
 enum {
@@ -25,7 +25,6 @@ enum {
     ASK_BYTES_MOST = 4 << 20,
     BATCH_BYTES_MAX = 128 << 20,
     CALL_TIMEOUT_MS = 5000,
-    RETRY_MS = 20,
     FOLLOW_MS = 5,       /* How often a leader elsewhere is asked for the next record: at first, */
     FOLLOW_MOST_MS = 50, /* and of a quiet partition. */
 };
@@ -42,12 +41,11 @@ struct read_op {
     enum error error;
     struct partition_source from;
     struct remote_look look;
-    struct timer retry;
-    struct call call;
-    bool calling;
-    int64_t shift;  /* In the epoch that was asked. */
-    uint64_t asked; /* The text position that was. */
-    struct text_read_request body;
+    struct timer poll; /* Of a followed partition elsewhere. */
+    struct client_request request;
+    int64_t shift;     /* In the epoch that was asked. */
+    uint64_t asked;    /* The text position that was. */
+    int32_t max_bytes; /* Of that request. */
     struct work work;
     struct log_lookup lookup; /* For the log of a replica here. */
     struct rewrite *rewrite;  /* Owned: compared with what was read. NULL: read(2). */
@@ -91,9 +89,9 @@ static void walk_run(struct work *work)
 /* What was sent held no text (control batches, emptied ones): more is asked for. */
 static bool read_widen(struct read_op *read)
 {
-    if (read->body.max_bytes > BATCH_BYTES_MAX / 2)
+    if (read->max_bytes > BATCH_BYTES_MAX / 2)
         return false;
-    read->ask_bytes = read->body.max_bytes * 2;
+    read->ask_bytes = read->max_bytes * 2;
     return true;
 }
 
@@ -125,7 +123,7 @@ static void read_wait(struct read_op *read)
     struct partition *replica = inode_replica(tree, read->op.inode);
     if (replica == NULL) {
         read->op.started_ns = executor_monotonic_ns(tree_executor(tree));
-        executor_timer_start(tree_executor(tree), &read->retry, read->follow_ms);
+        executor_timer_start(tree_executor(tree), &read->poll, read->follow_ms);
         read->follow_ms =
             read->follow_ms * 2 < FOLLOW_MOST_MS ? read->follow_ms * 2 : FOLLOW_MOST_MS;
     } else if (partition_log(replica, &log) == ERROR_NONE &&
@@ -161,9 +159,8 @@ static void walk_done(struct work *work)
 static void read_walk(struct read_op *read)
 {
     struct tree *tree = read->op.tree;
-    if (read->count != NULL || read->waits) /* It may take long: the time is for each step. */
-        read->deadline_ms =
-            executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+    /* A count, or a read that waits, may take long: the time is for each step. */
+    read->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
     open_file_hold(read->file);
     atomic_fetch_add_explicit(&read->op.references, 1, memory_order_relaxed);
     read->work.run = walk_run;
@@ -173,9 +170,9 @@ static void read_walk(struct read_op *read)
 
 /* ---- asking ---- */
 
-static void retry_due(struct timer *timer)
+static void poll_due(struct timer *timer)
 {
-    read_ask(container_of(timer, struct read_op, retry));
+    read_ask(container_of(timer, struct read_op, poll));
 }
 
 static void look_done(struct remote_look *look)
@@ -187,44 +184,30 @@ static void look_done(struct remote_look *look)
         read_end(read, look->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : look->error);
 }
 
-static void read_look(struct read_op *read)
+static int64_t time_left_ms(const struct read_op *read)
 {
-    struct executor *executor = tree_executor(read->op.tree);
-    const struct inode *inode = read->op.inode;
-    int64_t left_ms = read->deadline_ms - executor_monotonic_ms(executor);
-    read->look = (struct remote_look){.topic_id = inode->topic_id,
-                                      .index = inode->index,
-                                      .timeout_ms = left_ms < 0 ? 0 : left_ms,
-                                      .done = look_done};
-    remote_look_start(read->op.tree, &read->look);
+    int64_t left_ms = read->deadline_ms - executor_monotonic_ms(tree_executor(read->op.tree));
+    return left_ms < 0 ? 0 : left_ms;
 }
 
-/* Another epoch has another text: it is looked at before it is asked again. */
-static void read_failed(struct read_op *read, enum error error)
+static void read_look(struct read_op *read)
 {
-    struct tree *tree = read->op.tree;
-    if (!remote_error_passes(tree, &read->op.inode->topic_id, error)) {
-        read_end(read, error == ERROR_UNKNOWN_TOPIC_ID || error == ERROR_UNKNOWN_TOPIC_OR_PARTITION
-                           ? ERROR_STALE
-                           : error);
-    } else if (executor_monotonic_ms(tree_executor(tree)) >= read->deadline_ms) {
-        read_end(read, ERROR_REQUEST_TIMED_OUT);
-    } else {
-        remote_forget_age(tree, &read->op.inode->topic_id, read->op.inode->index);
-        executor_timer_start(tree_executor(tree), &read->retry, RETRY_MS);
-    }
+    const struct inode *inode = read->op.inode;
+    read->look = (struct remote_look){.topic_id = inode->topic_id,
+                                      .index = inode->index,
+                                      .timeout_ms = time_left_ms(read),
+                                      .done = look_done};
+    remote_look_start(read->op.tree, &read->look);
 }
 
 /* What the leader sent, as what is behind `wanted`. */
 static enum error answer_take(struct read_op *read, bool *ret_again)
 {
-    const struct text_read_response *response = read->call.response;
+    const struct text_read_response *response = read->request.response;
     size_t needed = 0;
     struct partition_source *from = &read->from;
-    enum error error = error_from_kafka(response->error_code);
-    *ret_again = false;
-    if (error == ERROR_NONE)
-        error = text_piece_new(read->call.frame, response->records.data, &from->piece, &needed);
+    enum error error =
+        text_piece_new(read->request.frame, response->records.data, &from->piece, &needed);
     if (error == ERROR_NONE && from->piece != NULL)
         error = text_piece_set_holes(from->piece, response);
     if (error != ERROR_NONE)
@@ -243,59 +226,109 @@ static enum error answer_take(struct read_op *read, bool *ret_again)
     return ERROR_NONE;
 }
 
-static void read_answered(struct call *call)
+static enum error request_error_of(struct client_request *request)
 {
-    struct read_op *read = container_of(call, struct read_op, call);
+    struct read_op *read = container_of(request, struct read_op, request);
+    const struct text_read_response *response = request->response;
+    enum error error = error_from_kafka(response->error_code);
+    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && !read->op.complete &&
+        guard_allows(read->op.tree, read->op.caller, read->op.inode, NEED_READ))
+        return ERROR_LEADER_NOT_AVAILABLE; /* The leader does not know the rule yet. */
+    return error;
+}
+
+/* PENDING: the leader's text positions are not known in this epoch. */
+static enum error request_prepare(struct client_request *request, int32_t wait_ms)
+{
+    struct read_op *read = container_of(request, struct read_op, request);
+    struct partition_file *file = partition_file_of(read->file);
+    const struct inode *inode = read->op.inode;
+    struct tree *tree = read->op.tree;
+    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    (void)wait_ms;
+    if (request->route.node_id == tree->broker->node_id)
+        return ERROR_LEADER_NOT_AVAILABLE; /* The replica here is not ready yet. */
+    if (known == NULL || known->epoch < request->route.leader_epoch)
+        return ERROR_PENDING;
+    if (file->ask_bytes == 0)
+        file->ask_bytes = ASK_BYTES_FIRST;
+    read->shift = known->shift;
+    read->from.source.end_offset =
+        tree_end_offset(tree, known->high_watermark, known->last_stable_offset);
+    read->asked = read->from.wanted;
+    read->max_bytes = read->ask_bytes > file->ask_bytes ? read->ask_bytes : file->ask_bytes;
+    if (file->ask_bytes < ASK_BYTES_MOST)
+        file->ask_bytes *= 2;
+    int64_t position = (int64_t)read->from.wanted + known->shift;
+    struct text_read_request *body = request->body;
+    body->topic_id = inode->topic_id;
+    body->partition_index = inode->index;
+    body->leader_epoch = known->epoch;
+    body->read_uncommitted = tree->options.read_uncommitted;
+    body->takes_holes = true;
+    body->position = position < 0 ? 0 : position;
+    body->offset = read->from.wanted_anchor.offset;
+    body->max_bytes = read->max_bytes;
+    return ERROR_NONE;
+}
+
+/* A replica has come to this node, or the file's topic is gone. */
+static bool leader_is_needless(struct read_op *read)
+{
+    return inode_topic(read->op.tree, read->op.inode) == NULL ||
+           inode_replica(read->op.tree, read->op.inode) != NULL;
+}
+
+static bool request_should_retry(struct client_request *request, enum error error)
+{
+    struct read_op *read = container_of(request, struct read_op, request);
+    return !read->op.complete && error != ERROR_PENDING && error_is_retriable(error) &&
+           !leader_is_needless(read);
+}
+
+static void request_ended(struct client_request *request)
+{
+    struct read_op *read = container_of(request, struct read_op, request);
+    enum error error = request->timed_out ? ERROR_REQUEST_TIMED_OUT : request->error;
     bool again = false;
-    read->calling = false;
+    if (error == ERROR_NONE && !read->op.complete)
+        error = answer_take(read, &again);
+    client_request_done(request);
     if (!read->op.complete) {
-        enum error error = call->error == ERROR_NONE ? answer_take(read, &again) : call->error;
-        if (error == ERROR_TOPIC_AUTHORIZATION_FAILED &&
-            guard_allows(read->op.tree, read->op.caller, read->op.inode, NEED_READ))
-            error = ERROR_LEADER_NOT_AVAILABLE; /* It has not heard of the rule yet. */
-        if (error != ERROR_NONE)
-            read_failed(read, error);
-        else if (again)
+        if (error == ERROR_NONE ? again : leader_is_needless(read))
             read_ask(read);
-        else
+        else if (error == ERROR_NONE)
             read_walk(read);
+        else if (error == ERROR_PENDING)
+            read_look(read);
+        else
+            read_end(read, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
     }
-    call_done(call);
     op_unref(&read->op);
 }
 
-static void call_begin(struct read_op *read, const struct remote_partition *known, int32_t leader)
+static void read_elsewhere(struct read_op *read)
 {
-    struct tree *tree = read->op.tree;
-    const struct inode *inode = read->op.inode;
-    struct open_file *file = read->file;
-    call_init(&read->call, tree->broker->caller, api_find(API_TEXT_READ), leader, CALL_READ,
-              CALL_TIMEOUT_MS);
-    int64_t position = (int64_t)read->from.wanted + known->shift;
-    if (partition_file_of(file)->ask_bytes == 0)
-        partition_file_of(file)->ask_bytes = ASK_BYTES_FIRST;
-    read->shift = known->shift;
-    read->asked = read->from.wanted;
-    text_read_request_init(&read->body);
-    read->body.topic_id = inode->topic_id;
-    read->body.partition_index = inode->index;
-    read->body.leader_epoch = known->epoch;
-    read->body.read_uncommitted = tree->options.read_uncommitted;
-    read->body.takes_holes = true;
-    read->body.position = position < 0 ? 0 : position;
-    read->body.offset = read->from.wanted_anchor.offset;
-    read->body.max_bytes = read->ask_bytes > partition_file_of(file)->ask_bytes
-                               ? read->ask_bytes
-                               : partition_file_of(file)->ask_bytes;
-    if (partition_file_of(file)->ask_bytes < ASK_BYTES_MOST)
-        partition_file_of(file)->ask_bytes *= 2;
-    read->call.body = &read->body;
-    if (read->op.caller != NULL)
-        read->call.user = slice_of(read->op.caller->name);
-    read->call.done = read_answered;
-    read->calling = true;
+    struct client_request *request = &read->request;
+    const struct principal *caller = read->op.caller;
+    enum error error =
+        client_request_init(request, read->op.tree->broker,
+                            caller == NULL ? SLICE_NULL : slice_of(caller->name), API_TEXT_READ, 0);
+    if (error != ERROR_NONE) {
+        client_request_done(request);
+        read_end(read, error);
+        return;
+    }
+    request->target = client_to_leader(read->op.inode->topic_id, read->op.inode->index);
+    request->target.includes_trash = true;
+    request->channel = CALL_READ;
+    request->attempt_ms = CALL_TIMEOUT_MS;
+    request->prepare = request_prepare;
+    request->error_of = request_error_of;
+    request->should_retry = request_should_retry;
+    request->done = request_ended;
     atomic_fetch_add_explicit(&read->op.references, 1, memory_order_relaxed);
-    call_start(tree_executor(tree), &read->call);
+    client_request_start(request, time_left_ms(read));
 }
 
 static void log_awaited(struct log_lookup *lookup)
@@ -320,13 +353,9 @@ static void read_ask(struct read_op *read)
     struct inode *inode = read->op.inode;
     struct catalog_partition partition;
     const struct catalog_topic *topic = inode_topic(tree, inode);
-    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
     text_piece_free(read->from.piece);
     read->from.piece = NULL;
     read->from.given = false;
-    if (known != NULL)
-        read->from.source.end_offset =
-            tree_end_offset(tree, known->high_watermark, known->last_stable_offset);
     if (topic == NULL ||
         !catalog_partition_find(tree->broker->catalog, topic, inode->index, &partition)) {
         read_end(read, ERROR_STALE);
@@ -335,12 +364,8 @@ static void read_ask(struct read_op *read)
     read->from.is_elsewhere = inode_replica(tree, inode) == NULL;
     if (!read->from.is_elsewhere) /* It has come meanwhile. */
         read_here(read);
-    else if (partition.leader == tree->broker->node_id)
-        read_failed(read, ERROR_LEADER_NOT_AVAILABLE); /* Its replica is not ready yet. */
-    else if (known == NULL || known->epoch < partition.leader_epoch || partition.leader < 0)
-        read_look(read);
     else
-        call_begin(read, known, partition.leader);
+        read_elsewhere(read);
 }
 
 /* ---- the operation, on behalf of a program ---- */
@@ -349,11 +374,10 @@ static void read_cancel(struct op *op)
 {
     struct read_op *read = read_of(op);
     wait_end(read);
-    executor_timer_stop(tree_executor(op->tree), &read->retry);
+    executor_timer_stop(tree_executor(op->tree), &read->poll);
     remote_look_stop(&read->look);
     log_lookup_end(&read->lookup);
-    if (read->calling)
-        call_cancel(&read->call);
+    client_request_cancel(&read->request);
     op_complete(op, ERROR_INTERRUPTED, NULL);
 }
 
@@ -400,7 +424,7 @@ static void read_start(struct read_op *read, struct tree *tree, struct fuse_req 
     read->block = block;
     read->used = used;
     read->size = size;
-    read->retry.fire = retry_due;
+    read->poll.fire = poll_due;
     read->follow_ms = FOLLOW_MS;
     read->op.is_interruptible = open_file_follows(file);
     list_init(&read->wait.link);
@@ -494,7 +518,7 @@ void file_count_start(struct tree *tree, struct inode *inode, struct file_count 
     read->position = TEXT_POSITION_MAX; /* All that is there is formatted, and dropped. */
     read->block = block;
     read->size = 1;
-    read->retry.fire = retry_due;
+    read->poll.fire = poll_due;
     read->count = count;
     count->read = read;
     partition_source_init(&read->from, tree, file);
