@@ -181,6 +181,20 @@ done
 check_same 'once, and in order' "$TEST_DIR/expected" <(grep -v last "$TEST_DIR/followed")
 kill $follower
 wait $follower 2> /dev/null
+
+# head does not count a view, even while another program has it open.
+mkdir large
+seq -f '%01023.0f' 20000 >> large/0
+bytes_read() { awk '$1 == "rchar:" { print $2 }' "/proc/$NODE_PID/io"; }
+for view in .json/0 .kv/0 .bin/0 .raw/0 .json/all; do
+    exec 5< large/$view
+    before=$(bytes_read)
+    check_equal "head of $view" 100 "$(head -c 100 large/$view | wc -c)"
+    check 'reads a small part of the log' [ $(($(bytes_read) - before)) -lt 10000000 ]
+    check_equal 'the other program is told the real size' "$(cat large/$view | wc -c)" "$(wc -c <&5)"
+    exec 5<&-
+done
+
 cd / || exit 1
 stop_node
 finish
