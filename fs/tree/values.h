@@ -46,6 +46,7 @@ struct kept_inode {
     uint8_t is_partition; /* The next one and the anchor mean something. */
     int32_t index;
     char class_name[24];
+    int64_t base_offset; /* The log start that text_base stands for. */
 };
 
 struct kept_anchor {

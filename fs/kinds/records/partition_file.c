@@ -232,8 +232,10 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
     bool has_moved =
         text_start != records_of(inode)->text_base ||
         (records_of(inode)->has_base_offset && start_offset != records_of(inode)->base_offset);
-    if (!has_moved) /* The hand-over store does not hold it. */
+    if (!has_moved && !records_of(inode)->has_base_offset) {
         records_of(inode)->base_offset = start_offset;
+        records_of(inode)->has_base_offset = true;
+    }
     if (!has_moved && !records_of(inode)->keeps_number)
         return inode;
     if (has_moved && is_read(tree, inode, true)) {

@@ -165,6 +165,7 @@ static void partition_save(struct tree *tree, const struct inode *inode, struct 
     const struct inode_records *records = records_of(inode);
     saved->is_partition = true;
     saved->text_base = records->text_base;
+    saved->base_offset = records->base_offset;
     saved->is_based = records->based;
     saved->keeps_number = records->keeps_number;
     kept_anchor(tree->kept, inode);
@@ -174,6 +175,8 @@ static void partition_resume(struct tree *tree, struct inode *inode, const struc
 {
     struct inode_records *records = records_of(inode);
     records->text_base = saved->text_base;
+    records->base_offset = saved->base_offset;
+    records->has_base_offset = saved->base_offset > 0;
     records->based = saved->is_based;
     records->keeps_number = saved->keeps_number;
     records->size_is_wanted = true;

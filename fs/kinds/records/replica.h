@@ -30,7 +30,7 @@ struct inode_records {
      * so that sizes never shrink. */
     uint64_t text_base;
     bool based;                 /* text_base is set. */
-    bool has_base_offset;       /* Not in an inode of the previous program. */
+    bool has_base_offset;       /* An older program did not hand it over. */
     bool keeps_number;          /* Its positions have moved, but the file is being read. */
     int64_t base_offset;        /* The log start that text_base stands for. */
     struct view_edge view_from; /* Selections: as node_op_look found them last. */
