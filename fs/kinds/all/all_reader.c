@@ -153,6 +153,7 @@ static void ends_known(struct node_op *op)
         for (uint32_t i = 0; error == ERROR_NONE && i < fresh->count && i < old->count; i++)
             fresh->each[i].from = old->each[i].from;
         fresh->skip = old->skip;
+        fresh->skips_offsets = old->skips_offsets;
         reader->range = error == ERROR_NONE ? fresh : old;
         memory_free(error == ERROR_NONE ? old : fresh);
     }

@@ -299,6 +299,7 @@ struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const 
         return NULL;
     }
     stream->merge.skip = range->skip;
+    stream->merge.skips_offsets = range->skips_offsets;
     stream->merge.as_they_come = as_they_come;
     stream_step(stream);
     return stream;

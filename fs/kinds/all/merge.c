@@ -169,6 +169,7 @@ static void job_begin(struct merge *merge)
 {
     struct merge_source *source = &merge->sources[merge->heap[0]];
     struct job *job = container_of(list_take(&source->jobs), struct job, link);
+    uint64_t passed = merge->skips_offsets ? (uint64_t)(job->offset + 1 - source->next) : 1;
     source->bytes -= job_bytes(job);
     merge->bytes -= job_bytes(job);
     source->next = job->offset + 1;
@@ -178,7 +179,7 @@ static void job_begin(struct merge *merge)
     if (merge->heap_count > 0)
         heap_sink(merge, 0);
     if (merge->skip > 0) {
-        merge->skip--;
+        merge->skip -= passed < merge->skip ? passed : merge->skip;
         memory_free(job);
         return;
     }

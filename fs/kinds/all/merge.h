@@ -34,11 +34,12 @@ struct merge {
     bool as_they_come; /* Records are given without waiting for other partitions. */
     uint32_t *heap;    /* The known ones, the earliest first. */
     uint32_t heap_count;
-    bool has_heap;   /* False: it has to be made again. */
-    size_t bytes;    /* That all jobs take. */
-    uint64_t skip;   /* So many records are passed over first. */
-    struct job *job; /* Begun; NULL: none. */
-    size_t given;    /* Of its line. */
+    bool has_heap;      /* False: it has to be made again. */
+    size_t bytes;       /* That all jobs take. */
+    uint64_t skip;      /* So many records are passed over first. */
+    bool skips_offsets; /* Offsets without a record count too. */
+    struct job *job;    /* Begun; NULL: none. */
+    size_t given;       /* Of its line. */
 };
 
 /* All partitions wait for their first job, which has at least the offset `next` of its source.

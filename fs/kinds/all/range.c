@@ -74,7 +74,7 @@ static enum error answer_error(struct node_op *op, const struct client_stat *sta
     enum error error = stat->error;
     if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION || error == ERROR_UNKNOWN_TOPIC_ID)
         return ERROR_STALE;
-    if (error == ERROR_NONE || remote_error_passes(op->op.tree, &stat->topic_id, error))
+    if (error == ERROR_NONE || error_is_retriable(error))
         error = ERROR_REQUEST_TIMED_OUT;
     (void)snprintf(
         op->reason, sizeof op->reason,
@@ -92,7 +92,7 @@ struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret
     *ret_error = range == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     if (range == NULL)
         return NULL;
-    uint64_t records = 0;
+    uint64_t records = 0, offsets = 0;
     selectors_of(op->op.tree, inode, &from, &to);
     range->count = count;
     range->has_end = to.kind != SELECTOR_END;
@@ -114,11 +114,13 @@ struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret
             range->each[i].to = begin->offset;
             continue;
         }
-        /* An older leader does not count records. */
-        records += (uint64_t)(begin->records >= 0 ? begin->records : end->offset - begin->offset);
+        offsets += (uint64_t)(end->offset - begin->offset);
+        records += (uint64_t)begin->records;
+        range->skips_offsets = range->skips_offsets || begin->records < 0;
         range->text_bytes += (uint64_t)(end->position - begin->position);
     }
-    if (from.kind == SELECTOR_BACKWARD && records > (uint64_t)from.value)
-        range->skip = records - (uint64_t)from.value;
+    uint64_t found = range->skips_offsets ? offsets : records;
+    if (from.kind == SELECTOR_BACKWARD && found > (uint64_t)from.value)
+        range->skip = found - (uint64_t)from.value;
     return range;
 }

@@ -19,6 +19,7 @@ struct edge {
 struct range {
     uint64_t text_bytes; /* Of values with a '\n' each; too many with `skip`. */
     uint64_t skip;       /* Records to pass over first. */
+    bool skips_offsets;  /* Offsets instead: a leader of an older release did not count records. */
     int64_t newest_ms;   /* Of the newest record; -1: there is none. */
     bool has_end;        /* It was named, and is not where the partitions end now. */
     uint32_t count;

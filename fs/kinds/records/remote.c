@@ -172,23 +172,11 @@ void remote_forget_age(struct tree *tree, const struct uuid *topic_id, int32_t i
 
 bool remote_error_passes(struct tree *tree, const struct uuid *topic_id, enum error error)
 {
-    switch (error) {
-    case ERROR_UNKNOWN_TOPIC_OR_PARTITION:
-    case ERROR_UNKNOWN_TOPIC_ID:
+    if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION || error == ERROR_UNKNOWN_TOPIC_ID)
         return catalog_held_find_id(tree->broker->catalog, topic_id) != NULL;
-    case ERROR_LEADER_NOT_AVAILABLE:
-    case ERROR_NOT_LEADER_OR_FOLLOWER:
-    case ERROR_FENCED_LEADER_EPOCH:
-    case ERROR_UNKNOWN_LEADER_EPOCH:
-    case ERROR_OFFSET_NOT_AVAILABLE:
-    case ERROR_NETWORK:
-    case ERROR_REQUEST_TIMED_OUT:
-    case ERROR_INTERRUPTED:
-    case ERROR_CLUSTER_AUTHORIZATION_FAILED: /* It does not know this node yet. */
-        return true;
-    default:
-        return false;
-    }
+    /* The leader may not know this node yet. */
+    return error_is_retriable(error) || error == ERROR_INTERRUPTED ||
+           error == ERROR_CLUSTER_AUTHORIZATION_FAILED;
 }
 
 /* ---- what is heard ---- */
