@@ -149,7 +149,10 @@ enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_num
     enum close_kind of_opener = descriptors_look(opener, inode_number, CLOSE_LAST);
     if (of_opener != CLOSE_LAST)
         return of_opener;
-    if (kind != CLOSE_LAST || process_of(closer) == process_of(opener))
+    long process = process_of(closer);
+    if (process == 0) /* With hidepid only the inspector sees it, so its parent is not known. */
+        return CLOSE_UNKNOWN;
+    if (kind != CLOSE_LAST || process == process_of(opener))
         return kind;
     /* The opener has left the file to a script, and the closer may be one of its commands. */
     pid_t parent = writer_parent(closer);

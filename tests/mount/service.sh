@@ -11,6 +11,13 @@ companion() { pgrep -P "$NODE_PID" -x "topicfs-$1"; }
 status_of() { sed -n "s/^$2:[[:blank:]]*//p" "/proc/$1/status"; }
 # Reads the log itself: a reader of the mount would wait for a late store.
 is_in_log() { grep -qa "$2" "$TEST_DIR/data/$1-0"/*.log; }
+# The opener closes its copy before a script writes both pieces.
+script_writes() {
+    as_user /usr/bin/python3 -c 'import subprocess, sys
+with open(sys.argv[1], "w") as file:
+    script = subprocess.Popen(["sh", "-c", "read go; printf $0; /bin/true; printf $1", *sys.argv[2:]], stdin=subprocess.PIPE, stdout=file)
+script.communicate()' "$setting" "$@"
+}
 restores() {
     rmdir "$MOUNT/orders"
     as_user "$@" && [ "$(cat "$MOUNT/orders/0" "$MOUNT/orders/.config/retention.ms" | xargs)" = '1 2 3 604800000' ]
@@ -66,10 +73,7 @@ with open(sys.argv[1], "w") as file:
     cat = subprocess.Popen("cat", stdin=subprocess.PIPE, stdout=file)
 cat.communicate(b"soon")
 sys.exit(cat.returncode)' "$setting"
-as_user /usr/bin/python3 -c 'import subprocess, sys
-with open(sys.argv[1], "w") as file:
-    script = subprocess.Popen(["sh", "-c", "read go; printf 8640; /bin/true; printf 0000"], stdin=subprocess.PIPE, stdout=file)
-script.communicate()' "$setting"
+script_writes 8640 0000
 check_equal 'a script that was left alone with the file writes one value' 86400000 "$(cat "$setting")"
 check 'a program that executes another closes its value' timeout -s KILL 20 setpriv --reuid=61002 /usr/bin/python3 -c 'import os, sys
 os.write(os.open(sys.argv[1], os.O_WRONLY), b"604800000")
@@ -94,4 +98,18 @@ check 'it is asked again when it has caught up' wait_for 10 restores cp -r "$TES
 kill -STOP "$inspector"
 stop_node
 check_not 'it ends with the node, even if it hangs' test -e "/proc/$inspector"
+
+# With hidepid the inspector sees other users' processes, and the node does not.
+mountpoint -q "$TEST_DIR" || { mount --bind "$TEST_DIR" "$TEST_DIR" && mount --make-shared "$TEST_DIR"; }
+cat > "$TEST_DIR/hidden" << SCRIPT
+#!/bin/sh
+exec unshare --mount --propagation unchanged sh -c \\
+    'mount --make-rslave /proc && mount -t proc -o hidepid=2 proc /proc && exec "\$0" "\$@"' "$TOPICFS" "\$@"
+SCRIPT
+chmod 755 "$TEST_DIR/hidden"
+TOPICFS=$TEST_DIR/hidden start_node
+script_writes 5000 0000
+check_equal 'hidepid: a value stays whole' 50000000 "$(cat "$setting")"
+check 'hidepid: cp -r puts a saved topic back' restores cp -r "$TEST_DIR/saved" "$MOUNT/orders"
+stop_node
 finish
