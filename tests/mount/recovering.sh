@@ -15,7 +15,7 @@ seq 1000 >> "$MOUNT/orders/0" # No checkpoint knows yet that they are committed.
 
 # Asks everything at once, on the kept mount of a killed node, and prints the answers.
 cat > "$TEST_DIR/ask.py" << 'PYTHON'
-import os, pathlib, sys
+import errno, os, pathlib, sys
 from concurrent.futures import ThreadPoolExecutor
 mount, asking = map(pathlib.Path, sys.argv[1:])
 
@@ -34,6 +34,12 @@ def metric(name):
                if line.startswith(name + "{") and 'topic="orders"' in line]
     return samples[0] if samples else "1000"  # No sample is better than a wrong one.
 
+def attribute(name):
+    try:
+        return os.getxattr(mount / "orders/0", name).decode()
+    except OSError as error:
+        return "1000" if error.errno == errno.ENODATA else error
+
 questions = {
     "end": lambda: commit("end", "end"),
     "number": lambda: commit("number", "900"),
@@ -42,6 +48,7 @@ questions = {
     "lag": lambda: column(".groups/lag/.lag", 4),
     "info": lambda: column("orders/.info", 5),
     "last": lambda: (mount / "orders/.all@-1").read_text().strip(),
+    "attribute": lambda: attribute("user.kafka.hwm"),
     "metric": lambda: metric("kafka_topic_partition_current_offset"),
 }
 with ThreadPoolExecutor(len(questions)) as pool:
@@ -64,6 +71,6 @@ check 'the questions wait' wait_for 20 test -e "$TEST_DIR/asking"
 TOPICFS=$TEST_DIR/slow start_node
 wait $asker
 check_equal 'every answer knows all records' \
-    'end=1000 number=900 time=1000 forward=7 lag=1000 info=1000 last=1000 metric=1000' "$(cat "$TEST_DIR/answers")"
+    'end=1000 number=900 time=1000 forward=7 lag=1000 info=1000 last=1000 attribute=1000 metric=1000' "$(cat "$TEST_DIR/answers")"
 stop_node
 finish

@@ -78,34 +78,14 @@ static bool disks_are_full(struct tree *tree, const struct inode *inode, char ou
            cluster_cause_replicas(tree->broker, &partition, out);
 }
 
-/* What only other nodes can give. */
-static bool is_absence(enum error error)
-{
-    switch (error) {
-    case ERROR_LEADER_NOT_AVAILABLE:
-    case ERROR_NOT_LEADER_OR_FOLLOWER:
-    case ERROR_REQUEST_TIMED_OUT:
-    case ERROR_NETWORK:
-    case ERROR_NOT_CONTROLLER:
-    case ERROR_COORDINATOR_NOT_AVAILABLE:
-    case ERROR_FENCED_LEADER_EPOCH:
-    case ERROR_UNKNOWN_LEADER_EPOCH:
-    case ERROR_NOT_ENOUGH_REPLICAS:
-    case ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
-        return true;
-    default:
-        return false;
-    }
-}
-
 const char *reason_of(struct tree *tree, const struct inode *inode, enum error error,
                       char out[REASON_BYTES])
 {
     const struct broker *broker = tree->broker;
     bool is_partition = inode_is_partition(inode) || inode_is_blob(inode);
-    if (is_absence(error) && cluster_cause_no_controller(broker, out))
+    if (error_is_retriable(error) && cluster_cause_no_controller(broker, out))
         return out;
-    if (is_absence(error))
+    if (error_is_retriable(error))
         return is_partition ? reason_of_partition(tree, inode, error, out) : NULL;
     if (error == ERROR_MESSAGE_TOO_LARGE && is_partition) {
         struct append_settings settings = append_settings_of(tree, inode);

@@ -105,7 +105,8 @@ static void subject_measure(struct tree *tree, struct inode *inode, struct xattr
         known = remote_find(tree, &inode->topic_id, inode->index);
     if (replica != NULL) {
         subject->has_offsets = !partition_has_log(replica) || /* All zero. */
-                               partition_offsets(replica, &subject->offsets) == ERROR_NONE;
+                               (partition_file_is_settled(tree, inode) &&
+                                partition_offsets(replica, &subject->offsets) == ERROR_NONE);
     } else if (known != NULL) {
         subject->has_offsets = known->epoch >= 0;
         subject->offsets = (struct partition_offsets){
