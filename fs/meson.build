@@ -120,6 +120,7 @@ fs_sources = files(
     'tree/op.c',
     'tree/op_request.c',
     'tree/open_file.c',
+    'tree/own_inode.c',
     'tree/options.c',
     'tree/pool.c',
     'tree/principals.c',

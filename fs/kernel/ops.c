@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "fs/process/writer.h"
+#include "fs/tree/own_inode.h"
 #include "handle/broker.h"
 
 #include <errno.h>
@@ -338,7 +339,7 @@ static const char *entry_at(struct tree *tree, const struct open_file *file, uin
         inode_unref(&tree->inodes, inode, 1);
         return NULL;
     }
-    if (plus && is_known_at_once(tree, inode)) {
+    if (plus && is_known_at_once(tree, inode) && !own_inode_is_taken(tree, inode)) {
         struct stat stat;
         guard_stat(tree, file->caller, inode, &stat);
         describe_entry(tree, inode, &stat, ret_entry);

@@ -120,7 +120,7 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
 
 static bool is_writer(const struct inode *inode, pid_t thread)
 {
-    return thread != 0 && atomic_load(&inode->writer) == thread;
+    return thread != 0 && atomic_load(&inode_shared(inode)->writer) == thread;
 }
 
 /* Whether the thread copies something here: it made the topic, or opened this file to write it.

@@ -40,6 +40,9 @@ struct file_io {
 struct file_ops {
     const char *name;
     size_t state_size; /* open_file.state is zeroed, and then given to `init`. */
+    /* Set it if write, fsync or flush can wait. The kernel locks an inode during these calls, so
+     * each writer gets an inode of its own (fs/tree/own_inode.h). */
+    bool has_own_inodes;
 
     /* Inside the monitor. */
     void (*init)(struct open_file *file);

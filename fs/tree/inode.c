@@ -222,6 +222,12 @@ struct inode *inode_renew(struct inode_table *table, struct inode *inode)
     return fresh;
 }
 
+struct inode *inode_shared(const struct inode *inode)
+{
+    bool has_first = inode->first != NULL && inode->class->file != NULL;
+    return has_first && inode->class->file->has_own_inodes ? inode->first : (struct inode *)inode;
+}
+
 struct inode *inode_ref(struct inode *inode)
 {
     ASSERT(inode->references > 0);

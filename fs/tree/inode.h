@@ -109,7 +109,9 @@ struct inode {
     size_t name_size;
     char *file_name; /* As its directory lists it. */
     uint32_t open_files;
-    void *state; /* Private to class->attributes. */
+    pid_t reserved_by;         /* The thread of the last look-up: see fs/tree/own_inode.h. */
+    int64_t reserved_until_ms; /* Monotonic. */
+    void *state;               /* Private to class->attributes. */
     char *error; /* The last failed operation on it, for user.kafka.error; may be NULL. */
     const struct principal *error_of; /* For whom that was; NULL: he may do everything. */
 };
@@ -149,6 +151,10 @@ struct inode *inode_ref(struct inode *inode);
 /* Another inode for the same thing, with the same number, which is found from now on; one reference
  * for the caller. NULL when out of memory: then all is as before. */
 struct inode *inode_renew(struct inode_table *table, struct inode *inode);
+
+/* The inode that holds what all inodes of a name share: `writer` and `error`. It is another one
+ * only for kinds with file_ops.has_own_inodes. Any thread. */
+struct inode *inode_shared(const struct inode *inode);
 
 /* Another number for a file whose positions mean something else in each `life`; 0: the identity. */
 uint64_t inode_number_in(const struct inode *inode, uint64_t life);

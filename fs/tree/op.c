@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "fs/process/writer.h"
 #include "fs/tree/guard.h"
+#include "fs/tree/own_inode.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
 
@@ -84,10 +85,11 @@ static void op_note(struct op *op, const char *reason)
     if (op->name != NULL)
         (void)snprintf(path + size, sizeof path - size, "%s%s", size > 0 ? "/" : "", op->name);
     guard_note(tree, op->caller, op->verb, path, op->error, reason);
-    memory_free(op->inode->error);
+    struct inode *shared = inode_shared(op->inode);
+    memory_free(shared->error);
     const char *text = reason != NULL ? reason : error_text(op->error);
-    op->inode->error = memory_copy_text(text, strlen(text));
-    op->inode->error_of = op->caller;
+    shared->error = memory_copy_text(text, strlen(text));
+    shared->error_of = op->caller;
 }
 
 /* What took long for other reasons than the operation (who was interrupted) counts too. */
@@ -386,6 +388,8 @@ void node_op_found(struct node_op *op, struct inode *found)
     }
     if (op->creation == CREATION_UNKNOWN)
         restore_note_found(op, found);
+    if (op->op.fuse != NULL)
+        found = own_inode_choose(op->op.tree, found, request_thread(op->op.tree, op->op.fuse));
     op->found = found;
     if (inode_ops_of(found)->found != NULL) {
         inode_ops_of(found)->found(op);

@@ -93,8 +93,10 @@ struct open_file *open_file_begin(struct node_op *op, struct inode *inode)
     file->keeps_positions = access != O_WRONLY || !(op->flags & O_APPEND);
     file->opener = op->thread;
     file->caller = op->op.caller;
+    if (inode->reserved_by == op->thread)
+        inode->reserved_until_ms = 0;
     if (file->is_writable)
-        atomic_store(&inode->writer, op->thread);
+        atomic_store(&inode_shared(inode)->writer, op->thread);
     return file;
 }
 

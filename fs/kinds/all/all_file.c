@@ -298,6 +298,7 @@ void all_file_done(struct tree *tree, struct open_file *file)
 const struct file_ops all_file_ops = {
     .name = "all",
     .state_size = sizeof(struct all_file),
+    .has_own_inodes = true,
     .init = appender_init,
     .open = all_open,
     .poll = all_poll,

@@ -145,7 +145,7 @@ static struct open_file *file_of_caller(struct tree *tree, const struct inode *i
     list_for_each(link, &tree->open_files)
     {
         struct open_file *file = container_of(link, struct open_file, link);
-        if (file->inode != inode || !file->is_writable)
+        if (inode_shared(file->inode) != inode_shared(inode) || !file->is_writable)
             continue;
         if (file->opener == thread)
             return file;
@@ -250,6 +250,7 @@ static enum error blob_resume(struct tree *tree, struct open_file *file,
 const struct file_ops blob_file_ops = {
     .name = "blob",
     .state_size = sizeof(struct all_file),
+    .has_own_inodes = true,
     .init = appender_init,
     .open = blob_open,
     .truncate = blob_truncate,

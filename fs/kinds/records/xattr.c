@@ -78,7 +78,7 @@ static bool value_stable(const struct xattr_subject *subject, char out[VALUE_BYT
 
 static bool value_error(const struct xattr_subject *subject, char out[VALUE_BYTES_MAX])
 {
-    const struct inode *inode = subject->inode;
+    const struct inode *inode = inode_shared(subject->inode);
     /* As in .errors: the owner sees all failures, a user his own. */
     if (inode->error == NULL || (subject->caller != NULL && subject->caller != inode->error_of))
         return false;

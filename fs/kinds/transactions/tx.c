@@ -522,6 +522,7 @@ static void tx_close(struct tree *tree, struct open_file *file)
 const struct file_ops tx_file_ops = {
     .name = "transaction",
     .state_size = sizeof(struct tx *),
+    .has_own_inodes = true,
     .open = tx_open,
     .read = tx_read,
     .write = tx_write,

@@ -401,6 +401,7 @@ static void value_file_done(struct tree *tree, struct open_file *file)
 const struct file_ops value_file_ops = {
     .name = "value",
     .state_size = sizeof(struct value_file),
+    .has_own_inodes = true,
     .init = value_init,
     .open = value_open,
     .truncate = value_truncate,

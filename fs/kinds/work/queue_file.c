@@ -52,6 +52,7 @@ static void queue_close(struct tree *tree, struct open_file *file)
 const struct file_ops queue_file_ops = {
     .name = "queue",
     .state_size = sizeof(struct worker *),
+    .has_own_inodes = true,
     .open = queue_open,
     .read = queue_read,
     .write = queue_write,
