@@ -89,7 +89,6 @@ fs_sources = files(
     'kinds/status/metrics.c',
     'kinds/status/status.c',
     'kinds/topic.c',
-    'kinds/transactions/producer.c',
     'kinds/transactions/steps.c',
     'kinds/transactions/tx.c',
     'kinds/trash.c',

@@ -202,7 +202,7 @@ TESTED_ELSEWHERE = {
     "fs/kinds/status/status.c": MOUNT,
     "fs/kinds/records/sync.c": MOUNT,
     "fs/kinds/topic.c": MOUNT,
-    "fs/kinds/transactions/producer.c": "each failing request: tests/fs/tx_test.c",
+    "broker/client/transaction.c": "each failing request: tests/fs/tx_test.c",
     "fs/tree/tree.c": MOUNT,
     "fs/kinds/records/poll.c": "tests/mount/followed.sh",
     "fs/kinds/records/xattr.c": MOUNT,

@@ -8,6 +8,7 @@ client_library = static_library('client', files(
     'request.c',
     'stats.c',
     'target.c',
+    'transaction.c',
 ),
     include_directories: root_include, dependencies: handle_dep)
 client_dep = declare_dependency(link_with: client_library, include_directories: root_include,

@@ -99,7 +99,7 @@ static void the_last_offset_of_a_partition_counts(void **state)
             "{\"group\":\"g\",\"topic\":\"orders\",\"partition\":0,\"offset\":5}\n"
             "{\"group\":\"h\",\"topic\":\"orders\",\"partition\":0,\"offset\":6}\n");
     assert_steps(&c, "O0:5 O2:1 O0:6 ");
-    assert_true(steps_put_offset(&c.steps, NULL, slice_of("g"), slice_of("orders"), 3, 9));
+    assert_true(steps_put_offset(&c.steps, slice_of("g"), slice_of("orders"), 3, 9));
     assert_steps(&c, "O3:9 O0:5 O2:1 O0:6 ");
     cut(&c, "{\"group\":\"g\",\"topic\":\"orders\"}\n");
     assert_steps(&c, "R0:0 ");

@@ -3,16 +3,15 @@
 #include "fs/kinds/schemas/change.h"
 
 #include "base/memory.h"
+#include "client/transaction.h"
 #include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/schemas/judge.h"
 #include "fs/kinds/schemas/schema_record.h"
-#include "fs/kinds/transactions/producer.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
 #include "handle/security/access.h"
+#include "record/build.h"
 #include "wire/api_create_topics.h"
-
-#include <stdio.h>
 
 enum {
     CREATE_TOPICS_VERSION = 7,
@@ -30,13 +29,13 @@ struct change {
     struct text subject; /* What `wanted` points to. */
     struct text text;
     int64_t deadline_ms;
-    struct ask ask;
-    struct producer producer;
+    struct client_request creation;
+    struct client_transaction producer;
     struct registry_wait wait;
     struct judgement judgement;
-    struct step *step; /* The record; then the commit. */
-    bool is_alone;     /* Nobody else can write until it is done. */
-    bool is_written;   /* The record is on its way to be committed. */
+    struct buffer *batch; /* The record. */
+    bool is_alone;        /* Nobody else can write until it is done. */
+    bool is_written;      /* The record is on its way to be committed. */
     struct timer retry;
     int64_t patience_ms; /* The next pause is at most so long. */
 };
@@ -45,19 +44,12 @@ static void begin(struct registry *registry);
 
 /* ---- the end ---- */
 
-static void step_free(struct change *change)
-{
-    if (change->step != NULL)
-        buffer_unref(change->step->batch);
-    memory_free(change->step);
-    change->step = NULL;
-}
-
 static void change_free(struct change *change)
 {
-    producer_done(&change->producer);
+    client_transaction_done(&change->producer);
     judgement_done(&change->judgement);
-    step_free(change);
+    client_request_done(&change->creation);
+    buffer_unref(change->batch);
     text_done(&change->subject);
     text_done(&change->text);
     memory_free(change);
@@ -116,16 +108,6 @@ static bool is_fenced(enum error error)
            error == ERROR_INVALID_PRODUCER_ID_MAPPING;
 }
 
-/* Frees the one before. */
-static bool step_make(struct change *change, enum step_kind kind)
-{
-    step_free(change);
-    change->step = memory_allocate(sizeof *change->step);
-    if (change->step != NULL)
-        change->step->kind = kind;
-    return change->step != NULL;
-}
-
 static void pause_over(struct timer *timer)
 {
     fence(container_of(timer, struct change, retry));
@@ -145,7 +127,7 @@ static void start_over(struct change *change)
                          (int64_t)(executor_random(executor) % (uint64_t)change->patience_ms));
 }
 
-static void produced(struct producer *producer, enum error error)
+static void produced(struct client_transaction *producer, enum error error)
 {
     struct change *change = container_of(producer, struct change, producer);
     if (is_fenced(error) && time_left_ms(change) > 0) {
@@ -156,10 +138,7 @@ static void produced(struct producer *producer, enum error error)
         refresh(change, settled);
     } else {
         change->is_written = true;
-        if (step_make(change, STEP_COMMIT))
-            producer_start(producer, change->step, time_left_ms(change));
-        else
-            finish(change, ERROR_OUT_OF_MEMORY, NULL);
+        client_transaction_commit(producer, time_left_ms(change));
     }
 }
 
@@ -178,7 +157,7 @@ static enum error batch_make(struct change *change, const struct schema_record *
                                       executor_wall_clock_ms(tree_executor(tree_of_change(change))),
                                       slice_of(key), slice_of(value));
     if (error == ERROR_NONE)
-        error = batch_builder_finish(&builder, NULL, &change->step->batch);
+        error = batch_builder_finish(&builder, NULL, &change->batch);
     batch_builder_done(&builder);
     memory_free(key);
     memory_free(value);
@@ -194,16 +173,17 @@ static void record_send(struct change *change, const struct schema_record *recor
         become_alone(change);
         return;
     }
-    enum error error =
-        step_make(change, STEP_BATCH) ? batch_make(change, record) : ERROR_OUT_OF_MEMORY;
+    buffer_unref(change->batch);
+    change->batch = NULL;
+    enum error error = batch_make(change, record);
     if (error != ERROR_NONE) {
         finish(change, error, NULL);
         return;
     }
-    change->step->topic_id = change->registry->topic_id;
-    change->step->record_count = 1;
+    const struct transaction_batch batch = {
+        .topic_id = change->registry->topic_id, .batch = change->batch, .record_count = 1};
     change->is_written = false;
-    producer_start(&change->producer, change->step, time_left_ms(change));
+    client_transaction_send(&change->producer, &batch, time_left_ms(change));
 }
 
 /* ---- deciding ---- */
@@ -354,7 +334,7 @@ static void decide(struct registry_wait *wait, enum error error)
 
 /* ---- beginning ---- */
 
-static void fenced(struct producer *producer, enum error error)
+static void fenced(struct client_transaction *producer, enum error error)
 {
     struct change *change = container_of(producer, struct change, producer);
     producer->done = produced;
@@ -368,22 +348,23 @@ static void fenced(struct producer *producer, enum error error)
 static void fence(struct change *change)
 {
     change->producer.done = fenced;
-    producer_abort(&change->producer, time_left_ms(change));
+    client_transaction_abort(&change->producer, time_left_ms(change));
 }
 
-static void topic_made(struct ask *ask)
+static enum error creation_error(struct client_request *request)
 {
-    struct change *change = container_of(ask, struct change, ask);
-    const struct create_topics_response *response = ask->request.response;
-    enum error error = ask->error;
-    if (error == ERROR_NONE)
-        error = response->topics_count == 1 ? error_from_kafka(response->topics[0].error_code)
-                                            : ERROR_UNKNOWN_SERVER;
-    ask_done(ask);
-    if (error == ERROR_NONE || error == ERROR_TOPIC_ALREADY_EXISTS)
+    const struct create_topics_response *response = request->response;
+    return response->topics_count == 1 ? error_from_kafka(response->topics[0].error_code)
+                                       : ERROR_UNKNOWN_SERVER;
+}
+
+static void topic_made(struct client_request *request)
+{
+    struct change *change = container_of(request, struct change, creation);
+    if (request->error == ERROR_NONE || request->error == ERROR_TOPIC_ALREADY_EXISTS)
         fence(change);
     else
-        finish(change, error, NULL);
+        finish(change, request->error, NULL);
 }
 
 /* As a registry makes it: one partition, whose last value of each key stays. */
@@ -412,18 +393,19 @@ static bool topic_fill(struct create_topics_request *body, struct arena *arena)
 
 static void topic_make(struct change *change)
 {
-    struct tree *tree = tree_of_change(change);
-    struct ask *ask = &change->ask;
-    enum error error = ask_init(ask, tree, NULL, API_CREATE_TOPICS, CREATE_TOPICS_VERSION);
-    if (error == ERROR_NONE && !topic_fill(ask->request.body, &ask->request.arena))
+    struct client_request *request = &change->creation;
+    enum error error = client_request_init(request, tree_of_change(change)->broker, SLICE_NULL,
+                                           API_CREATE_TOPICS, CREATE_TOPICS_VERSION);
+    if (error == ERROR_NONE && !topic_fill(request->body, &request->arena))
         error = ERROR_OUT_OF_MEMORY;
     if (error != ERROR_NONE) {
-        ask_done(ask);
         finish(change, error, NULL);
         return;
     }
-    ask->done = topic_made;
-    ask_start(ask, tree->broker->node_id, CREATION_WAIT_MS);
+    request->waits_for_handler = true;
+    request->error_of = creation_error;
+    request->done = topic_made;
+    client_request_start(request, 0);
 }
 
 static void become_alone(struct change *change)
@@ -456,8 +438,8 @@ void change_start(struct node_op *op, const struct change_wanted *wanted)
     text_add_bytes(&change->text, wanted->text.data, wanted->text.size);
     change->wanted.text = slice_from(change->text.bytes, change->text.size);
     change->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + CHANGE_MS_MAX;
-    producer_init(&change->producer, tree, 0);
-    (void)snprintf(change->producer.id, sizeof change->producer.id, ACCESS_SCHEMAS_ID);
+    change->producer = (struct client_transaction){
+        .broker = tree->broker, .id = ACCESS_SCHEMAS_ID, .is_stopping = &tree->closing};
     if (change->subject.failed || change->text.failed) {
         change_free(change);
         node_op_done(op, ERROR_OUT_OF_MEMORY);

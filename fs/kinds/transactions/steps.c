@@ -289,13 +289,13 @@ void steps_cut(struct steps *ret_steps, struct lines *lines, struct record_input
     lines_cut_refuse(&cut, error);
 }
 
-bool steps_put_offset(struct steps *steps, struct membership *member, struct slice group,
-                      struct slice topic, int32_t partition, int64_t offset)
+bool steps_put_offset(struct steps *steps, struct slice group, struct slice topic,
+                      int32_t partition, int64_t offset)
 {
     struct step *step = step_new(STEP_OFFSET, group, topic);
     if (step == NULL)
         return false;
-    step->member = member;
+    step->is_of_reader = true;
     step->partition = partition;
     step->offset = offset;
     list_push(steps->list.next, &step->link); /* Before the first one. */

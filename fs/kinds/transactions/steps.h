@@ -23,8 +23,6 @@ enum {
     STEPS_MAX = 1000,               /* Of one write: partitions and offsets. */
 };
 
-struct membership;
-
 enum step_kind { STEP_BATCH, STEP_OFFSET, STEP_READ, STEP_COMMIT, STEP_ABORT };
 
 struct step {
@@ -35,9 +33,9 @@ struct step {
     struct batch_builder builder;
     struct buffer *batch; /* NULL while records are added. */
     int32_t record_count;
-    int64_t offset;            /* OFFSET: the next one that the group reads. */
-    struct membership *member; /* OFFSET: whose it is; NULL: anybody's. */
-    struct slice group;        /* These two lie in `names`. */
+    int64_t offset;     /* OFFSET: the next one that the group reads. */
+    bool is_of_reader;  /* OFFSET: the file's reader commits it as a member of the group. */
+    struct slice group; /* These two lie in `names`. */
     struct slice topic;
     uint8_t names[];
 };
@@ -70,9 +68,9 @@ void steps_cut(struct steps *ret_steps, struct lines *lines, struct record_input
 /* Whether the line is `commit` or `abort`. */
 bool steps_line_ends(struct slice line);
 
-/* Puts an offset before all others. False: out of memory. */
-bool steps_put_offset(struct steps *steps, struct membership *member, struct slice group,
-                      struct slice topic, int32_t partition, int64_t offset);
+/* Puts an offset of the file's reader before all other steps. False: out of memory. */
+bool steps_put_offset(struct steps *steps, struct slice group, struct slice topic,
+                      int32_t partition, int64_t offset);
 
 /* Frees the first one. */
 void steps_drop_first(struct steps *steps);

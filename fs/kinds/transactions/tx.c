@@ -4,23 +4,26 @@
 
 #include "base/memory.h"
 #include "base/typed_text.h"
+#include "client/transaction.h"
 #include "fs/kinds/records/kinds_state.h"
-#include "fs/kinds/transactions/producer.h"
+#include "fs/kinds/transactions/steps.h"
 #include "fs/kinds/work/membership.h"
 #include "fs/kinds/work/worker.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/values.h"
 #include "handle/broker.h"
+#include "handle/security/access.h"
 
-#include <errno.h>
 #include <pthread.h>
+#include <stdio.h>
 
 struct tx {
     struct list link; /* In tree->kinds->transactions. */
     struct tree *tree;
     struct inode *inode; /* One reference. */
     uint32_t number;
-    struct producer producer;
+    struct principal *caller;
+    struct client_transaction producer;
     struct worker *reader; /* NULL: it only writes. */
     struct list writes;    /* struct write_op; the first one is under way. */
     enum error broken;     /* Why nothing more is taken until `commit` or `abort`; NONE: it is. */
@@ -93,7 +96,7 @@ static void write_end(struct tx *tx, enum error error, const char *reason)
 static void abort_alone(struct tx *tx)
 {
     tx->is_aborting = true;
-    producer_abort(&tx->producer, tx->tree->options.write_timeout_ms);
+    client_transaction_abort(&tx->producer, tx->tree->options.write_timeout_ms);
 }
 
 /* The first write failed: nothing of the transaction will be seen. */
@@ -132,7 +135,7 @@ static void tx_free(struct tx *tx)
     struct tree *tree = tx->tree;
     list_remove(&tx->link);
     worker_close(tx->reader);
-    producer_done(&tx->producer);
+    client_transaction_done(&tx->producer);
     lines_done(&tx->lines);
     record_input_done(&tx->input);
     (void)pthread_mutex_destroy(&tx->cutting);
@@ -160,10 +163,10 @@ static void reader_open(struct tx *tx, const struct step *step)
     if (tx->reader != NULL)
         fail(tx, ERROR_INVALID_REQUEST,
              "this open file already reads a topic: open .tx again to read another");
-    else if (topic == NULL || !guard_sees_topic(tree, tx->producer.caller, topic))
+    else if (topic == NULL || !guard_sees_topic(tree, tx->caller, topic))
         fail(tx, ERROR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
-    else if (worker_open_tx(tree, tx->inode, tx->producer.caller, step->group, topic,
-                            &tx->reader) != ERROR_NONE)
+    else if (worker_open_tx(tree, tx->inode, tx->caller, step->group, topic, &tx->reader) !=
+             ERROR_NONE)
         fail(tx, ERROR_OUT_OF_MEMORY, NULL);
     else
         step_end(tx);
@@ -178,7 +181,7 @@ static bool reader_add_offsets(struct tx *tx)
     struct steps *steps = &first_write(tx)->steps;
     struct membership *member = tx->reader == NULL ? NULL : worker_membership(tx->reader);
     while (member != NULL && worker_take_done(tx->reader, &partition, &offset)) {
-        if (!steps_put_offset(steps, member, member->group, member->topic, partition, offset)) {
+        if (!steps_put_offset(steps, member->group, member->topic, partition, offset)) {
             fail(tx, ERROR_OUT_OF_MEMORY, NULL);
             return true;
         }
@@ -187,7 +190,7 @@ static bool reader_add_offsets(struct tx *tx)
     return any;
 }
 
-static void step_done(struct producer *producer, enum error error)
+static void step_done(struct client_transaction *producer, enum error error)
 {
     struct tx *tx = container_of(producer, struct tx, producer);
     if (tx->is_aborting)
@@ -199,9 +202,43 @@ static void step_done(struct producer *producer, enum error error)
     go_on(tx);
 }
 
+static bool reader_member(struct client_transaction *producer, int32_t *ret_generation,
+                          struct slice *ret_member_id)
+{
+    const struct membership *member =
+        worker_membership(container_of(producer, struct tx, producer)->reader);
+    *ret_generation = member->generation;
+    *ret_member_id = member->member_id;
+    return membership_is_settled(member);
+}
+
+static void reader_refused(struct client_transaction *producer)
+{
+    membership_doubt(worker_membership(container_of(producer, struct tx, producer)->reader));
+}
+
+static void step_send(struct tx *tx, const struct step *step, int64_t timeout_ms)
+{
+    const struct transaction_batch batch = {step->topic_id, step->partition, step->batch,
+                                            step->record_count};
+    const struct transaction_offset offset = {.group = step->group,
+                                              .topic = step->topic,
+                                              .partition = step->partition,
+                                              .offset = step->offset,
+                                              .member = step->is_of_reader ? reader_member : NULL,
+                                              .refused =
+                                                  step->is_of_reader ? reader_refused : NULL};
+    if (step->kind == STEP_BATCH)
+        client_transaction_send(&tx->producer, &batch, timeout_ms);
+    else if (step->kind == STEP_OFFSET)
+        client_transaction_send_offset(&tx->producer, &offset, timeout_ms);
+    else
+        client_transaction_commit(&tx->producer, timeout_ms);
+}
+
 static void first_step_start(struct tx *tx)
 {
-    struct producer *producer = &tx->producer;
+    struct client_transaction *producer = &tx->producer;
     struct write_op *write = first_write(tx);
     struct steps *steps = &write->steps;
     int64_t timeout_ms = tx->tree->options.write_timeout_ms;
@@ -230,9 +267,9 @@ static void first_step_start(struct tx *tx)
     else if (!producer->is_open && (step->kind == STEP_COMMIT || step->kind == STEP_ABORT))
         step_end(tx); /* Nothing was in it. */
     else if (step->kind == STEP_ABORT)
-        producer_abort(producer, timeout_ms);
+        client_transaction_abort(producer, timeout_ms);
     else
-        producer_start(producer, step, timeout_ms);
+        step_send(tx, step, timeout_ms);
 }
 
 static void go_on(struct tx *tx)
@@ -294,12 +331,12 @@ static struct write_op *write_op_of(struct op *op)
 static void write_cancel(struct op *op)
 {
     struct tx *tx = write_op_of(op)->tx;
-    struct producer *producer = &tx->producer;
+    struct client_transaction *producer = &tx->producer;
     bool is_first = first_write(tx) == write_op_of(op);
     op_complete(op, ERROR_INTERRUPTED, NULL);
-    if (is_first && !tx->is_aborting && producer->step != NULL &&
-        producer->step->kind != STEP_COMMIT)
-        producer_cancel(producer);
+    if (is_first && !tx->is_aborting && producer->call != TRANSACTION_COMMIT &&
+        producer->call != TRANSACTION_ABORT)
+        client_transaction_cancel(producer);
 }
 
 static bool write_reply(struct op *op)
@@ -318,7 +355,7 @@ static void write_release(struct op *op)
 static void write_cut(struct tx *tx, struct steps *ret_steps, struct slice bytes)
 {
     struct tree *tree = tx->tree;
-    struct finder finder = {.topics = {topic_find}, .tree = tree, .caller = tx->producer.caller};
+    struct finder finder = {.topics = {topic_find}, .tree = tree, .caller = tx->caller};
     (void)pthread_mutex_lock(&tx->cutting);
     if (atomic_exchange(&tx->drops_line, false))
         lines_done(&tx->lines);
@@ -338,7 +375,7 @@ static void write_start(struct tree *tree, struct fuse_req *request, struct tx *
     }
     write_cut(tx, &write->steps, bytes);
     op_begin(&write->op, tree, request, tx->inode, verb);
-    write->op.caller = tx->producer.caller;
+    write->op.caller = tx->caller;
     write->op.reply = reply;
     write->op.cancel = write_cancel;
     write->op.release = write_release;
@@ -464,8 +501,8 @@ static enum error past_take(struct tx *tx, struct slice past)
                            slice_from(names.data + was.group_bytes, names.size - was.group_bytes));
     if (topic == NULL)
         return ERROR_NONE; /* Reading says so. */
-    return worker_open_tx(tx->tree, tx->inode, tx->producer.caller,
-                          slice_from(names.data, was.group_bytes), topic, &tx->reader);
+    return worker_open_tx(tx->tree, tx->inode, tx->caller, slice_from(names.data, was.group_bytes),
+                          topic, &tx->reader);
 }
 
 static void tx_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
@@ -484,9 +521,16 @@ static enum error tx_new(struct tree *tree, struct open_file *file, struct slice
     tx->inode = inode_ref(file->inode);
     tx->number = number_choose(tree);
     tx->turn = (uint32_t)executor_wall_clock_ms(tree_executor(tree));
-    producer_init(&tx->producer, tree, tx->number);
-    tx->producer.done = step_done;
-    tx->producer.caller = file->caller;
+    tx->caller = file->caller;
+    tx->producer = (struct client_transaction){
+        .broker = tree->broker,
+        .user = file->caller == NULL ? SLICE_NULL : slice_of(file->caller->name),
+        .is_stopping = &tree->closing,
+        .done = step_done,
+    };
+    (void)snprintf(tx->producer.id, sizeof tx->producer.id,
+                   ACCESS_TX_FILE_ID_PREFIX "%d" ACCESS_TX_FILE_ID_MIDDLE "%u",
+                   tree->broker->node_id, tx->number);
     list_init(&tx->writes);
     (void)pthread_mutex_init(&tx->cutting, NULL); /* Cannot fail like this. */
     list_push(&tree->kinds->transactions, &tx->link);

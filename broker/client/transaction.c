@@ -1,0 +1,371 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The requests of a transactional producer, and what their results mean. */
+#include "client/transaction.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+#include "client/produce.h"
+#include "handle/broker.h"
+#include "wire/api_end_txn.h"
+#include "wire/api_init_producer_id.h"
+#include "wire/api_txn_offset_commit.h"
+
+/* In these versions leaders and coordinators add partitions to the transaction by themselves, and
+ * every transaction has an epoch of its own (KIP-890). */
+enum { INIT_PRODUCER_ID_VERSION = 5, TXN_OFFSET_COMMIT_VERSION = 5, END_TXN_VERSION = 5 };
+enum { ATTEMPT_MS = 5000, SEQUENCES_MIN = 8 };
+
+static struct client_transaction *transaction_of(struct client_request *request)
+{
+    return container_of(request, struct client_transaction, request);
+}
+
+static void finish(struct client_transaction *transaction, enum error error)
+{
+    client_request_done(&transaction->request);
+    transaction->is_busy = false;
+    if (error != ERROR_NONE)
+        transaction->has_epoch = false;
+    /* After a failed abort the coordinator ends the transaction when its time is up. */
+    if (transaction->call == TRANSACTION_ABORT || transaction->is_decided)
+        transaction->is_open = false;
+    if (transaction->is_decided)
+        error = ERROR_NONE;
+    /* The coordinator answers INVALID_TXN_STATE only if it has aborted this very epoch. */
+    if (error == ERROR_NONE || error == ERROR_INVALID_TXN_STATE)
+        transaction->is_in_doubt = false;
+    transaction->done(transaction, error);
+}
+
+/* Giving up for lack of memory would leave a commit in doubt. */
+static bool should_retry(struct client_request *request, enum error error)
+{
+    return !*transaction_of(request)->is_stopping &&
+           (error_is_retriable(error) || error == ERROR_OUT_OF_MEMORY);
+}
+
+static void request_send(struct client_transaction *transaction,
+                         void (*done)(struct client_request *request))
+{
+    struct client_request *request = &transaction->request;
+    int64_t now_ms = executor_monotonic_ms(transaction->broker->executor);
+    request->attempt_ms = ATTEMPT_MS;
+    request->should_retry = should_retry;
+    request->done = done;
+    client_request_start(request, transaction->deadline_ms - now_ms);
+}
+
+static void epoch_begin(struct client_transaction *transaction, int64_t producer_id,
+                        int16_t producer_epoch)
+{
+    transaction->has_epoch = true;
+    transaction->producer_id = producer_id;
+    transaction->producer_epoch = producer_epoch;
+    transaction->sequence_count = 0;
+    transaction->is_open = false;
+}
+
+/* ---- InitProducerId ---- */
+
+static void request_next(struct client_transaction *transaction);
+
+static enum error init_error(struct client_request *request)
+{
+    const struct init_producer_id_response *response = request->response;
+    return error_from_kafka(response->error_code);
+}
+
+static void init_done(struct client_request *request)
+{
+    struct client_transaction *transaction = transaction_of(request);
+    const struct init_producer_id_response *response = request->response;
+    if (request->error == ERROR_NONE)
+        epoch_begin(transaction, response->producer_id, response->producer_epoch);
+    if (request->error != ERROR_NONE || transaction->call == TRANSACTION_ABORT)
+        finish(transaction, request->error);
+    else
+        request_next(transaction);
+}
+
+static enum error init_send(struct client_transaction *transaction)
+{
+    struct client_request *request = &transaction->request;
+    enum error error = client_request_init(request, transaction->broker, transaction->user,
+                                           API_INIT_PRODUCER_ID, INIT_PRODUCER_ID_VERSION);
+    if (error != ERROR_NONE)
+        return error;
+    struct init_producer_id_request *body = request->body;
+    int64_t most_ms = config_node_number(transaction->broker->config, "transaction.max.timeout.ms");
+    body->transactional_id = slice_of(transaction->id);
+    body->transaction_timeout_ms =
+        most_ms < TRANSACTION_TIMEOUT_MS ? (int32_t)most_ms : TRANSACTION_TIMEOUT_MS;
+    request->target = client_to_transaction(body->transactional_id);
+    request->error_of = init_error;
+    request_send(transaction, init_done);
+    return ERROR_NONE;
+}
+
+/* ---- Produce ---- */
+
+/* Sets sequence_index, and adds the batch's partition if it is new. */
+static enum error sequence_find(struct client_transaction *transaction)
+{
+    const struct transaction_batch *batch = &transaction->batch;
+    uint32_t index = 0;
+    while (index < transaction->sequence_count &&
+           (transaction->sequences[index].partition != batch->partition ||
+            !uuid_equals(&transaction->sequences[index].topic_id, &batch->topic_id)))
+        index++;
+    transaction->sequence_index = index;
+    if (index < transaction->sequence_count)
+        return ERROR_NONE;
+    if (index == TRANSACTION_PARTITIONS_MAX)
+        return ERROR_TOO_LARGE;
+    if (index == transaction->sequence_capacity) {
+        uint32_t capacity = index == 0 ? SEQUENCES_MIN : index * 2;
+        struct transaction_sequence *sequences =
+            memory_resize(transaction->sequences, capacity * sizeof *sequences);
+        if (sequences == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        transaction->sequences = sequences;
+        transaction->sequence_capacity = capacity;
+    }
+    transaction->sequences[transaction->sequence_count++] =
+        (struct transaction_sequence){batch->topic_id, batch->partition, 0};
+    return ERROR_NONE;
+}
+
+static void batch_done(struct client_request *request)
+{
+    struct client_transaction *transaction = transaction_of(request);
+    int32_t *next = &transaction->sequences[transaction->sequence_index].next;
+    if (request->error == ERROR_NONE)
+        *next = sequence_add(*next, transaction->batch.record_count);
+    finish(transaction, request->error);
+}
+
+static enum error batch_send(struct client_transaction *transaction)
+{
+    struct buffer *batch = transaction->batch.batch;
+    const struct client_produce produce = {.topic_id = transaction->batch.topic_id,
+                                           .partition = transaction->batch.partition,
+                                           .batch = slice_from(batch->data, batch->size),
+                                           .acks = -1,
+                                           .transactional_id = slice_of(transaction->id)};
+    enum error error = sequence_find(transaction);
+    if (error == ERROR_NONE)
+        error = client_produce_init(&transaction->request, transaction->broker, transaction->user,
+                                    &produce);
+    if (error != ERROR_NONE)
+        return error;
+    batch_set_producer(batch->data, batch->size, transaction->producer_id,
+                       transaction->producer_epoch,
+                       transaction->sequences[transaction->sequence_index].next);
+    transaction->is_open = true;
+    request_send(transaction, batch_done);
+    return ERROR_NONE;
+}
+
+/* ---- TxnOffsetCommit ---- */
+
+static enum error offset_prepare(struct client_request *request, int32_t wait_ms)
+{
+    struct client_transaction *transaction = transaction_of(request);
+    struct txn_offset_commit_request *body = request->body;
+    struct slice member_id;
+    (void)wait_ms;
+    if (transaction->offset.member == NULL)
+        return ERROR_NONE;
+    if (!transaction->offset.member(transaction, &body->generation_id_or_member_epoch, &member_id))
+        return ERROR_REQUEST_TIMED_OUT;
+    body->member_id = arena_copy(&request->arena, member_id);
+    return slice_is_null(body->member_id) ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+static enum error offset_error(struct client_request *request)
+{
+    struct client_transaction *transaction = transaction_of(request);
+    const struct txn_offset_commit_response *response = request->response;
+    if (response->topics_count != 1 || response->topics[0].partitions_count != 1)
+        return ERROR_NETWORK;
+    enum error error = error_from_kafka(response->topics[0].partitions[0].error_code);
+    bool is_outdated = error == ERROR_ILLEGAL_GENERATION || error == ERROR_UNKNOWN_MEMBER_ID ||
+                       error == ERROR_REBALANCE_IN_PROGRESS;
+    if (!is_outdated || transaction->offset.member == NULL)
+        return error;
+    transaction->offset.refused(transaction);
+    return ERROR_REQUEST_TIMED_OUT; /* It is retried in the next generation. */
+}
+
+static void offset_done(struct client_request *request)
+{
+    finish(transaction_of(request), request->error);
+}
+
+static enum error offset_send(struct client_transaction *transaction)
+{
+    struct client_request *request = &transaction->request;
+    enum error error = client_request_init(request, transaction->broker, transaction->user,
+                                           API_TXN_OFFSET_COMMIT, TXN_OFFSET_COMMIT_VERSION);
+    if (error != ERROR_NONE)
+        return error;
+    struct txn_offset_commit_request *body = request->body;
+    struct txn_offset_commit_request_topic *topic = arena_allocate(&request->arena, sizeof *topic);
+    struct txn_offset_commit_request_partition *partition =
+        arena_allocate(&request->arena, sizeof *partition);
+    if (topic == NULL || partition == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    txn_offset_commit_request_partition_init(partition);
+    partition->partition_index = transaction->offset.partition;
+    partition->committed_offset = transaction->offset.offset;
+    partition->committed_metadata = SLICE_EMPTY;
+    txn_offset_commit_request_topic_init(topic);
+    topic->name = transaction->offset.topic;
+    topic->partitions = partition;
+    topic->partitions_count = 1;
+    body->transactional_id = slice_of(transaction->id);
+    body->group_id = transaction->offset.group;
+    body->producer_id = transaction->producer_id;
+    body->producer_epoch = transaction->producer_epoch;
+    body->member_id = SLICE_EMPTY;
+    body->topics = topic;
+    body->topics_count = 1;
+    request->target = client_to_group(body->group_id);
+    request->prepare = offset_prepare;
+    request->error_of = offset_error;
+    transaction->is_open = true;
+    request_send(transaction, offset_done);
+    return ERROR_NONE;
+}
+
+/* ---- EndTxn ---- */
+
+static enum error commit_error(struct client_request *request)
+{
+    const struct end_txn_response *response = request->response;
+    return error_from_kafka(response->error_code);
+}
+
+/* The first answer says that the commit is decided. The coordinator answers a repetition when the
+ * markers are written. */
+static void commit_done(struct client_request *request)
+{
+    struct client_transaction *transaction = transaction_of(request);
+    const struct end_txn_response *response = request->response;
+    transaction->is_in_doubt = transaction->is_in_doubt || request->maybe_applied;
+    if (request->error != ERROR_NONE) {
+        finish(transaction, request->error);
+    } else if (transaction->is_decided) {
+        epoch_begin(transaction, response->producer_id, response->producer_epoch);
+        finish(transaction, ERROR_NONE);
+    } else {
+        transaction->is_decided = true;
+        request_send(transaction, commit_done);
+    }
+}
+
+static enum error commit_send(struct client_transaction *transaction)
+{
+    struct client_request *request = &transaction->request;
+    enum error error = client_request_init(request, transaction->broker, transaction->user,
+                                           API_END_TXN, END_TXN_VERSION);
+    if (error != ERROR_NONE)
+        return error;
+    struct end_txn_request *body = request->body;
+    body->transactional_id = slice_of(transaction->id);
+    body->producer_id = transaction->producer_id;
+    body->producer_epoch = transaction->producer_epoch;
+    body->committed = true;
+    request->target = client_to_transaction(body->transactional_id);
+    request->error_of = commit_error;
+    request_send(transaction, commit_done);
+    return ERROR_NONE;
+}
+
+/* ---- calls ---- */
+
+static void request_next(struct client_transaction *transaction)
+{
+    enum error error;
+    client_request_done(&transaction->request);
+    if (transaction->is_cancelled)
+        error = ERROR_INTERRUPTED;
+    else if (!transaction->has_epoch)
+        error = init_send(transaction);
+    else if (transaction->call == TRANSACTION_SEND)
+        error = batch_send(transaction);
+    else if (transaction->call == TRANSACTION_OFFSET)
+        error = offset_send(transaction);
+    else
+        error = commit_send(transaction);
+    if (error != ERROR_NONE)
+        finish(transaction, error);
+}
+
+static void call_due(struct task *task)
+{
+    request_next(container_of(task, struct client_transaction, task));
+}
+
+static void call_begin(struct client_transaction *transaction, enum transaction_call call,
+                       int64_t timeout_ms)
+{
+    struct executor *executor = transaction->broker->executor;
+    ASSERT(!transaction->is_busy);
+    transaction->call = call;
+    transaction->is_busy = true;
+    transaction->is_decided = false;
+    transaction->is_in_doubt = false;
+    transaction->is_cancelled = false;
+    transaction->deadline_ms = executor_monotonic_ms(executor) + timeout_ms;
+    transaction->task.run = call_due;
+    list_init(&transaction->task.link);
+    executor_post(executor, &transaction->task);
+}
+
+void client_transaction_send(struct client_transaction *transaction,
+                             const struct transaction_batch *batch, int64_t timeout_ms)
+{
+    call_begin(transaction, TRANSACTION_SEND, timeout_ms);
+    transaction->batch = *batch;
+}
+
+void client_transaction_send_offset(struct client_transaction *transaction,
+                                    const struct transaction_offset *offset, int64_t timeout_ms)
+{
+    call_begin(transaction, TRANSACTION_OFFSET, timeout_ms);
+    transaction->offset = *offset;
+}
+
+void client_transaction_commit(struct client_transaction *transaction, int64_t timeout_ms)
+{
+    ASSERT(transaction->is_open && transaction->has_epoch);
+    call_begin(transaction, TRANSACTION_COMMIT, timeout_ms);
+}
+
+void client_transaction_commit_again(struct client_transaction *transaction, int64_t producer_id,
+                                     int16_t producer_epoch, int64_t timeout_ms)
+{
+    call_begin(transaction, TRANSACTION_COMMIT, timeout_ms);
+    epoch_begin(transaction, producer_id, producer_epoch);
+    transaction->is_open = true;
+    transaction->is_in_doubt = true;
+}
+
+void client_transaction_abort(struct client_transaction *transaction, int64_t timeout_ms)
+{
+    call_begin(transaction, TRANSACTION_ABORT, timeout_ms);
+    transaction->has_epoch = false;
+}
+
+void client_transaction_cancel(struct client_transaction *transaction)
+{
+    transaction->is_cancelled = true;
+    client_request_cancel(&transaction->request);
+}
+
+void client_transaction_done(struct client_transaction *transaction)
+{
+    ASSERT(!transaction->is_busy);
+    memory_free(transaction->sequences);
+}

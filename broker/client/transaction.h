@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A transactional producer (KIP-98, KIP-890). It carries out one call at a time.
+ *
+ *   InitProducerId --> Produce, TxnOffsetCommit, ... --> EndTxn --> EndTxn again: complete
+ *         ^                         |                       |
+ *         '---- abort: a new epoch ends what is open <------' a failure
+ *
+ * Each call ends with `done`, never from inside the call. After a failure the owner aborts the
+ * transaction if `is_open` is set. Inside the monitor. */
+#ifndef BROKER_CLIENT_TRANSACTION_H
+#define BROKER_CLIENT_TRANSACTION_H
+
+#include "client/request.h"
+
+enum {
+    TRANSACTION_PARTITIONS_MAX = 1000,
+    TRANSACTION_TIMEOUT_MS = 60000, /* Then the coordinator aborts a transaction. */
+};
+
+struct client_transaction;
+
+struct transaction_batch {
+    struct uuid topic_id;
+    int32_t partition;
+    struct buffer *batch; /* Gets the producer's id, epoch and sequence number. */
+    int32_t record_count;
+};
+
+struct transaction_offset {
+    struct slice group;
+    struct slice topic;
+    int32_t partition;
+    int64_t offset;
+    /* These two are NULL unless a member of the group commits. `member` runs before each attempt,
+     * and returns false while the member rejoins. `refused`: the group has another generation. */
+    bool (*member)(struct client_transaction *transaction, int32_t *ret_generation,
+                   struct slice *ret_member_id);
+    void (*refused)(struct client_transaction *transaction);
+};
+
+struct transaction_sequence {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t next;
+};
+
+enum transaction_call {
+    TRANSACTION_SEND,
+    TRANSACTION_OFFSET,
+    TRANSACTION_COMMIT,
+    TRANSACTION_ABORT
+};
+
+struct client_transaction {
+    /* Set before the first call; the rest is zeroed. */
+    struct broker *broker;
+    struct slice user;       /* See struct client_request. */
+    char id[48];             /* The transactional id. */
+    const bool *is_stopping; /* While it is true, nothing is retried. */
+    void (*done)(struct client_transaction *transaction, enum error error);
+
+    /* Read only. */
+    bool is_busy;
+    bool is_open;     /* A part of the transaction may have been sent. */
+    bool is_in_doubt; /* The last call was a commit that failed, and it may take effect. */
+    bool has_epoch;   /* The next two are valid. */
+    int64_t producer_id;
+    int16_t producer_epoch;
+    enum transaction_call call; /* The last one. */
+
+    /* The implementation's own. */
+    struct transaction_batch batch;
+    struct transaction_offset offset;
+    struct transaction_sequence *sequences;
+    uint32_t sequence_count;
+    uint32_t sequence_capacity;
+    uint32_t sequence_index; /* The batch's. */
+    bool is_decided;         /* The coordinator has answered the commit once. */
+    bool is_cancelled;
+    int64_t deadline_ms; /* Monotonic. */
+    struct task task;
+    struct client_request request;
+};
+
+/* The buffer and the slices are borrowed until `done`. TOO_LARGE: too many partitions. */
+void client_transaction_send(struct client_transaction *transaction,
+                             const struct transaction_batch *batch, int64_t timeout_ms);
+void client_transaction_send_offset(struct client_transaction *transaction,
+                                    const struct transaction_offset *offset, int64_t timeout_ms);
+
+/* Needs an open transaction in which no call has failed. Succeeds when the markers are written, or
+ * when the time is up and the coordinator has decided to write them. */
+void client_transaction_commit(struct client_transaction *transaction, int64_t timeout_ms);
+
+/* Repeats the commit that a previous program began with this id and epoch. The result tells how
+ * that transaction ended, provided that nothing else was sent for the transactional id since. */
+void client_transaction_commit_again(struct client_transaction *transaction, int64_t producer_id,
+                                     int16_t producer_epoch, int64_t timeout_ms);
+
+/* Aborts what is open under the transactional id, and fences every other producer that has it. */
+void client_transaction_abort(struct client_transaction *transaction, int64_t timeout_ms);
+
+/* `done` comes soon, with INTERRUPTED unless the call is over. Accepts one that is not busy. */
+void client_transaction_cancel(struct client_transaction *transaction);
+
+/* Frees its memory; not while it is busy. */
+void client_transaction_done(struct client_transaction *transaction);
+
+#endif
