@@ -366,3 +366,10 @@ bool client_never_retry(struct client_request *request, enum error error)
     (void)error;
     return false;
 }
+
+bool client_retry_patiently(struct client_request *request, enum error error)
+{
+    (void)request;
+    return error_is_retriable(error) || error_is_shortage(error) || error == ERROR_STORAGE ||
+           error == ERROR_CLOSING;
+}

@@ -106,4 +106,11 @@ void client_request_done(struct client_request *request);
 /* A should_retry for callers that retry by themselves, or want one attempt only. */
 bool client_never_retry(struct client_request *request, enum error error);
 
+/* A should_retry for readers without a deadline. It also waits for memory, for a partition to leave
+ * a failed disk, and for its owner to cancel it while the node stops. */
+bool client_retry_patiently(struct client_request *request, enum error error);
+
+/* How long such a reader waits when client_request_init finds no memory. */
+enum { CLIENT_MEMORY_WAIT_MS = 200 };
+
 #endif

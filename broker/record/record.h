@@ -27,6 +27,13 @@ struct record {
     int32_t header_count;
 };
 
+/* Where a record stands. */
+struct record_place {
+    const char *topic;
+    int32_t partition;
+    bool has_append_time; /* The node set its timestamp, not the client. */
+};
+
 /* Reads the record at `at`; offset and timestamp are still the deltas. Every length and every
  * header is checked against the record's own length. Returns the bytes it takes, 0 when it does not
  * decode or ends beyond `size`. */

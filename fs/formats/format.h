@@ -14,13 +14,6 @@
 #include "base/text.h"
 #include "record/record.h"
 
-/* Where a record stands. */
-struct record_place {
-    const char *topic;
-    int32_t partition;
-    bool has_append_time; /* The node set its timestamp, not the client. */
-};
-
 /* A record that was written. A zeroed one is empty. */
 struct record_input {
     struct record record; /* Its fields lie in `room` or in what was written; offset is not set. */

@@ -5,7 +5,7 @@
 
 struct slice node_op_user(const struct node_op *op)
 {
-    return op->op.caller == NULL ? SLICE_NULL : slice_of(op->op.caller->name);
+    return principal_user(op->op.caller);
 }
 
 bool node_op_request(struct node_op *op, int16_t api_key, int16_t version)

@@ -13,6 +13,7 @@
 
 #include "base/error.h"
 #include "base/list.h"
+#include "base/slice.h"
 #include "fs/tree/errors.h"
 
 #include <stdbool.h>
@@ -24,6 +25,12 @@ struct principal {
     struct error_list errors; /* What failed for this user, for `.errors`. Inside the monitor. */
     char name[];              /* "User:ann" */
 };
+
+/* As struct client_request names a user. NULL, who may do everything, gives the null slice. */
+static inline struct slice principal_user(const struct principal *principal)
+{
+    return principal == NULL ? SLICE_NULL : slice_of(principal->name);
+}
 
 struct principals;
 

@@ -18,17 +18,18 @@ enum kept_kind {
     KEPT_INODE,  /* struct kept_inode, its name behind it. */
     KEPT_ANCHOR, /* struct kept_anchor. */
     /* By that of an open file: */
-    KEPT_FILE,  /* struct kept_file, the name of its caller behind it. */
-    KEPT_TEXT,  /* What reading a small file gives. */
-    KEPT_WRITE, /* struct kept_write: its last write(2). */
-    KEPT_LINE,  /* The line that it has left unended. */
-    KEPT_VALUE, /* struct kept_value, what was written to a small file behind it. */
-    KEPT_KEY,   /* Of a blob's record. */
-    KEPT_POLL,  /* The kernel's handle, 8 bytes. */
-    KEPT_RANGE, /* Of `all`: struct range (fs/kinds/all/range.h). */
-    KEPT_WORK,  /* struct kept_work, the member's id behind it. */
-    KEPT_TX,    /* struct kept_tx, the names of its group and topic behind it. */
-    KEPT_MARK,  /* struct mark: where a reader of a format is. */
+    KEPT_FILE,    /* struct kept_file, the name of its caller behind it. */
+    KEPT_TEXT,    /* What reading a small file gives. */
+    KEPT_WRITE,   /* struct kept_write: its last write(2). */
+    KEPT_LINE,    /* The line that it has left unended. */
+    KEPT_VALUE,   /* struct kept_value, what was written to a small file behind it. */
+    KEPT_KEY,     /* Of a blob's record. */
+    KEPT_POLL,    /* The kernel's handle, 8 bytes. */
+    KEPT_RANGE,   /* Of `all`: struct range (fs/kinds/all/range.h). */
+    KEPT_WORK,    /* struct kept_work, the member's id behind it. */
+    KEPT_TX,      /* struct kept_tx, the names of its group and topic behind it. */
+    KEPT_MARK,    /* struct mark: where a reader of a format is. */
+    KEPT_OFFSETS, /* Of a queue file: struct kept_offset, several. */
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
@@ -87,8 +88,18 @@ struct kept_work {
     uint32_t size;
     int32_t partition; /* Of the record under way; -1: there is none. */
     int64_t offset;
-    uint64_t begin; /* Where in the file it begins, */
-    uint64_t given; /* and how much of its line was read. */
+    uint64_t begin;     /* Where in the file it begins, */
+    uint64_t given;     /* and how much of its line was read. */
+    uint8_t is_partial; /* That is not all of it. */
+};
+
+enum kept_offset_kind { KEPT_GIVEN_TO = 1, KEPT_CONFIRMED };
+
+/* It has no size, and grows by new kinds. */
+struct kept_offset {
+    int32_t partition;
+    uint32_t kind;
+    int64_t offset;
 };
 
 struct kept_tx {

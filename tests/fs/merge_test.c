@@ -11,9 +11,9 @@ enum { PARTITIONS = 40, RECORDS = 300, HELD_MAX = 20000 };
 /* A record of one letter. */
 static void add(struct list *jobs, char letter, int64_t offset, int64_t timestamp)
 {
-    struct job *job = memory_allocate(sizeof *job + 2);
+    struct client_record *job = memory_allocate(sizeof *job + 2);
     assert_non_null(job);
-    *job = (struct job){.offset = offset, .timestamp = timestamp, .size = 2};
+    *job = (struct client_record){.offset = offset, .timestamp = timestamp, .size = 2};
     job->line[0] = (uint8_t)letter;
     job->line[1] = '\n';
     list_push(jobs, &job->link);
@@ -110,7 +110,7 @@ static void dropped_records_come_again(void **state)
             while (merge.bytes > HELD_MAX && merge_drop(&merge, &dropped))
                 fed[dropped] = merge.sources[dropped].offset;
         }
-        assert_true(merge.bytes <= HELD_MAX + 50 * (sizeof(struct job) + 2));
+        assert_true(merge.bytes <= HELD_MAX + 50 * (sizeof(struct client_record) + 2));
         size_t got = merge_take(&merge, text, sizeof text);
         for (size_t at = 0; at < got; at += 2) {
             int64_t timestamp = given[text[at]]++ * 10 + text[at] % 10;

@@ -87,7 +87,7 @@ static void a_slow_coordinator_is_asked_one_thing_at_a_time(void **state)
     elsewhere_end(&e);
 }
 
-/* The answer that says which partitions it has is lost, so it is to join again. A commit that is
+/* The answer that says which partitions it has is lost, so it has to ask again. A commit that is
  * refused just then is no reason to stay without them. */
 static void a_doubt_does_not_keep_it_from_joining(void **state)
 {
@@ -102,11 +102,11 @@ static void a_doubt_does_not_keep_it_from_joining(void **state)
     e.lose_count = 1;
     member_open(&e, &member);
     struct open_file *file = (struct open_file *)(uintptr_t)member.info.fh;
-    struct membership *membership = worker_membership(*(struct worker **)file->state);
-    for (int ms = 0; ms < 10000 && (e.lose_count > 0 || membership->sync.running); ms++)
+    struct client_member *membership = worker_member(*(struct worker **)file->state);
+    for (int ms = 0; ms < 10000 && e.lose_count > 0; ms++)
         simulated_executor_run_for(e.far->executor, 1);
-    assert_false(membership_is_settled(membership));
-    membership_doubt(membership);
+    assert_false(client_member_is_settled(membership));
+    client_member_doubt(membership);
     all_read(&e, &member, 1, 5000);
     int count = member.count;
     member_close(&e, &member);

@@ -32,13 +32,13 @@ enum {
 
 static const char topic_name[] = "t";
 
-struct record_place {
+struct produced_at {
     uint32_t producer; /* + 1; 0: not known. */
     uint32_t number;
 };
 
 struct ledger_partition {
-    struct record_place *by_offset; /* Acknowledged there, or read there. */
+    struct produced_at *by_offset; /* Acknowledged there, or read there. */
     int64_t capacity;
     int64_t acknowledged_end; /* Behind the last acknowledged record. */
 };
@@ -110,13 +110,13 @@ static void place_record(struct cluster *cluster, int32_t partition, int64_t off
                (size_t)(capacity - ledger->capacity) * sizeof *ledger->by_offset);
         ledger->capacity = capacity;
     }
-    struct record_place *place = &ledger->by_offset[offset];
+    struct produced_at *place = &ledger->by_offset[offset];
     if (place->producer != 0 && (place->producer != producer + 1 || place->number != number))
         cluster_fail(cluster,
                      "t-%d: offset %" PRId64 " held record %u of producer %u and is %s as record "
                      "%u of producer %u",
                      partition, offset, place->number, place->producer - 1, how, number, producer);
-    *place = (struct record_place){producer + 1, number};
+    *place = (struct produced_at){producer + 1, number};
 }
 
 /* ---- producers ---- */
@@ -501,7 +501,7 @@ void cluster_holding_add(const struct cluster *cluster, int32_t partition,
         holding->next_number[producer] = number + 1;
     if (record->offset >= ledger->capacity || ledger->by_offset[record->offset].producer == 0)
         return;
-    const struct record_place *known = &ledger->by_offset[record->offset];
+    const struct produced_at *known = &ledger->by_offset[record->offset];
     bool differs = known->producer != producer + 1 || known->number != number;
     if (differs && record->offset < holding->differs_at)
         holding->differs_at = record->offset;

@@ -4,6 +4,8 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/formats/format.h"
+#include "fs/tree/principals.h"
 
 enum {
     FETCH_BYTES_LEAST = 16 << 10,
@@ -15,8 +17,8 @@ struct all_stream {
     struct tree *tree;
     struct inode *inode; /* One reference. */
     struct all_stream_owner *owner;
-    struct place **places;
-    uint32_t places_open;
+    struct client_consumer **consumers;
+    uint32_t consumers_open;
     struct merge merge; /* While `merging` a thread of the pool uses it. */
     bool merging;
     bool closing;
@@ -38,21 +40,21 @@ struct all_stream {
 static void free_if_over(struct all_stream *stream)
 {
     struct tree *tree = stream->tree;
-    if (!stream->closing || stream->places_open > 0 || stream->merging)
+    if (!stream->closing || stream->consumers_open > 0 || stream->merging)
         return;
     merge_done(&stream->merge);
     memory_free(stream->free_buffer);
-    memory_free(stream->places);
+    memory_free(stream->consumers);
     inode_unref(&tree->inodes, stream->inode, 1);
     memory_free(stream);
     atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
 }
 
-static void place_ended(struct place *place)
+static void consumer_ended(struct client_consumer *consumer)
 {
-    struct all_stream *stream = place->owner;
-    memory_free(place);
-    stream->places_open--;
+    struct all_stream *stream = consumer->owner;
+    memory_free(consumer);
+    stream->consumers_open--;
     free_if_over(stream);
 }
 
@@ -66,43 +68,43 @@ void all_stream_close(struct all_stream *stream, uint8_t *free_buffer)
     executor_timer_stop(tree_executor(stream->tree), &stream->timer);
     stream->reading = false;
     stream->free_buffer = free_buffer;
-    uint32_t count = stream->places_open;
-    stream->places_open++; /* Ours: it stays until all were told. */
+    uint32_t count = stream->consumers_open;
+    stream->consumers_open++; /* Ours: it stays until all were told. */
     for (uint32_t i = 0; i < count; i++)
-        place_end(stream->places[i]);
+        client_consumer_end(stream->consumers[i]);
     stream->closing = true;
-    stream->places_open--;
+    stream->consumers_open--;
     free_if_over(stream);
 }
 
 /* ---- fetching ---- */
 
 /* What has come goes to the merge. */
-static void places_feed(struct all_stream *stream)
+static void consumers_feed(struct all_stream *stream)
 {
     for (uint32_t i = 0; i < stream->merge.count; i++) {
-        struct place *place = stream->places[i];
+        struct client_consumer *consumer = stream->consumers[i];
         size_t before = stream->merge.bytes;
-        bool is_new = !list_empty(&place->jobs) ||
-                      (place_is_over(place) && !stream->merge.sources[i].is_last);
-        if (place_is_busy(place) || !is_new)
+        bool is_new = !list_empty(&consumer->records) ||
+                      (client_consumer_is_over(consumer) && !stream->merge.sources[i].is_last);
+        if (client_consumer_is_busy(consumer) || !is_new)
             continue;
-        merge_feed(&stream->merge, i, &place->jobs, place_is_over(place));
+        merge_feed(&stream->merge, i, &consumer->records, client_consumer_is_over(consumer));
         if (stream->merge.bytes - before > stream->piece_bytes_max)
             stream->piece_bytes_max = stream->merge.bytes - before;
     }
 }
 
 /* Those that are needed last are fetched again when their turn comes. */
-static void places_make_room(struct all_stream *stream)
+static void consumers_make_room(struct all_stream *stream)
 {
     uint32_t index;
     if (stream->merge.bytes <= STREAM_BYTES_MAX)
         return;
     for (uint32_t i = 0; i < stream->merge.count; i++)
-        stream->merge.sources[i].is_kept = place_is_busy(stream->places[i]);
+        stream->merge.sources[i].is_kept = client_consumer_is_busy(stream->consumers[i]);
     while (stream->merge.bytes > STREAM_BYTES_MAX && merge_drop(&stream->merge, &index))
-        stream->places[index]->next = stream->merge.sources[index].offset;
+        stream->consumers[index]->next = stream->merge.sources[index].offset;
 }
 
 /* Whether more jobs are fetched while there are some. */
@@ -112,21 +114,21 @@ static bool has_room_ahead(const struct all_stream *stream, const struct merge_s
            source->bytes < FETCH_BYTES_MOST / 2 && stream->merge.bytes < STREAM_BYTES_MAX / 4;
 }
 
-static void places_fetch(struct all_stream *stream)
+static void consumers_fetch(struct all_stream *stream)
 {
     struct merge *merge = &stream->merge;
     uint32_t busy = 0, most = FETCHES_MOST;
     if (stream->piece_bytes_max > STREAM_BYTES_MAX / FETCHES_MOST)
         most = 1 + (uint32_t)(STREAM_BYTES_MAX / stream->piece_bytes_max);
     for (uint32_t i = 0; i < merge->count; i++)
-        busy += place_is_busy(stream->places[i]);
+        busy += client_consumer_is_busy(stream->consumers[i]);
     for (uint32_t i = 0; i < merge->count && (busy < most || merge->as_they_come); i++) {
-        struct place *place = stream->places[i];
-        if (place_is_busy(place) ||
+        struct client_consumer *consumer = stream->consumers[i];
+        if (client_consumer_is_busy(consumer) ||
             !(merge_needs(merge, i) || has_room_ahead(stream, &merge->sources[i])))
             continue;
-        place_fetch(place);
-        busy += place_is_busy(place);
+        client_consumer_fetch(consumer);
+        busy += client_consumer_is_busy(consumer);
     }
 }
 
@@ -137,11 +139,11 @@ static void step_soon(struct all_stream *stream)
         executor_post(tree_executor(stream->tree), &stream->task);
 }
 
-static void place_arrived(struct place *place)
+static void consumer_arrived(struct client_consumer *consumer)
 {
-    struct all_stream *stream = place->owner;
-    if (place->error != ERROR_NONE)
-        stream->error = place->error;
+    struct all_stream *stream = consumer->owner;
+    if (consumer->error != ERROR_NONE)
+        stream->error = consumer->error;
     if (!stream->closing)
         step_soon(stream);
 }
@@ -186,9 +188,9 @@ static void stream_step(struct all_stream *stream)
 {
     struct merge *merge = &stream->merge;
     struct executor *executor = tree_executor(stream->tree);
-    places_feed(stream);
-    places_make_room(stream);
-    places_fetch(stream);
+    consumers_feed(stream);
+    consumers_make_room(stream);
+    consumers_fetch(stream);
     if (!stream->reading)
         return;
     if (stream->got == stream->wanted) {
@@ -210,7 +212,7 @@ static void step_due(struct task *task)
     struct all_stream *stream = container_of(task, struct all_stream, task);
     if (stream->merging)
         return; /* It is looked at when the merge is done. */
-    places_feed(stream);
+    consumers_feed(stream);
     if (stream->owner->arrived != NULL)
         stream->owner->arrived(stream->owner);
     stream_step(stream); /* The owner may close the stream. */
@@ -247,30 +249,31 @@ bool all_stream_is_ready(struct all_stream *stream)
 
 /* ---- making it ---- */
 
-static struct place *place_new(struct all_stream *stream, uint32_t index, const struct edge *edge)
+static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t index,
+                                            const struct edge *edge)
 {
     const struct inode *topic = topic_around(stream->inode);
-    struct place *place = memory_allocate(sizeof *place);
-    if (place == NULL)
+    const struct record_format *format = stream->inode->class->format;
+    struct client_consumer *consumer = memory_allocate(sizeof *consumer);
+    if (consumer == NULL)
         return NULL;
-    place_init(place, stream->tree);
-    place->owner = stream;
-    place->caller = stream->owner->caller;
-    place->topic_id = topic->topic_id;
-    place->topic = inode_name(topic);
-    place->partition = (int32_t)index;
-    place->next = edge->from;
-    place->end = edge->to;
-    place->is_known = true;
-    place->format = stream->inode->class->format;
-    place->fetch_bytes = FETCH_BYTES_MOST;
+    client_consumer_init(consumer, stream->tree->broker, principal_user(stream->owner->caller));
+    consumer->owner = stream;
+    consumer->topic_id = topic->topic_id;
+    consumer->topic = inode_name(topic);
+    consumer->partition = (int32_t)index;
+    consumer->next = edge->from;
+    consumer->end = edge->to;
+    consumer->read_uncommitted = stream->tree->options.read_uncommitted;
+    consumer->write_line = format == NULL ? NULL : format->write;
+    consumer->fetch_bytes = FETCH_BYTES_MOST;
     if (stream->merge.count > STREAM_BYTES_MAX / 4 / FETCH_BYTES_MOST)
-        place->fetch_bytes = STREAM_BYTES_MAX / 4 / (int32_t)stream->merge.count;
-    if (place->fetch_bytes < FETCH_BYTES_LEAST)
-        place->fetch_bytes = FETCH_BYTES_LEAST;
-    place->arrived = place_arrived;
-    place->ended = place_ended;
-    return place;
+        consumer->fetch_bytes = STREAM_BYTES_MAX / 4 / (int32_t)stream->merge.count;
+    if (consumer->fetch_bytes < FETCH_BYTES_LEAST)
+        consumer->fetch_bytes = FETCH_BYTES_LEAST;
+    consumer->arrived = consumer_arrived;
+    consumer->ended = consumer_ended;
+    return consumer;
 }
 
 struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const struct range *range,
@@ -286,13 +289,14 @@ struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const 
     stream->task.run = step_due;
     list_init(&stream->task.link);
     atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
-    stream->places = memory_allocate_array(range->count, sizeof *stream->places);
-    bool whole = stream->places != NULL && merge_init(&stream->merge, range->count) == ERROR_NONE;
+    stream->consumers = memory_allocate_array(range->count, sizeof *stream->consumers);
+    bool whole =
+        stream->consumers != NULL && merge_init(&stream->merge, range->count) == ERROR_NONE;
     for (uint32_t i = 0; whole && i < range->count; i++) {
         stream->merge.sources[i].next = range->each[i].from;
-        stream->places[i] = place_new(stream, i, &range->each[i]);
-        whole = stream->places[i] != NULL;
-        stream->places_open += whole;
+        stream->consumers[i] = consumer_new(stream, i, &range->each[i]);
+        whole = stream->consumers[i] != NULL;
+        stream->consumers_open += whole;
     }
     if (!whole) {
         all_stream_close(stream, NULL);

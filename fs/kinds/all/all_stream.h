@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The merged records of a topic's partitions as one stream of bytes, fetched from their leaders.
  *
- *   places (fs/kinds/work/place.h) --jobs--> merge --lines--> all_stream_read's buffer
+ *   consumers --records--> merge --lines--> all_stream_read's buffer
  *        '--<-- fetched when the merge needs them, or there is room for more --'
  *
  * What is held stays below STREAM_BYTES_MAX and a few fetches, however many partitions there are
@@ -17,7 +17,7 @@ enum { STREAM_BYTES_MAX = 8 << 20 };
 struct all_stream;
 
 struct all_stream_owner {
-    const struct principal *caller; /* Who reads: see fs/tree/ask.h. */
+    const struct principal *caller; /* The reader. NULL: no rights are checked. */
     /* A read has ended: `got` bytes are in its buffer. Fewer than wanted: the stream is over, or as
      * they come there are no more just now, or `error` says why. Never from inside all_stream_read.
      */

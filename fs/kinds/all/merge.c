@@ -22,7 +22,7 @@ enum error merge_init(struct merge *merge, uint32_t count)
 static void jobs_free(struct merge *merge, struct merge_source *source)
 {
     for (struct list *link; (link = list_take(&source->jobs)) != NULL;)
-        memory_free(container_of(link, struct job, link));
+        memory_free(container_of(link, struct client_record, link));
     merge->bytes -= source->bytes;
     source->bytes = 0;
 }
@@ -37,7 +37,7 @@ void merge_done(struct merge *merge)
     *merge = (struct merge){0};
 }
 
-static size_t job_bytes(const struct job *job)
+static size_t job_bytes(const struct client_record *job)
 {
     return sizeof *job + job->size;
 }
@@ -86,7 +86,8 @@ static void source_look(struct merge *merge, struct merge_source *source)
 {
     source->is_known = !list_empty(&source->jobs);
     if (source->is_known) {
-        const struct job *first = container_of(source->jobs.next, struct job, link);
+        const struct client_record *first =
+            container_of(source->jobs.next, struct client_record, link);
         source->offset = first->offset;
         source->timestamp = first->timestamp;
     } else if (!source->is_last) {
@@ -101,7 +102,7 @@ void merge_feed(struct merge *merge, uint32_t index, struct list *jobs, bool is_
     if (!source->is_known && !source->is_last)
         merge->waiting--;
     for (struct list *link; (link = list_take(jobs)) != NULL;) {
-        size_t bytes = job_bytes(container_of(link, struct job, link));
+        size_t bytes = job_bytes(container_of(link, struct client_record, link));
         list_push(&source->jobs, link);
         source->bytes += bytes;
         merge->bytes += bytes;
@@ -168,7 +169,7 @@ bool merge_is_over(const struct merge *merge)
 static void job_begin(struct merge *merge)
 {
     struct merge_source *source = &merge->sources[merge->heap[0]];
-    struct job *job = container_of(list_take(&source->jobs), struct job, link);
+    struct client_record *job = container_of(list_take(&source->jobs), struct client_record, link);
     uint64_t passed = merge->skips_offsets ? (uint64_t)(job->offset + 1 - source->next) : 1;
     source->bytes -= job_bytes(job);
     merge->bytes -= job_bytes(job);
@@ -191,7 +192,7 @@ size_t merge_take(struct merge *merge, uint8_t *out, size_t size)
 {
     size_t used = 0;
     while (used < size && merge_is_ready(merge)) {
-        struct job *job = merge->job;
+        struct client_record *job = merge->job;
         if (job == NULL) {
             job_begin(merge);
             continue;

@@ -16,7 +16,7 @@
 #include "fs/kinds/work/place.h"
 
 struct merge_source {
-    struct list jobs; /* struct job: fetched, and not given yet. */
+    struct list jobs; /* struct client_record: fetched, and not given yet. */
     size_t bytes;     /* That they take. */
     int64_t next;     /* The offset behind the last job that was given. */
     /* Of the first job, also when it was dropped. */
@@ -34,12 +34,12 @@ struct merge {
     bool as_they_come; /* Records are given without waiting for other partitions. */
     uint32_t *heap;    /* The known ones, the earliest first. */
     uint32_t heap_count;
-    bool has_heap;      /* False: it has to be made again. */
-    size_t bytes;       /* That all jobs take. */
-    uint64_t skip;      /* So many records are passed over first. */
-    bool skips_offsets; /* Offsets without a record count too. */
-    struct job *job;    /* Begun; NULL: none. */
-    size_t given;       /* Of its line. */
+    bool has_heap;             /* False: it has to be made again. */
+    size_t bytes;              /* That all jobs take. */
+    uint64_t skip;             /* So many records are passed over first. */
+    bool skips_offsets;        /* Offsets without a record count too. */
+    struct client_record *job; /* Begun; NULL: none. */
+    size_t given;              /* Of its line. */
 };
 
 /* All partitions wait for their first job, which has at least the offset `next` of its source.

@@ -336,17 +336,10 @@ static void group_topic_fetched(struct node_op *op)
         node_op_done(op, ERROR_NOT_FOUND);
 }
 
-/* Reached by name only: reading them takes records away from others. */
-static const struct fixed_entry workers[] = {
-    {"next", &next_class, true}, {"next.json", &next_json_class, true},
-    {"take", &take_class, true}, {"take.json", &take_json_class, true},
-    {NULL, NULL, false},
-};
-
 static void group_topic_lookup(struct node_op *op)
 {
     int32_t index;
-    if (fixed_lookup(op, workers))
+    if (fixed_lookup(op, queue_files))
         return;
     const struct inode *topic = op->op.inode;
     if (!partition_of(op, &index))

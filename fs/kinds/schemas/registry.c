@@ -6,10 +6,8 @@
 #include "fs/kinds/schemas/schema_record.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
-#include "wire/api_list_offsets.h"
 
 enum {
-    ANSWER_WAIT_MS = 3000,
     REFRESH_MS_MAX = 10000,
     LOOK_MS = 50,
     VERSIONS_MIN = 4,
@@ -176,7 +174,7 @@ static bool record_take(struct registry *registry, const struct schema_record *r
     return true;
 }
 
-/* A job here is a schema_record, whose pointers only say which texts there are, and these behind
+/* A line here is a schema_record, whose pointers only say which texts there are, and these behind
  * it, each with a NUL. */
 static const char *text_take(const char *named, const char **at)
 {
@@ -211,15 +209,13 @@ static void schema_format_write(const struct record_place *place, const struct r
     schema_record_done(&parsed);
 }
 
-static const struct record_format schema_format = {.write = schema_format_write};
-
-static bool job_take(struct registry *registry, const struct job *job)
+static bool line_take(struct registry *registry, const struct client_record *line)
 {
     struct schema_record record;
-    const char *at = (const char *)job->line + sizeof record;
-    if (job->size < sizeof record)
+    const char *at = (const char *)line->line + sizeof record;
+    if (line->size < sizeof record)
         return true; /* It says nothing that matters here. */
-    memcpy(&record, job->line, sizeof record);
+    memcpy(&record, line->line, sizeof record);
     record.subject = text_take(record.subject, &at);
     record.type = text_take(record.type, &at);
     record.text = text_take(record.text, &at);
@@ -248,114 +244,97 @@ static void finish(struct registry *registry)
         begin(registry);
 }
 
-static void place_over(struct place *place)
+static void consumer_ended(struct client_consumer *consumer)
 {
-    struct registry *registry = place->owner;
-    registry->next = place->next;
+    struct registry *registry = consumer->owner;
+    registry->next = consumer->next;
     finish(registry);
 }
 
-static void place_arrived(struct place *place)
+static void records_arrived(struct client_consumer *consumer)
 {
-    struct registry *registry = place->owner;
-    for (struct list *link; (link = list_take(&place->jobs)) != NULL;) {
-        struct job *job = container_of(link, struct job, link);
-        if (registry->error == ERROR_NONE && !job_take(registry, job))
+    struct registry *registry = consumer->owner;
+    for (struct client_record *line; (line = client_consumer_take(consumer)) != NULL;) {
+        if (registry->error == ERROR_NONE && !line_take(registry, line))
             registry->error = ERROR_OUT_OF_MEMORY;
-        memory_free(job);
+        memory_free(line);
     }
-    if (place->error != ERROR_NONE && registry->error == ERROR_NONE)
-        registry->error = place->error;
-    if (registry->error != ERROR_NONE || place_is_over(place))
-        place_end(place);
+    if (registry->error == ERROR_NONE)
+        registry->error = consumer->error;
+    if (registry->error != ERROR_NONE || client_consumer_is_over(consumer))
+        client_consumer_end(consumer);
     else
-        place_fetch(place);
+        client_consumer_fetch(consumer);
 }
 
-static void ask_end(struct registry *registry);
-
-/* Until the leader has answered; and nobody waits for ever. */
-static void look(struct timer *timer)
+/* Ends a refresh that takes too long, or that the mount's end waits for. */
+static void deadline_check(struct timer *timer)
 {
     struct registry *registry = container_of(timer, struct registry, timer);
     struct executor *executor = tree_executor(registry->tree);
-    bool is_late =
-        registry->tree->closing || executor_monotonic_ms(executor) >= registry->deadline_ms;
-    bool is_reading = registry->place.owner != NULL;
-    if (!is_late) {
+    if (!registry->tree->closing && executor_monotonic_ms(executor) < registry->deadline_ms) {
         executor_timer_start(executor, timer, LOOK_MS);
-        if (!is_reading && !registry->ask.running)
-            ask_end(registry);
         return;
     }
     registry->error = ERROR_REQUEST_TIMED_OUT;
-    if (is_reading)
-        place_end(&registry->place);
-    else if (registry->ask.running)
-        ask_cancel(&registry->ask);
+    if (registry->request.is_running)
+        client_request_cancel(&registry->request);
+    else
+        client_consumer_end(&registry->consumer);
+}
+
+static void end_known(struct client_request *request)
+{
+    struct registry *registry = container_of(request, struct registry, request);
+    struct client_consumer *consumer = &registry->consumer;
+    if (registry->error == ERROR_NONE && request->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
+        forget_all(registry);
+    else if (registry->error == ERROR_NONE)
+        registry->error = request->error;
+    bool has_end = request->error == ERROR_NONE && registry->error == ERROR_NONE;
+    if (has_end)
+        consumer->end = client_offset_found(request);
+    client_request_done(request);
+    if (has_end && !client_consumer_is_over(consumer))
+        client_consumer_fetch(consumer);
     else
         finish(registry);
 }
 
-static void read_to(struct registry *registry, int64_t end)
-{
-    struct place *place = &registry->place;
-    if (registry->next >= 0 && end <= registry->next) {
-        finish(registry);
-        return;
-    }
-    place_init(place, registry->tree);
-    place->owner = registry;
-    place->topic_id = registry->topic_id;
-    place->topic = slice_of(schemas_topic);
-    place->next = registry->next;
-    place->end = end;
-    place->is_known = true;
-    place->format = &schema_format;
-    place->arrived = place_arrived;
-    place->ended = place_over;
-    place_fetch(place);
-}
-
-static void end_known(struct ask *ask)
-{
-    struct registry *registry = container_of(ask, struct registry, ask);
-    const struct list_offsets_response *response = ask->request.response;
-    bool is_known = ask->error == ERROR_NONE && response->topics_count == 1 &&
-                    response->topics[0].partitions_count == 1 &&
-                    response->topics[0].partitions[0].error_code == 0;
-    int64_t end = is_known ? response->topics[0].partitions[0].offset : -1;
-    ask_done(ask);
-    if (registry->error != ERROR_NONE)
-        finish(registry);
-    else if (is_known)
-        read_to(registry, end);
-} /* Else it is asked again by the timer. */
-
 /* Asks the leader where the topic ends. */
-static void ask_end(struct registry *registry)
+static void end_request(struct timer *timer)
 {
-    struct catalog_partition partition;
-    struct ask *ask = &registry->ask;
-    const struct catalog *catalog = registry->tree->broker->catalog;
-    const struct catalog_topic *topic = catalog_topic_find(catalog, slice_of(schemas_topic));
-    if (topic == NULL || !uuid_equals(&topic->id, &registry->topic_id)) {
+    struct registry *registry = container_of(timer, struct registry, timer);
+    struct client_consumer *consumer = &registry->consumer;
+    struct broker *broker = registry->tree->broker;
+    const struct catalog_topic *topic =
+        catalog_topic_find(broker->catalog, slice_of(schemas_topic));
+    if (topic == NULL || !uuid_equals(&topic->id, &registry->topic_id))
         forget_all(registry);
-        if (topic == NULL) {
-            finish(registry);
-            return;
-        }
-        registry->topic_id = topic->id;
-    }
-    if (!catalog_partition_find(catalog, topic, 0, &partition) || partition.leader < 0)
-        return;
-    if (ask_init(ask, registry->tree, NULL, API_LIST_OFFSETS, PLACE_OFFSET_VERSION) != ERROR_NONE ||
-        !place_offset_fill(ask, slice_of(schemas_topic), 0, TIMESTAMP_LATEST)) {
-        ask_done(ask);
+    if (topic == NULL) {
+        finish(registry);
         return;
     }
-    ask->done = end_known;
-    ask_start(ask, partition.leader, ANSWER_WAIT_MS);
+    client_consumer_init(consumer, broker, SLICE_NULL);
+    consumer->owner = registry;
+    consumer->topic_id = registry->topic_id = topic->id;
+    consumer->topic = slice_of(schemas_topic);
+    consumer->read_uncommitted = registry->tree->options.read_uncommitted;
+    consumer->next = registry->next;
+    consumer->write_line = schema_format_write;
+    consumer->arrived = records_arrived;
+    consumer->ended = consumer_ended;
+    registry->error =
+        client_offset_request_init(&registry->request, consumer, CLIENT_OFFSET_LATEST);
+    if (registry->error != ERROR_NONE) {
+        client_request_done(&registry->request);
+        finish(registry);
+        return;
+    }
+    registry->request.done = end_known;
+    client_request_start(&registry->request, CLIENT_NO_DEADLINE);
+    timer->fire = deadline_check;
+    executor_timer_start(broker->executor, timer, LOOK_MS);
 }
 
 static void begin(struct registry *registry)
@@ -363,11 +342,10 @@ static void begin(struct registry *registry)
     struct executor *executor = tree_executor(registry->tree);
     registry->is_busy = true;
     registry->error = ERROR_NONE;
-    registry->place.owner = NULL;
     registry->deadline_ms = executor_monotonic_ms(executor) + REFRESH_MS_MAX;
     atomic_fetch_add_explicit(&registry->tree->operations, 1, memory_order_relaxed);
     list_move(&registry->waiting, &registry->serving);
-    registry->timer.fire = look;
+    registry->timer.fire = end_request;
     executor_timer_start(executor, &registry->timer, 0);
 }
 

@@ -2,7 +2,7 @@
 /* What the topic `_schemas` says, read as far as it goes whenever somebody asks: every node sees
  * what any of them, or another registry, has written.
  *
- *   registry_refresh --> ListOffsets: where is the end? --> place: records up to there --> done
+ *   registry_refresh --> ListOffsets: where is the end? --> consumer: records up to there --> done
  *         '-- one is under way --> the next one
  *
  * Inside the monitor. */
@@ -35,6 +35,7 @@ struct registry_wait {
 };
 
 struct change;
+struct tree;
 
 struct registry {
     struct tree *tree;
@@ -50,8 +51,8 @@ struct registry {
     struct list serving;
     struct list waiting; /* For the next one. */
     int64_t deadline_ms;
-    struct ask ask;
-    struct place place;
+    struct client_request request;
+    struct client_consumer consumer;
     struct timer timer;
     enum error error;
 };

@@ -65,7 +65,7 @@ static struct write_op *first_write(const struct tx *tx)
 static void tx_note(struct tx *tx)
 {
     struct kept_tx value = {.size = sizeof value};
-    struct membership *member = tx->reader == NULL ? NULL : worker_membership(tx->reader);
+    struct client_member *member = tx->reader == NULL ? NULL : worker_member(tx->reader);
     struct text names = {0};
     if (tx->file == 0)
         return;
@@ -179,7 +179,7 @@ static bool reader_add_offsets(struct tx *tx)
     int32_t partition;
     bool any = false;
     struct steps *steps = &first_write(tx)->steps;
-    struct membership *member = tx->reader == NULL ? NULL : worker_membership(tx->reader);
+    struct client_member *member = tx->reader == NULL ? NULL : worker_member(tx->reader);
     while (member != NULL && worker_take_done(tx->reader, &partition, &offset)) {
         if (!steps_put_offset(steps, member->group, member->topic, partition, offset)) {
             fail(tx, ERROR_OUT_OF_MEMORY, NULL);
@@ -205,16 +205,16 @@ static void step_done(struct client_transaction *producer, enum error error)
 static bool reader_member(struct client_transaction *producer, int32_t *ret_generation,
                           struct slice *ret_member_id)
 {
-    const struct membership *member =
-        worker_membership(container_of(producer, struct tx, producer)->reader);
+    const struct client_member *member =
+        worker_member(container_of(producer, struct tx, producer)->reader);
     *ret_generation = member->generation;
     *ret_member_id = member->member_id;
-    return membership_is_settled(member);
+    return client_member_is_settled(member);
 }
 
 static void reader_refused(struct client_transaction *producer)
 {
-    membership_doubt(worker_membership(container_of(producer, struct tx, producer)->reader));
+    client_member_doubt(worker_member(container_of(producer, struct tx, producer)->reader));
 }
 
 static void step_send(struct tx *tx, const struct step *step, int64_t timeout_ms)

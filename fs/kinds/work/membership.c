@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests to the group's coordinator, one after the other. */
+/* Requests to the group's coordinator, one at a time. */
 #include "fs/kinds/work/membership.h"
 
 #include "fs/kinds/work/assignor.h"
-#include "fs/tree/tree.h"
-#include "handle/topics/topic_creation.h"
+#include "handle/broker.h"
 #include "wire/api_heartbeat.h"
 #include "wire/api_join_group.h"
 #include "wire/api_leave_group.h"
@@ -19,87 +18,100 @@ enum {
     SESSION_TIMEOUT_MS = 10000,
     HEARTBEAT_MS = 1000,
     REBALANCE_TIMEOUT_MS = 60000,
-    JOIN_WAIT_MS = 360000, /* For members in Java that take their 5 minutes. */
+    JOIN_WAIT_MS = 360000, /* Members in Java may take 5 minutes to join. */
     SYNC_WAIT_MS = 60000,
     ANSWER_WAIT_MS = 3000,
-    RETRY_MS = 50,
     ASSIGNMENT_VERSION_MAX = 3,
 };
 
-static void join(struct membership *membership);
-static void leave_go_on(struct membership *membership);
+static void join(struct client_member *member);
+static void heartbeat(struct client_member *member);
+static void leave(struct client_member *member);
 
-static struct executor *executor_of(const struct membership *membership)
+/* ---- all requests ---- */
+
+static void timer_due(struct timer *timer)
 {
-    return tree_executor(membership->tree);
+    struct client_member *member = container_of(timer, struct client_member, timer);
+    if (client_member_is_settled(member))
+        heartbeat(member);
+    else
+        join(member);
 }
 
-/* ---- asking ---- */
-
-static void retry(struct timer *timer)
+static void go_on_after(struct client_member *member, int64_t delay_ms)
 {
-    join(container_of(timer, struct membership, timer));
+    member->timer.fire = timer_due;
+    executor_timer_start(member->broker->executor, &member->timer, delay_ms);
 }
 
-static void join_later(struct membership *membership)
+static enum error response_error(struct client_request *request)
 {
-    membership->timer.fire = retry;
-    executor_timer_start(executor_of(membership), &membership->timer, RETRY_MS);
+    const void *response = request->response;
+    if (request->api->key == API_JOIN_GROUP)
+        return error_from_kafka(((const struct join_group_response *)response)->error_code);
+    if (request->api->key == API_SYNC_GROUP)
+        return error_from_kafka(((const struct sync_group_response *)response)->error_code);
+    if (request->api->key == API_HEARTBEAT)
+        return error_from_kafka(((const struct heartbeat_response *)response)->error_code);
+    return ERROR_NONE;
 }
 
-/* False: out of memory. The ask is then done with. */
-static bool begin(struct membership *membership, struct ask *ask, int16_t api_key, int16_t version,
-                  void (*done)(struct ask *ask))
+/* Returns the body. NULL: out of memory. */
+static void *request_make(struct client_member *member, struct client_request *request,
+                          int16_t api_key, int16_t version)
 {
-    if (ask_init(ask, membership->tree, membership->caller, api_key, version) != ERROR_NONE) {
-        ask_done(ask);
-        return false;
+    if (client_request_init(request, member->broker, member->user, api_key, version) != ERROR_NONE)
+        return NULL;
+    request->context = member;
+    request->target = client_to_group(member->group);
+    request->channel = CALL_READ; /* Some wait for other members. */
+    request->program = slice_of("a file of the mount");
+    request->error_of = response_error;
+    request->should_retry = client_retry_patiently;
+    return request->body;
+}
+
+static void request_send(struct client_request *request, int64_t attempt_ms,
+                         void (*done)(struct client_request *request))
+{
+    request->attempt_ms = attempt_ms;
+    request->done = done;
+    client_request_start(request, CLIENT_NO_DEADLINE);
+}
+
+static void await_memory(struct client_member *member, struct client_request *request)
+{
+    client_request_done(request);
+    go_on_after(member, CLIENT_MEMORY_WAIT_MS);
+}
+
+bool client_member_is_outdated(enum error error)
+{
+    return error == ERROR_UNKNOWN_MEMBER_ID || error == ERROR_FENCED_INSTANCE_ID ||
+           error == ERROR_ILLEGAL_GENERATION || error == ERROR_REBALANCE_IN_PROGRESS;
+}
+
+/* Follows a failed request, or the last one before the end. */
+static void go_on_after_error(struct client_member *member, enum error error)
+{
+    if (error == ERROR_UNKNOWN_MEMBER_ID || error == ERROR_FENCED_INSTANCE_ID)
+        member->member_id = SLICE_EMPTY;
+    if (client_member_is_outdated(error) && error != ERROR_REBALANCE_IN_PROGRESS) {
+        member->assigned_generation = -1;
+        member->has_former_id = false;
     }
-    ask->call.channel = CALL_READ; /* Some wait for other members. */
-    ask->done = done;
-    return true;
-}
-
-static enum error answer_of(const struct ask *ask, int16_t error_code)
-{
-    return ask->error != ERROR_NONE ? ask->error : error_from_kafka(error_code);
-}
-
-static void forget_id(struct membership *membership)
-{
-    membership->member_id = SLICE_EMPTY;
-    membership->assigned_generation = -1;
-}
-
-/* True when the error ends the membership for the moment, and it joins again. */
-static bool joins_again(struct membership *membership, enum error error)
-{
-    switch (error) {
-    case ERROR_UNKNOWN_MEMBER_ID:
-    case ERROR_FENCED_INSTANCE_ID:
-        forget_id(membership);
-        break;
-    case ERROR_ILLEGAL_GENERATION:
-        membership->assigned_generation = -1;
-        break;
-    case ERROR_REBALANCE_IN_PROGRESS:
-        break;
-    case ERROR_OUT_OF_MEMORY:
-        join_later(membership);
-        return true;
-    default:
-        if (!error_is_retriable(error))
-            return false;
-        join_later(membership);
-        return true;
-    }
-    join(membership);
-    return true;
+    if (member->is_ending)
+        leave(member);
+    else if (client_member_is_outdated(error) || error == ERROR_MEMBER_ID_REQUIRED)
+        join(member);
+    else
+        member->failed(member, error);
 }
 
 /* ---- SyncGroup ---- */
 
-static void take_assignment(struct membership *membership, struct slice bytes, struct arena *arena)
+static void assignment_take(struct client_member *member, struct slice bytes, struct arena *arena)
 {
     struct consumer_protocol_assignment assignment = {.assigned_partitions_count = 0};
     const int32_t *partitions = NULL;
@@ -113,39 +125,33 @@ static void take_assignment(struct membership *membership, struct slice bytes, s
             &assignment) != ERROR_NONE)
         assignment.assigned_partitions_count = 0;
     for (uint32_t i = 0; i < assignment.assigned_partitions_count; i++) {
-        if (!slice_equals(assignment.assigned_partitions[i].topic, membership->topic))
+        if (!slice_equals(assignment.assigned_partitions[i].topic, member->topic))
             continue;
         partitions = assignment.assigned_partitions[i].partitions;
         count = assignment.assigned_partitions[i].partitions_count;
     }
-    bool continues = membership->assigned_generation >= 0 &&
-                     membership->generation == membership->assigned_generation + 1;
-    membership->assigned_generation = membership->generation;
-    membership->assigned(membership, partitions, count, continues);
+    int32_t before = member->assigned_generation;
+    bool continues =
+        member->has_former_id ||
+        (before >= 0 && (member->generation == before || member->generation - 1 == before));
+    member->has_former_id = false;
+    member->assigned_generation = member->generation;
+    member->assigned(member, partitions, count, continues);
 }
 
-static void beat_due(struct timer *timer);
-
-static void beat_later(struct membership *membership)
+static void synced(struct client_request *request)
 {
-    membership->timer.fire = beat_due;
-    executor_timer_start(executor_of(membership), &membership->timer, HEARTBEAT_MS);
-}
-
-static void synced(struct ask *ask)
-{
-    struct membership *membership = container_of(ask, struct membership, sync);
-    const struct sync_group_response *response = ask->request.response;
-    enum error error = answer_of(ask, response == NULL ? 0 : response->error_code);
-    if (error == ERROR_NONE && !membership->leaving)
-        take_assignment(membership, response->assignment, &ask->request.arena);
-    ask_done(ask);
-    if (membership->leaving)
-        leave_go_on(membership);
-    else if (error == ERROR_NONE)
-        beat_later(membership);
-    else if (!joins_again(membership, error))
-        membership->failed(membership, error);
+    struct client_member *member = request->context;
+    const struct sync_group_response *response = request->response;
+    enum error error = request->error;
+    bool is_assigned = error == ERROR_NONE && !member->is_ending;
+    if (is_assigned)
+        assignment_take(member, response->assignment, &request->arena);
+    client_request_done(request);
+    if (is_assigned)
+        go_on_after(member, HEARTBEAT_MS);
+    else
+        go_on_after_error(member, error);
 }
 
 static uint32_t partitions_of(void *context, struct slice topic)
@@ -154,230 +160,190 @@ static uint32_t partitions_of(void *context, struct slice topic)
     return known == NULL ? 0 : known->partition_count;
 }
 
-/* The group's leader says who gets what. */
-static bool assign(struct membership *membership, const struct join_group_response *joined,
+/* The group's leader assigns the partitions of all members. False: out of memory. */
+static bool assign(struct client_member *member, const struct join_group_response *joined,
                    struct sync_group_request *body)
 {
-    struct arena *arena = &membership->sync.request.arena;
-    struct assignor_member *members =
-        arena_allocate_array(arena, joined->members_count, sizeof *members);
-    body->assignments =
-        arena_allocate_array(arena, joined->members_count, sizeof *body->assignments);
+    struct arena *arena = &member->request.arena;
+    uint32_t count = joined->members_count;
+    struct assignor_member *members = arena_allocate_array(arena, count, sizeof *members);
+    body->assignments = arena_allocate_array(arena, count, sizeof *body->assignments);
     if (members == NULL || body->assignments == NULL)
         return false;
-    for (uint32_t i = 0; i < joined->members_count; i++)
+    for (uint32_t i = 0; i < count; i++) {
         members[i] = (struct assignor_member){
             .id = arena_copy(arena, joined->members[i].member_id),
             .subscription = joined->members[i].metadata,
         };
-    if (assign_range(members, joined->members_count, partitions_of,
-                     membership->tree->broker->catalog, arena) != ERROR_NONE)
+        if (slice_is_null(members[i].id))
+            return false;
+    }
+    if (assign_range(members, count, partitions_of, member->broker->catalog, arena) != ERROR_NONE)
         return false;
-    for (uint32_t i = 0; i < joined->members_count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         body->assignments[i].member_id = members[i].id;
         body->assignments[i].assignment = members[i].assignment;
     }
-    body->assignments_count = joined->members_count;
+    body->assignments_count = count;
     return true;
 }
 
-static void sync(struct membership *membership, const struct join_group_response *joined)
+static void sync_group(struct client_member *member, const struct join_group_response *joined)
 {
-    struct ask *ask = &membership->sync;
-    int32_t node_id = membership->join.node_id;
-    if (!begin(membership, ask, API_SYNC_GROUP, SYNC_GROUP_VERSION, synced)) {
-        join_later(membership);
+    struct sync_group_request *body =
+        request_make(member, &member->request, API_SYNC_GROUP, SYNC_GROUP_VERSION);
+    bool assigns = slice_equals(joined->leader, joined->member_id) && !joined->skip_assignment;
+    if (body != NULL)
+        body->assignments = WIRE_EMPTY;
+    if (body == NULL || (assigns && !assign(member, joined, body))) {
+        member->generation = -1;
+        await_memory(member, &member->request);
         return;
     }
-    struct sync_group_request *body = ask->request.body;
-    struct arena *arena = &ask->request.arena;
-    body->group_id = arena_copy(arena, membership->group);
-    body->generation_id = membership->generation;
-    body->member_id = arena_copy(arena, membership->member_id);
+    body->group_id = member->group;
+    body->generation_id = member->generation;
+    body->member_id = member->member_id;
     body->protocol_type = slice_of("consumer");
     body->protocol_name = slice_of(ASSIGNOR_NAME);
-    body->assignments = WIRE_EMPTY;
-    bool leads = slice_equals(joined->leader, joined->member_id);
-    if (slice_is_null(body->group_id) || slice_is_null(body->member_id) ||
-        (leads && !joined->skip_assignment && !assign(membership, joined, body))) {
-        ask_done(ask);
-        join_later(membership);
-        return;
-    }
-    ask_start(ask, node_id, SYNC_WAIT_MS);
+    request_send(&member->request, SYNC_WAIT_MS, synced);
 }
 
 /* ---- JoinGroup ---- */
 
-static bool remember_id(struct membership *membership, struct slice id)
+static bool id_set(struct client_member *member, struct slice id)
 {
-    if (id.size > sizeof membership->id_bytes)
+    if (id.size > sizeof member->id_bytes)
         return false;
     if (id.size > 0)
-        memmove(membership->id_bytes, id.data, id.size);
-    membership->member_id = slice_from(membership->id_bytes, id.size);
+        memmove(member->id_bytes, id.data, id.size);
+    member->member_id = slice_from(member->id_bytes, id.size);
     return true;
 }
 
-static void joined(struct ask *ask)
+static void joined(struct client_request *request)
 {
-    struct membership *membership = container_of(ask, struct membership, join);
-    const struct join_group_response *response = ask->request.response;
-    enum error error = answer_of(ask, response == NULL ? 0 : response->error_code);
-    bool named = error == ERROR_NONE || error == ERROR_MEMBER_ID_REQUIRED;
-    if (named && !remember_id(membership, response->member_id))
+    struct client_member *member = request->context;
+    const struct join_group_response *response = request->response;
+    enum error error = request->error;
+    bool has_id = error == ERROR_NONE || error == ERROR_MEMBER_ID_REQUIRED;
+    if (has_id && !id_set(member, response->member_id))
         error = ERROR_INVALID_REQUEST;
-    if (error == ERROR_NONE) {
-        membership->generation = response->generation_id;
-        if (!membership->leaving)
-            sync(membership, response);
+    bool has_joined = error == ERROR_NONE && !member->is_ending;
+    if (has_joined) {
+        member->generation = response->generation_id;
+        sync_group(member, response);
     }
-    ask_done(ask);
-    if (membership->leaving)
-        leave_go_on(membership);
-    else if (error == ERROR_MEMBER_ID_REQUIRED)
-        join(membership);
-    else if (error != ERROR_NONE && !joins_again(membership, error))
-        membership->failed(membership, error);
+    client_request_done(request);
+    if (!has_joined)
+        go_on_after_error(member, error);
 }
 
-static bool join_fill(const struct membership *membership, struct join_group_request *body,
-                      struct arena *arena)
+static void join(struct client_member *member)
 {
-    struct join_group_request_protocol *protocol = arena_allocate(arena, sizeof *protocol);
-    if (protocol == NULL)
-        return false;
+    struct client_request *request = &member->join;
+    member->generation = -1;
+    struct join_group_request *body =
+        request_make(member, request, API_JOIN_GROUP, JOIN_GROUP_VERSION);
+    struct join_group_request_protocol *protocol =
+        body == NULL ? NULL : arena_allocate(&request->arena, sizeof *protocol);
+    if (protocol != NULL)
+        protocol->metadata = assignor_subscription(member->topic, &request->arena);
+    if (protocol == NULL || slice_is_null(protocol->metadata)) {
+        await_memory(member, request);
+        return;
+    }
     protocol->name = slice_of(ASSIGNOR_NAME);
-    protocol->metadata = assignor_subscription(membership->topic, arena);
-    body->group_id = arena_copy(arena, membership->group);
+    body->group_id = member->group;
     body->session_timeout_ms = SESSION_TIMEOUT_MS;
     body->rebalance_timeout_ms = REBALANCE_TIMEOUT_MS;
-    body->member_id = arena_copy(arena, membership->member_id);
+    body->member_id = member->member_id;
     body->protocol_type = slice_of("consumer");
     body->protocols = protocol;
     body->protocols_count = 1;
-    return !slice_is_null(protocol->metadata) && !slice_is_null(body->group_id) &&
-           !slice_is_null(body->member_id);
+    request_send(request, JOIN_WAIT_MS, joined);
 }
 
-static void join(struct membership *membership)
+void client_member_start(struct client_member *member, struct slice former_id)
 {
-    struct ask *ask = &membership->join;
-    struct tree *tree = membership->tree;
-    membership->generation = -1;
-    int32_t node_id = ask_coordinator(tree, membership->group);
-    if (node_id < 0) {
-        (void)offsets_topic_partitions(tree->broker, true); /* The first group of all makes it. */
-        join_later(membership);
+    member->member_id = SLICE_EMPTY;
+    member->assigned_generation = -1;
+    member->has_former_id = former_id.size > 0 && id_set(member, former_id);
+    join(member);
+}
+
+/* ---- Heartbeat ---- */
+
+static void heartbeat_answered(struct client_request *request)
+{
+    struct client_member *member = request->context;
+    enum error error = request->error;
+    client_request_done(request);
+    if (error == ERROR_NONE && !member->is_ending)
+        go_on_after(member, HEARTBEAT_MS);
+    else
+        go_on_after_error(member, error);
+}
+
+static void heartbeat(struct client_member *member)
+{
+    struct heartbeat_request *body =
+        request_make(member, &member->request, API_HEARTBEAT, HEARTBEAT_VERSION);
+    if (body == NULL) {
+        await_memory(member, &member->request);
         return;
     }
-    if (!begin(membership, ask, API_JOIN_GROUP, JOIN_GROUP_VERSION, joined)) {
-        join_later(membership);
-        return;
-    }
-    if (!join_fill(membership, ask->request.body, &ask->request.arena)) {
-        ask_done(ask);
-        join_later(membership);
-        return;
-    }
-    ask->request.requester.program = slice_of("a file of the mount");
-    ask_start(ask, node_id, JOIN_WAIT_MS);
+    body->group_id = member->group;
+    body->generation_id = member->generation;
+    body->member_id = member->member_id;
+    request_send(&member->request, ANSWER_WAIT_MS, heartbeat_answered);
 }
 
-void membership_begin(struct membership *membership)
+void client_member_doubt(struct client_member *member)
 {
-    membership->generation = -1;
-    forget_id(membership);
-    (void)remember_id(membership, membership->past_id);
-    join(membership);
+    /* A member that is not settled is joining already. */
+    if (!member->is_ending && client_member_is_settled(member) && !member->request.is_running)
+        go_on_after(member, 0);
 }
 
-/* ---- staying ---- */
+/* ---- LeaveGroup ---- */
 
-static void beaten(struct ask *ask)
+/* The result does not matter: without heartbeats the session expires. */
+static void left(struct client_request *request)
 {
-    struct membership *membership = container_of(ask, struct membership, beat);
-    const struct heartbeat_response *response = ask->request.response;
-    enum error error = answer_of(ask, response == NULL ? 0 : response->error_code);
-    ask_done(ask);
-    if (membership->leaving)
-        leave_go_on(membership);
-    else if (membership->generation < 0)
-        return; /* It joins again already. */
-    else if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY || error_is_retriable(error))
-        beat_later(membership);
-    else if (!joins_again(membership, error))
-        membership->failed(membership, error);
+    struct client_member *member = request->context;
+    client_request_done(request);
+    member->ended(member);
 }
 
-static void beat_due(struct timer *timer)
+static void leave(struct client_member *member)
 {
-    struct membership *membership = container_of(timer, struct membership, timer);
-    struct ask *ask = &membership->beat;
-    int32_t node_id = ask_coordinator(membership->tree, membership->group);
-    if (node_id < 0 || !begin(membership, ask, API_HEARTBEAT, HEARTBEAT_VERSION, beaten)) {
-        beat_later(membership);
-        return;
-    }
-    struct heartbeat_request *body = ask->request.body;
-    body->group_id = membership->group;
-    body->generation_id = membership->generation;
-    body->member_id = membership->member_id;
-    ask_start(ask, node_id, ANSWER_WAIT_MS);
-}
-
-void membership_doubt(struct membership *membership)
-{
-    /* Who has no partitions yet is on his way to them. */
-    if (membership->leaving || !membership_is_settled(membership) || membership->beat.running)
-        return;
-    executor_timer_stop(executor_of(membership), &membership->timer);
-    beat_due(&membership->timer);
-}
-
-/* ---- leaving ---- */
-
-static void left(struct ask *ask)
-{
-    struct membership *membership = container_of(ask, struct membership, join);
-    ask_done(ask); /* Whatever it said: without heartbeats the membership ends. */
-    membership->ended(membership);
-}
-
-/* Once nothing is under way. */
-static void leave_go_on(struct membership *membership)
-{
-    struct ask *ask = &membership->join;
-    if (ask->running || membership->sync.running || membership->beat.running)
-        return;
-    int32_t node_id = ask_coordinator(membership->tree, membership->group);
-    if (membership->member_id.size == 0 || node_id < 0 ||
-        !begin(membership, ask, API_LEAVE_GROUP, LEAVE_GROUP_VERSION, left)) {
-        membership->ended(membership);
-        return;
-    }
-    struct leave_group_request *body = ask->request.body;
+    struct client_request *request = &member->request;
+    struct leave_group_request *body = NULL;
+    if (member->leaves && member->member_id.size > 0)
+        body = request_make(member, request, API_LEAVE_GROUP, LEAVE_GROUP_VERSION);
     struct leave_group_request_member_identity *self =
-        arena_allocate(&ask->request.arena, sizeof *self);
+        body == NULL ? NULL : arena_allocate(&request->arena, sizeof *self);
     if (self == NULL) {
-        ask_done(ask);
-        membership->ended(membership);
+        client_request_done(request);
+        member->ended(member);
         return;
     }
     leave_group_request_member_identity_init(self);
-    self->member_id = membership->member_id;
-    body->group_id = membership->group;
+    self->member_id = member->member_id;
+    body->group_id = member->group;
     body->members = self;
     body->members_count = 1;
-    ask_start(ask, node_id, ANSWER_WAIT_MS);
+    request->should_retry = client_never_retry;
+    request_send(request, ANSWER_WAIT_MS, left);
 }
 
-void membership_leave(struct membership *membership)
+void client_member_end(struct client_member *member, bool leaves)
 {
-    membership->leaving = true;
-    executor_timer_stop(executor_of(membership), &membership->timer);
-    ask_cancel(&membership->join);
-    ask_cancel(&membership->sync);
-    ask_cancel(&membership->beat);
-    leave_go_on(membership);
+    member->is_ending = true;
+    member->leaves = leaves;
+    executor_timer_stop(member->broker->executor, &member->timer);
+    client_request_cancel(&member->join);
+    client_request_cancel(&member->request);
+    if (!member->join.is_running && !member->request.is_running)
+        leave(member);
 }

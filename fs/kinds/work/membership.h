@@ -1,59 +1,66 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One member of a consumer group, for one topic: joins, stays, rebalances with the others, leaves.
+/* A member of a consumer group, for one topic, in Kafka's classic protocol.
  *
- *   OUT --join--> JoinGroup --> SyncGroup --> IN --heartbeat: rebalancing--> JoinGroup ...
- *                    ^  the leader assigns     |
- *                    '--- no coordinator ------'--leave--> LeaveGroup --> ended
+ *   start --> JoinGroup --> SyncGroup --> `assigned` --> Heartbeat ... --leave--> LeaveGroup
+ *                 ^  the leader assigns                     |
+ *                 '------- the group rebalances, or has dropped the member
  *
- * An ordinary member of Kafka's classic protocol, beside consumers in any language. Inside the
- * monitor. */
-#ifndef FS_WORK_MEMBERSHIP_H
-#define FS_WORK_MEMBERSHIP_H
+ * It waits for a coordinator without a deadline. Inside the monitor. */
+#ifndef BROKER_CLIENT_MEMBER_H
+#define BROKER_CLIENT_MEMBER_H
 
-#include "fs/tree/ask.h"
+#include "client/request.h"
 
 enum { MEMBER_ID_BYTES_MAX = 512 };
 
-struct membership {
-    /* Filled in before membership_begin. */
-    struct tree *tree;
-    const struct principal *caller; /* Who is the member: see fs/tree/ask.h. */
-    struct slice group;             /* These two are borrowed. */
+struct client_member {
+    /* Set before client_member_start; the rest is zeroed. The slices are borrowed. */
+    struct broker *broker;
+    struct slice user; /* See struct client_request. */
+    struct slice group;
     struct slice topic;
-    struct slice past_id; /* Who it was before, if the group still knows it; else null. */
-    /* These partitions of the topic are this member's until the next call. `continues`: it has been
-     * a member since the last call, so that nobody else can have had those it keeps. */
-    void (*assigned)(struct membership *membership, const int32_t *partitions, uint32_t count,
+    /* These partitions are the member's until the next call. `continues`: it has been a member
+     * since the last call, or since it had its former id, so no other member had those it keeps. */
+    void (*assigned)(struct client_member *member, const int32_t *partitions, uint32_t count,
                      bool continues);
-    /* It cannot be a member; only membership_leave is left. */
-    void (*failed)(struct membership *membership, enum error error);
-    /* After membership_leave; nothing is under way any more. */
-    void (*ended)(struct membership *membership);
+    /* It cannot be a member; only client_member_end is left. */
+    void (*failed)(struct client_member *member, enum error error);
+    /* After client_member_end: nothing is under way, and the owner may free it. */
+    void (*ended)(struct client_member *member);
 
     /* Read only. */
-    int32_t generation; /* -1: not a member. */
+    int32_t generation; /* -1: it is joining. */
     struct slice member_id;
 
-    /* Its own. */
+    /* The implementation's own. */
     char id_bytes[MEMBER_ID_BYTES_MAX];
-    int32_t assigned_generation; /* -1: none, or it was forgotten since. */
-    struct ask join;             /* Also LeaveGroup. */
-    struct ask sync;
-    struct ask beat;
-    struct timer timer; /* The next heartbeat, or the next attempt to join. */
-    bool leaving;
+    int32_t assigned_generation; /* -1: none, or the group has dropped the member since. */
+    bool has_former_id;
+    bool is_ending;
+    bool leaves;
+    struct client_request join;    /* SyncGroup is made from its response. */
+    struct client_request request; /* SyncGroup, Heartbeat or LeaveGroup. */
+    struct timer timer;            /* The next heartbeat. */
 };
 
-/* It is a member, and knows which partitions it has in this generation. */
-static inline bool membership_is_settled(const struct membership *membership)
+/* It knows its partitions in the current generation. */
+static inline bool client_member_is_settled(const struct client_member *member)
 {
-    return membership->generation >= 0 && membership->assigned_generation == membership->generation;
+    return member->generation >= 0 && member->assigned_generation == member->generation;
 }
 
-void membership_begin(struct membership *membership);
-void membership_leave(struct membership *membership);
+/* `former_id`: the member id that a previous program had, or empty. No callback comes from inside
+ * this call. */
+void client_member_start(struct client_member *member, struct slice former_id);
 
-/* Another request than its own was told that this is no member of the generation any more. */
-void membership_doubt(struct membership *membership);
+/* Whether an error says that the sender is not a member of the current generation. */
+bool client_member_is_outdated(enum error error);
+
+/* Another request of the member got such an error: sends the next heartbeat at once. */
+void client_member_doubt(struct client_member *member);
+
+/* `ended` comes at once or later. Without `leaves` the group keeps the member until its session
+ * expires, so that the next program can go on as the same member. */
+void client_member_end(struct client_member *member, bool leaves);
 
 #endif

@@ -1,52 +1,54 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fetching as an ordinary consumer does, and leaving out what was aborted. */
+/* Fetch and ListOffsets for one partition, and the decoding of its batches. */
 #include "fs/kinds/work/place.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/tree/tree.h"
 #include "handle/broker.h"
+#include "record/codec.h"
 #include "record/walk.h"
 #include "wire/api_fetch.h"
 #include "wire/api_list_offsets.h"
 
 enum {
     FETCH_VERSION = 17,
+    LIST_OFFSETS_VERSION = 9,
     FETCH_WAIT_MS = 5000,
     FETCH_BYTES = 256 << 10,
     ANSWER_WAIT_MS = 3000,
-    RETRY_MS = 50,
     /* Decoded in one go: a small compressed batch may hold millions of records. */
-    JOBS_MAX = 10000,
-    JOBS_BYTES_MAX = 4 << 20,
+    DECODED_MAX = 10000,
+    DECODED_BYTES_MAX = 4 << 20,
 };
 
 typedef struct fetch_response_partition_data fetched_partition;
 typedef struct fetch_response_aborted_transaction aborted_transaction;
 
-void place_init(struct place *place, struct tree *tree)
+void client_consumer_init(struct client_consumer *consumer, struct broker *broker,
+                          struct slice user)
 {
-    *place = (struct place){.tree = tree,
-                            .next = -1,
-                            .end = INT64_MAX,
-                            .fetch_bytes = FETCH_BYTES,
-                            .confirmed = -1,
-                            .committed = -1};
-    list_init(&place->link);
-    list_init(&place->jobs);
-    list_init(&place->decoded);
+    *consumer = (struct client_consumer){
+        .broker = broker, .user = user, .next = -1, .end = INT64_MAX, .fetch_bytes = FETCH_BYTES};
+    list_init(&consumer->records);
+    list_init(&consumer->decoded);
 }
 
-static void jobs_free(struct list *jobs)
+static void records_free(struct list *records)
 {
-    for (struct list *link; (link = list_take(jobs)) != NULL;)
-        memory_free(container_of(link, struct job, link));
+    for (struct list *link; (link = list_take(records)) != NULL;)
+        memory_free(container_of(link, struct client_record, link));
+}
+
+struct client_record *client_consumer_take(struct client_consumer *consumer)
+{
+    struct list *link = list_take(&consumer->records);
+    return link == NULL ? NULL : container_of(link, struct client_record, link);
 }
 
 /* ---- decoding, outside the monitor ---- */
 
 struct decoder {
-    struct place *place;
+    struct client_consumer *consumer;
     const fetched_partition *data;
     struct codec_context codecs;
     uint32_t aborted_next; /* The first aborted transaction of `data` that has not begun. */
@@ -54,7 +56,7 @@ struct decoder {
     uint32_t aborting_count;
     uint32_t count;
     size_t size;
-    struct record_place at; /* For the format. */
+    struct record_place at; /* For write_line. */
     struct text line;
 };
 
@@ -79,54 +81,54 @@ static bool is_aborted(struct decoder *decoder, const struct batch_header *heade
     return false;
 }
 
-/* What a format makes of the record, in decoder->line. */
+/* The owner's line for the record. It lies in decoder->line. */
 static struct slice line_of(struct decoder *decoder, const struct record *record)
 {
     decoder->line.size = 0;
-    decoder->place->format->write(&decoder->at, record, &decoder->line);
+    decoder->consumer->write_line(&decoder->at, record, &decoder->line);
     return slice_from(decoder->line.bytes, decoder->line.size);
 }
 
-static enum error job_add(struct decoder *decoder, const struct record *record)
+static enum error record_add(struct decoder *decoder, const struct record *record)
 {
-    bool is_value = decoder->place->format == NULL;
+    bool is_value = decoder->consumer->write_line == NULL;
     struct slice line = is_value ? record->value : line_of(decoder, record);
-    size_t size = line.size + is_value; /* A format ends its lines itself. */
-    struct job *job = decoder->line.failed ? NULL : memory_allocate_raw(sizeof *job + size);
-    if (job == NULL)
+    size_t size = line.size + is_value; /* write_line ends its lines itself. */
+    struct client_record *made =
+        decoder->line.failed ? NULL : memory_allocate_raw(sizeof *made + size);
+    if (made == NULL)
         return ERROR_OUT_OF_MEMORY;
-    *job = (struct job){.place = decoder->place,
-                        .offset = record->offset,
-                        .timestamp = record->timestamp,
-                        .size = size};
+    *made = (struct client_record){
+        .offset = record->offset, .timestamp = record->timestamp, .size = size};
     if (line.size > 0)
-        memcpy(job->line, line.data, line.size);
+        memcpy(made->line, line.data, line.size);
     if (is_value)
-        job->line[line.size] = '\n';
-    list_push(&decoder->place->decoded, &job->link);
+        made->line[line.size] = '\n';
+    list_push(&decoder->consumer->decoded, &made->link);
     decoder->count++;
-    decoder->size += job->size;
+    decoder->size += made->size;
     return ERROR_NONE;
 }
 
 static bool is_full(const struct decoder *decoder)
 {
-    return decoder->count >= JOBS_MAX || decoder->size >= JOBS_BYTES_MAX;
+    return decoder->count >= DECODED_MAX || decoder->size >= DECODED_BYTES_MAX;
 }
 
 static enum error batch_decode(struct decoder *decoder, const struct batch_header *header)
 {
-    struct place *place = decoder->place;
+    struct client_consumer *consumer = decoder->consumer;
     struct record_walk walk;
     struct record record;
     enum error error =
         record_walk_init(&walk, header, &decoder->codecs, CODEC_DECOMPRESSED_BYTES_MAX);
     decoder->at.has_append_time = walk.has_append_timestamp;
     while (error == ERROR_NONE && !is_full(decoder) && record_walk_next(&walk, &record)) {
-        if (record.offset < place->decoded_to || record.offset >= place->end)
+        if (record.offset < consumer->decoded_to || record.offset >= consumer->end)
             continue;
-        error = job_add(decoder, &record);
-        place->decoded_to = record.offset + 1;
+        error = record_add(decoder, &record);
+        if (error == ERROR_NONE)
+            consumer->decoded_to = record.offset + 1;
     }
     if (error == ERROR_NONE)
         error = walk.error;
@@ -136,10 +138,10 @@ static enum error batch_decode(struct decoder *decoder, const struct batch_heade
 
 static enum error batches_decode(struct decoder *decoder, struct slice bytes)
 {
-    struct place *place = decoder->place;
+    struct client_consumer *consumer = decoder->consumer;
     enum error error = ERROR_NONE;
     while (error == ERROR_NONE && bytes.size >= BATCH_HEADER_BYTES && !is_full(decoder) &&
-           place->decoded_to < place->end) {
+           consumer->decoded_to < consumer->end) {
         struct batch_header header;
         if (batch_header_peek(bytes.data, bytes.size, &header) != ERROR_NONE)
             return ERROR_CORRUPT_MESSAGE;
@@ -151,14 +153,14 @@ static enum error batches_decode(struct decoder *decoder, struct slice bytes)
         else if (!aborted && !batch_is_control(&header))
             error = batch_decode(decoder, &header);
         if (error == ERROR_NONE && !is_full(decoder) &&
-            place->decoded_to <= batch_last_offset(&header))
-            place->decoded_to = batch_last_offset(&header) + 1;
+            consumer->decoded_to <= batch_last_offset(&header))
+            consumer->decoded_to = batch_last_offset(&header) + 1;
         bytes = slice_from(bytes.data + header.size, bytes.size - header.size);
     }
     return error;
 }
 
-/* What this node answers itself lies in its files. */
+/* The records of a local Fetch lie in the log's files. */
 static enum error bytes_gather(const struct records *records, struct buffer **ret_buffer,
                                struct slice *ret_bytes)
 {
@@ -180,12 +182,12 @@ static enum error bytes_gather(const struct records *records, struct buffer **re
 
 static void decode_run(struct work *work)
 {
-    struct place *place = container_of(work, struct place, work);
-    const struct fetch_response *response = place->ask.request.response;
+    struct client_consumer *consumer = container_of(work, struct client_consumer, work);
+    const struct fetch_response *response = consumer->request.response;
     struct decoder decoder = {
-        .place = place,
+        .consumer = consumer,
         .data = &response->responses[0].partitions[0],
-        .at = {.topic = (const char *)place->topic.data, .partition = place->partition},
+        .at = {.topic = (const char *)consumer->topic.data, .partition = consumer->partition},
     };
     struct buffer *buffer = NULL;
     struct slice bytes;
@@ -197,79 +199,82 @@ static void decode_run(struct work *work)
                            : bytes_gather(&decoder.data->records, &buffer, &bytes);
     if (error == ERROR_NONE)
         error = batches_decode(&decoder, bytes);
-    place->decode_error = error;
+    consumer->decode_error = error;
     buffer_unref(buffer);
     memory_free(decoder.aborting);
     codec_context_done(&decoder.codecs);
     text_done(&decoder.line);
 }
 
-/* ---- asking ---- */
+/* ---- requests ---- */
 
-static void retry_due(struct timer *timer);
-
-static void fetch_later(struct place *place)
+/* A group's leader may assign a new partition before this node's catalog has it. */
+static bool should_retry(struct client_request *request, enum error error)
 {
-    place->retry.fire = retry_due;
-    executor_timer_start(tree_executor(place->tree), &place->retry, RETRY_MS);
+    if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
+        return catalog_topic_find_id(request->broker->catalog, &request->target.topic_id) != NULL;
+    return client_retry_patiently(request, error);
 }
 
-static bool has_ended(struct place *place)
+static enum error leader_request_init(struct client_request *request,
+                                      const struct client_consumer *consumer, int16_t api_key,
+                                      int16_t version)
 {
-    if (!place->ending)
-        return false;
-    jobs_free(&place->decoded);
-    place->ended(place);
-    return true;
+    enum error error =
+        client_request_init(request, consumer->broker, consumer->user, api_key, version);
+    request->target = client_to_leader(consumer->topic_id, consumer->partition);
+    request->channel = CALL_READ;
+    request->attempt_ms = ANSWER_WAIT_MS;
+    request->should_retry = should_retry;
+    return error;
 }
 
-/* Leaders move, nodes go: all of that passes. What is damaged or forbidden stays so. */
-static void fetch_failed(struct place *place, enum error error)
+static enum error offset_error(struct client_request *request)
 {
-    if (error == ERROR_OFFSET_OUT_OF_RANGE)
-        place->next = -1; /* Retention was faster: on with the first record that is kept. */
-    if (error != ERROR_TOPIC_AUTHORIZATION_FAILED && error != ERROR_CORRUPT_MESSAGE) {
-        fetch_later(place);
-        return;
-    }
-    place->error = error;
-    place->arrived(place);
+    const struct list_offsets_response *response = request->response;
+    if (response->topics_count != 1 || response->topics[0].partitions_count != 1)
+        return ERROR_NETWORK;
+    return error_from_kafka(response->topics[0].partitions[0].error_code);
 }
 
-static void retry_due(struct timer *timer)
+int64_t client_offset_found(const struct client_request *request)
 {
-    struct place *place = container_of(timer, struct place, retry);
-    if (catalog_topic_find_id(place->tree->broker->catalog, &place->topic_id) != NULL) {
-        place_fetch(place);
-        return;
-    }
-    place->error = ERROR_STALE;
-    place->arrived(place);
+    const struct list_offsets_response *response = request->response;
+    return response->topics[0].partitions[0].offset;
 }
 
-static void decode_done(struct work *work)
+enum error client_offset_request_init(struct client_request *request,
+                                      const struct client_consumer *consumer, int64_t which)
 {
-    struct place *place = container_of(work, struct place, work);
-    place->decoding = false;
-    ask_done(&place->ask);
-    if (has_ended(place))
-        return;
-    place->next = place->decoded_to;
-    for (struct list *link; (link = list_take(&place->decoded)) != NULL;)
-        list_push(&place->jobs, link);
-    if (!list_empty(&place->jobs) || place_is_over(place))
-        place->arrived(place);
-    else if (place->decode_error != ERROR_NONE)
-        fetch_failed(place, place->decode_error);
-    else
-        place_fetch(place);
+    enum error error =
+        leader_request_init(request, consumer, API_LIST_OFFSETS, LIST_OFFSETS_VERSION);
+    if (error != ERROR_NONE)
+        return error;
+    struct list_offsets_request *body = request->body;
+    struct {
+        struct list_offsets_request_list_offsets_topic topic;
+        struct list_offsets_request_list_offsets_partition partition;
+    } *parts = arena_allocate(&request->arena, sizeof *parts);
+    if (parts == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    list_offsets_request_list_offsets_topic_init(&parts->topic);
+    list_offsets_request_list_offsets_partition_init(&parts->partition);
+    parts->partition.partition_index = consumer->partition;
+    parts->partition.timestamp = which;
+    parts->topic.name = consumer->topic;
+    parts->topic.partitions = &parts->partition;
+    parts->topic.partitions_count = 1;
+    body->replica_id = -1;
+    body->isolation_level = 1;
+    body->topics = &parts->topic;
+    body->topics_count = 1;
+    request->error_of = offset_error;
+    return ERROR_NONE;
 }
 
-static enum error fetch_error(const struct ask *ask)
+static enum error fetch_error(struct client_request *request)
 {
-    const struct fetch_response *response = ask->request.response;
-    if (ask->error != ERROR_NONE)
-        return ask->error;
+    const struct fetch_response *response = request->response;
     if (response->error_code != 0)
         return error_from_kafka(response->error_code);
     if (response->responses_count != 1 || response->responses[0].partitions_count != 1)
@@ -277,136 +282,129 @@ static enum error fetch_error(const struct ask *ask)
     return error_from_kafka(response->responses[0].partitions[0].error_code);
 }
 
-static void fetched(struct ask *ask)
+/* A response that could not be decoded counts as a failed attempt of the next request, which then
+ * backs off or gives up as for any other error. */
+static enum error fetch_prepare(struct client_request *request, int32_t wait_ms)
 {
-    struct place *place = container_of(ask, struct place, ask);
-    enum error error = fetch_error(ask);
-    if (error == ERROR_NONE && !place->ending) {
-        place->decoding = true;
-        place->decoded_to = place->next;
-        place->work = (struct work){.run = decode_run, .done = decode_done};
-        executor_work(tree_executor(place->tree), &place->work);
-        return;
-    }
-    ask_done(ask);
-    if (!has_ended(place))
-        fetch_failed(place, error);
+    struct client_consumer *consumer = container_of(request, struct client_consumer, request);
+    struct fetch_request *body = request->body;
+    enum error error = consumer->decode_error;
+    consumer->decode_error = ERROR_NONE;
+    body->max_wait_ms = wait_ms;
+    return error;
 }
 
-static bool fetch_fill(const struct place *place, struct fetch_request *body, struct arena *arena)
+static enum error fetch_request_make(struct client_consumer *consumer)
 {
-    struct fetch_request_fetch_topic *topic = arena_allocate(arena, sizeof *topic);
-    struct fetch_request_fetch_partition *partition = arena_allocate(arena, sizeof *partition);
-    if (topic == NULL || partition == NULL)
-        return false;
-    fetch_request_fetch_topic_init(topic);
-    fetch_request_fetch_partition_init(partition);
-    partition->partition = place->partition;
-    partition->fetch_offset = place->next;
-    partition->partition_max_bytes = place->fetch_bytes;
-    topic->topic_id = place->topic_id;
-    topic->partitions = partition;
-    topic->partitions_count = 1;
-    body->max_wait_ms = FETCH_WAIT_MS;
+    struct client_request *request = &consumer->request;
+    enum error error = leader_request_init(request, consumer, API_FETCH, FETCH_VERSION);
+    if (error != ERROR_NONE)
+        return error;
+    struct fetch_request *body = request->body;
+    struct {
+        struct fetch_request_fetch_topic topic;
+        struct fetch_request_fetch_partition partition;
+    } *parts = arena_allocate(&request->arena, sizeof *parts);
+    if (parts == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    fetch_request_fetch_topic_init(&parts->topic);
+    fetch_request_fetch_partition_init(&parts->partition);
+    parts->partition.partition = consumer->partition;
+    parts->partition.fetch_offset = consumer->next;
+    parts->partition.partition_max_bytes = consumer->fetch_bytes;
+    parts->topic.topic_id = consumer->topic_id;
+    parts->topic.partitions = &parts->partition;
+    parts->topic.partitions_count = 1;
     body->min_bytes = 1;
-    body->isolation_level = !place->tree->options.read_uncommitted;
-    body->topics = topic;
+    body->isolation_level = !consumer->read_uncommitted;
+    body->topics = &parts->topic;
     body->topics_count = 1;
-    return true;
+    request->attempt_ms = FETCH_WAIT_MS;
+    request->grace_ms = ANSWER_WAIT_MS;
+    request->prepare = fetch_prepare;
+    request->error_of = fetch_error;
+    return ERROR_NONE;
 }
 
-static void first_found(struct ask *ask)
+/* ---- one step after the other ---- */
+
+/* Follows every request, decoding and failure. */
+static void go_on(struct client_consumer *consumer)
 {
-    struct place *place = container_of(ask, struct place, ask);
-    const struct list_offsets_response *response = ask->request.response;
-    enum error error = ask->error;
-    if (error == ERROR_NONE &&
-        (response->topics_count != 1 || response->topics[0].partitions_count != 1))
-        error = ERROR_NETWORK;
-    if (error == ERROR_NONE)
-        error = error_from_kafka(response->topics[0].partitions[0].error_code);
-    if (error == ERROR_NONE)
-        place->next = response->topics[0].partitions[0].offset;
-    ask_done(ask);
-    if (has_ended(place))
+    client_request_done(&consumer->request);
+    if (consumer->is_ending) {
+        records_free(&consumer->records);
+        consumer->ended(consumer);
+    } else if (!list_empty(&consumer->records) || client_consumer_is_over(consumer) ||
+               consumer->error != ERROR_NONE) {
+        consumer->arrived(consumer);
+    } else {
+        client_consumer_fetch(consumer);
+    }
+}
+
+static void decode_done(struct work *work)
+{
+    struct client_consumer *consumer = container_of(work, struct client_consumer, work);
+    consumer->is_decoding = false;
+    consumer->next = consumer->decoded_to;
+    list_move(&consumer->decoded, &consumer->records);
+    if (!list_empty(&consumer->records)) /* The next Fetch meets the error again. */
+        consumer->decode_error = ERROR_NONE;
+    go_on(consumer);
+}
+
+static void answered(struct client_request *request)
+{
+    struct client_consumer *consumer = container_of(request, struct client_consumer, request);
+    if (request->error == ERROR_OFFSET_OUT_OF_RANGE) {
+        consumer->next = -1; /* Retention was faster: go on at the log's start. */
+    } else if (request->error != ERROR_NONE) {
+        consumer->error =
+            request->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : request->error;
+    } else if (request->api->key == API_LIST_OFFSETS) {
+        consumer->next = client_offset_found(request);
+    } else if (!consumer->is_ending) {
+        consumer->is_decoding = true;
+        consumer->decoded_to = consumer->next;
+        consumer->work = (struct work){.run = decode_run, .done = decode_done};
+        executor_work(consumer->broker->executor, &consumer->work);
         return;
-    if (error == ERROR_NONE && place_is_over(place))
-        place->arrived(place); /* Retention removed all that was wanted. */
-    else if (error == ERROR_NONE)
-        place_fetch(place);
+    }
+    go_on(consumer);
+}
+
+static void memory_awaited(struct timer *timer)
+{
+    client_consumer_fetch(container_of(timer, struct client_consumer, timer));
+}
+
+void client_consumer_fetch(struct client_consumer *consumer)
+{
+    struct client_request *request = &consumer->request;
+    if (client_consumer_is_busy(consumer) || consumer->is_ending || consumer->error != ERROR_NONE ||
+        !list_empty(&consumer->records) || client_consumer_is_over(consumer))
+        return;
+    enum error error = consumer->next < 0
+                           ? client_offset_request_init(request, consumer, CLIENT_OFFSET_EARLIEST)
+                           : fetch_request_make(consumer);
+    request->done = answered;
+    if (error == ERROR_NONE) {
+        client_request_start(request, CLIENT_NO_DEADLINE);
+        return;
+    }
+    client_request_done(request);
+    consumer->timer.fire = memory_awaited;
+    executor_timer_start(consumer->broker->executor, &consumer->timer, CLIENT_MEMORY_WAIT_MS);
+}
+
+void client_consumer_end(struct client_consumer *consumer)
+{
+    consumer->is_ending = true;
+    records_free(&consumer->records);
+    executor_timer_stop(consumer->broker->executor, &consumer->timer);
+    if (client_consumer_is_busy(consumer))
+        client_request_cancel(&consumer->request);
     else
-        fetch_failed(place, error);
-}
-
-bool place_offset_fill(struct ask *ask, struct slice topic, int32_t partition_index,
-                       int64_t timestamp)
-{
-    struct arena *arena = &ask->request.arena;
-    struct list_offsets_request *body = ask->request.body;
-    struct list_offsets_request_list_offsets_topic *asked = arena_allocate(arena, sizeof *asked);
-    struct list_offsets_request_list_offsets_partition *partition =
-        arena_allocate(arena, sizeof *partition);
-    if (asked == NULL || partition == NULL)
-        return false;
-    list_offsets_request_list_offsets_topic_init(asked);
-    list_offsets_request_list_offsets_partition_init(partition);
-    partition->partition_index = partition_index;
-    partition->timestamp = timestamp;
-    asked->name = topic;
-    asked->partitions = partition;
-    asked->partitions_count = 1;
-    body->replica_id = -1;
-    body->isolation_level = 1;
-    body->topics = asked;
-    body->topics_count = 1;
-    return true;
-}
-
-static int32_t leader_of(const struct place *place)
-{
-    struct catalog_partition partition;
-    const struct catalog *catalog = place->tree->broker->catalog;
-    const struct catalog_topic *topic = catalog_topic_find_id(catalog, &place->topic_id);
-    return topic != NULL && catalog_partition_find(catalog, topic, place->partition, &partition)
-               ? partition.leader
-               : -1;
-}
-
-void place_fetch(struct place *place)
-{
-    struct ask *ask = &place->ask;
-    if (!place->is_known || ask->running || place->decoding || place->ending ||
-        place->error != ERROR_NONE || !list_empty(&place->jobs) || place_is_over(place))
-        return;
-    int32_t leader = leader_of(place);
-    executor_timer_stop(tree_executor(place->tree), &place->retry);
-    if (leader < 0) {
-        fetch_later(place);
-        return;
-    }
-    bool seeks = place->next < 0;
-    enum error error =
-        ask_init(ask, place->tree, place->caller, seeks ? API_LIST_OFFSETS : API_FETCH,
-                 seeks ? PLACE_OFFSET_VERSION : FETCH_VERSION);
-    if (error != ERROR_NONE ||
-        !(seeks ? place_offset_fill(ask, place->topic, place->partition, TIMESTAMP_EARLIEST)
-                : fetch_fill(place, ask->request.body, &ask->request.arena))) {
-        ask_done(ask);
-        fetch_later(place);
-        return;
-    }
-    ask->call.channel = CALL_READ;
-    ask->done = seeks ? first_found : fetched;
-    ask_start(ask, leader, seeks ? ANSWER_WAIT_MS : FETCH_WAIT_MS + ANSWER_WAIT_MS);
-}
-
-void place_end(struct place *place)
-{
-    place->ending = true;
-    jobs_free(&place->jobs);
-    executor_timer_stop(tree_executor(place->tree), &place->retry);
-    if (place->ask.running)
-        ask_cancel(&place->ask);
-    else if (!place->decoding)
-        place->ended(place);
+        consumer->ended(consumer);
 }

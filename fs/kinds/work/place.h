@@ -1,87 +1,96 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One partition that is read record by record, by a group's member or with the topic's others: how
- * far it was read, and the next records, fetched from its leader.
+/* The records of one partition from an offset on, fetched from its leader. Records of aborted
+ * transactions are left out.
  *
- *   begin (-1) --ListOffsets--> next --Fetch--> decode (pool thread) --> jobs --> next ...
+ *   next is -1 --ListOffsets--> next --Fetch--> decode (pool thread) --> records --> next ...
  *
- * Inside the monitor, but for decoding. */
-#ifndef FS_WORK_PLACE_H
-#define FS_WORK_PLACE_H
+ * It waits for a leader without a deadline: the owner ends it. Inside the monitor, but for
+ * decoding. */
+#ifndef BROKER_CLIENT_CONSUMER_H
+#define BROKER_CLIENT_CONSUMER_H
 
-#include "fs/formats/format.h"
-#include "fs/tree/ask.h"
-#include "record/codec.h"
+#include "base/text.h"
+#include "client/request.h"
+#include "record/record.h"
 
-struct place;
-
-/* One record, as a line. */
-struct job {
+/* One record, as a line. Its holder frees it with memory_free. */
+struct client_record {
     struct list link;
-    struct place *place; /* NULL once the partition is another member's. */
     int64_t offset;
     int64_t timestamp;
     size_t size;
     uint8_t line[];
 };
 
-struct place {
-    struct list link; /* These two are the owner's. */
+struct client_consumer {
     void *owner;
-    struct tree *tree;
-    const struct principal *caller; /* Who reads: see fs/tree/ask.h. */
+    struct broker *broker;
+    struct slice user; /* See struct client_request. */
     struct uuid topic_id;
     struct slice topic; /* Borrowed, with a NUL behind it. */
     int32_t partition;
-    bool is_known;       /* `next` is set: until then nothing is fetched. */
-    int64_t next;        /* The offset to fetch from; -1: the first that is kept. */
+    bool read_uncommitted;
+    int64_t next;        /* The offset to fetch from; -1: the log's start. */
     int64_t end;         /* Records from this offset on are not wanted; INT64_MAX: all are. */
-    int32_t fetch_bytes; /* What is asked for at a time. */
-    const struct record_format *format; /* What a job's line is; NULL: the record's value. */
-    int64_t confirmed; /* What the group has done: below this offset. -1: nothing new to commit. */
-    int64_t committed; /* What its coordinator has stored since. */
-    int64_t sent;      /* Of `.tx`: what is being committed. */
-    struct list jobs;  /* Fetched and not taken yet. */
-    enum error error;  /* It cannot be read, for good. */
-    /* There are jobs now, or an error, or `end` is reached. Never from inside place_fetch. */
-    void (*arrived)(struct place *place);
-    /* After place_end: nothing is under way, the owner frees it. */
-    void (*ended)(struct place *place);
-    /* Its own. */
-    struct ask ask;
+    int32_t fetch_bytes; /* The size of one Fetch. */
+    /* Adds a record's line, on a thread of the pool. NULL: the line is the value and a '\n'. */
+    void (*write_line)(const struct record_place *place, const struct record *record,
+                       struct text *line);
+    /* There are records now, or an error, or `end` is reached. Never from inside a call. */
+    void (*arrived)(struct client_consumer *consumer);
+    /* After client_consumer_end: nothing is under way, and the owner may free it. */
+    void (*ended)(struct client_consumer *consumer);
+
+    /* Results. */
+    struct list records; /* struct client_record: fetched, and not taken by the owner yet. */
+    enum error error;    /* Final. STALE: the topic was deleted. */
+
+    /* The implementation's own. */
+    struct client_request request;
+    struct timer timer; /* Runs while there is no memory for a request. */
     struct work work;
-    struct timer retry;
-    bool decoding;
-    bool ending;
+    bool is_decoding;
+    bool is_ending;
     struct list decoded;
     int64_t decoded_to;
     enum error decode_error;
 };
 
-void place_init(struct place *place, struct tree *tree);
+/* Sets the defaults: from the log's start, without an end. The owner then fills in the rest. */
+void client_consumer_init(struct client_consumer *consumer, struct broker *broker,
+                          struct slice user);
 
-/* Whether all that is wanted was fetched. */
-static inline bool place_is_over(const struct place *place)
+/* Whether all wanted records were fetched. */
+static inline bool client_consumer_is_over(const struct client_consumer *consumer)
 {
-    return place->next >= place->end;
+    return consumer->next >= consumer->end;
 }
 
-static inline bool place_is_busy(const struct place *place)
+/* The owner may set `next` only while this is false. */
+static inline bool client_consumer_is_busy(const struct client_consumer *consumer)
 {
-    return place->ask.running || place->decoding;
+    return consumer->request.is_running || consumer->is_decoding;
 }
 
-/* Sees to it that there are jobs, soon. Nothing to do where there are. */
-void place_fetch(struct place *place);
+/* Fetches, unless it has records, is busy or is over. */
+void client_consumer_fetch(struct client_consumer *consumer);
 
-/* ListOffsets for one partition, in PLACE_OFFSET_VERSION: the first offset that is kept, or the one
- * where committed records end. False: out of memory. */
-enum { PLACE_OFFSET_VERSION = 9 };
-#define TIMESTAMP_LATEST ((int64_t)-1)
-#define TIMESTAMP_EARLIEST ((int64_t)-2)
-bool place_offset_fill(struct ask *ask, struct slice topic, int32_t partition_index,
-                       int64_t timestamp);
+/* Takes the first record off `records`. NULL: there is none. */
+struct client_record *client_consumer_take(struct client_consumer *consumer);
 
-/* Drops its jobs; `ended` comes at once or later. */
-void place_end(struct place *place);
+/* Drops its records; `ended` comes at once or later. */
+void client_consumer_end(struct client_consumer *consumer);
+
+/* ---- where a partition begins or ends ---- */
+
+#define CLIENT_OFFSET_LATEST ((int64_t)-1) /* Where its committed records end. */
+#define CLIENT_OFFSET_EARLIEST ((int64_t)-2)
+
+/* Initialises a ListOffsets for the consumer's partition; the caller sets `done`. OUT_OF_MEMORY.
+ * Call client_request_done in any case. */
+enum error client_offset_request_init(struct client_request *request,
+                                      const struct client_consumer *consumer, int64_t which);
+/* After a success. */
+int64_t client_offset_found(const struct client_request *request);
 
 #endif

@@ -1,7 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The kind "queue": `next` and `take`. The state of an open file is its worker. */
+#include "fs/formats/format.h"
 #include "fs/kinds/work/worker.h"
-#include "fs/tree/kept.h"
+
+#define QUEUE_CLASS(name_, format_)                                                                \
+    {                                                                                              \
+        .name = (name_), .mode = S_IFREG | 0666, .file = &queue_file_ops, .format = (format_)      \
+    }
+
+static const struct inode_class next_class = QUEUE_CLASS("group-next", NULL);
+static const struct inode_class next_json_class = QUEUE_CLASS("group-next-json", &json_format);
+static const struct inode_class take_class = QUEUE_CLASS("group-take", NULL);
+static const struct inode_class take_json_class = QUEUE_CLASS("group-take-json", &json_format);
+
+/* They are not listed: reading them takes records away from others. */
+const struct fixed_entry queue_files[] = {
+    {"next", &next_class, true}, {"next.json", &next_json_class, true},
+    {"take", &take_class, true}, {"take.json", &take_json_class, true},
+    {NULL, NULL, false},
+};
+
+static enum worker_mode mode_of(const struct open_file *file)
+{
+    const struct inode_class *class = file->inode->class;
+    return class == &take_class || class == &take_json_class ? WORKER_TAKE : WORKER_NEXT;
+}
 
 static struct worker **worker_at(const struct open_file *file)
 {
@@ -12,8 +35,7 @@ static void queue_open(struct node_op *op, struct inode *inode)
 {
     struct open_file *file = open_file_begin(op, inode);
     if (file != NULL)
-        node_op_done(op,
-                     worker_open(op->op.tree, inode, file->caller, SLICE_NULL, worker_at(file)));
+        node_op_done(op, worker_open(op->op.tree, file, mode_of(file), false, worker_at(file)));
 }
 
 static void queue_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
@@ -38,8 +60,20 @@ static enum error queue_resume(struct tree *tree, struct open_file *file,
                                const struct kept_file *saved)
 {
     (void)saved;
-    return worker_open(tree, file->inode, file->caller,
-                       kept_left(tree->kept, KEPT_WORK, file->kernel_number), worker_at(file));
+    return worker_open(tree, file, mode_of(file), true, worker_at(file));
+}
+
+static bool queue_poll(struct tree *tree, struct open_file *file, bool notifies)
+{
+    (void)tree, (void)notifies; /* The worker always notifies. */
+    return worker_poll(*worker_at(file), file);
+}
+
+static void queue_finish(struct tree *tree, struct open_file *file)
+{
+    (void)tree;
+    if (*worker_at(file) != NULL)
+        worker_keep(*worker_at(file), 0);
 }
 
 static void queue_close(struct tree *tree, struct open_file *file)
@@ -54,9 +88,11 @@ const struct file_ops queue_file_ops = {
     .state_size = sizeof(struct worker *),
     .has_own_inodes = true,
     .open = queue_open,
+    .poll = queue_poll,
     .read = queue_read,
     .write = queue_write,
     .save = queue_save,
     .resume = queue_resume,
+    .finish = queue_finish,
     .close = queue_close,
 };

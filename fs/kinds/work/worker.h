@@ -1,36 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* .groups/GROUP/TOPIC/{next,take}{,.json}: each open file is a member of the group, and reading it
+/* .groups/GROUP/TOPIC/{next,take}{,.json}: each open file is a member of the group, and a read
  * gives the next record of the partitions that it was assigned.
  *
- *   read --> the line begun, the rest of it
- *        --> a new one: the line before counts as done, and is committed (next)
- *                       it is committed itself, then given (take)
- *        --> none: waits for a record
+ *   next   a record is confirmed when the one behind it is read, or by the line "ack"
+ *   take   a record is committed before it is given
  *
- * The last line given by `next` is never committed by a close: whoever was killed while he worked
- * on it closes the file as well. "ack" written to it commits it. */
+ * A close confirms nothing: a reader that is killed at its work closes the file too. Inside the
+ * monitor, except where said. */
 #ifndef FS_WORK_WORKER_H
 #define FS_WORK_WORKER_H
 
 #include "fs/tree/tree.h"
 
+struct client_member;
 struct worker;
 
-extern const struct file_ops queue_file_ops; /* queue_file.c */
-extern const struct inode_class next_class;
-extern const struct inode_class take_class;
-extern const struct inode_class next_json_class; /* Whole records. */
-extern const struct inode_class take_json_class;
+extern const struct file_ops queue_file_ops;   /* queue_file.c */
+extern const struct fixed_entry queue_files[]; /* In .groups/GROUP/TOPIC. */
 
-/* For a file that `caller` is opening. `past`: what the program before has written down of it with
- * worker_keep; else null. OUT_OF_MEMORY. Inside the monitor. */
-enum error worker_open(struct tree *tree, struct inode *inode, struct principal *caller,
-                       struct slice past, struct worker **ret_worker);
+/* When a record counts as done. */
+enum worker_mode {
+    WORKER_NEXT,
+    WORKER_TAKE,
+    WORKER_TX, /* As `next`, but fs/kinds/transactions/tx.c commits the offsets. */
+};
 
-/* From now on the next program is to know who it is and what it was reading. */
+/* `is_resumed`: the previous program had the file open. OUT_OF_MEMORY. */
+enum error worker_open(struct tree *tree, struct open_file *file, enum worker_mode mode,
+                       bool is_resumed, struct worker **ret_worker);
+
+/* From now on the worker keeps its state in the hand-over store. With 0 it stops that: no
+ * next program comes. */
 void worker_keep(struct worker *worker, uint64_t file);
 
-/* Leaves the group; frees itself when that is done. Accepts NULL. Inside the monitor. */
+/* Leaves the group, unless the next program goes on with the file. Frees the worker when that is
+ * done. Accepts NULL. */
 void worker_close(struct worker *worker);
 
 /* Answers read(2) and write(2). On a thread of the mount. */
@@ -39,15 +43,17 @@ void worker_read(struct tree *tree, struct fuse_req *request, struct worker *wor
 void worker_write(struct tree *tree, struct fuse_req *request, struct worker *worker,
                   struct slice bytes);
 
+/* file_ops.poll for the file that reads through the worker: whether a record is there. It takes and
+ * confirms nothing. The file is woken when a record comes, until worker_close. */
+bool worker_poll(struct worker *worker, struct open_file *file);
+
 /* ---- the reader of `.tx` ---- */
 
-/* Commits nothing: fs/kinds/transactions/tx.c does, together with what was written. */
 enum error worker_open_tx(struct tree *tree, struct inode *inode, struct principal *caller,
                           struct slice group, const struct catalog_topic *topic,
                           struct worker **ret_worker);
 
-struct membership;
-struct membership *worker_membership(struct worker *worker);
+struct client_member *worker_member(struct worker *worker);
 
 /* False: another reader has a partition now of which records were given here and not committed. */
 bool worker_has_all(const struct worker *worker);

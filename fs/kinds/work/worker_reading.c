@@ -6,148 +6,220 @@
 
 #include <errno.h>
 
+/* A read(2) or a write(2). */
+struct worker_op {
+    struct op op;
+    struct commit_wait wait; /* Its link also serves in the worker's other lists. */
+    size_t size;
+    uint64_t position; /* The rest is for reads. */
+    uint8_t *bytes;
+    bool would_wait; /* And the file is open with O_NONBLOCK. */
+};
+
 static struct worker_op *worker_op_of(struct op *op)
 {
     return container_of(op, struct worker_op, op);
 }
 
-/* ---- giving ---- */
-
-/* The line was given whole, and its reader is done with it. */
-static void job_confirm(struct worker *worker)
+static struct worker_op *first_of(const struct list *ops)
 {
-    struct job *job = worker->job;
-    if (job->place != NULL && job->place->confirmed < job->offset + 1)
-        job->place->confirmed = job->offset + 1;
-    memory_free(job);
-    worker->job = NULL;
-    worker->given = 0;
-    worker_commit(worker);
+    return list_empty(ops) ? NULL : container_of(ops->next, struct worker_op, wait.link);
+}
+
+/* ---- the current record ---- */
+
+void worker_current_drop(struct worker *worker)
+{
+    struct client_consumer *fetching = worker->current.fetching;
+    memory_free(worker->current.record);
+    worker->current = (struct current){0};
+    if (fetching != NULL)
+        client_consumer_end(fetching);
+}
+
+static void current_confirm(struct worker *worker)
+{
+    struct assigned *from = worker->current.from;
+    if (from != NULL && from->confirmed <= worker->current.offset)
+        from->confirmed = worker->current.offset + 1;
+    worker_current_drop(worker);
+    worker_offsets_go_on(worker);
+}
+
+static bool is_given_whole(const struct current *current)
+{
+    return current->record != NULL && current->was_given && current->given == current->record->size;
 }
 
 void worker_confirm(struct worker *worker)
 {
-    if (worker->job != NULL && worker->given == worker->job->size)
-        job_confirm(worker);
+    if (is_given_whole(&worker->current))
+        current_confirm(worker);
 }
 
-/* From each partition in turn. */
-static struct job *job_next(struct worker *worker)
+/* Takes over the record that was fetched again after a restart. False: it has not come yet. */
+static bool current_is_back(struct worker *worker)
 {
-    struct job *job = NULL;
-    list_for_each_safe(link, &worker->places)
-    {
-        struct place *place = container_of(link, struct place, link);
-        struct list *first = list_take(&place->jobs);
-        place_fetch(place);
-        if (first == NULL)
-            continue;
-        job = container_of(first, struct job, link);
-        list_remove(&place->link);
-        list_push(&worker->places, &place->link);
-        break;
-    }
-    return job;
-}
-
-/* The record that was begun in another life comes first: its reader may have a part of it, or be at
- * work on it. False: it has not come yet. */
-static bool past_found(struct worker *worker)
-{
-    struct past_job *past = &worker->past;
-    if (!past->is_due)
+    struct current *current = &worker->current;
+    struct client_consumer *fetching = current->fetching;
+    if (fetching == NULL)
         return true;
-    list_for_each(link, &worker->places)
-    {
-        struct place *place = container_of(link, struct place, link);
-        if (place->partition != past->partition || !place->is_known)
-            continue;
-        struct list *first = list_take(&place->jobs);
-        place_fetch(place);
-        if (first == NULL)
-            return false;
-        worker->job = container_of(first, struct job, link);
-        past->is_due = false;
-        if (worker->job->offset == past->offset) {
-            worker->begin = past->begin;
-            worker->given = past->given < worker->job->size ? past->given : worker->job->size;
-        }
-        return true;
+    current->record = client_consumer_take(fetching);
+    if (current->record != NULL && current->record->offset != current->offset) {
+        memory_free(current->record);
+        current->record = NULL;
     }
-    return false; /* Until its partitions are known. */
+    if (current->record != NULL) {
+        if (current->given > current->record->size)
+            current->given = current->record->size;
+        current->fetching = NULL;
+        client_consumer_end(fetching);
+    } else if (client_consumer_is_over(fetching)) { /* Retention or compaction has removed it. */
+        if (current->was_given && current->is_partial)
+            worker->error = ERROR_STALE; /* The reader must not take half a line for a record. */
+        worker_current_drop(worker);
+    }
+    return current->fetching == NULL;
 }
 
-/* False: there is nothing to give yet. */
-static bool job_ready(struct worker *worker)
+/* A partition that has a record, in turn. Fetches for those before it. NULL: none has one. */
+static struct assigned *partition_with_record(struct worker *worker)
 {
+    list_for_each(link, &worker->partitions)
+    {
+        struct assigned *partition = container_of(link, struct assigned, link);
+        if (!list_empty(&partition->consumer.records))
+            return partition;
+        if (partition->has_position)
+            client_consumer_fetch(&partition->consumer);
+    }
+    return NULL;
+}
+
+/* False: there is no record. */
+static bool current_take(struct worker *worker)
+{
+    struct assigned *from = partition_with_record(worker);
+    if (from == NULL)
+        return false;
+    struct client_record *record = client_consumer_take(&from->consumer);
+    client_consumer_fetch(&from->consumer);
+    list_remove(&from->link);
+    list_push(&worker->partitions, &from->link);
+    from->given_to = record->offset + 1;
+    worker->current = (struct current){.record = record,
+                                       .from = from,
+                                       .partition = from->consumer.partition,
+                                       .offset = record->offset};
+    if (worker->mode == WORKER_TAKE) {
+        from->confirmed = from->given_to;
+        worker_note(worker); /* Before the commit, or a restart would lose the record. */
+        worker_offsets_go_on(worker);
+    }
+    return true;
+}
+
+/* A record that is not given yet, and whose partition is lost, is the other member's. */
+static bool current_is_lost(const struct current *current)
+{
+    return current->record != NULL && !current->was_given && current->from == NULL;
+}
+
+static bool current_may_be_given(const struct worker *worker)
+{
+    const struct current *current = &worker->current;
+    return worker->mode != WORKER_TAKE || current->was_given ||
+           current->from->committed > current->offset;
+}
+
+/* ---- giving ---- */
+
+/* False: the read has to wait. */
+static bool read_prepare(struct worker *worker, uint64_t position)
+{
+    struct current *current = &worker->current;
+    /* bash's `read` seeks back to the end of the first line, and after a restart the kernel repeats
+     * a read whose answer was lost. */
+    if (current->record != NULL && position >= current->begin &&
+        position < current->begin + current->given)
+        current->given = (size_t)(position - current->begin);
     worker_confirm(worker);
-    while (worker->job == NULL) {
-        worker->job = job_next(worker);
-        if (worker->job == NULL)
-            return false;
-        if (!worker->takes)
-            return true;
-        worker->job->place->confirmed = worker->job->offset + 1;
-        worker_commit(worker);
-    }
-    if (!worker->takes || worker->given > 0)
-        return true;
-    if (worker->job->place != NULL)
-        return worker->job->place->committed > worker->job->offset;
-    memory_free(worker->job); /* Not committed, and another member's by now. */
-    worker->job = NULL;
-    return job_ready(worker);
-}
-
-/* Programs that read more than a line put the file back behind it (bash's read): what they have
- * read too much of the record comes again. */
-static void rewind_to(struct worker *worker, uint64_t position)
-{
-    if (worker->job != NULL && position >= worker->begin &&
-        position < worker->begin + worker->given)
-        worker->given = (size_t)(position - worker->begin);
+    if (current_is_lost(current))
+        worker_current_drop(worker);
+    return (current->record != NULL || current_take(worker)) && current_may_be_given(worker);
 }
 
 static void give(struct worker *worker, struct worker_op *read)
 {
-    if (worker->given == 0)
-        worker->begin = read->position;
-    size_t left = worker->job->size - worker->given;
+    struct current *current = &worker->current;
+    size_t left = current->record->size - current->given;
     size_t count = left < read->size ? left : read->size;
     read->bytes = memory_allocate_raw(count + 1);
     if (read->bytes == NULL) {
         op_complete(&read->op, ERROR_OUT_OF_MEMORY, NULL);
         return;
     }
-    memcpy(read->bytes, worker->job->line + worker->given, count);
+    memcpy(read->bytes, current->record->line + current->given, count);
     read->size = count;
-    worker->given += count;
+    if (current->given == 0)
+        current->begin = read->position;
+    current->given += count;
+    current->was_given = true;
     worker_note(worker); /* Before the answer: a reader that has it goes on behind it. */
     op_complete(&read->op, ERROR_NONE, NULL);
 }
 
+static bool is_ready(struct worker *worker)
+{
+    const struct current *current = &worker->current;
+    if (worker->error != ERROR_NONE)
+        return true;
+    if (current->fetching != NULL)
+        return false;
+    if (current->record != NULL && !is_given_whole(current) && !current_is_lost(current))
+        return current_may_be_given(worker);
+    return partition_with_record(worker) != NULL;
+}
+
+bool worker_poll(struct worker *worker, struct open_file *file)
+{
+    worker->polled = file;
+    return is_ready(worker);
+}
+
+static void ack_committed(struct commit_wait *wait, enum error error)
+{
+    op_complete(&container_of(wait, struct worker_op, wait)->op, error, NULL);
+}
+
 void worker_serve(struct worker *worker)
 {
-    while (!list_empty(&worker->waiting)) {
-        struct worker_op *read = container_of(worker->waiting.next, struct worker_op, link);
-        if (worker->error == ERROR_NONE && !past_found(worker))
-            return;
-        rewind_to(worker, read->position);
-        if (worker->error == ERROR_NONE && !job_ready(worker))
-            return;
-        list_remove(&read->link);
+    if (worker->is_closing || (!current_is_back(worker) && worker->error == ERROR_NONE))
+        return;
+    for (struct worker_op *ack; (ack = first_of(&worker->acks)) != NULL;) {
+        list_remove(&ack->wait.link);
+        worker_confirm(worker);
+        ack->wait.done = ack_committed;
+        worker_await_commit(worker, &ack->wait);
+    }
+    for (struct worker_op *read; (read = first_of(&worker->reads)) != NULL;) {
+        if (worker->error == ERROR_NONE && !read_prepare(worker, read->position))
+            break;
+        list_remove(&read->wait.link);
         if (worker->error != ERROR_NONE)
             op_complete(&read->op, worker->error, NULL);
         else
             give(worker, read);
     }
+    if (worker->polled != NULL && worker->polled->poll_handle != NULL && is_ready(worker))
+        open_file_wake(worker->tree, worker->polled);
 }
 
 /* ---- operations ---- */
 
 static void worker_op_cancel(struct op *op)
 {
-    list_remove(&worker_op_of(op)->link);
+    list_remove(&worker_op_of(op)->wait.link);
     op_complete(op, ERROR_INTERRUPTED, NULL);
 }
 
@@ -188,9 +260,8 @@ static struct worker_op *worker_op_new(struct worker *worker, struct fuse_req *r
     one->op.reply = reply;
     one->op.cancel = worker_op_cancel;
     one->op.release = worker_op_release;
-    one->worker = worker;
     one->size = size;
-    list_init(&one->link);
+    list_init(&one->wait.link);
     return one;
 }
 
@@ -204,7 +275,7 @@ void worker_read(struct tree *tree, struct fuse_req *request, struct worker *wor
     read->op.is_interruptible = true;
     monitor_enter(tree->monitor);
     op_enter(&read->op);
-    list_push(&worker->waiting, &read->link);
+    list_push(&worker->reads, &read->wait.link);
     worker_serve(worker);
     if (!waits && !read->op.complete) {
         read->would_wait = true;
@@ -226,11 +297,8 @@ void worker_write(struct tree *tree, struct fuse_req *request, struct worker *wo
         op_complete(&ack->op, ERROR_INVALID_REQUEST,
                     "only the line ack can be written here: it commits the record read last");
     } else {
-        worker_confirm(worker);
-        if (worker_owes_commit(worker))
-            list_push(&worker->acks, &ack->link);
-        else
-            op_complete(&ack->op, worker->error, NULL);
+        list_push(&worker->acks, &ack->wait.link);
+        worker_serve(worker);
     }
     monitor_leave(tree->monitor);
     op_settle(&ack->op);

@@ -1,71 +1,122 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The inside of an open `next` or `take`, shared by worker.c and worker_reading.c only. */
+/* The state of a worker, for the files of this folder only. */
 #ifndef FS_WORK_WORKER_STATE_H
 #define FS_WORK_WORKER_STATE_H
 
+#include "fs/formats/format.h"
 #include "fs/kinds/work/membership.h"
 #include "fs/kinds/work/place.h"
 #include "fs/kinds/work/worker.h"
 
-struct past_job {
-    bool is_due; /* It is to be found again before anything else is given. */
+/* A partition of the worker. Each offset is the one behind the records in question; -1: none. */
+struct assigned {
+    struct list link;
+    struct client_consumer consumer;
+    bool has_position; /* The group's offset is known: until then nothing is fetched. */
+    int64_t given_to;  /* Taken for the reader. */
+    int64_t confirmed; /* Done. */
+    int64_t committed; /* Stored by the coordinator. */
+    int64_t sent;      /* For `.tx`: being committed. */
+};
+
+/* The record that is being given, or was given last. */
+struct current {
+    struct client_record *record; /* NULL: there is none, or `fetching` has not brought it yet. */
+    struct client_consumer *fetching; /* Fetches it again after a restart; else NULL. */
+    struct assigned *from;            /* NULL once the partition is another member's. */
     int32_t partition;
     int64_t offset;
-    uint64_t begin;
-    uint64_t given;
+    uint64_t begin;  /* Its position in the file. */
+    size_t given;    /* Bytes of its line. */
+    bool is_partial; /* While `fetching`: the reader has only a part of it. */
+    bool was_given;  /* The reader may have some of it. */
 };
 
 struct worker {
     struct tree *tree;
-    struct inode *inode;      /* One reference. */
-    struct principal *caller; /* Who opened the file: see fs/tree/ask.h. */
+    struct inode *inode; /* One reference. */
+    struct principal *caller;
     struct uuid topic_id;
-    char *names;   /* Of `.tx`: its group and topic; NULL: they are the inode's. */
-    bool is_tx;    /* `.tx` commits for it, with what it writes. */
-    bool has_lost; /* Of `.tx`: another reader has a partition, and records of it were given. */
-    bool takes;    /* Commits before it gives. */
-    const struct record_format *format; /* How it gives records; NULL: their values. */
-    bool closing;
-    struct membership membership;
-    bool is_member; /* Until it has left. */
-    struct list places;
-    uint32_t places_ending;
-    struct list waiting;  /* struct worker_op: reads, in their order. */
-    struct list acks;     /* struct worker_op: writes that wait for the commit. */
-    struct job *job;      /* Begun; NULL: none. */
-    struct past_job past; /* The one that was begun in another life of the program. */
-    uint64_t file;        /* As the kernel names it; 0: nothing is written down. */
-    size_t given;         /* Of its line. */
-    uint64_t begin;       /* Where in the file it begins. */
-    enum error error;     /* For good. */
-    struct ask ask;       /* Committed offsets: read after an assignment, written later. */
-    bool seeking;         /* They are being read. */
-    struct timer retry;
+    char *names; /* The group and the topic, with a NUL behind them. */
+    enum worker_mode mode;
+    const struct record_format *format; /* NULL: it gives values. */
+    struct client_member member;
+    struct list partitions; /* struct assigned, in the order of their turns. */
+    struct current current;
+    struct list reads;        /* struct worker_op, in their order. */
+    struct list acks;         /* struct worker_op: they wait for current.fetching. */
+    struct list commit_waits; /* struct commit_wait. */
+    struct open_file *polled; /* NULL: poll(2) was never called. */
+    enum error error;         /* Final. */
+    bool has_lost;            /* See worker_has_all. */
+    bool is_resumed;          /* Until the first assignment: `partitions` are those of before. */
+
+    struct client_request request; /* OffsetFetch after an assignment, else OffsetCommit. */
+    struct timer timer;            /* Runs while there is no memory for a request. */
+    bool must_seek;
+
+    uint64_t file;     /* Its key in the hand-over store; 0: nothing is kept. */
+    struct text notes; /* Scratch space for worker_note. */
+    bool is_closing;
+    bool stays_member; /* For the next program. */
+    uint32_t holds;    /* Its member and its consumers, until they have ended. */
 };
 
-/* A read(2) or a write(2). */
-struct worker_op {
-    struct op op;
+struct commit_wait {
     struct list link;
-    struct worker *worker;
-    size_t size;
-    uint64_t position; /* Of a read. */
-    uint8_t *bytes;    /* Of a read: the answer. */
-    bool would_wait;   /* And the file is open with O_NONBLOCK. */
+    /* NULL: it waits until nothing is left to commit. */
+    const struct assigned *partition;
+    int64_t offset;
+    /* STALE: the partition is another member's now. */
+    void (*done)(struct commit_wait *wait, enum error error);
 };
 
-/* Answers readers as far as there are records. */
-void worker_serve(struct worker *worker);
+static inline bool assigned_is_dirty(const struct assigned *partition)
+{
+    return partition->confirmed > partition->committed;
+}
 
-/* Writes down what the next program needs, once worker_keep was called. */
-void worker_note(struct worker *worker);
+/* ---- worker.c ---- */
+
+/* NULL: it is not the worker's; out of memory. */
+struct assigned *worker_partition_find(const struct worker *worker, int32_t index);
+struct assigned *worker_partition_add(struct worker *worker, int32_t index);
+
+/* Prepares a consumer that holds the worker. Its `ended` calls worker_release. */
+void worker_consumer_init(struct worker *worker, struct client_consumer *consumer, int32_t index);
+void worker_release(struct worker *worker);
+
+/* The end of worker_close, when no request for offsets is left. May free the worker. */
+void worker_leave(struct worker *worker);
+
+/* ---- worker_offsets.c ---- */
+
+/* Starts the request that is due, unless one runs: the seek first, then the commit. */
+void worker_offsets_go_on(struct worker *worker);
+
+/* `wait->done` may come from inside. */
+void worker_await_commit(struct worker *worker, struct commit_wait *wait);
+
+/* Ends the waits that are over. `lost`, which may be NULL, is another member's now. */
+void worker_waits_check(struct worker *worker, const struct assigned *lost);
+
+/* ---- worker_reading.c ---- */
+
+/* Answers reads as far as there are records, and wakes poll(2). */
+void worker_serve(struct worker *worker);
 
 /* A record that was given whole counts as done. */
 void worker_confirm(struct worker *worker);
 
-/* Commits what was confirmed since; one request at a time. */
-void worker_commit(struct worker *worker);
-/* Whether something is confirmed and not committed yet. */
-bool worker_owes_commit(const struct worker *worker);
+/* Forgets the current record. */
+void worker_current_drop(struct worker *worker);
+
+/* ---- worker_resume.c ---- */
+
+/* Updates the hand-over store, once worker_keep was called. */
+void worker_note(struct worker *worker);
+
+/* Takes over the state that the previous program left, and gives its member id. OUT_OF_MEMORY. */
+enum error worker_resume(struct worker *worker, uint64_t file, struct slice *ret_member_id);
 
 #endif

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A worker's offsets at the coordinator: fetched after an assignment, committed afterwards. One
+ * request runs at a time, and the next commit carries all that was confirmed meanwhile. */
+#include "client/groups.h"
+#include "fs/kinds/work/worker_state.h"
+#include "wire/api_offset_commit.h"
+
+enum { OFFSET_COMMIT_VERSION = 9, ANSWER_WAIT_MS = 3000 };
+
+static struct worker *worker_of(struct client_request *request)
+{
+    return container_of(request, struct worker, request);
+}
+
+static uint32_t dirty_count(const struct worker *worker)
+{
+    uint32_t count = 0;
+    list_for_each(link, &worker->partitions) count +=
+        assigned_is_dirty(container_of(link, struct assigned, link));
+    return count;
+}
+
+/* ---- waiting for a commit ---- */
+
+void worker_waits_check(struct worker *worker, const struct assigned *lost)
+{
+    list_for_each_safe(link, &worker->commit_waits)
+    {
+        struct commit_wait *wait = container_of(link, struct commit_wait, link);
+        enum error error = lost != NULL && wait->partition == lost ? ERROR_STALE : worker->error;
+        bool is_committed = wait->partition == NULL ? dirty_count(worker) == 0
+                                                    : wait->partition->committed >= wait->offset;
+        if (!is_committed && error == ERROR_NONE)
+            continue;
+        list_remove(link);
+        wait->done(wait, error);
+    }
+}
+
+void worker_await_commit(struct worker *worker, struct commit_wait *wait)
+{
+    list_push(&worker->commit_waits, &wait->link);
+    worker_waits_check(worker, NULL);
+}
+
+/* ---- both requests ---- */
+
+/* A closed file makes one attempt only, so that it leaves the group soon. */
+static bool should_retry(struct client_request *request, enum error error)
+{
+    struct worker *worker = worker_of(request);
+    if (worker->is_closing)
+        return false;
+    if (!client_member_is_outdated(error))
+        return client_retry_patiently(request, error);
+    client_member_doubt(&worker->member);
+    return client_member_is_settled(&worker->member) && !worker->must_seek;
+}
+
+/* A commit of an outdated member is sent again after the next assignment. */
+static void offsets_answered(struct worker *worker)
+{
+    enum error error = worker->request.error;
+    client_request_done(&worker->request);
+    if (worker->is_closing && error != ERROR_NONE) {
+        worker_leave(worker);
+        return;
+    }
+    if (worker->error == ERROR_NONE && !client_member_is_outdated(error))
+        worker->error = error;
+    worker_waits_check(worker, NULL);
+    worker_serve(worker);
+    worker_offsets_go_on(worker);
+}
+
+/* ---- OffsetCommit ---- */
+
+static enum error commit_error(struct client_request *request)
+{
+    const struct offset_commit_response *response = request->response;
+    if (response->topics_count != 1)
+        return ERROR_NETWORK;
+    for (uint32_t i = 0; i < response->topics[0].partitions_count; i++) {
+        if (response->topics[0].partitions[i].error_code != 0)
+            return error_from_kafka(response->topics[0].partitions[i].error_code);
+    }
+    return ERROR_NONE;
+}
+
+static void committed(struct client_request *request)
+{
+    const struct offset_commit_request *body = request->body;
+    for (uint32_t i = 0; request->error == ERROR_NONE && i < body->topics->partitions_count; i++) {
+        const struct offset_commit_request_partition *sent = &body->topics->partitions[i];
+        struct assigned *partition =
+            worker_partition_find(worker_of(request), sent->partition_index);
+        if (partition != NULL && partition->committed < sent->committed_offset)
+            partition->committed = sent->committed_offset;
+    }
+    offsets_answered(worker_of(request));
+}
+
+static bool commit_make(struct worker *worker)
+{
+    struct client_request *request = &worker->request;
+    const struct client_member *member = &worker->member;
+    if (client_request_init(request, member->broker, member->user, API_OFFSET_COMMIT,
+                            OFFSET_COMMIT_VERSION) != ERROR_NONE)
+        return false;
+    struct offset_commit_request *body = request->body;
+    struct offset_commit_request_topic *topic = arena_allocate(&request->arena, sizeof *topic);
+    struct offset_commit_request_partition *each =
+        arena_allocate_array(&request->arena, dirty_count(worker), sizeof *each);
+    body->member_id = arena_copy(&request->arena, member->member_id);
+    if (topic == NULL || each == NULL || slice_is_null(body->member_id))
+        return false;
+    offset_commit_request_topic_init(topic);
+    topic->name = member->topic;
+    topic->partitions = each;
+    list_for_each(link, &worker->partitions)
+    {
+        const struct assigned *partition = container_of(link, struct assigned, link);
+        if (!assigned_is_dirty(partition))
+            continue;
+        struct offset_commit_request_partition *one = &each[topic->partitions_count++];
+        offset_commit_request_partition_init(one);
+        one->partition_index = partition->consumer.partition;
+        one->committed_offset = partition->confirmed;
+        one->committed_metadata = SLICE_EMPTY;
+    }
+    body->group_id = member->group;
+    body->generation_id_or_member_epoch = member->generation;
+    body->topics = topic;
+    body->topics_count = 1;
+    request->error_of = commit_error;
+    request->done = committed;
+    return true;
+}
+
+/* ---- OffsetFetch ---- */
+
+static enum error seek_error(struct client_request *request)
+{
+    const group_offsets *offsets = client_group_offsets(request);
+    if (offsets == NULL)
+        return ERROR_NETWORK;
+    if (offsets->error_code != 0)
+        return error_from_kafka(offsets->error_code);
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
+        for (uint32_t k = 0; k < offsets->topics[i].partitions_count; k++) {
+            if (offsets->topics[i].partitions[k].error_code != 0)
+                return error_from_kafka(offsets->topics[i].partitions[k].error_code);
+        }
+    }
+    return ERROR_NONE;
+}
+
+/* After a restart the reader may be ahead of the group's offset. */
+static void position_set(struct assigned *partition, int64_t committed_offset)
+{
+    if (partition == NULL || partition->has_position)
+        return;
+    partition->has_position = true;
+    partition->committed = committed_offset;
+    partition->consumer.next =
+        partition->given_to > committed_offset ? partition->given_to : committed_offset;
+}
+
+static void sought(struct client_request *request)
+{
+    struct worker *worker = worker_of(request);
+    /* After another assignment the response may be out of date. */
+    const group_offsets *offsets =
+        request->error == ERROR_NONE && !worker->must_seek ? client_group_offsets(request) : NULL;
+    for (uint32_t i = 0; offsets != NULL && i < offsets->topics_count; i++) {
+        for (uint32_t k = 0; k < offsets->topics[i].partitions_count; k++) {
+            const struct offset_fetch_response_partitions *one = &offsets->topics[i].partitions[k];
+            position_set(worker_partition_find(worker, one->partition_index),
+                         one->committed_offset);
+        }
+    }
+    offsets_answered(worker);
+}
+
+/* Names the partitions: a first offset that a transaction has not committed yet is missing from the
+ * list of all. */
+static bool seek_make(struct worker *worker)
+{
+    struct client_request *request = &worker->request;
+    const struct client_member *member = &worker->member;
+    uint32_t count = 0;
+    list_for_each(link, &worker->partitions) count++;
+    if (client_request_init(request, member->broker, member->user, API_OFFSET_FETCH,
+                            OFFSET_FETCH_VERSION) != ERROR_NONE ||
+        !client_group_offsets_fill(request, member->group, member->topic, 0))
+        return false;
+    struct offset_fetch_request *body = request->body;
+    struct offset_fetch_request_topics *topic = body->groups->topics;
+    topic->partition_indexes = arena_allocate_array(&request->arena, count, sizeof(int32_t));
+    topic->partition_indexes_count = 0;
+    if (topic->partition_indexes == NULL)
+        return false;
+    list_for_each(link, &worker->partitions)
+    {
+        const struct assigned *partition = container_of(link, struct assigned, link);
+        if (!partition->has_position)
+            topic->partition_indexes[topic->partition_indexes_count++] =
+                partition->consumer.partition;
+    }
+    body->require_stable = true;
+    request->error_of = seek_error;
+    request->done = sought;
+    return true;
+}
+
+/* ---- the next request ---- */
+
+static void memory_awaited(struct timer *timer)
+{
+    worker_offsets_go_on(container_of(timer, struct worker, timer));
+}
+
+void worker_offsets_go_on(struct worker *worker)
+{
+    struct client_request *request = &worker->request;
+    if (request->is_running)
+        return;
+    bool commits = worker->mode != WORKER_TX && client_member_is_settled(&worker->member) &&
+                   dirty_count(worker) > 0;
+    bool seeks = worker->must_seek && (commits || !worker->is_closing);
+    bool is_due = (seeks || commits) && (worker->error == ERROR_NONE || worker->is_closing);
+    if (is_due && (seeks ? seek_make(worker) : commit_make(worker))) {
+        worker->must_seek = false;
+        request->target = client_to_group(worker->member.group);
+        request->attempt_ms = ANSWER_WAIT_MS;
+        request->should_retry = should_retry;
+        client_request_start(request, CLIENT_NO_DEADLINE);
+        return;
+    }
+    client_request_done(request);
+    if (worker->is_closing) {
+        worker_leave(worker);
+    } else if (is_due) {
+        worker->timer.fire = memory_awaited;
+        executor_timer_start(tree_executor(worker->tree), &worker->timer, CLIENT_MEMORY_WAIT_MS);
+    }
+}

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A worker across a restart. Commits lag behind the reader, so the hand-over store has the offsets
+ * that are not committed yet. It also names the current record, which the next program fetches
+ * again: the reader may have half of it, or the answer to its read may have been lost. */
+#include "base/memory.h"
+#include "fs/kinds/work/worker_state.h"
+#include "fs/tree/kept.h"
+
+static void offset_note(struct worker *worker, int32_t partition, enum kept_offset_kind kind,
+                        int64_t offset)
+{
+    const struct kept_offset value = {.partition = partition, .kind = kind, .offset = offset};
+    text_add_bytes(&worker->notes, &value, sizeof value);
+}
+
+static void offsets_note(struct worker *worker)
+{
+    struct text *notes = &worker->notes;
+    notes->size = 0;
+    list_for_each(link, &worker->partitions)
+    {
+        const struct assigned *partition = container_of(link, struct assigned, link);
+        if (partition->given_to <= partition->committed)
+            continue;
+        offset_note(worker, partition->consumer.partition, KEPT_GIVEN_TO, partition->given_to);
+        offset_note(worker, partition->consumer.partition, KEPT_CONFIRMED, partition->confirmed);
+    }
+    if (notes->failed) /* The next program goes on at the group's offsets. */
+        text_done(notes);
+    if (notes->size > 0)
+        kept_put(worker->tree->kept, KEPT_OFFSETS, worker->file, notes->bytes, notes->size);
+    else
+        kept_drop(worker->tree->kept, KEPT_OFFSETS, worker->file);
+}
+
+void worker_note(struct worker *worker)
+{
+    const struct current *current = &worker->current;
+    struct kept *kept = worker->tree->kept;
+    struct kept_work value = {.size = sizeof value, .partition = -1};
+    if (worker->file == 0)
+        return;
+    if (current->fetching != NULL ||
+        (current->record != NULL && (current->from != NULL || current->was_given))) {
+        value.partition = current->partition;
+        value.offset = current->offset;
+        value.begin = current->begin;
+        value.given = current->given;
+        value.is_partial =
+            current->record == NULL ? current->is_partial : current->given < current->record->size;
+    }
+    ledger_begin(kept_ledger(kept));
+    kept_put_with(kept, KEPT_WORK, worker->file, &value, sizeof value, worker->member.member_id);
+    offsets_note(worker);
+    ledger_end(kept_ledger(kept));
+}
+
+void worker_keep(struct worker *worker, uint64_t file)
+{
+    worker->file = file;
+    worker_note(worker);
+}
+
+/* ---- in the next program ---- */
+
+static enum error offsets_resume(struct worker *worker, struct slice values)
+{
+    struct kept_offset value;
+    for (size_t at = 0; at + sizeof value <= values.size; at += sizeof value) {
+        memcpy(&value, values.data + at, sizeof value);
+        struct assigned *partition = worker_partition_find(worker, value.partition);
+        if (partition == NULL &&
+            (partition = worker_partition_add(worker, value.partition)) == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        if (value.kind == KEPT_GIVEN_TO)
+            partition->given_to = value.offset;
+        else if (value.kind == KEPT_CONFIRMED)
+            partition->confirmed = value.offset;
+    }
+    return ERROR_NONE;
+}
+
+static void fetching_ended(struct client_consumer *consumer)
+{
+    struct worker *worker = consumer->owner;
+    memory_free(consumer);
+    worker_release(worker);
+}
+
+static enum error current_resume(struct worker *worker, const struct kept_work *was)
+{
+    struct assigned *from = worker_partition_find(worker, was->partition);
+    if (from == NULL) { /* It is committed, or the previous program did not keep offsets. */
+        from = worker_partition_add(worker, was->partition);
+        if (from == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        from->given_to = was->offset + 1;
+    }
+    struct client_consumer *consumer = memory_allocate(sizeof *consumer);
+    if (consumer == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    worker->current = (struct current){.fetching = consumer,
+                                       .from = from,
+                                       .partition = was->partition,
+                                       .offset = was->offset,
+                                       .begin = was->begin,
+                                       .given = was->given,
+                                       .is_partial = was->is_partial,
+                                       .was_given = was->given > 0};
+    worker_consumer_init(worker, consumer, was->partition);
+    consumer->next = was->offset;
+    consumer->end = was->offset + 1;
+    consumer->ended = fetching_ended;
+    client_consumer_fetch(consumer);
+    return ERROR_NONE;
+}
+
+enum error worker_resume(struct worker *worker, uint64_t file, struct slice *ret_member_id)
+{
+    struct kept_work was;
+    const struct kept *kept = worker->tree->kept;
+    struct slice member_id = kept_read(kept_left(kept, KEPT_WORK, file), &was, sizeof was);
+    if (slice_is_null(member_id))
+        return ERROR_NONE;
+    *ret_member_id = member_id;
+    worker->is_resumed = true;
+    enum error error = offsets_resume(worker, kept_left(kept, KEPT_OFFSETS, file));
+    return error == ERROR_NONE && was.partition >= 0 ? current_resume(worker, &was) : error;
+}
