@@ -1,9 +1,12 @@
 client_library = static_library('client', files(
+    'assignor.c',
     'audit_log.c',
+    'consumer.c',
     'gather.c',
     'group_list.c',
     'group_moves.c',
     'groups.c',
+    'member.c',
     'produce.c',
     'request.c',
     'stats.c',

@@ -1,5 +1,4 @@
 foreach name : [
-    'assignor_test',
     'avro_match_test',
     'avro_parse_test',
     'bin_test',

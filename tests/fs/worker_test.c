@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `next` of a group whose coordinator is another node, while members come and go. */
+#include "client/member.h"
 #include "elsewhere_fixture.h"
-#include "fs/kinds/work/membership.h"
 #include "fs/kinds/work/worker.h"
 #include "wire/api_offset_fetch.h"
 #include "wire/api_sync_group.h"

@@ -13,7 +13,7 @@
 #ifndef FS_MERGE_H
 #define FS_MERGE_H
 
-#include "fs/kinds/work/place.h"
+#include "client/consumer.h"
 
 struct merge_source {
     struct list jobs; /* struct client_record: fetched, and not given yet. */

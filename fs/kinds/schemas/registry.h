@@ -10,7 +10,7 @@
 #define FS_SCHEMAS_REGISTRY_H
 
 #include "base/table.h"
-#include "fs/kinds/work/place.h"
+#include "client/consumer.h"
 
 struct schema_version {
     int32_t version;

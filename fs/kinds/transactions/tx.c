@@ -4,10 +4,10 @@
 
 #include "base/memory.h"
 #include "base/typed_text.h"
+#include "client/member.h"
 #include "client/transaction.h"
 #include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/transactions/steps.h"
-#include "fs/kinds/work/membership.h"
 #include "fs/kinds/work/worker.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/values.h"

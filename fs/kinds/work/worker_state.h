@@ -3,9 +3,9 @@
 #ifndef FS_WORK_WORKER_STATE_H
 #define FS_WORK_WORKER_STATE_H
 
+#include "client/consumer.h"
+#include "client/member.h"
 #include "fs/formats/format.h"
-#include "fs/kinds/work/membership.h"
-#include "fs/kinds/work/place.h"
 #include "fs/kinds/work/worker.h"
 
 /* A partition of the worker. Each offset is the one behind the records in question; -1: none. */

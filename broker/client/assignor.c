@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Who wants what, sorted by topic; then each topic is dealt out. */
-#include "fs/kinds/work/assignor.h"
+#include "client/assignor.h"
 
 #include "wire/consumer_protocol.h"
 #include "wire/reader.h"

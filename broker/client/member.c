@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests to the group's coordinator, one at a time. */
-#include "fs/kinds/work/membership.h"
+#include "client/member.h"
 
-#include "fs/kinds/work/assignor.h"
+#include "client/assignor.h"
 #include "handle/broker.h"
 #include "wire/api_heartbeat.h"
 #include "wire/api_join_group.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fetch and ListOffsets for one partition, and the decoding of its batches. */
-#include "fs/kinds/work/place.h"
+#include "client/consumer.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Kafka's RangeAssignor, for a group whose leader is a file of the mount: of each topic, every
  * member that wants it gets a run of partitions. Pure. */
-#ifndef FS_WORK_ASSIGNOR_H
-#define FS_WORK_ASSIGNOR_H
+#ifndef BROKER_CLIENT_ASSIGNOR_H
+#define BROKER_CLIENT_ASSIGNOR_H
 
 #include "base/arena.h"
 #include "base/error.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Partitions dealt out as Kafka's RangeAssignor does. */
-#include "fs/kinds/work/assignor.h"
+#include "client/assignor.h"
 
 #include "wire/consumer_protocol.h"
 #include "wire/reader.h"
