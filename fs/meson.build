@@ -107,7 +107,6 @@ fs_sources = files(
     'process/parcel.c',
     'process/proc.c',
     'process/writer.c',
-    'tree/ask.c',
     'tree/errors.c',
     'tree/former.c',
     'tree/guard.c',

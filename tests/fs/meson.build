@@ -45,7 +45,6 @@ foreach name : ['all_writer_test', 'blob_test', 'lane_test', 'late_test', 'open_
         dependencies: [fs_dep, handle_fixture_dep]), suite: 'unit')
 endforeach
 foreach name : [
-    'ask_test',
     'forward_test',
     'group_lag_test',
     'group_list_test',
