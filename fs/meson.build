@@ -53,7 +53,6 @@ fs_sources = files(
     'kinds/records/marks.c',
     'kinds/records/notifier.c',
     'kinds/records/op_look.c',
-    'kinds/records/own_replica.c',
     'kinds/records/partition_file.c',
     'kinds/records/partition_names.c',
     'kinds/records/partition_ops.c',

@@ -201,6 +201,7 @@ TESTED_ELSEWHERE = {
     "fs/kinds/records/reason.c": "tests/mount/reasons.sh; tests/cluster/minority.sh",
     "fs/kinds/status/status.c": MOUNT,
     "fs/kinds/records/sync.c": MOUNT,
+    "broker/client/own_replica.c": "through a mount: tests/fs/own_replica_test.c",
     "fs/kinds/topic.c": MOUNT,
     "broker/client/transaction.c": "each failing request: tests/fs/tx_test.c",
     "fs/tree/tree.c": MOUNT,

@@ -7,6 +7,7 @@ client_library = static_library('client', files(
     'group_moves.c',
     'groups.c',
     'member.c',
+    'own_replica.c',
     'produce.c',
     'request.c',
     'stats.c',

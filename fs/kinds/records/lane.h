@@ -24,7 +24,7 @@
 #ifndef FS_LANE_H
 #define FS_LANE_H
 
-#include "fs/kinds/records/own_replica.h"
+#include "client/own_replica.h"
 
 struct buffer;
 struct forward;

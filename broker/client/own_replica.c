@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Waiting for the own replica's high watermark. */
-#include "fs/kinds/records/own_replica.h"
+#include "client/own_replica.h"
 
 #include "base/assertion.h"
 

@@ -8,8 +8,8 @@
  * Committed with acks=all, a batch is in the log of every replica in sync; what an own log does not
  * hold yet is behind, and its reads are too: there nothing is waited for, however long it takes.
  * Inside the monitor. */
-#ifndef FS_OWN_REPLICA_H
-#define FS_OWN_REPLICA_H
+#ifndef BROKER_CLIENT_OWN_REPLICA_H
+#define BROKER_CLIENT_OWN_REPLICA_H
 
 #include "partition/partition.h"
 
