@@ -28,7 +28,7 @@
     X(INVALID_TOPIC, 17, EINVAL, 0, "not a valid topic name")                                      \
     X(RECORD_LIST_TOO_LARGE, 18, EMSGSIZE, 0, "larger than segment.bytes")                         \
     X(NOT_ENOUGH_REPLICAS, 19, ETIMEDOUT, 1, "fewer in-sync replicas than min.insync.replicas")    \
-    X(NOT_ENOUGH_REPLICAS_AFTER_APPEND, 20, EIO, 1, "written, but to too few in-sync replicas")    \
+    X(NOT_ENOUGH_REPLICAS_AFTER_APPEND, 20, ETIMEDOUT, 1, "written, but to too few replicas")      \
     X(INVALID_REQUIRED_ACKS, 21, EINVAL, 0, "acks is not 0, 1 or -1")                              \
     X(ILLEGAL_GENERATION, 22, EINVAL, 0, "not the group's generation")                             \
     X(INCONSISTENT_GROUP_PROTOCOL, 23, EINVAL, 0, "no protocol common to the group")               \

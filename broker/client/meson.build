@@ -9,6 +9,8 @@ client_library = static_library('client', files(
     'member.c',
     'own_replica.c',
     'produce.c',
+    'producer.c',
+    'producer_attempt.c',
     'request.c',
     'stats.c',
     'target.c',

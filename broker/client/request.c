@@ -6,7 +6,6 @@
 #include "handle/security/access.h"
 
 enum {
-    BACKOFF_FIRST_MS = 10,
     BACKOFF_MAX_MS = 200,
     ATTEMPT_MIN_MS = 50, /* An attempt close to the deadline still gets a chance. */
 };
@@ -70,6 +69,11 @@ static void finish_soon(struct client_request *request)
 
 static void attempt_start(struct client_request *request);
 
+int64_t client_backoff_after(int64_t backoff_ms)
+{
+    return 2 * backoff_ms < BACKOFF_MAX_MS ? 2 * backoff_ms : BACKOFF_MAX_MS;
+}
+
 static void backoff_over(struct timer *timer)
 {
     struct client_request *request = container_of(timer, struct client_request, attempt.timer);
@@ -98,8 +102,7 @@ static bool retry(struct client_request *request, enum error error)
     if (request->timed_out)
         return false;
     int64_t delay_ms = attempt->is_abandoned ? 0 : attempt->backoff_ms;
-    attempt->backoff_ms =
-        2 * attempt->backoff_ms < BACKOFF_MAX_MS ? 2 * attempt->backoff_ms : BACKOFF_MAX_MS;
+    attempt->backoff_ms = client_backoff_after(attempt->backoff_ms);
     attempt->state = CLIENT_BACKING_OFF;
     attempt->timer.fire = backoff_over;
     executor_timer_start(executor_of(request), &attempt->timer,
@@ -120,7 +123,7 @@ static void catalog_changed(struct catalog_watcher *watcher, int64_t index)
     enum error error = client_target_find(request->broker, &request->target, &route);
     if (route.node_id == request->route.node_id && error != ERROR_UNKNOWN_TOPIC_OR_PARTITION)
         return;
-    attempt->backoff_ms = BACKOFF_FIRST_MS;
+    attempt->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
     if (attempt->state == CLIENT_BACKING_OFF) {
         executor_timer_start(executor_of(request), &attempt->timer, 0);
     } else if (!attempt->is_abandoned) {
@@ -131,10 +134,9 @@ static void catalog_changed(struct catalog_watcher *watcher, int64_t index)
 
 /* ---- answers ---- */
 
-/* Whether a node may have carried out a request that it answered with this error. A leader or
- * coordinator that loses its role after it has appended gives the same error as one that never had
- * the role. */
-static bool leaves_doubt(enum error error)
+/* A leader or coordinator that loses its role after it has appended gives the same error as one
+ * that never had the role. */
+bool client_error_leaves_doubt(enum error error)
 {
     if (error == ERROR_NOT_ENOUGH_REPLICAS || error == ERROR_COORDINATOR_LOAD_IN_PROGRESS ||
         error == ERROR_CONCURRENT_TRANSACTIONS || error == ERROR_LEADER_NOT_AVAILABLE)
@@ -185,7 +187,7 @@ static void attempt_end(struct client_request *request, enum error error)
     request->attempt.state = CLIENT_FINISHING;
     if (request->response != NULL) {
         error = response_error(request);
-        is_unsure = leaves_doubt(error);
+        is_unsure = client_error_leaves_doubt(error);
     }
     request->maybe_applied = request->maybe_applied || is_unsure;
     if (!retry(request, error))
@@ -325,7 +327,7 @@ void client_request_start(struct client_request *request, int64_t timeout_ms)
     request->maybe_applied = false;
     attempt->is_cancelled = false;
     attempt->deadline_ms = timeout_ms > INT64_MAX - now_ms ? INT64_MAX : now_ms + timeout_ms;
-    attempt->backoff_ms = BACKOFF_FIRST_MS;
+    attempt->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
     attempt->is_watching =
         request->target.kind != CLIENT_TO_ANY_NODE && request->target.kind != CLIENT_TO_NODE;
     if (attempt->is_watching) {

@@ -20,6 +20,8 @@
 /* A good grace_ms: the node's own answer that its wait is over arrives within it. */
 enum { CLIENT_GRACE_MS = 500 };
 
+enum { CLIENT_BACKOFF_FIRST_MS = 10 };
+
 /* The implementation's own part of a request. */
 struct client_attempt {
     enum { CLIENT_BACKING_OFF, CLIENT_LOCAL, CLIENT_REMOTE, CLIENT_FINISHING } state;
@@ -112,5 +114,11 @@ bool client_retry_patiently(struct client_request *request, enum error error);
 
 /* How long such a reader waits when client_request_init finds no memory. */
 enum { CLIENT_MEMORY_WAIT_MS = 200 };
+
+/* The back-off that follows one of `backoff_ms`. */
+int64_t client_backoff_after(int64_t backoff_ms);
+
+/* Whether a node may have carried out a request that it answered with this error. */
+bool client_error_leaves_doubt(enum error error);
 
 #endif

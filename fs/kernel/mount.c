@@ -319,7 +319,7 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
     kept_first_request(tree->kept, request);
     if (is_resumed)
         ledger_left_each(kept_ledger(tree->kept), KEPT_POLL, poll_wake, &device);
-    ledger_settle(kept_ledger(tree->kept)); /* The request is gone with it. */
+    kinds_settle(tree); /* The request is gone with it. */
     free(buffer.mem);
     if (is_resumed && asks_again)
         device_ask_again(device);

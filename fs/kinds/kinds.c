@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/directories.h"
+#include "fs/kinds/records/append.h"
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/partition_file.h"
@@ -25,7 +26,7 @@ const struct file_ops *const file_kinds[] = {
 static void state_free(struct kinds_state *state)
 {
     registry_free(state->schemas);
-    lane_producer_free(state->producer);
+    client_producer_free(state->producer);
     memory_free(state);
 }
 
@@ -37,7 +38,10 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
     if (error != ERROR_NONE)
         return error;
     struct kinds_state *state = tree->kinds = memory_allocate(sizeof *state);
-    error = state == NULL ? ERROR_OUT_OF_MEMORY : lane_producer_new(tree, &state->producer);
+    if (state != NULL)
+        state->producer = client_producer_new(broker);
+    if (state == NULL || state->producer == NULL)
+        error = ERROR_OUT_OF_MEMORY;
     if (error == ERROR_NONE)
         error = registry_new(tree, &state->schemas);
     if (error != ERROR_NONE) {
@@ -56,14 +60,28 @@ enum error kinds_resume(struct tree *tree)
     monitor_enter(tree->monitor);
     partition_anchors_resume(tree);
     monitor_leave(tree->monitor);
-    return resume(tree);
+    enum error error = resume(tree);
+    if (error != ERROR_NONE)
+        return error;
+    monitor_enter(tree->monitor);
+    error = append_tails_resume(tree);
+    monitor_leave(tree->monitor);
+    return error;
+}
+
+void kinds_settle(struct tree *tree)
+{
+    ledger_settle(kept_ledger(tree->kept));
+    monitor_enter(tree->monitor);
+    append_tails_send(tree);
+    monitor_leave(tree->monitor);
 }
 
 enum error kinds_start(struct tree *tree, struct notifier *notifier)
 {
     monitor_enter(tree->monitor);
     if (tree->kept != NULL)
-        (void)lane_producer_prepare(tree->kinds->producer); /* Before the first write wants it. */
+        client_producer_prepare(tree->kinds->producer); /* Before the first write wants it. */
     notifier_start(notifier, tree);
     monitor_leave(tree->monitor);
     return growth_start(tree);
@@ -80,7 +98,7 @@ void kinds_stop(struct tree *tree)
 void kinds_finish(struct tree *tree)
 {
     monitor_enter(tree->monitor);
-    lane_producer_finish(tree->kinds->producer);
+    client_producer_stop(tree->kinds->producer);
     list_for_each(link, &tree->open_files)
     {
         struct open_file *file = container_of(link, struct open_file, link);

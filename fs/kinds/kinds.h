@@ -23,6 +23,9 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
 /* Continues where the previous program ended: see fs/tree/resume.h. Outside the monitor. */
 enum error kinds_resume(struct tree *tree);
 
+/* The hand-over store is this program's from now on, and unfinished appends go on. */
+void kinds_settle(struct tree *tree);
+
 /* Starts and stops the work in the background. `notifier` may be NULL. Outside the monitor, while
  * requests are answered. */
 enum error kinds_start(struct tree *tree, struct notifier *notifier);

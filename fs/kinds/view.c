@@ -76,7 +76,6 @@ static void view_remove_file(struct node_op *op)
                 .mode = S_IFREG | 0666,                                                            \
                 .file = &all_file_ops,                                                             \
                 .attributes = &all_attributes,                                                     \
-                .part = &view.file,                                                                \
                 .format = its_format},                                                             \
         .all_selection = {.name = text "/all@",                                                    \
                           .mode = S_IFREG | 0444,                                                  \
@@ -120,7 +119,6 @@ static const struct inode_class blob_class = {
 static const struct inode_class blob_all_class = {
     .name = "blob/all",
     .mode = S_IFREG | 0222,
-    .part = &blob_class,
     .file = &blob_file_ops,
     .attributes = &blob_attributes,
 };

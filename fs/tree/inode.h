@@ -50,10 +50,9 @@ struct inode_class {
     bool is_selection; /* Shows only the records at a place: P@SEL. */
     bool follows;      /* Reading waits for the next record where others read the end. */
     const struct record_format *format; /* How records are shown; NULL: their values. */
-    const struct inode_class *part; /* For a file of all partitions: the class of one of them. */
-    enum value_kind value_kind;     /* Of small files: how the written text is read. */
-    size_t value_bytes_max;         /* 0: VALUE_TEXT_BYTES_MAX. */
-    bool needs_controller;          /* A stored value changes the cluster's metadata. */
+    enum value_kind value_kind;         /* Of small files: how the written text is read. */
+    size_t value_bytes_max;             /* 0: VALUE_TEXT_BYTES_MAX. */
+    bool needs_controller;              /* A stored value changes the cluster's metadata. */
     /* False once what it stands for is gone. NULL: as alive as its parent. */
     bool (*alive)(struct tree *tree, const struct inode *inode);
     /* Directories; the name is op->name. */

@@ -3,6 +3,7 @@
 #include "fs/tree/kept.h"
 
 #include "base/memory.h"
+#include "client/producer.h"
 #include "fs/tree/former.h"
 #include "fs/tree/principals.h"
 #include "fs/tree/tree.h"
@@ -108,6 +109,23 @@ void kept_drop(struct kept *kept, enum kept_kind kind, uint64_t id)
         ledger_drop(kept->ledger, (struct ledger_key){kind, id});
 }
 
+void kept_begin(struct kept *kept)
+{
+    if (kept != NULL)
+        ledger_begin(kept->ledger);
+}
+
+void kept_end(struct kept *kept)
+{
+    if (kept != NULL)
+        ledger_end(kept->ledger);
+}
+
+bool kept_is_handed_over(struct kept *kept)
+{
+    return kept != NULL && ledger_is_handed_over(kept->ledger);
+}
+
 struct slice kept_left(const struct kept *kept, enum kept_kind kind, uint64_t id)
 {
     return ledger_left(kept->ledger, (struct ledger_key){kind, id});
@@ -203,17 +221,39 @@ void kept_close(struct tree *tree, const struct open_file *file)
 
 /* ---- what is written ---- */
 
-void kept_number(struct tree *tree, uint64_t request, const struct kept_number *number)
+static void number_add(struct kept *kept, uint64_t id, const struct kept_number *number)
 {
-    if (tree->kept != NULL && request != 0)
-        ledger_add(tree->kept->ledger, (struct ledger_key){KEPT_NUMBERS, request},
+    if (kept != NULL && id != 0)
+        ledger_add(kept->ledger, (struct ledger_key){KEPT_NUMBERS, id},
                    slice_from(number, sizeof *number));
 }
 
-void kept_answered(struct tree *tree, uint64_t request)
+void kept_route(struct kept *kept, uint64_t id, const struct kept_route *route)
 {
-    if (tree->kept != NULL && request != 0)
-        kept_drop(tree->kept, KEPT_NUMBERS, request);
+    const struct kept_number number = {.partition = route->partition,
+                                       .ordinal = KEPT_NUMBER_ROUTE,
+                                       .sequence = (int32_t)route->partition_count};
+    number_add(kept, id, &number);
+}
+
+static const uint32_t stage_bits[] = {
+    [CLIENT_BATCH_STORED] = KEPT_NUMBER_STORED, [CLIENT_BATCH_IN_DOUBT] = KEPT_NUMBER_IN_DOUBT};
+
+bool kept_batch(struct kept *kept, uint64_t id, uint32_t ordinal, const struct client_batch *batch)
+{
+    const struct kept_number number = {.partition = batch->partition,
+                                       .ordinal = ordinal | stage_bits[batch->stage],
+                                       .producer_id = batch->sequence.producer_id,
+                                       .sequence = batch->sequence.base_sequence,
+                                       .producer_epoch = batch->sequence.producer_epoch};
+    number_add(kept, id, &number);
+    return !kept_is_handed_over(kept);
+}
+
+void kept_batches_drop(struct kept *kept, uint64_t id)
+{
+    if (id != 0)
+        kept_drop(kept, KEPT_NUMBERS, id);
 }
 
 bool kept_was_written(const struct open_file *file, uint64_t request, size_t *ret_accepted)
@@ -228,26 +268,33 @@ static const struct numbers *numbers_of(const struct kept *kept, uint64_t reques
     return kept == NULL || request == 0 ? NULL : former_find(&kept->numbers, request);
 }
 
-bool kept_number_again(const struct kept *kept, uint64_t request, struct kept_number *number)
+void kept_route_resume(const struct kept *kept, uint64_t id, struct kept_route *route)
 {
-    const struct numbers *numbers = numbers_of(kept, request);
-    for (size_t i = numbers == NULL ? 0 : numbers->count; i > 0; i--) {
-        const struct kept_number *known = &numbers->each[i - 1]; /* The last ones count. */
-        if (known->partition != number->partition || known->ordinal != number->ordinal)
-            continue;
-        *number = *known;
-        return true;
-    }
-    return false;
+    const struct numbers *numbers = numbers_of(kept, id);
+    if (numbers == NULL || numbers->count == 0)
+        return;
+    route->partition = numbers->each[0].partition;
+    if (numbers->each[0].ordinal == KEPT_NUMBER_ROUTE)
+        route->partition_count = (uint32_t)numbers->each[0].sequence;
 }
 
-bool kept_partition_again(const struct kept *kept, uint64_t request, int32_t *ret_partition)
+void kept_batch_resume(const struct kept *kept, uint64_t id, uint32_t ordinal,
+                       struct client_batch *batch)
 {
-    const struct numbers *numbers = numbers_of(kept, request);
-    if (numbers == NULL || numbers->count == 0)
-        return false;
-    *ret_partition = numbers->each[0].partition;
-    return true;
+    const struct numbers *numbers = numbers_of(kept, id);
+    for (size_t i = numbers == NULL ? 0 : numbers->count; i > 0; i--) {
+        const struct kept_number *known = &numbers->each[i - 1];
+        uint32_t bits = known->ordinal & (KEPT_NUMBER_STORED | KEPT_NUMBER_IN_DOUBT);
+        if (known->partition != batch->partition || known->ordinal != (ordinal | bits))
+            continue;
+        batch->stage = CLIENT_BATCH_NUMBERED;
+        if (bits != 0)
+            batch->stage = bits == KEPT_NUMBER_STORED ? CLIENT_BATCH_STORED : CLIENT_BATCH_IN_DOUBT;
+        batch->sequence = (struct client_sequence){.producer_id = known->producer_id,
+                                                   .base_sequence = known->sequence,
+                                                   .producer_epoch = known->producer_epoch};
+        return;
+    }
 }
 
 static void numbers_take(void *context, uint64_t request, struct slice value)

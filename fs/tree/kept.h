@@ -18,6 +18,7 @@
 
 #include <sys/types.h>
 
+struct client_batch;
 struct inode;
 struct inode_table;
 struct kept;
@@ -57,6 +58,13 @@ void kept_put_with(struct kept *kept, enum kept_kind kind, uint64_t id, const vo
                    size_t size, struct slice behind);
 void kept_drop(struct kept *kept, enum kept_kind kind, uint64_t id);
 
+/* The changes between these two are saved as a whole or not at all. They nest. */
+void kept_begin(struct kept *kept);
+void kept_end(struct kept *kept);
+
+/* Whether the store is the next program's already, so that changes are no longer saved. */
+bool kept_is_handed_over(struct kept *kept);
+
 /* For `resume`: the value that the previous program left; null: none. */
 struct slice kept_left(const struct kept *kept, enum kept_kind kind, uint64_t id);
 
@@ -76,21 +84,22 @@ void kept_close(struct tree *tree, const struct open_file *file);
 /* Whether the program before has carried out this write(2), and only its answer was lost. */
 bool kept_was_written(const struct open_file *file, uint64_t request, size_t *ret_accepted);
 
-/* The numbers of a batch of a write(2), before it is sent. */
-struct kept_number {
-    int32_t partition;
-    uint32_t ordinal; /* Of the write's batches for that partition. */
-    int64_t producer_id;
-    int32_t sequence;
-    int16_t producer_epoch;
+/* Where the records of an append go. */
+struct kept_route {
+    int32_t partition;        /* For records without a key. */
+    uint32_t partition_count; /* Keys are spread over this many partitions; 0: they are not. */
 };
-void kept_number(struct tree *tree, uint64_t request, const struct kept_number *number);
-/* Those that the program before gave it: partition and ordinal say whose. False: none. */
-bool kept_number_again(const struct kept *kept, uint64_t request, struct kept_number *number);
-/* Where its first batch went; else *ret_partition stays. */
-bool kept_partition_again(const struct kept *kept, uint64_t request, int32_t *ret_partition);
-/* The write was answered. */
-void kept_answered(struct tree *tree, uint64_t request);
+
+/* These save the route of an append and the stages of its batches under `id`, which is usually the
+ * kernel's request; 0 saves nothing. kept_batch is a `save` of client/producer.h. */
+void kept_route(struct kept *kept, uint64_t id, const struct kept_route *route);
+bool kept_batch(struct kept *kept, uint64_t id, uint32_t ordinal, const struct client_batch *batch);
+void kept_batches_drop(struct kept *kept, uint64_t id);
+
+/* Set what the previous program saved, if anything. */
+void kept_route_resume(const struct kept *kept, uint64_t id, struct kept_route *route);
+void kept_batch_resume(const struct kept *kept, uint64_t id, uint32_t ordinal,
+                       struct client_batch *batch);
 
 /* Somebody waits in poll(2). */
 void kept_poll(struct kept *kept, uint64_t file, uint64_t poll_handle);

@@ -71,7 +71,8 @@ struct ledger {
     struct left *left;
     uint32_t life;
     bool is_settled;
-    bool is_frozen;
+    bool is_frozen;             /* By ledger_freeze, or because the memory is full. */
+    atomic_bool is_handed_over; /* By ledger_freeze. */
 };
 
 static uint64_t entry_bytes(size_t size)
@@ -267,7 +268,13 @@ void ledger_freeze(struct ledger *ledger)
     if (!ledger->is_frozen)
         publish(ledger);
     ledger->is_frozen = true;
+    ledger->is_handed_over = true;
     ledger_end(ledger);
+}
+
+bool ledger_is_handed_over(const struct ledger *ledger)
+{
+    return ledger->is_handed_over;
 }
 
 /* ---- what was left ---- */

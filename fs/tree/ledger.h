@@ -49,6 +49,8 @@ void ledger_end(struct ledger *ledger);
 
 /* Nothing is changed any more: the next program is to find it as it is now. */
 void ledger_freeze(struct ledger *ledger);
+/* Whether ledger_freeze was called. */
+bool ledger_is_handed_over(const struct ledger *ledger);
 
 /* ---- what the program before has left ---- */
 

@@ -20,7 +20,7 @@ enum kept_kind {
     /* By that of an open file: */
     KEPT_FILE,    /* struct kept_file, the name of its caller behind it. */
     KEPT_TEXT,    /* What reading a small file gives. */
-    KEPT_WRITE,   /* struct kept_write: its last write(2). */
+    KEPT_WRITE,   /* struct kept_write: its last write(2); bits of partitions behind it. */
     KEPT_LINE,    /* The line that it has left unended. */
     KEPT_VALUE,   /* struct kept_value, what was written to a small file behind it. */
     KEPT_KEY,     /* Of a blob's record. */
@@ -33,6 +33,8 @@ enum kept_kind {
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
+    /* By the same number as its KEPT_NUMBERS: */
+    KEPT_TAIL = 48, /* struct kept_tail, the name of its user and its batch behind it. */
 };
 
 struct kept_inode {
@@ -82,6 +84,39 @@ struct kept_write {
     int64_t restored_to;
     uint64_t blob_begin;
     uint8_t is_refusing; /* What follows of a line. */
+    uint64_t failed_request;
+    int32_t failure; /* These two are errno values. */
+    int32_t tail_failure;
+    int32_t sticky_plus_one;
+    uint8_t has_written_bits;
+};
+
+/* One step of a batch; the last step counts. It has no size in front, and cannot grow. */
+struct kept_number {
+    int32_t partition;
+    uint32_t
+        ordinal; /* Among the request's batches for that partition, with one KEPT_NUMBER bit. */
+    int64_t producer_id;
+    int32_t sequence;
+    int16_t producer_epoch;
+};
+
+/* A release that does not know these bits skips such entries. */
+enum {
+    KEPT_NUMBER_STORED = 1 << 30,
+    KEPT_NUMBER_IN_DOUBT = 1 << 29,
+    KEPT_NUMBER_ROUTE = 1 << 28, /* No batch: a struct kept_route, its count in `sequence`. */
+};
+
+struct kept_tail {
+    uint32_t size;
+    int32_t partition;
+    uint8_t topic_id[16];
+    uint64_t inode;
+    uint64_t file; /* It may have been closed. */
+    uint64_t text_bytes;
+    uint32_t user_bytes;
+    uint8_t is_late;
 };
 
 struct kept_work {

@@ -159,7 +159,7 @@ static void fsync_asks_the_leader(void **state)
     assert_int_equal(kernel_write(&e.kernel, node, &info, "tail", &count), 0);
     assert_int_equal(kernel_fsync(&e.kernel, node, &info), 0);
     e.mode = CALLS_HANG;
-    assert_int_equal(kernel_fsync(&e.kernel, node, &info), EIO);
+    assert_int_equal(kernel_fsync(&e.kernel, node, &info), ETIMEDOUT);
     e.mode = CALLS_WORK;
     kernel_release(&e.kernel, node, &info);
     kernel_forget(&e.kernel, node);

@@ -129,21 +129,14 @@ static void all_writers_are_one_producer(void **state)
     struct cluster c;
     cluster_start(&c, *state, false);
     assert_int_equal(kernel_append(&c.kernel, "orders/0", "a\nb\n"), 0);
-    fuse_ino_t held; /* As the kernel does between uses. */
-    assert_int_equal(kernel_path(&c.kernel, "orders/0", &held), 0);
     for (int i = 0; i < 9; i++)
         assert_int_equal(kernel_append(&c.kernel, "orders/0", "c\nd\ne\n"), 0);
+    assert_int_equal(kernel_append(&c.kernel, "orders/.kv/0", "k\tf\n"), 0);
+    assert_int_equal(kernel_append(&c.kernel, "orders/.all", "g\n"), 0);
     struct producers producers = producers_of(&c);
     assert_int_equal(producers.count, 1);
-    assert_int_equal(producers.last.last_sequence, 26);
-    int16_t epoch = producers.last.producer_epoch;
-    kernel_forget(&c.kernel, held);
-    /* Forgotten and met again: the same producer, a newer epoch. */
-    assert_int_equal(kernel_append(&c.kernel, "orders/0", "f\n"), 0);
-    producers = producers_of(&c);
-    assert_int_equal(producers.count, 1);
-    assert_true(producers.last.producer_epoch > epoch);
-    assert_int_equal(producers.last.last_sequence, 0);
+    assert_int_equal(producers.last.producer_epoch, 0);
+    assert_int_equal(producers.last.last_sequence, 30);
     cluster_end(&c);
 }
 
@@ -226,6 +219,7 @@ static void without_a_quorum_writes_time_out_and_reads_work(void **state)
     assert_text(&c, "before\n");
     assert_int_equal(kernel_cat(&c.kernel, ".errors", c.text, TEXT_BYTES), 0);
     assert_non_null(strstr(c.text, "write\torders/0\tETIMEDOUT"));
+    assert_non_null(strstr(c.text, "; nothing is stored"));
     assign(&c, 1, 1);
     assert_int_equal(kernel_append(&c.kernel, "orders/0", "after\n"), 0);
     assert_text(&c, "before\nafter\n");
@@ -346,9 +340,53 @@ static void what_may_be_stored_is_not_asked_for_again(void **state)
     assign_in(&c, 1, 2, c.epoch);
     assert_int_equal(write_end(&c, &writing), ETIMEDOUT);
     assert_int_equal(kernel_cat(&c.kernel, ".errors", c.text, TEXT_BYTES), 0);
-    assert_non_null(strstr(c.text, "150 bytes are stored"));
+    assert_non_null(strstr(c.text, "1 of 2 records are stored, and 1 more may be stored"));
     assign(&c, 1, 1);
     assert_text(&c, text);
+    cluster_end(&c);
+}
+
+static void expect_last_error(struct cluster *c, const char *start, const char *fate)
+{
+    assert_int_equal(kernel_cat(&c->kernel, ".errors", c->text, TEXT_BYTES), 0);
+    c->text[strlen(c->text) - 1] = '\0';
+    const char *line = strrchr(c->text, '\n');
+    line = line == NULL ? c->text : line;
+    assert_non_null(strstr(line, start));
+    assert_non_null(strstr(line, fate));
+}
+
+/* The leader has the record, and its follower is silent. No such failure is the disk's. */
+static void a_record_that_may_be_stored_is_reported_so(void **state)
+{
+    static const char *const paths[] = {"orders/0", "orders/.all", "orders/.kv/all",
+                                        "orders/.blob/0", "orders/.blob/all"};
+    struct cluster c;
+    cluster_start(&c, *state, false);
+    assign(&c, 1, 2);
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+        fuse_ino_t node;
+        size_t count;
+        struct fuse_file_info info;
+        assert_int_equal(kernel_path(&c.kernel, paths[i], &node), 0);
+        assert_int_equal(kernel_open(&c.kernel, node, O_WRONLY | O_APPEND, &info), 0);
+        if (strstr(paths[i], "blob") == NULL) {
+            assert_int_equal(kernel_write(&c.kernel, node, &info, "k\tv\n", &count), ETIMEDOUT);
+            expect_last_error(&c, "write\t", "the record may be stored");
+        }
+        assert_int_equal(kernel_write(&c.kernel, node, &info, "k\ttail", &count), 0);
+        assert_int_equal(kernel_fsync(&c.kernel, node, &info), ETIMEDOUT);
+        expect_last_error(&c, "fsync\t", "the record may be stored");
+        assert_int_equal(kernel_fsync(&c.kernel, node, &info), ETIMEDOUT);
+        expect_last_error(&c, "fsync\t", "may be stored, but are not known to be on stable");
+        kernel_release(&c.kernel, node, &info);
+        kernel_forget(&c.kernel, node);
+    }
+    struct writing writing;
+    write_start(&c, &writing, "interrupted\n");
+    writing.request->interrupted(writing.request, writing.request->context);
+    assert_int_equal(write_end(&c, &writing), ETIMEDOUT);
+    expect_last_error(&c, "a signal ended the wait", "the record may be stored");
     cluster_end(&c);
 }
 
@@ -381,7 +419,7 @@ static void fsync_waits_for_the_tail(void **state)
     assert_int_equal(kernel_open(&c.kernel, node, O_WRONLY | O_APPEND, &info), 0);
     assign(&c, -1, 2);
     assert_int_equal(kernel_write(&c.kernel, node, &info, "lost", &count), 0);
-    assert_int_equal(kernel_fsync(&c.kernel, node, &info), EIO);
+    assert_int_equal(kernel_fsync(&c.kernel, node, &info), ETIMEDOUT);
     assert_int_equal(kernel_write(&c.kernel, node, &info, "kept", &count), 0);
     struct fuse_req *request = request_new(&c.kernel);
     c.kernel.ops.fsync(request, node, 0, &info);
@@ -408,9 +446,9 @@ static void waiting_writes_are_let_go(void **state)
     write_start(&c, &last, "b\n");
     assert_non_null(interrupted.request->interrupted);
     interrupted.request->interrupted(interrupted.request, interrupted.request->context);
-    assert_int_equal(request_finish(interrupted.request), EIO);
+    assert_int_equal(request_finish(interrupted.request), ETIMEDOUT);
     assert_int_equal(last.request->answers, 0);
-    assert_int_equal(write_end(&c, &interrupted), EIO);
+    assert_int_equal(write_end(&c, &interrupted), ETIMEDOUT);
     kernel_forget(&c.kernel, last.node);
     cluster_end(&c);
     assert_int_equal(last.request->answers, 1);
@@ -431,6 +469,7 @@ int main(void)
         WITH_BROKER(a_leader_that_lost_batches_is_begun_with_anew),
         WITH_BROKER(a_long_write_survives_many_leaders),
         WITH_BROKER(what_may_be_stored_is_not_asked_for_again),
+        WITH_BROKER(a_record_that_may_be_stored_is_reported_so),
         WITH_BROKER(without_a_producer_id_writes_wait),
         WITH_BROKER(fsync_waits_for_the_tail),
         WITH_BROKER(waiting_writes_are_let_go),

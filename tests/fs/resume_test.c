@@ -9,6 +9,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <unistd.h>
 
 enum { FAULTS_MAX = 2000 };
@@ -24,7 +25,7 @@ static void begin(struct kernel *kernel, struct broker_fixture *f, int file)
     assert_non_null(tree->kept);
     tree->inodes.life = kept_life(tree->kept);
     monitor_enter(kernel->monitor);
-    (void)lane_producer_prepare(tree->kinds->producer);
+    client_producer_prepare(tree->kinds->producer);
     monitor_leave(kernel->monitor);
     simulated_executor_run_until_idle(f->executor);
 }
@@ -47,14 +48,14 @@ static void end_and_begin(struct kernel *kernel, struct broker_fixture *f)
     begin(kernel, f, file);
     assert_int_equal(kinds_resume(&kernel->tree), ERROR_NONE);
     simulated_executor_run_writes(f->executor); /* As the real monitor does when it is left. */
-    ledger_settle(kept_ledger(kernel->tree.kept));
+    kinds_settle(&kernel->tree);
 }
 
 static void begin_first(struct kernel *kernel, struct broker_fixture *f)
 {
     begin(kernel, f, -1);
     simulated_executor_run_writes(f->executor); /* As the real monitor does when it is left. */
-    ledger_settle(kept_ledger(kernel->tree.kept));
+    kinds_settle(&kernel->tree);
     assert_int_equal(kernel_mkdir(kernel, "orders"), 0);
 }
 
@@ -225,12 +226,225 @@ static void memory_that_runs_out_loses_nothing(void **state)
     end_last(&kernel);
 }
 
+/* ---- a restart at every step of a call ---- */
+
+enum { PARTITIONS = 3, LINES = 40, TEXT_BYTES = 8192, STEPS_MAX = 1000 };
+
+enum call_kind { CALL_WRITE, CALL_FSYNC, CALL_RELEASE };
+
+struct trial {
+    struct kernel kernel;
+    char topic[16];
+    fuse_ino_t node;
+    struct fuse_file_info info;
+    enum call_kind call;
+    char text[TEXT_BYTES]; /* For CALL_WRITE. */
+    uint64_t request;
+    int steps_left;
+};
+
+static void trial_open(struct trial *t, const char *name)
+{
+    char path[64];
+    (void)snprintf(t->topic, sizeof t->topic, "t%d", (int)++t->request);
+    fixture_topic(t->kernel.broker, t->topic, PARTITIONS);
+    (void)snprintf(path, sizeof path, "%s/%s", t->topic, name);
+    assert_int_equal(kernel_path(&t->kernel, path, &t->node), 0);
+    assert_int_equal(kernel_open(&t->kernel, t->node, O_WRONLY | O_APPEND, &t->info), 0);
+}
+
+static int trial_write(struct trial *t, const char *text)
+{
+    size_t count;
+    op_ask(++t->request, false);
+    return kernel_write(&t->kernel, t->node, &t->info, text, &count);
+}
+
+static struct fuse_req *call_begin(struct trial *t, bool is_again)
+{
+    struct fuse_req *request = request_new(&t->kernel);
+    t->request += !is_again;
+    op_ask(t->request, is_again);
+    if (t->call == CALL_WRITE)
+        t->kernel.ops.write(request, t->node, t->text, strlen(t->text), 0, &t->info);
+    else if (t->call == CALL_FSYNC)
+        t->kernel.ops.fsync(request, t->node, 0, &t->info);
+    else
+        t->kernel.ops.release(request, t->node, &t->info);
+    op_ask(0, false);
+    return request;
+}
+
+static bool is_time_to_kill(void *context)
+{
+    struct trial *t = context;
+    return list_empty(&t->kernel.tree.parked) || t->steps_left-- <= 0;
+}
+
+/* Kills the program `steps` steps into the call, and loses the answer. True: the call was over. */
+static bool call_and_kill(struct trial *t, bool is_again, int steps)
+{
+    struct broker_fixture *f = t->kernel.broker;
+    struct fuse_req *request = call_begin(t, is_again);
+    t->steps_left = steps;
+    assert_true(simulated_executor_run_until(f->executor, is_time_to_kill, t, 10000));
+    bool was_over = list_empty(&t->kernel.tree.parked);
+    end_and_begin(&t->kernel, f);
+    request_free(request);
+    return was_over;
+}
+
+static int call_again(struct trial *t)
+{
+    struct fuse_req *request = call_begin(t, true);
+    int error = request_finish(request);
+    if (error == 0 && t->call == CALL_WRITE)
+        assert_int_equal(request->count, strlen(t->text));
+    request_free(request);
+    return error;
+}
+
+/* The values are line-0 and so on: each once, and rising within a partition. */
+static void expect_lines(struct trial *t, int count)
+{
+    char path[64], text[TEXT_BYTES];
+    int seen[LINES] = {0};
+    simulated_executor_run_until_idle(t->kernel.broker->executor);
+    for (int i = 0; i < PARTITIONS; i++) {
+        long last = -1;
+        (void)snprintf(path, sizeof path, "%s/%d", t->topic, i);
+        assert_int_equal(kernel_cat(&t->kernel, path, text, sizeof text), 0);
+        for (const char *at = text; *at != '\0'; at = strchr(at, '\n') + 1) {
+            assert_memory_equal(at, "line-", 5);
+            long number = strtol(at + 5, NULL, 10);
+            assert_in_range(number, last + 1, count - 1);
+            seen[number]++;
+            last = number;
+        }
+    }
+    for (int i = 0; i < count; i++)
+        assert_int_equal(seen[i], 1);
+}
+
+/* Two restarts, the second while the first is still sending the call's batches again. */
+static void sweep(struct trial *t, const char *name, const char *tail)
+{
+    bool was_over = false;
+    for (int steps = 0; !was_over; steps++) {
+        assert_true(steps < STEPS_MAX);
+        trial_open(t, name);
+        if (tail != NULL)
+            assert_int_equal(trial_write(t, tail), 0);
+        was_over = call_and_kill(t, false, steps);
+        (void)call_and_kill(t, true, steps % 7);
+        assert_int_equal(call_again(t), 0);
+        if (t->call != CALL_RELEASE)
+            kernel_release(&t->kernel, t->node, &t->info);
+        expect_lines(t, t->call == CALL_WRITE ? LINES : 1);
+        assert_int_equal(kernel_rmdir(&t->kernel, t->topic), 0);
+    }
+}
+
+/* Each partition gets more batches than its leader remembers. Every third line has no key. */
+static void a_write_is_stored_once_wherever_it_is_cut(void **state)
+{
+    static const char *const names[] = {"1", ".all", ".kv/2", ".kv/all"};
+    struct trial t = {.call = CALL_WRITE};
+    begin_first(&t.kernel, *state);
+    fixture_set(*state, "message.max.bytes", "100");
+    for (size_t n = 0; n < sizeof names / sizeof *names; n++) {
+        size_t size = 0;
+        for (int i = 0; i < LINES; i++) {
+            char key[16] = "\\N\t";
+            if (i % 3 != 0)
+                (void)snprintf(key, sizeof key, "k%d\t", i);
+            size += (size_t)snprintf(t.text + size, sizeof t.text - size, "%sline-%d\n",
+                                     strstr(names[n], "kv") != NULL ? key : "", i);
+        }
+        sweep(&t, names[n], NULL);
+    }
+    end_last(&t.kernel);
+}
+
+static void a_tail_is_stored_once_wherever_it_is_cut(void **state)
+{
+    static const struct {
+        const char *name, *tail;
+    } files[] = {{"1", "line-0"},          {".all", "line-0"},    {".kv/all", "\\N\tline-0"},
+                 {".kv/all", "k\tline-0"}, {".blob/2", "line-0"}, {".blob/all", "line-0"}};
+    struct trial t = {0};
+    begin_first(&t.kernel, *state);
+    for (size_t n = 0; n < sizeof files / sizeof *files; n++) {
+        for (t.call = CALL_FSYNC; t.call <= CALL_RELEASE; t.call++)
+            sweep(&t, files[n].name, files[n].tail);
+    }
+    end_last(&t.kernel);
+}
+
+/* The refused line has left the file's state, so a second run of the call would succeed. */
+static void a_failure_whose_answer_was_lost_is_repeated(void **state)
+{
+    struct trial t = {.call = CALL_FSYNC};
+    begin_first(&t.kernel, *state);
+    trial_open(&t, ".json/0");
+    assert_int_equal(trial_write(&t, "{\"payload\":"), 0);
+    assert_true(call_and_kill(&t, false, STEPS_MAX));
+    assert_int_equal(call_again(&t), EBADMSG);
+    kernel_release(&t.kernel, t.node, &t.info);
+    expect_lines(&t, 0);
+
+    t.call = CALL_WRITE;
+    trial_open(&t, ".kv/all");
+    assert_int_equal(trial_write(&t, "k\tbegun"), 0);
+    (void)snprintf(t.text, sizeof t.text, "\tline-0\n");
+    assert_true(call_and_kill(&t, false, STEPS_MAX));
+    assert_int_equal(call_again(&t), EBADMSG);
+    kernel_release(&t.kernel, t.node, &t.info);
+    expect_lines(&t, 0);
+    end_last(&t.kernel);
+}
+
+static bool is_durable(struct trial *t, int32_t index)
+{
+    struct partition_offsets offsets;
+    bool durable = false;
+    struct partition *partition =
+        partition_table_find(t->kernel.broker->broker.partitions, slice_of(t->topic), index);
+    if (!partition_has_log(partition))
+        return true;
+    assert_int_equal(partition_offsets(partition, &offsets), ERROR_NONE);
+    assert_int_equal(partition_is_durable(partition, offsets.log_end_offset, &durable), ERROR_NONE);
+    return durable;
+}
+
+static void fsync_covers_the_partitions_written_before_a_restart(void **state)
+{
+    struct trial t = {0};
+    begin_first(&t.kernel, *state);
+    fixture_set(*state, "topicfs.durability", "replicated");
+    trial_open(&t, ".all");
+    assert_int_equal(trial_write(&t, "line-0\n"), 0);
+    int file = end(&t.kernel);
+    begin(&t.kernel, *state, file);
+    assert_int_equal(kinds_resume(&t.kernel.tree), ERROR_NONE);
+    kinds_settle(&t.kernel.tree);
+    assert_false(is_durable(&t, 0) && is_durable(&t, 1) && is_durable(&t, 2));
+    assert_int_equal(kernel_fsync(&t.kernel, t.node, &t.info), 0);
+    assert_true(is_durable(&t, 0) && is_durable(&t, 1) && is_durable(&t, 2));
+    op_ask(0, false);
+    end_last(&t.kernel);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(an_unended_line_is_gone_on_with),
         WITH_BROKER(a_write_that_is_asked_again_is_not_repeated),
         WITH_BROKER(a_batch_that_was_stored_is_recognised),
+        WITH_BROKER(a_write_is_stored_once_wherever_it_is_cut),
+        WITH_BROKER(a_tail_is_stored_once_wherever_it_is_cut),
+        WITH_BROKER(a_failure_whose_answer_was_lost_is_repeated),
+        WITH_BROKER(fsync_covers_the_partitions_written_before_a_restart),
         WITH_BROKER(inodes_are_found_by_their_old_numbers),
         WITH_BROKER(what_was_made_and_removed_before_is_no_error),
         WITH_BROKER(memory_that_runs_out_loses_nothing),

@@ -5,7 +5,6 @@
 #include "base/memory.h"
 #include "fs/kinds/all/all_reader.h"
 #include "fs/kinds/all/all_stream.h"
-#include "fs/kinds/all/all_writer.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/partition_file.h"
 
@@ -216,13 +215,6 @@ static void all_open(struct node_op *op, struct inode *inode)
         node_op_fail(op, ERROR_NOT_PERMITTED, "append only: write with >>");
         return;
     }
-    if (file->is_writable) {
-        all_file_of(file)->all_writer = all_writer_new();
-        if (all_file_of(file)->all_writer == NULL) {
-            node_op_done(op, ERROR_OUT_OF_MEMORY);
-            return;
-        }
-    }
     if ((op->flags & O_ACCMODE) == O_WRONLY)
         node_op_done(op, ERROR_NONE);
     else
@@ -258,28 +250,11 @@ static enum error all_resume(struct tree *tree, struct open_file *file,
 {
     struct all_file *state = all_file_of(file);
     struct slice range = kept_left(tree->kept, KEPT_RANGE, file->kernel_number);
-    if (saved->is_writable && (state->all_writer = all_writer_new()) == NULL)
-        return ERROR_OUT_OF_MEMORY;
+    (void)saved;
     if (!slice_is_null(range) && (state->all_reader = all_reader_again(tree, file, range)) == NULL)
         return ERROR_OUT_OF_MEMORY;
-    appender_resume(tree, file, all_writer_lines(file));
+    appender_resume(tree, file);
     return ERROR_NONE;
-}
-
-void all_file_release(struct tree *tree, struct open_file *file)
-{
-    if (all_file_of(file)->all_writer != NULL) {
-        monitor_enter(tree->monitor);
-        all_writer_end_line(tree, file);
-        monitor_leave(tree->monitor);
-    }
-    appender_release(tree, file);
-}
-
-static void all_finish(struct tree *tree, struct open_file *file)
-{
-    all_writer_end_line(tree, file);
-    (void)append_tail_inside(tree, file, NULL); /* A failure is reported there. */
 }
 
 static void all_close(struct tree *tree, struct open_file *file)
@@ -287,12 +262,6 @@ static void all_close(struct tree *tree, struct open_file *file)
     (void)tree;
     all_reader_close(all_file_of(file)->all_reader);
     all_file_of(file)->all_reader = NULL;
-}
-
-void all_file_done(struct tree *tree, struct open_file *file)
-{
-    all_writer_free(tree, all_file_of(file)->all_writer);
-    appender_done(file);
 }
 
 const struct file_ops all_file_ops = {
@@ -303,19 +272,18 @@ const struct file_ops all_file_ops = {
     .open = all_open,
     .poll = all_poll,
     .read = all_read,
-    .write = all_write,
-    .fsync = all_sync,
-    .release = all_file_release,
+    .write = append_write,
+    .fsync = append_sync,
+    .release = appender_release,
     .save = all_save,
     .resume = all_resume,
-    .finish = all_finish,
+    .finish = appender_finish,
     .close = all_close,
-    .done = all_file_done,
+    .done = appender_done,
 };
 
 const struct inode_class all_class = {
     .name = "all",
-    .part = &partition_class,
     .mode = S_IFREG | 0666,
     .file = &all_file_ops,
     .attributes = &all_attributes,

@@ -10,10 +10,9 @@ extern const struct file_ops all_file_ops;
 extern const struct inode_ops all_attributes;
 extern const struct file_ops blob_file_ops; /* blob_file.c */
 
-/* The state of an open file of either kind. */
+/* The state of an open file of all partitions. */
 struct all_file {
     struct appender appender;
-    struct all_writer *all_writer; /* NULL: it is not written, or only to one partition. */
     struct all_reader *all_reader; /* NULL: it is not read. */
 };
 
@@ -21,10 +20,6 @@ static inline struct all_file *all_file_of(const struct open_file *file)
 {
     return file->state;
 }
-
-/* These operations are the same for both kinds. */
-void all_file_release(struct tree *tree, struct open_file *file);
-void all_file_done(struct tree *tree, struct open_file *file);
 
 /* Looks op->name up when it is `name`, or a place in it: NAME@SEL. False: it is another one. */
 bool all_lookup(struct node_op *op, const char *name, const struct inode_class *whole,

@@ -2,7 +2,7 @@
 /* The kind "blob": the bytes that an open file is given are one record. It is stored as an unended
  * line is (append_tail). A blob has no `finish`: the record of a living writer is not whole. */
 #include "base/memory.h"
-#include "fs/kinds/all/all_writer.h"
+#include "fs/kinds/all/all_file.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/line_record.h"
 
@@ -34,7 +34,7 @@ static void blob_write(struct tree *tree, struct fuse_req *request, struct open_
     appender->cut_writer = request_thread(tree, request);
     enum error error = blob_put(&appender->blob, &appender->lines, io->position, io->appends,
                                 io->bytes, bytes_max(file));
-    kept_write(tree, file, &appender->lines, error == ERROR_NONE ? op_asked() : 0, io->bytes.size);
+    appender_save(tree, file, error == ERROR_NONE ? op_asked() : 0, io->bytes.size);
     (void)pthread_mutex_unlock(&appender->writing);
     if (error == ERROR_NONE)
         (void)reply_written(tree, request, io->bytes.size);
@@ -52,20 +52,12 @@ static void blob_truncate(struct node_op *op)
     (void)pthread_mutex_lock(&appender->writing);
     enum error error =
         blob_resize(&appender->blob, &appender->lines, op->number, bytes_max(op->file));
-    kept_write(op->op.tree, op->file, &appender->lines, 0, 0);
+    appender_save(op->op.tree, op->file, 0, 0);
     (void)pthread_mutex_unlock(&appender->writing);
     if (error == ERROR_NONE)
         op->truncated(op);
     else
         op_complete(&op->op, error, put_reason(error));
-}
-
-static void blob_sync(struct tree *tree, struct fuse_req *request, struct open_file *file)
-{
-    monitor_enter(tree->monitor);
-    all_writer_end_line(tree, file);
-    monitor_leave(tree->monitor);
-    append_sync(tree, request, file);
 }
 
 /* A close that may not be the last: the record is checked, and stays for the release. */
@@ -95,40 +87,17 @@ static void leave_record(struct tree *tree, struct fuse_req *request, struct ope
 
 /* The record is stored when neither the closer nor the process that opened the file has it open
  * still. Nothing is stored when its writer was killed. */
-static void blob_abandon(struct tree *tree, struct open_file *file)
-{
-    char path[1024];
-    struct appender *appender = appender_of(file);
-    (void)pthread_mutex_lock(&appender->writing);
-    bool is_begun = lines_kept(&appender->lines).size > 0;
-    if (is_begun) {
-        lines_drop_kept(&appender->lines);
-        appender->lines.refusing = ERROR_INTERRUPTED;
-        kept_write(tree, file, &appender->lines, 0, 0);
-    }
-    (void)pthread_mutex_unlock(&appender->writing);
-    if (!is_begun)
-        return;
-    monitor_enter(tree->monitor);
-    guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path),
-               ERROR_INTERRUPTED, "the writer was killed: the record it had begun is not stored");
-    monitor_leave(tree->monitor);
-}
-
 static void blob_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
+    struct appender *appender = appender_of(file);
     pid_t closer = request_thread(tree, request);
-    uint64_t number = file->inode->number;
-    (void)pthread_mutex_lock(&appender_of(file)->writing);
-    bool is_begun = lines_kept(&appender_of(file)->lines).size > 0;
-    bool is_cut = is_begun && line_is_cut(file);
-    (void)pthread_mutex_unlock(&appender_of(file)->writing);
-    if (is_cut)
-        blob_abandon(tree, file);
-    enum close_kind kind =
-        is_begun && !is_cut ? writer_close_kind(closer, file->opener, number) : CLOSE_OF_COPY;
+    enum close_kind kind = CLOSE_OF_COPY;
+    if (appender_has_tail(appender) && !appender_drops_cut_tail(tree, file))
+        kind = writer_close_kind(closer, file->opener, file->inode->number);
+    else if (op_asked_again() && appender->blob.begin > 0)
+        kind = CLOSE_LAST; /* The previous program may have begun to store the record. */
     if (kind == CLOSE_LAST)
-        blob_sync(tree, request, file);
+        append_close(tree, request, file);
     else if (kind == CLOSE_UNKNOWN)
         leave_record(tree, request, file, closer);
     else
@@ -205,15 +174,6 @@ static void blob_set_key(struct tree *tree, struct fuse_req *request, struct ino
         "the process that opened the file");
 }
 
-/* `.blob/all` chooses a partition when its record is whole. */
-static enum error writer_make(struct open_file *file)
-{
-    if (file->inode->index >= 0)
-        return ERROR_NONE;
-    all_file_of(file)->all_writer = all_writer_new();
-    return all_file_of(file)->all_writer == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-}
-
 static void blob_open(struct node_op *op, struct inode *inode)
 {
     if ((op->flags & O_ACCMODE) == O_RDONLY)
@@ -221,7 +181,7 @@ static void blob_open(struct node_op *op, struct inode *inode)
                      "this file is write-only: each open and close stores one record. Read the "
                      "records in .bin");
     else if (appender_open(op, inode) != NULL)
-        node_op_done(op, writer_make(op->file));
+        node_op_done(op, ERROR_NONE);
 }
 
 /* A file that is open to read and to write has nothing to read. */
@@ -239,28 +199,27 @@ static enum error blob_resume(struct tree *tree, struct open_file *file,
     (void)saved;
     if (!slice_is_null(key))
         appender_of(file)->blob.key = slice_from(memory_copy_text(key.data, key.size), key.size);
-    if (slice_is_null(key) != slice_is_null(appender_of(file)->blob.key) ||
-        writer_make(file) != ERROR_NONE)
+    if (slice_is_null(key) != slice_is_null(appender_of(file)->blob.key))
         return ERROR_OUT_OF_MEMORY;
-    appender_resume(tree, file, &appender_of(file)->lines);
+    appender_resume(tree, file);
     kept_key(tree, file);
     return ERROR_NONE;
 }
 
 const struct file_ops blob_file_ops = {
     .name = "blob",
-    .state_size = sizeof(struct all_file),
     .has_own_inodes = true,
+    .state_size = sizeof(struct appender),
     .init = appender_init,
     .open = blob_open,
     .truncate = blob_truncate,
     .read = blob_read,
     .write = blob_write,
-    .fsync = blob_sync,
+    .fsync = append_sync,
     .flush = blob_flush,
-    .abandon = blob_abandon,
-    .release = all_file_release,
+    .abandon = appender_abandon,
+    .release = appender_release,
     .set_key = blob_set_key,
     .resume = blob_resume,
-    .done = all_file_done,
+    .done = appender_done,
 };

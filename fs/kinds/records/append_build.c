@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lines into batches, outside the monitor. */
-#include "fs/kinds/records/append_build.h"
+#include "fs/kinds/records/append_op.h"
 
 #include "base/memory.h"
 #include "fs/kinds/records/line_record.h"
 #include "record/build.h"
+#include "record/partitioner.h"
 
 enum {
     /* A batch is read and checked as a whole: one that stays in the processor's cache costs half.
@@ -12,67 +13,58 @@ enum {
     BATCH_BYTES_WANTED = 256 << 10,
 };
 
-void append_batches_free(struct append_op *op)
-{
-    while (op->batches != NULL) {
-        struct append_batch *batch = op->batches;
-        op->batches = batch->next;
-        buffer_unref(batch->buffer);
-        if (batch != &op->first)
-            memory_free(batch);
-    }
-    op->first = (struct append_batch){0};
-}
+/* The batch under way for one partition. */
+struct part {
+    struct batch_builder builder;
+    bool is_used;
+    int32_t index;
+    uint32_t batch_count;
+    uint64_t text_bytes;
+    int32_t newest; /* The first record with the highest timestamp. */
+};
 
-/* What batches are built with; lives for one attempt. */
+/* Lives for one attempt. */
 struct append_build {
     struct append_op *op;
-    struct batch_builder builder;
+    struct appender *appender;
+    struct batch_options options;
+    struct part keyless;       /* For op->route.partition. */
+    struct part *others;       /* By partition; NULL until a key needs one. */
     struct append_batch **end; /* Where the next batch is linked. */
     size_t taken;              /* Bytes of the request, with the line under way. */
     int64_t now_ms;
-    bool is_first;       /* The next line is the first of the open file. */
-    uint64_t text_bytes; /* Of the batch being built; */
-    int32_t newest;      /* the first record with its highest timestamp. */
+    bool is_first; /* The next line is the first of the open file. */
 };
 
-/* Takes the buffer over. `like` says what is known of the batch. */
-static enum error link_batch(struct append_build *build, struct buffer *buffer,
+/* Takes the buffer over. */
+static enum error link_batch(struct append_build *build, struct part *part,
                              const struct partition_append *like, size_t taken)
 {
-    struct append_op *op = build->op;
-    struct append_batch *batch = op->batches == NULL ? &op->first : memory_allocate(sizeof *batch);
-    if (batch == NULL) {
-        buffer_unref(buffer);
+    struct append_batch *batch = append_batch_add(build->op, build->end, part->index, like);
+    if (batch == NULL)
         return ERROR_OUT_OF_MEMORY;
-    }
-    *batch = (struct append_batch){.owner = op, .buffer = buffer, .taken = taken};
-    *build->end = batch;
+    batch->taken = taken;
+    batch->ordinal = part->batch_count++;
     build->end = &batch->next;
-    batch->way.buffer = buffer;
-    batch->way.append = *like;
-    batch->way.append.buffer = buffer;
-    batch->way.append.batch = buffer->data;
-    batch->way.append.size = buffer->size;
-    batch->way.append.acks = op->op.tree->options.acks;
-    batch->way.append.timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
-    return batch_header_read(buffer->data, buffer->size, &batch->way.append.facts.header);
+    if (build->op->op.inode->index < 0 && !appender_set_written(build->appender, part->index))
+        return ERROR_OUT_OF_MEMORY;
+    struct partition_append *append = &batch->sent.append;
+    return batch_header_read(append->batch, append->size, &append->facts.header);
 }
 
 /* Ends the batch under way; `taken` bytes of the request are stored with it. */
-static enum error build_batch(struct append_build *build, size_t taken)
+static enum error build_batch(struct append_build *build, struct part *part, size_t taken)
 {
-    struct buffer *buffer;
-    bool append_time = build->builder.options.timestamp_type == TIMESTAMP_APPEND;
+    bool append_time = build->options.timestamp_type == TIMESTAMP_APPEND;
     struct partition_append append = {
-        .facts = {.max_timestamp = append_time ? build->now_ms : build->builder.max_timestamp,
-                  .max_timestamp_delta = append_time ? 0 : build->newest,
+        .facts = {.max_timestamp = append_time ? build->now_ms : part->builder.max_timestamp,
+                  .max_timestamp_delta = append_time ? 0 : part->newest,
                   .offsets_in_order = true,
-                  .text_bytes = build->text_bytes}};
-    build->text_bytes = 0;
+                  .text_bytes = part->text_bytes}};
+    part->text_bytes = 0;
     enum error error =
-        batch_builder_finish(&build->builder, &appender_of(build->op->file)->encoders, &buffer);
-    return error == ERROR_NONE ? link_batch(build, buffer, &append, taken) : error;
+        batch_builder_finish(&part->builder, &build->appender->encoders, &append.buffer);
+    return error == ERROR_NONE ? link_batch(build, part, &append, taken) : error;
 }
 
 /* One that is taken as it is. */
@@ -83,47 +75,75 @@ static enum error build_stored(struct append_build *build, struct slice bytes)
     enum error error = line_to_batch(build->op->file, bytes, &buffer, &append);
     if (error != ERROR_NONE || buffer == NULL)
         return error;
-    return link_batch(build, buffer, &append, build->taken);
+    append.buffer = buffer;
+    return link_batch(build, &build->keyless, &append, build->taken);
 }
 
-static enum error build_record(struct append_build *build, struct record *record)
+static enum error build_record(struct part *part, struct record *record)
 {
-    struct batch_builder *builder = &build->builder;
+    struct batch_builder *builder = &part->builder;
     int32_t place = builder->record_count;
     bool is_newest = place == 0 || record->timestamp > builder->max_timestamp;
     record->offset = place;
     enum error error = batch_builder_append(builder, record);
     if (error == ERROR_NONE && is_newest)
-        build->newest = place;
+        part->newest = place;
     return error;
+}
+
+static void part_init(const struct append_build *build, struct part *part, int32_t index)
+{
+    *part = (struct part){.is_used = true, .index = index};
+    batch_builder_init(&part->builder, &build->options);
+}
+
+/* NULL: out of memory. */
+static struct part *part_of(struct append_build *build, struct slice key)
+{
+    uint32_t count = build->op->route.partition_count;
+    if (count == 0 || slice_is_null(key))
+        return &build->keyless;
+    int32_t index = partition_of_key(key, count);
+    if (index == build->keyless.index)
+        return &build->keyless;
+    if (build->others == NULL)
+        build->others = memory_allocate_array(count, sizeof *build->others);
+    if (build->others == NULL)
+        return NULL;
+    if (!build->others[index].is_used)
+        part_init(build, &build->others[index], index);
+    return &build->others[index];
 }
 
 /* Adds one line, beginning another batch when this one is full. */
 static enum error build_line(struct append_build *build, struct slice line, size_t taken_before)
 {
-    if (format_is_stored(build->op->op.inode->class->format))
+    struct append_op *op = build->op;
+    if (format_is_stored(op->op.inode->class->format))
         return build_stored(build, line);
     struct record record;
-    enum error error =
-        line_prepare(&build->op->op.tree->options, build->op->file, build->is_first, &line);
+    enum error error = line_prepare(&op->op.tree->options, op->file, build->is_first, &line);
     build->is_first = false;
     if (error == ERROR_NOT_FOUND)
         return ERROR_NONE;
     if (error == ERROR_NONE)
-        error = line_to_record(build->op->file, line, build->now_ms, &record);
+        error = line_to_record(op->file, line, build->now_ms, &record);
     if (error != ERROR_NONE)
         return error;
-    size_t size = batch_builder_size(&build->builder);
+    struct part *part = part_of(build, record.key);
+    if (part == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    size_t size = batch_builder_size(&part->builder);
     error = ERROR_TOO_LARGE;
     if (size == 0 || size + line.size <= BATCH_BYTES_WANTED)
-        error = build_record(build, &record);
+        error = build_record(part, &record);
     if (error == ERROR_TOO_LARGE && size > 0) {
-        error = build_batch(build, taken_before);
+        error = build_batch(build, part, taken_before);
         if (error == ERROR_NONE)
-            error = build_record(build, &record);
+            error = build_record(part, &record);
     }
     if (error == ERROR_NONE)
-        build->text_bytes += record.value.size + 1;
+        part->text_bytes += record.value.size + 1;
     return error == ERROR_TOO_LARGE ? ERROR_MESSAGE_TOO_LARGE : error;
 }
 
@@ -134,10 +154,10 @@ static bool is_keyless(const struct append_op *op)
     return op->settings.compacted && class->format == NULL && !inode_is_blob(op->op.inode);
 }
 
-/* `file->writing` is held. */
 static void build_start(struct append_build *build, struct append_op *op)
 {
-    struct append_settings *settings = &appender_of(op->file)->settings;
+    struct appender *appender = appender_of(op->file);
+    struct append_settings *settings = &appender->settings;
     if (settings->line_bytes_max == 0)
         settings->line_bytes_max = append_line_bytes_max(settings, op->op.inode->class->format);
     op->settings = *settings;
@@ -150,10 +170,36 @@ static void build_start(struct append_build *build, struct append_op *op)
         options.timestamp_type = TIMESTAMP_APPEND;
         options.append_timestamp = now_ms;
     }
-    op->restored_from = appender_of(op->file)->restored_to;
-    *build = (struct append_build){.op = op, .end = &op->batches, .now_ms = now_ms};
-    build->is_first = atomic_load(&appender_of(op->file)->line_count) == 0;
-    batch_builder_init(&build->builder, &options);
+    op->restored_from = appender->restored_to;
+    *build = (struct append_build){.op = op,
+                                   .appender = appender,
+                                   .options = options,
+                                   .end = &op->batches,
+                                   .now_ms = now_ms,
+                                   .is_first = atomic_load(&appender->line_count) == 0};
+    part_init(build, &build->keyless, op->route.partition);
+}
+
+static enum error part_end(struct append_build *build, struct part *part, enum error error)
+{
+    if (!part->is_used)
+        return error;
+    if (error == ERROR_NONE && batch_builder_size(&part->builder) > 0)
+        error = build_batch(build, part, build->op->accepted);
+    batch_builder_done(&part->builder);
+    return error;
+}
+
+/* Ends the batches under way, or drops them if `error` is set. */
+static enum error build_end(struct append_build *build, enum error error)
+{
+    struct append_op *op = build->op;
+    error = part_end(build, &build->keyless, error);
+    for (uint32_t i = 0; build->others != NULL && i < op->route.partition_count; i++)
+        error = part_end(build, &build->others[i], error);
+    memory_free(build->others);
+    return error == ERROR_NONE && op->batches != NULL && is_keyless(op) ? ERROR_INVALID_RECORD
+                                                                        : error;
 }
 
 static void line_refused(struct append_op *op, enum error error)
@@ -167,10 +213,8 @@ enum error append_build(struct append_op *op)
     struct lines *lines = &appender_of(op->file)->lines;
     struct lines_cut cut;
     build_start(&build, op);
-    if (op->watch != NULL) /* One partition's share of `all`, which has read the file's start. */
-        build.is_first = false;
     lines_cut_start(&cut, lines, op->bytes, op->settings.line_bytes_max);
-    lines_cut_check(&cut, op->op.inode->class->format, &appender_of(op->file)->input);
+    lines_cut_check(&cut, op->op.inode->class->format, &build.appender->input);
     struct slice line;
     enum error ended, error = ERROR_NONE;
     op->line_count = 0;
@@ -197,16 +241,12 @@ enum error append_build(struct append_op *op)
         error = ended;
     }
     op->accepted = ended == ERROR_NOT_FOUND ? op->bytes.size : cut.taken;
-    if (error == ERROR_NONE && batch_builder_size(&build.builder) > 0)
-        error = build_batch(&build, op->accepted);
-    if (error == ERROR_NONE && op->batches != NULL && is_keyless(op))
-        error = ERROR_INVALID_RECORD;
+    error = build_end(&build, error);
     if (error == ERROR_NONE)
         error = lines_cut_finish(&cut, ended == ERROR_NOT_FOUND, &op->previous);
-    batch_builder_done(&build.builder);
     if (error != ERROR_NONE) {
         append_batches_free(op);
-        appender_of(op->file)->restored_to = op->restored_from;
+        build.appender->restored_to = op->restored_from;
     }
     return error;
 }
@@ -228,23 +268,10 @@ enum error append_build_tail(struct append_op *op)
     enum error error = build_line(&build, tail, 0);
     if (line_is_refused(error))
         line_refused(op, error);
-    if (error == ERROR_NONE && batch_builder_size(&build.builder) > 0)
-        error = build_batch(&build, 0);
-    if (error == ERROR_NONE && is_keyless(op))
-        error = ERROR_INVALID_RECORD;
-    batch_builder_done(&build.builder);
-    blob_end(&appender_of(op->file)->blob, lines);
+    error = build_end(&build, error);
+    blob_end(&build.appender->blob, lines);
     lines_drop_kept(lines);
     if (error != ERROR_NONE)
         append_batches_free(op);
     return error;
-}
-
-const char *append_build_reason(const struct append_op *op, enum error error)
-{
-    if (op->reason[0] != '\0')
-        return op->reason;
-    return error == ERROR_INVALID_RECORD
-               ? "the topic is compacted: its records need a key, and a line has none"
-               : NULL;
 }

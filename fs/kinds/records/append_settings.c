@@ -31,8 +31,10 @@ struct append_settings append_settings_of(struct tree *tree, const struct inode 
     const struct catalog_topic *topic = inode_topic(tree, inode);
     struct partition_config here;
     const struct partition_config *config = &here;
-    if (records_of(inode)->partition != NULL && !partition_deleted(records_of(inode)->partition))
-        config = partition_config(records_of(inode)->partition);
+    struct partition *replica = partition_table_find_id(tree->broker->partitions, &inode->topic_id,
+                                                        inode->index < 0 ? 0 : inode->index);
+    if (replica != NULL)
+        config = partition_config(replica);
     else
         here = broker_partition_config(tree->broker, topic == NULL ? NULL : topic->config);
     struct append_settings settings = {

@@ -2,7 +2,9 @@
 /* Opening and releasing a file that appends, and its state in the hand-over store. */
 #include "fs/kinds/records/appender.h"
 
+#include "base/memory.h"
 #include "fs/kinds/records/append.h"
+#include "fs/kinds/records/line_record.h"
 #include "handle/broker.h"
 
 void appender_init(struct open_file *file)
@@ -11,14 +13,18 @@ void appender_init(struct open_file *file)
     (void)pthread_mutex_init(&appender->writing, NULL); /* Cannot fail with default attributes. */
     codec_context_init(&appender->encoders);
     appender->restored_to = -1;
+    appender->sticky = -1;
+    list_init(&appender->tail_waiters);
 }
 
-void appender_done(struct open_file *file)
+void appender_done(struct tree *tree, struct open_file *file)
 {
     struct appender *appender = appender_of(file);
+    (void)tree;
     lines_done(&appender->lines);
     record_input_done(&appender->input);
     blob_done(&appender->blob);
+    memory_free(appender->written);
     codec_context_done(&appender->encoders);
     (void)pthread_mutex_destroy(&appender->writing);
 }
@@ -54,28 +60,97 @@ struct open_file *appender_open(struct node_op *op, struct inode *inode)
     return file;
 }
 
-void appender_release(struct tree *tree, struct open_file *file)
+bool appender_set_written(struct appender *appender, int32_t partition)
+{
+    size_t at = (size_t)partition / 8;
+    if (at >= appender->written_size) {
+        uint8_t *written = memory_resize(appender->written, at + 1);
+        if (written == NULL)
+            return false;
+        memset(written + appender->written_size, 0, at + 1 - appender->written_size);
+        appender->written = written;
+        appender->written_size = at + 1;
+    }
+    appender->written[at] |= (uint8_t)(1U << (partition % 8));
+    return true;
+}
+
+bool appender_has_written(const struct appender *appender, int32_t partition)
+{
+    size_t at = (size_t)partition / 8;
+    return appender->has_written_any ||
+           (at < appender->written_size && (appender->written[at] & 1U << (partition % 8)) != 0);
+}
+
+/* ---- the tail ---- */
+
+bool appender_has_tail(struct appender *appender)
+{
+    (void)pthread_mutex_lock(&appender->writing);
+    bool has_tail = lines_kept(&appender->lines).size > 0;
+    (void)pthread_mutex_unlock(&appender->writing);
+    return has_tail;
+}
+
+void appender_note(struct tree *tree, struct open_file *file, enum error error, const char *reason)
 {
     char path[1024];
-    if (lines_kept(&appender_of(file)->lines).size == 0)
+    guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path), error,
+               reason);
+}
+
+void appender_abandon(struct tree *tree, struct open_file *file)
+{
+    struct appender *appender = appender_of(file);
+    if (!appender_has_tail(appender))
+        return;
+    (void)pthread_mutex_lock(&appender->writing);
+    lines_drop_kept(&appender->lines);
+    appender->lines.refusing = ERROR_INTERRUPTED;
+    appender_save(tree, file, 0, 0);
+    (void)pthread_mutex_unlock(&appender->writing);
+    monitor_enter(tree->monitor);
+    appender_note(tree, file, ERROR_INTERRUPTED,
+                  "the writer was killed: the record it had begun is not stored");
+    monitor_leave(tree->monitor);
+}
+
+bool appender_drops_cut_tail(struct tree *tree, struct open_file *file)
+{
+    struct appender *appender = appender_of(file);
+    (void)pthread_mutex_lock(&appender->writing);
+    bool is_cut = line_is_cut(file);
+    (void)pthread_mutex_unlock(&appender->writing);
+    if (is_cut)
+        appender_abandon(tree, file);
+    return is_cut;
+}
+
+void appender_release(struct tree *tree, struct open_file *file)
+{
+    if (!appender_has_tail(appender_of(file)) || appender_drops_cut_tail(tree, file))
         return;
     monitor_enter(tree->monitor);
-    bool allowed = guard_allows(tree, file->caller, file->inode, NEED_WRITE);
-    if (!allowed)
-        guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path),
-                   ERROR_TOPIC_AUTHORIZATION_FAILED,
-                   "what was written last is not stored: no access rule allows it any more");
+    if (guard_allows(tree, file->caller, file->inode, NEED_WRITE))
+        append_tail(tree, file, 0);
+    else
+        appender_note(tree, file, ERROR_TOPIC_AUTHORIZATION_FAILED,
+                      "what was written last is not stored: no access rule allows it any more");
     monitor_leave(tree->monitor);
-    if (allowed)
-        append_tail(tree, file);
+}
+
+void appender_finish(struct tree *tree, struct open_file *file)
+{
+    append_tail(tree, file, 0);
 }
 
 /* ---- the hand-over ---- */
 
 /* A line that has only grown is not written again: its new bytes are added. */
-static void line_put(struct kept *kept, struct open_file *file, const struct lines *lines)
+static void line_put(struct kept *kept, struct open_file *file)
 {
     struct appender *appender = appender_of(file);
+    const struct lines *lines = &appender->lines;
     struct ledger *ledger = kept_ledger(kept);
     struct ledger_key key = {KEPT_LINE, file->kernel_number};
     struct slice line = lines_kept(lines);
@@ -93,8 +168,7 @@ static void line_put(struct kept *kept, struct open_file *file, const struct lin
     appender->kept_size = line.size;
 }
 
-void kept_write(struct tree *tree, struct open_file *file, const struct lines *lines,
-                uint64_t request, size_t accepted)
+void appender_save(struct tree *tree, struct open_file *file, uint64_t request, size_t accepted)
 {
     struct appender *appender = appender_of(file);
     if (tree->kept == NULL)
@@ -108,24 +182,78 @@ void kept_write(struct tree *tree, struct open_file *file, const struct lines *l
         .line_count = atomic_load(&appender->line_count),
         .restored_to = appender->restored_to,
         .blob_begin = appender->blob.begin,
-        .is_refusing = lines->refusing != ERROR_NONE,
+        .is_refusing = appender->lines.refusing != ERROR_NONE,
+        .failed_request = appender->failed_request,
+        .failure = error_to_errno(appender->failure),
+        .tail_failure = error_to_errno(appender->tail_error),
+        .sticky_plus_one = appender->sticky + 1,
+        .has_written_bits = !appender->has_written_any,
     };
-    ledger_begin(kept_ledger(tree->kept));
-    kept_put(tree->kept, KEPT_WRITE, file->kernel_number, &value, sizeof value);
-    line_put(tree->kept, file, lines);
-    ledger_end(kept_ledger(tree->kept));
+    kept_begin(tree->kept);
+    kept_put_with(tree->kept, KEPT_WRITE, file->kernel_number, &value, sizeof value,
+                  slice_from(appender->written, appender->written_size));
+    line_put(tree->kept, file);
+    kept_end(tree->kept);
 }
 
-void appender_resume(struct tree *tree, struct open_file *file, struct lines *lines)
+void appender_save_failure(struct tree *tree, struct open_file *file, uint64_t request,
+                           enum error error)
+{
+    appender_of(file)->failed_request = request;
+    appender_of(file)->failure = error;
+    appender_save(tree, file, 0, 0);
+}
+
+bool appender_repeats_failure(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                              const char *verb)
+{
+    struct appender *appender = appender_of(file);
+    if (!op_asked_again())
+        return false;
+    (void)pthread_mutex_lock(&appender->writing);
+    enum error error = appender->failed_request == op_asked() ? appender->failure : ERROR_NONE;
+    (void)pthread_mutex_unlock(&appender->writing);
+    if (error != ERROR_NONE)
+        reply_refusal(tree, fuse, file->inode, verb, NULL, error,
+                      "the call failed just before a restart, and its records may be stored: read "
+                      "the topic before you write again");
+    return error != ERROR_NONE;
+}
+
+/* The store holds an errno, because the values of enum error differ between releases. */
+static enum error error_with_errno(int errno_value)
+{
+    for (enum error error = ERROR_NONE; error < ERROR_COUNT; error++) {
+        if (error_to_errno(error) == errno_value)
+            return error;
+    }
+    return ERROR_UNKNOWN_SERVER;
+}
+
+static void written_resume(struct open_file *file, const struct kept_write *was, struct slice bits)
+{
+    struct appender *appender = appender_of(file);
+    if (bits.size > 0)
+        appender->written = (uint8_t *)memory_copy_text(bits.data, bits.size);
+    appender->written_size = appender->written == NULL ? 0 : bits.size;
+    appender->has_written_any =
+        file->inode->index < 0 && (!was->has_written_bits || appender->written_size != bits.size);
+    appender->sticky = was->sticky_plus_one - 1;
+}
+
+void appender_resume(struct tree *tree, struct open_file *file)
 {
     struct kept_write was;
     struct appender *appender = appender_of(file);
+    struct lines *lines = &appender->lines;
     struct slice line = kept_left(tree->kept, KEPT_LINE, file->kernel_number);
     struct slice write = kept_left(tree->kept, KEPT_WRITE, file->kernel_number);
     appender->settings = append_settings_of(tree, file->inode);
     atomic_store(&appender->written_to, atomic_load(&file->end_told));
-    if (slice_is_null(kept_read(write, &was, sizeof was)))
+    struct slice bits = kept_read(write, &was, sizeof was);
+    if (slice_is_null(bits))
         return;
+    written_resume(file, &was, bits);
     if (line.size > 0 && lines_put_at(lines, 0, line) != ERROR_NONE)
         lines->refusing = ERROR_OUT_OF_MEMORY;
     if (was.is_refusing)
@@ -133,9 +261,12 @@ void appender_resume(struct tree *tree, struct open_file *file, struct lines *li
     appender->cut_writer = was.cut_writer;
     appender->restored_to = was.restored_to;
     appender->blob.begin = was.blob_begin;
+    appender->failed_request = was.failed_request;
+    appender->failure = error_with_errno(was.failure);
+    appender->tail_error = error_with_errno(was.tail_failure);
     file->written_request = was.request;
     file->written_bytes = was.accepted;
     atomic_store(&appender->written_to, was.written_to);
     atomic_store(&appender->line_count, was.line_count);
-    kept_write(tree, file, lines, was.request, was.accepted);
+    appender_save(tree, file, was.request, was.accepted);
 }

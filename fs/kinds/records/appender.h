@@ -25,6 +25,12 @@ struct append_settings {
     int64_t timestamp_after_max_ms;
 };
 
+/* A call that waits until the file's tails are stored, or one of them has failed. */
+struct tail_waiter {
+    struct list link;
+    void (*done)(struct tail_waiter *waiter, enum error error, const char *reason);
+};
+
 struct appender {
     /* Around the rest; may be taken inside the monitor, never the other way round. */
     pthread_mutex_t writing;
@@ -40,13 +46,27 @@ struct appender {
     pid_t cut_writer;
     uint32_t kept_turn; /* How much of the line begun is in the hand-over store. */
     size_t kept_size;
+    uint64_t failed_request; /* The last call that failed, in case a restart loses its answer. */
+    enum error failure;
+    /* The failure of a tail that no call has reported. It changes only inside the monitor. */
+    enum error tail_error;
+
+    /* Files of a whole topic. */
+    int32_t sticky; /* The partition for records without a key; -1: not chosen yet. */
+    size_t sticky_bytes;
+    uint8_t *written; /* One bit for each partition that was written to. */
+    size_t written_size;
+    bool has_written_any; /* The previous program did not save those bits. */
+
+    /* Inside the monitor. */
+    uint32_t tails_running;
+    struct list tail_waiters;
 
     /* Any thread. */
     _Atomic uint64_t line_count; /* Taken so far. */
     /* The end of its last write: there a write without O_APPEND appends, though others have added
      * records meanwhile. */
     _Atomic uint64_t written_to;
-    struct inode *_Atomic appends_to; /* The partition's file that gets the lines; NULL: its own. */
 };
 
 static inline struct appender *appender_of(const struct open_file *file)
@@ -54,29 +74,43 @@ static inline struct appender *appender_of(const struct open_file *file)
     return file->state;
 }
 
-static inline struct inode *open_file_target(struct open_file *file)
-{
-    struct inode *part = atomic_load(&appender_of(file)->appends_to);
-    return part != NULL ? part : file->inode;
-}
-
 void appender_init(struct open_file *file);
-void appender_done(struct open_file *file);
+void appender_done(struct tree *tree, struct open_file *file);
 
 /* open_file_begin for a file of records. An open to change is refused for selections, and for
  * internal and deleted topics. NULL: the op is complete. */
 struct open_file *appender_open(struct node_op *op, struct inode *inode);
 bool appender_refuses(struct node_op *op, const struct inode *inode);
 
-/* For file_ops.release: stores the line begun, unless no access rule allows that any more. */
+/* Takes the `writing` lock. */
+bool appender_has_tail(struct appender *appender);
+
+/* Under the `writing` lock. False from the first: out of memory. */
+bool appender_set_written(struct appender *appender, int32_t partition);
+bool appender_has_written(const struct appender *appender, int32_t partition);
+
+/* Adds a line about a tail to .errors. Inside the monitor. */
+void appender_note(struct tree *tree, struct open_file *file, enum error error, const char *reason);
+
+/* Both drop the tail, the second only if its writer was killed. Outside the monitor. */
+void appender_abandon(struct tree *tree, struct open_file *file);
+bool appender_drops_cut_tail(struct tree *tree, struct open_file *file);
+
+/* For file_ops. The first two store the tail, the first only if the access rules still allow it. */
 void appender_release(struct tree *tree, struct open_file *file);
+void appender_finish(struct tree *tree, struct open_file *file);
+void appender_resume(struct tree *tree, struct open_file *file);
 
-/* For file_ops.resume. The line begun goes into `lines`. */
-void appender_resume(struct tree *tree, struct open_file *file, struct lines *lines);
+/* Saves the state for the next program, under the `writing` lock and before the answer. `request`
+ * is a write(2) that has taken `accepted` bytes, or 0. */
+void appender_save(struct tree *tree, struct open_file *file, uint64_t request, size_t accepted);
 
-/* A write(2) has been carried out with `accepted` bytes, and `lines` holds the line begun. Under
- * the `writing` lock, before the answer. */
-void kept_write(struct tree *tree, struct open_file *file, const struct lines *lines,
-                uint64_t request, size_t accepted);
+/* The same after a failed call. The state has moved on, so the call must not run again. */
+void appender_save_failure(struct tree *tree, struct open_file *file, uint64_t request,
+                           enum error error);
+
+/* True: the request failed in the previous program, and is now answered with that error. */
+bool appender_repeats_failure(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                              const char *verb);
 
 #endif

@@ -3,12 +3,12 @@
 #ifndef FS_KINDS_STATE_H
 #define FS_KINDS_STATE_H
 
-#include "fs/kinds/records/lane.h"
+#include "client/producer.h"
 #include "fs/kinds/records/remote.h"
 #include "fs/tree/tree.h"
 
 struct kinds_state {
-    struct lane_producer *producer;
+    struct client_producer *producer;
     struct remotes remotes;
     struct notifier *notifier; /* NULL: watchers are not notified. */
     struct growth *growth;     /* NULL: the kernel is not notified. */

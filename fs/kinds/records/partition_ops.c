@@ -249,7 +249,7 @@ static void file_write(struct tree *tree, struct fuse_req *request, struct open_
     else if (!io->appends && rewrite_falls_below(tree, file, io->position, &end))
         rewrite_write(tree, request, file, io->bytes, io->position, end);
     else
-        append_write(tree, request, file, io->bytes, io->position);
+        append_write(tree, request, file, io);
 }
 
 /* ---- the hand-over, and closing ---- */
@@ -290,7 +290,9 @@ static void mark_resume(struct tree *tree, struct open_file *file)
 static void file_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
 {
     const struct partition_file *state = partition_file_of(file);
-    (void)tree;
+    /* A restore keeps the offsets, also if its first write comes after a restart. */
+    if (state->appender.restored_to == 0 && file->written_request == 0)
+        appender_save(tree, file, 0, 0);
     saved->text_base = state->text_base;
     saved->first_offset = state->first_offset;
     saved->limit_offset = state->limit_offset;
@@ -305,13 +307,8 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
     state->limit_offset = saved->limit_offset;
     if (file->inode->class->format != NULL)
         mark_resume(tree, file);
-    appender_resume(tree, file, &state->appender.lines);
+    appender_resume(tree, file);
     return ERROR_NONE;
-}
-
-static void file_finish(struct tree *tree, struct open_file *file)
-{
-    (void)append_tail_inside(tree, file, NULL); /* A failure is reported there. */
 }
 
 static void file_close(struct tree *tree, struct open_file *file)
@@ -328,7 +325,7 @@ static void file_done(struct tree *tree, struct open_file *file)
     text_cache_done(&state->cache, &tree->blocks);
     codec_context_done(&state->decoders);
     (void)pthread_mutex_destroy(&state->reading);
-    appender_done(file);
+    appender_done(tree, file);
 }
 
 const struct file_ops partition_file_ops = {
@@ -344,7 +341,7 @@ const struct file_ops partition_file_ops = {
     .release = appender_release,
     .save = file_save,
     .resume = file_resume,
-    .finish = file_finish,
+    .finish = appender_finish,
     .close = file_close,
     .done = file_done,
 };

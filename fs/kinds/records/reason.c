@@ -32,14 +32,14 @@ static uint32_t name_away(const struct catalog *catalog, const struct catalog_pa
 }
 
 /* The partition is not led, or not by enough. */
-static const char *reason_of_partition(struct tree *tree, const struct inode *inode,
+static const char *reason_of_partition(struct tree *tree, const struct inode *inode, int32_t index,
                                        enum error error, char out[REASON_BYTES])
 {
     char away[200];
     struct catalog_partition partition;
     const struct catalog *catalog = tree->broker->catalog;
     const struct catalog_topic *topic = inode_topic(tree, inode);
-    if (topic == NULL || !catalog_partition_find(catalog, topic, inode->index, &partition))
+    if (topic == NULL || !catalog_partition_find(catalog, topic, index, &partition))
         return NULL;
     uint32_t away_count = name_away(catalog, &partition, away, sizeof away);
     const struct catalog_node *leader = catalog_node_find(catalog, partition.leader);
@@ -69,24 +69,25 @@ static const char *reason_of_partition(struct tree *tree, const struct inode *in
     return out;
 }
 
-static bool disks_are_full(struct tree *tree, const struct inode *inode, char out[REASON_BYTES])
+static bool disks_are_full(struct tree *tree, const struct inode *inode, int32_t index,
+                           char out[REASON_BYTES])
 {
     struct catalog_partition partition;
     const struct catalog *catalog = tree->broker->catalog;
     const struct catalog_topic *topic = inode_topic(tree, inode);
-    return topic != NULL && catalog_partition_find(catalog, topic, inode->index, &partition) &&
+    return topic != NULL && catalog_partition_find(catalog, topic, index, &partition) &&
            cluster_cause_replicas(tree->broker, &partition, out);
 }
 
-const char *reason_of(struct tree *tree, const struct inode *inode, enum error error,
-                      char out[REASON_BYTES])
+const char *reason_of_records(struct tree *tree, const struct inode *inode, int32_t index,
+                              enum error error, char out[REASON_BYTES])
 {
     const struct broker *broker = tree->broker;
-    bool is_partition = inode_is_partition(inode) || inode_is_blob(inode);
+    bool is_partition = index >= 0 && inode_topic(tree, inode) != NULL;
     if (error_is_retriable(error) && cluster_cause_no_controller(broker, out))
         return out;
     if (error_is_retriable(error))
-        return is_partition ? reason_of_partition(tree, inode, error, out) : NULL;
+        return is_partition ? reason_of_partition(tree, inode, index, error, out) : NULL;
     if (error == ERROR_MESSAGE_TOO_LARGE && is_partition) {
         struct append_settings settings = append_settings_of(tree, inode);
         (void)snprintf(out, REASON_BYTES,
@@ -97,7 +98,7 @@ const char *reason_of(struct tree *tree, const struct inode *inode, enum error e
         return out;
     }
     /* As another node answered: of its own disk this one knows more. */
-    if (error == ERROR_STORAGE && is_partition && disks_are_full(tree, inode, out))
+    if (error == ERROR_STORAGE && is_partition && disks_are_full(tree, inode, index, out))
         return out;
     if (error == ERROR_DISK_FULL) {
         (void)snprintf(
@@ -108,4 +109,13 @@ const char *reason_of(struct tree *tree, const struct inode *inode, enum error e
         return out;
     }
     return NULL;
+}
+
+const char *reason_of(struct tree *tree, const struct inode *inode, enum error error,
+                      char out[REASON_BYTES])
+{
+    int32_t index = inode_is_partition(inode) ? inode->index : -1;
+    if (inode_is_blob(inode)) /* Settings are the same for all partitions. */
+        index = inode->index < 0 ? 0 : inode->index;
+    return reason_of_records(tree, inode, index, error, out);
 }

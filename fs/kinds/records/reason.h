@@ -10,4 +10,8 @@
 const char *reason_of(struct tree *tree, const struct inode *inode, enum error error,
                       char out[REASON_BYTES]);
 
+/* The same for an append to, or a sync of, one partition of the inode's topic. */
+const char *reason_of_records(struct tree *tree, const struct inode *inode, int32_t index,
+                              enum error error, char out[REASON_BYTES]);
+
 #endif

@@ -193,7 +193,6 @@ void inode_records_close(struct inode *inode)
 
 void inode_records_done(struct inode *inode)
 {
-    lane_free(records_of(inode)->lane);
     marks_free(records_of(inode)->marks);
     inode_records_close(inode);
 }

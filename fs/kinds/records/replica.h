@@ -49,8 +49,6 @@ struct inode_records {
     atomic_bool has_pages; /* It was read through the page cache while watched. */
     struct watched *watched;
     int64_t told_end;
-
-    struct lane *lane; /* NULL until the file is written. */
 };
 
 /* Files of one partition, of all partitions, and blobs have it. Any thread. */

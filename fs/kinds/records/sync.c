@@ -1,271 +1,169 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fsync(2): 0 only when every record the file had at the call is below the high watermark and on
- * stable storage (reliability.md 2), whatever the topic's durability is. */
-#include "base/assertion.h"
+/* fsync(2) returns 0 only when every record that the file had at the call is committed and on
+ * stable storage, whatever the topic's durability is. */
 #include "base/memory.h"
+#include "client/gather.h"
+#include "client/produce.h"
 #include "fs/kinds/records/append.h"
-#include "fs/tree/kept.h"
-#include "handle/broker.h"
-#include "wire/api_text_stat.h"
-#include "wire/call.h"
+#include "fs/kinds/records/reason.h"
+#include "fs/tree/op.h"
 
-enum { RETRY_MS = 50, ANSWER_GRACE_MS = 500 };
+#include <stdio.h>
 
 struct sync_op {
     struct op op;
-    struct partition *partition; /* Counted; NULL: another node leads. */
-    int64_t offset;              /* Everything below it is waited for. */
-    struct partition_wait wait;
-    struct timer timer;
-    struct append_watch tail;
-    struct log_lookup lookup;
-    struct open_file *file; /* The kernel has it open until it is answered. */
-    /* To a leader elsewhere. */
-    struct call call;
-    bool calling;
-    int32_t leader;
-    struct timer retry; /* Also looks whether it still leads. */
+    struct open_file *file; /* The kernel keeps it open until the op is answered. */
+    struct tail_waiter tail;
+    struct client_gather gather;
     int64_t deadline_ms;
-    struct text_stat_request body;
-    struct text_stat_request_topic topic;
-    struct text_stat_request_partition asked;
 };
 
-static void sync_finish(struct sync_op *sync, enum error error)
+static void sync_fail(struct sync_op *sync, int32_t partition, enum error error)
 {
-    append_watch_end(&sync->tail);
-    log_lookup_end(&sync->lookup);
-    partition_wait_remove(&sync->wait);
-    executor_timer_stop(tree_executor(sync->op.tree), &sync->timer);
-    executor_timer_stop(tree_executor(sync->op.tree), &sync->retry);
-    if (sync->calling)
-        call_cancel(&sync->call);
-    partition_unref(sync->partition);
-    sync->partition = NULL;
-    op_complete(&sync->op, error, NULL);
+    char found[REASON_BYTES], reason[REASON_BYTES];
+    if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION) {
+        op_complete(&sync->op, ERROR_STALE, NULL);
+        return;
+    }
+    const char *cause = reason_of_records(sync->op.tree, sync->op.inode, partition, error, found);
+    (void)snprintf(reason, sizeof reason,
+                   "%.800s; the records of partition %d may be stored, but are not known to be on "
+                   "stable storage",
+                   cause != NULL ? cause : error_text(error), partition);
+    op_complete(&sync->op, error, reason);
 }
 
-static void sync_start(struct sync_op *sync);
-
-static void log_awaited(struct log_lookup *lookup)
+static void leaders_answered(struct client_gather *gather)
 {
-    sync_start(container_of(lookup, struct sync_op, lookup));
+    struct sync_op *sync = container_of(gather, struct sync_op, gather);
+    list_for_each(link, &gather->requests)
+    {
+        const struct client_request *request = container_of(link, struct client_request, link);
+        if (request->error != ERROR_NONE && !sync->op.complete)
+            sync_fail(sync, request->target.partition, request->error);
+    }
+    if (!sync->op.complete)
+        op_complete(&sync->op, ERROR_NONE, NULL);
+    client_gather_done(gather);
+    op_unref(&sync->op);
 }
 
-static void sync_retry_due(struct timer *timer)
+static bool covers(struct open_file *file, int32_t partition)
 {
-    struct sync_op *sync = container_of(timer, struct sync_op, retry);
-    struct catalog_partition known;
+    struct appender *appender = appender_of(file);
+    (void)pthread_mutex_lock(&appender->writing);
+    bool is_covered = partition == file->inode->index || appender_has_written(appender, partition);
+    (void)pthread_mutex_unlock(&appender->writing);
+    return is_covered;
+}
+
+static void leaders_request(struct sync_op *sync)
+{
+    struct tree *tree = sync->op.tree;
     const struct inode *inode = sync->op.inode;
-    const struct catalog_topic *topic = inode_topic(sync->op.tree, inode);
-    if (!sync->calling) {
-        sync_start(sync);
+    const struct principal *caller = sync->op.caller;
+    const struct catalog_topic *topic = inode_topic(tree, inode);
+    if (topic == NULL) {
+        op_complete(&sync->op, ERROR_STALE, NULL);
         return;
     }
-    /* A leader that hangs is one no more after a while. */
-    if (topic == NULL ||
-        !catalog_partition_find(sync->op.tree->broker->catalog, topic, inode->index, &known) ||
-        known.leader != sync->leader)
-        call_cancel(&sync->call);
-    executor_timer_start(tree_executor(sync->op.tree), &sync->retry, RETRY_MS);
+    int64_t left_ms = sync->deadline_ms - executor_monotonic_ms(tree_executor(tree));
+    int32_t end = inode->index < 0 ? (int32_t)topic->partition_count : inode->index + 1;
+    client_gather_init(&sync->gather, tree->broker,
+                       caller != NULL ? slice_of(caller->name) : SLICE_NULL);
+    atomic_fetch_add_explicit(&sync->op.references, 1, memory_order_relaxed);
+    for (int32_t i = inode->index < 0 ? 0 : inode->index; i < end; i++) {
+        if (!covers(sync->file, i))
+            continue;
+        struct client_request *request = client_gather_add(&sync->gather, API_TEXT_STAT, 0);
+        if (request == NULL || !client_sync_fill(request, topic->id, i)) {
+            client_gather_cancel(&sync->gather);
+            sync_fail(sync, i, ERROR_OUT_OF_MEMORY);
+            break;
+        }
+        request->target.includes_trash = topic->deleted_ms != 0;
+        client_gather_send(request, left_ms);
+    }
+    client_gather_wait(&sync->gather, leaders_answered);
 }
 
-/* Looks where things stand; asks for a sync and waits when more is owed. Inside the monitor. */
-static void sync_step(struct sync_op *sync)
+static void tail_ended(struct tail_waiter *waiter, enum error error, const char *reason)
 {
-    bool durable = false;
-    enum error error = partition_deleted(sync->partition) ? ERROR_STALE : ERROR_NONE;
-    if (error == ERROR_NONE)
-        error = partition_is_durable(sync->partition, sync->offset, &durable);
-    if (durable) {
-        sync_finish(sync, ERROR_NONE);
+    struct sync_op *sync = container_of(waiter, struct sync_op, tail);
+    struct appender *appender = appender_of(sync->file);
+    if (error == ERROR_NONE) {
+        leaders_request(sync);
         return;
     }
-    if (error == ERROR_NONE && partition_role(sync->partition) != PARTITION_LEADER) {
-        partition_unref(sync->partition); /* The next leader is asked, from the beginning. */
-        sync->partition = NULL;
-        executor_timer_start(tree_executor(sync->op.tree), &sync->retry, RETRY_MS);
-        return;
-    }
-    if (error == ERROR_NONE)
-        error = partition_sync(sync->partition);
-    if (error != ERROR_NONE) {
-        sync_finish(sync, error);
-        return;
-    }
-    partition_wait_add(sync->partition, &sync->wait);
+    (void)pthread_mutex_lock(&appender->writing);
+    appender->tail_error = ERROR_NONE;
+    appender_save_failure(sync->op.tree, sync->file, sync->op.request, error);
+    (void)pthread_mutex_unlock(&appender->writing);
+    op_complete(&sync->op, error, reason);
 }
 
-static void sync_woken(struct task *task)
-{
-    struct partition_wait *wait = container_of(task, struct partition_wait, task);
-    struct sync_op *sync = container_of(wait, struct sync_op, wait);
-    wait->posted = false;
-    sync_step(sync);
-}
-
-static void sync_timed_out(struct timer *timer)
-{
-    sync_finish(container_of(timer, struct sync_op, timer), ERROR_STORAGE);
-}
-
+/* A tail goes on without the call, so repeating fsync(2) after EINTR is safe. */
 static void sync_cancel(struct op *op)
 {
-    sync_finish(container_of(op, struct sync_op, op), ERROR_INTERRUPTED);
-}
-
-static bool sync_reply(struct op *op)
-{
-    bool taken = reply_error(op->tree, op->fuse, op->error);
-    kept_answered(op->tree, op->request);
-    return taken;
+    struct sync_op *sync = container_of(op, struct sync_op, op);
+    list_remove(&sync->tail.link);
+    client_gather_cancel(&sync->gather);
+    op_complete(op, ERROR_INTERRUPTED, NULL);
 }
 
 static void sync_release(struct op *op)
 {
-    struct sync_op *sync = container_of(op, struct sync_op, op);
-    ASSERT(sync->partition == NULL);
-    memory_free(sync);
+    memory_free(container_of(op, struct sync_op, op));
 }
 
-/* ---- a leader elsewhere ---- */
-
-static void sync_answered(struct call *call)
-{
-    struct sync_op *sync = container_of(call, struct sync_op, call);
-    sync->calling = false;
-    if (!sync->op.complete) {
-        const struct text_stat_response *response = call->response;
-        enum error error = call->error;
-        if (error == ERROR_NONE)
-            error = error_from_kafka(response->error_code);
-        executor_timer_stop(tree_executor(sync->op.tree), &sync->retry);
-        if (remote_error_passes(sync->op.tree, &sync->op.inode->topic_id, error))
-            executor_timer_start(tree_executor(sync->op.tree), &sync->retry, RETRY_MS);
-        else
-            sync_finish(sync, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
-    }
-    call_done(call);
-    op_unref(&sync->op);
-}
-
-static void sync_ask(struct sync_op *sync, int32_t leader)
-{
-    struct tree *tree = sync->op.tree;
-    const struct inode *inode = sync->op.inode;
-    int64_t left_ms = sync->deadline_ms - executor_monotonic_ms(tree_executor(tree));
-    call_init(&sync->call, tree->broker->caller, api_find(API_TEXT_STAT), leader, CALL_READ,
-              left_ms + ANSWER_GRACE_MS);
-    text_stat_request_init(&sync->body);
-    text_stat_request_topic_init(&sync->topic);
-    text_stat_request_partition_init(&sync->asked);
-    sync->asked.partition_index = inode->index;
-    sync->topic.topic_id = inode->topic_id;
-    sync->topic.partitions = &sync->asked;
-    sync->topic.partitions_count = 1;
-    sync->body.topics = &sync->topic;
-    sync->body.topics_count = 1;
-    sync->body.sync = true;
-    sync->body.max_wait_ms = (int32_t)left_ms;
-    sync->call.body = &sync->body;
-    if (sync->op.caller != NULL)
-        sync->call.user = slice_of(sync->op.caller->name);
-    sync->call.done = sync_answered;
-    sync->calling = true;
-    sync->leader = leader;
-    atomic_fetch_add_explicit(&sync->op.references, 1, memory_order_relaxed);
-    executor_timer_start(tree_executor(tree), &sync->retry, RETRY_MS);
-    call_start(tree_executor(tree), &sync->call);
-}
-
-/* ---- either ---- */
-
-/* Who leads by the catalog; -1: nobody. */
-static int32_t sync_leader(struct sync_op *sync)
-{
-    struct tree *tree = sync->op.tree;
-    struct catalog_partition known;
-    const struct catalog_topic *topic = inode_topic(tree, sync->op.inode);
-    if (topic == NULL ||
-        !catalog_partition_find(tree->broker->catalog, topic, sync->op.inode->index, &known))
-        return -1;
-    return known.leader;
-}
-
-/* Inside the monitor. */
 static void sync_start(struct sync_op *sync)
 {
-    struct log *log;
     struct tree *tree = sync->op.tree;
-    int32_t leader = sync_leader(sync);
-    struct partition *replica = inode_replica(tree, sync->op.inode);
-    if (!inode_alive(tree, sync->op.inode)) {
-        sync_finish(sync, ERROR_STALE);
-        return;
+    struct appender *appender = appender_of(sync->file);
+    sync->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+    if (appender->tail_error != ERROR_NONE) {
+        tail_ended(&sync->tail, appender->tail_error,
+                   "an earlier append of the last record failed, and that record may be stored: "
+                   "read the topic before you write again");
+    } else if (appender->tails_running > 0 || appender_has_tail(appender)) {
+        list_push(&appender->tail_waiters, &sync->tail.link);
+        append_tail(tree, sync->file, sync->op.request);
+    } else {
+        leaders_request(sync);
     }
-    if (leader >= 0 && leader != tree->broker->node_id) {
-        sync_ask(sync, leader);
-        return;
-    }
-    if (leader < 0 || replica == NULL) {
-        executor_timer_start(tree_executor(tree), &sync->retry, RETRY_MS);
-        return;
-    }
-    enum error error = partition_await(replica, &sync->lookup);
-    if (log_lookup_wait(&sync->lookup, tree_executor(tree), log_awaited))
-        return;
-    sync->partition = partition_ref(replica);
-    if (error == ERROR_NONE)
-        error = partition_log(sync->partition, &log);
-    if (error != ERROR_NONE) {
-        sync_finish(sync, partition_deleted(sync->partition) ? ERROR_STALE : error);
-        return;
-    }
-    sync->offset = log_end_offset(log);
-    sync_step(sync);
 }
 
-static void tail_stored(struct append_watch *watch, enum error error)
+static void sync_run(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                     const char *verb)
 {
-    struct sync_op *sync = container_of(watch, struct sync_op, tail);
-    struct open_file *file = sync->file;
-    if (error != ERROR_NONE) {
-        sync_finish(sync, error);
+    if (appender_repeats_failure(tree, fuse, file, verb))
         return;
-    }
-    (void)pthread_mutex_lock(&appender_of(file)->writing);
-    kept_write(sync->op.tree, file, &appender_of(file)->lines, 0, 0);
-    (void)pthread_mutex_unlock(&appender_of(file)->writing);
-    sync_start(sync);
-}
-
-void append_sync(struct tree *tree, struct fuse_req *fuse, struct open_file *file)
-{
     struct sync_op *sync = memory_allocate(sizeof *sync);
     if (sync == NULL) {
         (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return;
     }
-    op_begin(&sync->op, tree, fuse, open_file_target(file), "fsync");
+    op_begin(&sync->op, tree, fuse, file->inode, verb);
     sync->op.caller = file->caller;
-    sync->op.reply = sync_reply;
+    sync->op.reply = op_reply_status;
     sync->op.cancel = sync_cancel;
     sync->op.release = sync_release;
-    list_init(&sync->wait.link);
-    list_init(&sync->wait.task.link);
-    sync->wait.task.run = sync_woken;
-    sync->timer.fire = sync_timed_out;
-    sync->tail.done = tail_stored;
-    sync->tail.request = sync->op.request;
     sync->file = file;
-    sync->retry.fire = sync_retry_due;
-
+    sync->tail.done = tail_ended;
+    list_init(&sync->tail.link);
     monitor_enter(tree->monitor);
     op_enter(&sync->op);
-    sync->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
-    executor_timer_start(tree_executor(tree), &sync->timer, tree->options.write_timeout_ms);
-    if (!append_tail_inside(tree, file, &sync->tail))
-        sync_start(sync);
+    sync_start(sync);
     monitor_leave(tree->monitor);
     op_settle(&sync->op);
+}
+
+void append_sync(struct tree *tree, struct fuse_req *fuse, struct open_file *file)
+{
+    sync_run(tree, fuse, file, "fsync");
+}
+
+void append_close(struct tree *tree, struct fuse_req *fuse, struct open_file *file)
+{
+    sync_run(tree, fuse, file, "close");
 }

@@ -1,0 +1,533 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The producer's queues: numbering, sending and retrying. */
+#include "client/producer.h"
+
+#include "base/assertion.h"
+#include "base/table.h"
+#include "client/producer_attempt.h"
+#include "client/request.h"
+#include "handle/records/producer_ids.h"
+
+enum { IN_FLIGHT_MAX = 5 /* A leader remembers this many batches of a producer. */ };
+
+struct client_producer {
+    struct broker *broker;
+    int64_t id; /* PRODUCER_ID_NONE: not given yet. */
+    int32_t next_epoch;
+    struct producer_id_wait id_wait;
+    bool is_waiting_for_id;
+    bool is_freed; /* The memory is freed when the id comes. */
+    bool is_stopping;
+    struct producer_queue *queues;
+    struct list backing_off; /* Queues whose timer runs. */
+    struct catalog_watcher watcher;
+};
+
+struct queue_key {
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+struct producer_queue {
+    struct queue_key key;
+    UT_hash_handle hh;
+    struct client_producer *producer;
+    struct list waiting; /* Both lists are in the order of client_producer_send. */
+    struct list in_flight;
+    uint32_t batch_count;  /* Batches whose `done` has not returned. */
+    uint32_t failed_count; /* Those of them that have failed. */
+    uint64_t next_order;
+    int32_t leader_epoch;        /* Of the batches in flight. */
+    struct client_sequence next; /* Without a producer id, the next batch begins an epoch. */
+    /* A batch of this epoch is stored. Until then a leader accepts any sequence number, so only one
+     * batch is in flight. */
+    bool is_established;
+    struct list link; /* In producer->backing_off. */
+    struct timer timer;
+    int64_t backoff_ms;
+};
+
+static void queue_pump(struct producer_queue *queue);
+
+static struct executor *executor_of(const struct producer_queue *queue)
+{
+    return queue->producer->broker->executor;
+}
+
+static struct client_batch *batch_at(struct list *link)
+{
+    return container_of(link, struct client_batch, link);
+}
+
+static struct partition *replica_of(const struct producer_queue *queue)
+{
+    return partition_table_find_id(queue->producer->broker->partitions, &queue->key.topic_id,
+                                   queue->key.partition);
+}
+
+static enum error leader_find(const struct producer_queue *queue, struct client_route *ret_route)
+{
+    const struct client_target target = client_to_leader(queue->key.topic_id, queue->key.partition);
+    return client_target_find(queue->producer->broker, &target, ret_route);
+}
+
+/* ---- backing off ---- */
+
+static void back_off(struct producer_queue *queue)
+{
+    if (!list_empty(&queue->link))
+        return;
+    list_push(&queue->producer->backing_off, &queue->link);
+    executor_timer_start(executor_of(queue), &queue->timer, queue->backoff_ms);
+    queue->backoff_ms = client_backoff_after(queue->backoff_ms);
+}
+
+/* Ends the back-off of one topic's queues, or of all if `topic_id` is NULL. */
+static void wake_queues(struct client_producer *producer, const struct uuid *topic_id)
+{
+    list_for_each(link, &producer->backing_off)
+    {
+        struct producer_queue *queue = container_of(link, struct producer_queue, link);
+        if (topic_id != NULL && !uuid_equals(&queue->key.topic_id, topic_id))
+            continue;
+        queue->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
+        executor_timer_start(executor_of(queue), &queue->timer, 0);
+    }
+}
+
+/* ---- ids, epochs and sequence numbers ---- */
+
+static void id_given(struct producer_id_wait *wait)
+{
+    struct client_producer *producer = container_of(wait, struct client_producer, id_wait);
+    producer->is_waiting_for_id = false;
+    if (producer->is_freed) {
+        memory_free(producer);
+    } else if (wait->error == ERROR_NONE) { /* Otherwise a queue asks again after its back-off. */
+        producer->id = wait->producer_id;
+        producer->next_epoch = 0;
+        wake_queues(producer, NULL);
+    }
+}
+
+static bool has_epochs(const struct client_producer *producer)
+{
+    return producer->id != PRODUCER_ID_NONE && producer->next_epoch <= INT16_MAX;
+}
+
+void client_producer_prepare(struct client_producer *producer)
+{
+    if (has_epochs(producer) || producer->is_waiting_for_id)
+        return;
+    producer->is_waiting_for_id = true;
+    producer->id_wait.done = id_given;
+    producer_ids_take(producer->broker->producer_ids, &producer->id_wait);
+}
+
+/* False: there is no producer id yet. */
+static bool epoch_provide(struct producer_queue *queue)
+{
+    struct client_producer *producer = queue->producer;
+    if (queue->next.producer_id != PRODUCER_ID_NONE)
+        return true;
+    client_producer_prepare(producer);
+    if (!has_epochs(producer))
+        return false;
+    queue->next = (struct client_sequence){.producer_id = producer->id,
+                                           .producer_epoch = (int16_t)producer->next_epoch++};
+    return true;
+}
+
+static bool is_of_current_epoch(const struct client_batch *batch)
+{
+    const struct client_sequence *next = &batch->queue->next;
+    return batch->stage != CLIENT_BATCH_NEW && batch->sequence.producer_id == next->producer_id &&
+           batch->sequence.producer_epoch == next->producer_epoch;
+}
+
+/* The batch's number may never reach the log, and the leader accepts no gap. */
+static void epoch_end(const struct client_batch *batch)
+{
+    if (!is_of_current_epoch(batch))
+        return;
+    batch->queue->next.producer_id = PRODUCER_ID_NONE;
+    batch->queue->is_established = false;
+}
+
+static bool stage_set(struct client_batch *batch, enum client_batch_stage stage)
+{
+    batch->stage = stage;
+    return batch->save == NULL || batch->save(batch);
+}
+
+static void sequence_write(struct client_batch *batch)
+{
+    struct partition_append *append = &batch->append;
+    const struct client_sequence *sequence = &batch->sequence;
+    batch_set_producer(append->batch, append->size, sequence->producer_id, sequence->producer_epoch,
+                       sequence->base_sequence);
+    enum error error = batch_header_read(append->batch, append->size, &append->facts.header);
+    ASSERT(error == ERROR_NONE);
+}
+
+static bool needs_number(const struct client_batch *batch)
+{
+    const struct client_producer *producer = batch->queue->producer;
+    return batch_has_producer(&batch->append.facts.header) ||
+           catalog_node_count(producer->broker->catalog) > 1 ||
+           (batch->save != NULL && (!producer->is_stopping || has_epochs(producer))) ||
+           replica_of(batch->queue) == NULL;
+}
+
+/* False: the next program has taken over. */
+static bool number_take(struct client_batch *batch)
+{
+    struct client_sequence *next = &batch->queue->next;
+    batch->sequence = *next;
+    next->base_sequence =
+        sequence_add(next->base_sequence, batch->append.facts.header.last_offset_delta + 1);
+    sequence_write(batch);
+    return stage_set(batch, CLIENT_BATCH_NUMBERED);
+}
+
+/* ---- the end of a batch ---- */
+
+static void done_due(struct task *task)
+{
+    struct client_batch *batch = container_of(task, struct client_batch, task);
+    struct producer_queue *queue = batch->queue;
+    bool has_failed = batch->error != ERROR_NONE;
+    batch->done(batch); /* It may free the batch. */
+    queue->batch_count--;
+    if (has_failed && --queue->failed_count == 0)
+        queue_pump(queue);
+}
+
+static void results_set(struct client_batch *batch, enum error error)
+{
+    batch->error = error;
+    batch->is_final = true;
+    if (error == ERROR_NONE)
+        return;
+    batch->queue->failed_count++;
+    epoch_end(batch);
+    if (batch->may_be_stored && batch->stage == CLIENT_BATCH_NUMBERED)
+        (void)stage_set(batch, CLIENT_BATCH_IN_DOUBT);
+}
+
+static void done_post(struct client_batch *batch)
+{
+    list_remove(&batch->link);
+    batch->task.run = done_due;
+    executor_post(executor_of(batch->queue), &batch->task);
+}
+
+static void batch_finish(struct client_batch *batch, enum error error)
+{
+    results_set(batch, error);
+    done_post(batch);
+}
+
+static void batch_shown(struct own_replica_wait *wait)
+{
+    batch_finish(container_of(wait, struct client_batch, own), ERROR_NONE);
+}
+
+/* ---- answers ---- */
+
+static void batch_stored(struct client_batch *batch)
+{
+    struct producer_queue *queue = batch->queue;
+    queue->is_established = queue->is_established || is_of_current_epoch(batch);
+    queue->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
+    batch->error = ERROR_NONE;
+    (void)stage_set(batch, CLIENT_BATCH_STORED);
+    struct partition *replica = batch->append.acks == -1 ? replica_of(queue) : NULL;
+    if (replica == NULL || !own_replica_wait_start(&batch->own, executor_of(queue), replica,
+                                                   batch->append.end_offset, batch_shown))
+        batch_finish(batch, ERROR_NONE);
+}
+
+static void batch_put_back(struct client_batch *batch)
+{
+    struct list *waiting = &batch->queue->waiting, *before = waiting->next;
+    while (before != waiting && batch_at(before)->order < batch->order)
+        before = before->next;
+    list_push(before, &batch->link);
+}
+
+static bool has_predecessor(const struct client_batch *batch)
+{
+    const struct producer_queue *queue = batch->queue;
+    return (!list_empty(&queue->waiting) && batch_at(queue->waiting.next)->order < batch->order) ||
+           (!list_empty(&queue->in_flight) &&
+            batch_at(queue->in_flight.next)->order < batch->order);
+}
+
+static bool is_out_of_sequence(enum error error)
+{
+    return error == ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER || error == ERROR_UNKNOWN_PRODUCER_ID ||
+           error == ERROR_INVALID_PRODUCER_EPOCH;
+}
+
+/* The leader lacks the batches before this one, or has seen a newer epoch. */
+static void batch_out_of_sequence(struct client_batch *batch)
+{
+    /* The previous program had at most five batches without a saved outcome. The leader would have
+     * recognised this one. */
+    if (batch->is_resumed)
+        batch->may_be_stored = false;
+    batch->is_resumed = false;
+    batch->error = ERROR_REQUEST_TIMED_OUT;
+    bool is_first = !has_predecessor(batch);
+    if (batch->is_withdrawn || (is_first && batch->may_be_stored)) {
+        batch_finish(batch, ERROR_REQUEST_TIMED_OUT);
+        return;
+    }
+    if (is_first)
+        epoch_end(batch);
+    batch_put_back(batch);
+}
+
+static void batch_answered(struct client_batch *batch, enum error error, bool leaves_doubt)
+{
+    struct producer_queue *queue = batch->queue;
+    list_remove(&batch->link);
+    batch->is_in_flight = false;
+    if (batch->is_final) { /* It was cancelled. */
+        done_post(batch);
+        return;
+    }
+    batch->may_be_stored = batch->may_be_stored || leaves_doubt;
+    bool is_repeatable = batch->stage != CLIENT_BATCH_NEW || !batch->may_be_stored;
+    if (error == ERROR_NONE) {
+        batch_stored(batch);
+    } else if (is_out_of_sequence(error)) {
+        batch_out_of_sequence(batch);
+    } else if (error_is_retriable(error) && is_repeatable && !batch->is_withdrawn &&
+               executor_monotonic_ms(executor_of(queue)) < batch->deadline_ms) {
+        batch->error = error;
+        batch_put_back(batch);
+        back_off(queue);
+    } else {
+        batch_finish(batch, error);
+    }
+    queue_pump(queue);
+}
+
+/* ---- the queue ---- */
+
+/* Whether the batch may join those in flight. A retry goes alone, and so does a batch of another
+ * epoch. */
+static bool may_follow(const struct client_batch *batch, int32_t leader_epoch)
+{
+    const struct producer_queue *queue = batch->queue;
+    if (list_empty(&queue->in_flight))
+        return true;
+    const struct client_batch *oldest = batch_at(queue->in_flight.next);
+    if (batch->stage != CLIENT_BATCH_NEW || queue->leader_epoch != leader_epoch ||
+        batch_at(queue->in_flight.previous)->is_refused_at_once)
+        return false;
+    if (!needs_number(batch))
+        return oldest->stage == CLIENT_BATCH_NEW;
+    return queue->is_established && is_of_current_epoch(oldest) &&
+           batch->order - oldest->order < IN_FLIGHT_MAX;
+}
+
+/* False: the batch cannot be sent yet. */
+static bool batch_send(struct client_batch *batch, const struct client_route *route)
+{
+    struct producer_queue *queue = batch->queue;
+    bool is_local = route->node_id == queue->producer->broker->node_id;
+    struct partition *replica = is_local ? replica_of(queue) : NULL;
+    if (is_local && replica == NULL)
+        return false; /* It is being created. */
+    if (batch->stage == CLIENT_BATCH_NEW && needs_number(batch)) {
+        if (!epoch_provide(queue))
+            return false;
+        if (!number_take(batch)) {
+            batch_finish(batch, ERROR_CLOSING);
+            return true;
+        }
+    }
+    int64_t left_ms = batch->deadline_ms - executor_monotonic_ms(executor_of(queue));
+    int32_t timeout_ms = left_ms < 0 ? 0 : (int32_t)left_ms;
+    if (producer_attempt_start(batch, replica, timeout_ms) != ERROR_NONE)
+        return false;
+    batch->is_in_flight = true;
+    list_remove(&batch->link);
+    list_push(&queue->in_flight, &batch->link);
+    queue->leader_epoch = route->leader_epoch;
+    return true;
+}
+
+static void queue_pump(struct producer_queue *queue)
+{
+    while (!list_empty(&queue->waiting) && list_empty(&queue->link) && queue->failed_count == 0) {
+        struct client_route route;
+        struct client_batch *batch = batch_at(queue->waiting.next);
+        enum error error = leader_find(queue, &route);
+        /* A batch that may be stored keeps the number of an ended epoch: the leader may know it. */
+        if (!batch->may_be_stored && !is_of_current_epoch(batch))
+            batch->stage = CLIENT_BATCH_NEW;
+        if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
+            batch_finish(batch, error);
+        else if (error == ERROR_NONE && !may_follow(batch, route.leader_epoch))
+            return;
+        else if (error != ERROR_NONE || !batch_send(batch, &route))
+            back_off(queue);
+    }
+}
+
+static void backoff_over(struct timer *timer)
+{
+    struct producer_queue *queue = container_of(timer, struct producer_queue, timer);
+    int64_t now_ms = executor_monotonic_ms(executor_of(queue));
+    list_remove(&queue->link);
+    list_for_each_safe(link, &queue->waiting)
+    {
+        struct client_batch *batch = batch_at(link);
+        if (now_ms >= batch->deadline_ms)
+            batch_finish(batch, batch->error);
+    }
+    queue_pump(queue);
+}
+
+/* NULL: out of memory. */
+static struct producer_queue *queue_get(struct client_producer *producer,
+                                        const struct client_batch *batch)
+{
+    struct producer_queue *queue;
+    const struct queue_key key = {batch->topic_id, batch->partition};
+    _Static_assert(sizeof key == sizeof key.topic_id + sizeof key.partition, "hashed as bytes");
+    HASH_FIND(hh, producer->queues, &key, sizeof key, queue);
+    if (queue != NULL)
+        return queue;
+    queue = memory_allocate(sizeof *queue);
+    if (queue == NULL)
+        return NULL;
+    *queue = (struct producer_queue){.key = key,
+                                     .producer = producer,
+                                     .next = {.producer_id = PRODUCER_ID_NONE},
+                                     .timer = {.fire = backoff_over},
+                                     .backoff_ms = CLIENT_BACKOFF_FIRST_MS};
+    list_init(&queue->waiting);
+    list_init(&queue->in_flight);
+    list_init(&queue->link);
+    HASH_ADD(hh, producer->queues, key, sizeof key, queue);
+    if (queue->hh.tbl != NULL)
+        return queue;
+    memory_free(queue);
+    return NULL;
+}
+
+static void queue_free(struct client_producer *producer, struct producer_queue *queue)
+{
+    ASSERT(queue->batch_count == 0);
+    HASH_DEL(producer->queues, queue);
+    list_remove(&queue->link);
+    executor_timer_stop(executor_of(queue), &queue->timer);
+    memory_free(queue);
+}
+
+static void topic_changed(struct catalog_watcher *watcher, const struct catalog_topic *topic)
+{
+    wake_queues(container_of(watcher, struct client_producer, watcher), &topic->id);
+}
+
+/* A queue that still has batches is freed when the next topic is deleted. */
+static void topic_deleted(struct catalog_watcher *watcher, const struct catalog_topic *topic)
+{
+    struct client_producer *producer = container_of(watcher, struct client_producer, watcher);
+    struct producer_queue *queue, *next;
+    HASH_ITER(hh, producer->queues, queue, next)
+    {
+        const struct uuid *id = &queue->key.topic_id;
+        if (queue->batch_count == 0 &&
+            (uuid_equals(id, &topic->id) ||
+             catalog_topic_find_id(producer->broker->catalog, id) == NULL))
+            queue_free(producer, queue);
+    }
+    wake_queues(producer, &topic->id);
+}
+
+/* ---- the owner's calls ---- */
+
+struct client_producer *client_producer_new(struct broker *broker)
+{
+    struct client_producer *producer = memory_allocate(sizeof *producer);
+    if (producer == NULL)
+        return NULL;
+    producer->broker = broker;
+    producer->id = PRODUCER_ID_NONE;
+    list_init(&producer->backing_off);
+    producer->watcher.topic_changed = topic_changed;
+    producer->watcher.topic_deleted = topic_deleted;
+    catalog_watch(broker->catalog, &producer->watcher);
+    return producer;
+}
+
+void client_producer_free(struct client_producer *producer)
+{
+    if (producer == NULL)
+        return;
+    while (producer->queues != NULL)
+        queue_free(producer, producer->queues);
+    catalog_unwatch(producer->broker->catalog, &producer->watcher);
+    producer->is_freed = true;
+    if (!producer->is_waiting_for_id)
+        memory_free(producer);
+}
+
+void client_producer_stop(struct client_producer *producer)
+{
+    producer->is_stopping = true;
+    wake_queues(producer, NULL);
+}
+
+enum error client_producer_send(struct client_producer *producer, struct client_batch *batch)
+{
+    struct producer_queue *queue = queue_get(producer, batch);
+    batch->may_be_stored = batch->stage != CLIENT_BATCH_NEW;
+    if (queue == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    batch->queue = queue;
+    batch->broker = producer->broker;
+    batch->answered = batch_answered;
+    batch->order = queue->next_order++;
+    batch->error = ERROR_REQUEST_TIMED_OUT; /* Until an attempt fails otherwise. */
+    batch->is_resumed = batch->stage == CLIENT_BATCH_NUMBERED;
+    queue->batch_count++;
+    list_push(&queue->waiting, &batch->link);
+    if (batch->stage == CLIENT_BATCH_STORED)
+        batch_finish(batch, ERROR_NONE);
+    else if (batch->stage != CLIENT_BATCH_NEW)
+        sequence_write(batch);
+    queue_pump(queue);
+    return ERROR_NONE;
+}
+
+void client_producer_withdraw(struct client_batch *batch)
+{
+    if (batch->queue == NULL || batch->is_final || batch->stage == CLIENT_BATCH_STORED)
+        return;
+    batch->is_withdrawn = true;
+    if (!batch->is_in_flight)
+        batch_finish(batch, ERROR_INTERRUPTED);
+}
+
+void client_producer_cancel(struct client_batch *batch)
+{
+    if (batch->queue == NULL || batch->is_final)
+        return;
+    if (batch->stage == CLIENT_BATCH_STORED) {
+        own_replica_wait_end(&batch->own);
+        batch_finish(batch, ERROR_NONE);
+    } else if (!batch->is_in_flight) {
+        batch_finish(batch, ERROR_INTERRUPTED);
+    } else {
+        batch->may_be_stored = batch->may_be_stored || !batch->is_refused_at_once;
+        results_set(batch, ERROR_INTERRUPTED);
+        producer_attempt_cancel(batch);
+    }
+}

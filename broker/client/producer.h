@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The idempotent producer (KIP-98, KIP-360). It stores each batch once and in order, and has one
+ * queue for each partition.
+ *
+ *   client_producer_send --> waiting --> in flight (at most five) --> own replica shows it --> done
+ *                               ^            |
+ *                               '------------'  retriable error: the same bytes are sent again
+ *
+ * A leader on this node gets a direct append, and another leader a Produce. A batch keeps its
+ * sequence number through all retries, so a leader that has it already does not store it again.
+ * A batch gets a new number only when it is certainly not in the log.
+ *
+ * The only node of a cluster needs no numbers, unless its batches are handed over to the next
+ * program. Inside the monitor. */
+#ifndef BROKER_CLIENT_PRODUCER_H
+#define BROKER_CLIENT_PRODUCER_H
+
+#include "client/own_replica.h"
+
+struct broker;
+struct client_producer;
+struct client_request;
+
+struct client_sequence {
+    int64_t producer_id;
+    int32_t base_sequence;
+    int16_t producer_epoch;
+};
+
+/* How far a batch has got. A leader remembers only a producer's last five batches, so the next
+ * program needs the outcome of a batch as well as its number. */
+enum client_batch_stage {
+    CLIENT_BATCH_NEW,
+    CLIENT_BATCH_NUMBERED, /* It is about to be sent, or was sent, with `sequence`. */
+    CLIENT_BATCH_STORED,
+    CLIENT_BATCH_IN_DOUBT, /* The producer gave up on it, and it may be stored. */
+};
+
+/* The caller zeroes it, and owns it until `done`. */
+struct client_batch {
+    /* Set by the caller. */
+    struct uuid topic_id;
+    int32_t partition;
+    struct partition_append append; /* Buffer, batch, facts, acks and the fields for copies. */
+    struct slice user;              /* Another node checks this user's rights. Borrowed. */
+    int64_t deadline_ms;            /* Monotonic. */
+    /* To resume a batch of the previous program, set these to what `save` was given last. */
+    enum client_batch_stage stage;
+    struct client_sequence sequence;
+    /* Saves `stage` and `sequence` for the next program. False: that program has taken over, and
+     * the batch is not sent. NULL: there is no hand-over. */
+    bool (*save)(struct client_batch *batch);
+    /* Whether this node's rules allow the write. If so, a leader that refuses it has not received
+     * the rule yet, and the batch is retried. May be NULL. */
+    bool (*is_allowed)(struct client_batch *batch);
+    void (*done)(struct client_batch *batch);
+
+    /* Results. `error` is the last attempt's, or REQUEST_TIMED_OUT, INTERRUPTED or CLOSING.
+     * UNKNOWN_TOPIC_OR_PARTITION: the topic is deleted. */
+    enum error error;
+    bool may_be_stored; /* With an error. False: the batch is certainly not in the log. */
+
+    /* The producer's own. */
+    struct broker *broker;
+    struct producer_queue *queue;
+    void (*answered)(struct client_batch *batch, enum error error, bool leaves_doubt);
+    struct client_request *request; /* While it is in flight to another node. */
+    struct own_replica_wait own;
+    struct list link;
+    struct task task;
+    uint64_t order;
+    bool is_in_flight;
+    bool is_refused_at_once;
+    bool is_resumed;
+    bool is_withdrawn;
+    bool is_final; /* The results do not change any more. */
+};
+
+/* NULL: out of memory. */
+struct client_producer *client_producer_new(struct broker *broker);
+
+/* No batch may be left. Accepts NULL. */
+void client_producer_free(struct client_producer *producer);
+
+/* Requests a producer id ahead of the first batch. */
+void client_producer_prepare(struct client_producer *producer);
+
+/* The node is stopping, so no producer id will come. The only node of a cluster then stores the
+ * remaining batches without numbers. */
+void client_producer_stop(struct client_producer *producer);
+
+/* `done` comes exactly once, never from inside a call of this file. After a failure nothing more is
+ * sent to the partition until `done` has returned, so it can withdraw the batches that follow.
+ * OUT_OF_MEMORY: `done` does not come. */
+enum error client_producer_send(struct client_producer *producer, struct client_batch *batch);
+
+/* Makes no further attempt, but waits for the answer to one that is in flight. These two accept a
+ * batch that is over or was never sent. */
+void client_producer_withdraw(struct client_batch *batch);
+
+/* Stops waiting. The results are final on return, and `done` comes soon. */
+void client_producer_cancel(struct client_batch *batch);
+
+#endif

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sends a batch once. The producer's queue retries, because it has to keep the order. */
+#include "client/producer_attempt.h"
+
+#include "base/memory.h"
+#include "client/produce.h"
+#include "wire/api_store_batch.h"
+
+/* ---- a leader on this node ---- */
+
+static void append_answered(struct partition_append *append)
+{
+    struct client_batch *batch = container_of(append, struct client_batch, append);
+    const struct client_target target = client_to_leader(batch->topic_id, batch->partition);
+    struct client_route route;
+    enum error error = append->error;
+    if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION &&
+        client_target_find(batch->broker, &target, &route) != error)
+        error = ERROR_NOT_LEADER_OR_FOLLOWER; /* The replica has moved to another node. */
+    bool was_in_log = append->end_offset > 0;
+    bool may_be_queued = client_error_leaves_doubt(error) || error == ERROR_CLOSING;
+    batch->answered(batch, error, was_in_log || (may_be_queued && !batch->is_refused_at_once));
+}
+
+static void append_start(struct client_batch *batch, struct partition *replica, int32_t timeout_ms)
+{
+    batch->append.done = append_answered;
+    batch->append.timeout_ms = timeout_ms;
+    partition_append(replica, &batch->append);
+    batch->is_refused_at_once = batch->append.error != ERROR_NONE;
+}
+
+/* ---- a leader on another node ---- */
+
+static enum error store_error(struct client_request *request)
+{
+    const struct store_batch_response *response = request->response;
+    return error_from_kafka(response->error_code);
+}
+
+/* Produce does not take a batch that was copied from a log. */
+static enum error store_init(struct client_request *request, const struct client_batch *batch,
+                             int32_t timeout_ms)
+{
+    const struct partition_append *append = &batch->append;
+    enum error error = client_request_init(request, batch->broker, batch->user, API_STORE_BATCH,
+                                           api_find(API_STORE_BATCH)->version_max);
+    if (error != ERROR_NONE)
+        return error;
+    struct store_batch_request *body = request->body;
+    body->topic_id = batch->topic_id;
+    body->partition_index = batch->partition;
+    body->acks = (int16_t)(append->acks == 0 ? 1 : append->acks);
+    body->timeout_ms = timeout_ms;
+    body->keeps_offsets = append->keeps_offsets;
+    body->end_expected = append->end_expected;
+    body->records.data = slice_from(append->batch, append->size);
+    request->target = client_to_leader(batch->topic_id, batch->partition);
+    request->channel = CALL_PRODUCE;
+    request->grace_ms = CLIENT_GRACE_MS;
+    request->error_of = store_error;
+    return ERROR_NONE;
+}
+
+static void request_free(struct client_batch *batch)
+{
+    client_request_done(batch->request);
+    memory_free(batch->request);
+    batch->request = NULL;
+}
+
+static void request_answered(struct client_request *request)
+{
+    struct client_batch *batch = request->context;
+    struct partition_append *append = &batch->append;
+    enum error error = request->error;
+    bool leaves_doubt = request->maybe_applied;
+    if (error == ERROR_NONE) {
+        const struct store_batch_response *stored = request->response;
+        append->base_offset =
+            append->is_stored ? stored->base_offset : client_produce_answer(request)->base_offset;
+        append->end_offset = append->base_offset + append->facts.header.last_offset_delta + 1;
+    }
+    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && !batch->is_final &&
+        batch->is_allowed != NULL && batch->is_allowed(batch))
+        error = ERROR_LEADER_NOT_AVAILABLE;
+    request_free(batch);
+    batch->answered(batch, error, leaves_doubt);
+}
+
+static enum error request_start(struct client_batch *batch, int32_t timeout_ms)
+{
+    const struct partition_append *append = &batch->append;
+    const struct client_produce produce = {.topic_id = batch->topic_id,
+                                           .partition = batch->partition,
+                                           .batch = slice_from(append->batch, append->size),
+                                           .acks = append->acks};
+    struct client_request *request = batch->request = memory_allocate(sizeof *request);
+    if (request == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    enum error error = append->is_stored
+                           ? store_init(request, batch, timeout_ms)
+                           : client_produce_init(request, batch->broker, batch->user, &produce);
+    if (error != ERROR_NONE) {
+        request_free(batch);
+        return error;
+    }
+    request->context = batch;
+    request->should_retry = client_never_retry;
+    request->done = request_answered;
+    client_request_start(request, timeout_ms);
+    return ERROR_NONE;
+}
+
+/* ---- either ---- */
+
+enum error producer_attempt_start(struct client_batch *batch, struct partition *replica,
+                                  int32_t timeout_ms)
+{
+    batch->is_refused_at_once = false;
+    if (replica == NULL)
+        return request_start(batch, timeout_ms);
+    append_start(batch, replica, timeout_ms);
+    return ERROR_NONE;
+}
+
+void producer_attempt_cancel(struct client_batch *batch)
+{
+    if (batch->request != NULL)
+        client_request_cancel(batch->request);
+    else
+        partition_append_cancel(&batch->append);
+}

@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One attempt to store a batch, for producer.c only. Inside the monitor. */
+#ifndef BROKER_CLIENT_PRODUCER_ATTEMPT_H
+#define BROKER_CLIENT_PRODUCER_ATTEMPT_H
+
+#include "client/producer.h"
+
+/* Appends to `replica`, which leads, or sends a request to the leader if it is NULL. Unless an
+ * error is returned, batch->answered comes exactly once, and never from inside. */
+enum error producer_attempt_start(struct client_batch *batch, struct partition *replica,
+                                  int32_t timeout_ms);
+
+/* batch->answered comes soon. */
+void producer_attempt_cancel(struct client_batch *batch);
+
+#endif

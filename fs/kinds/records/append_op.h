@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One append under way, for the files named append*.c only.
+ *
+ *   append.c (write) or append_tail.c --> append_route.c --> append_build.c --> append_send.c
+ *        ^                                 which partition    lines to batches   client/producer.h
+ *        '------------------------------- finish, with the outcome -------------------' */
+#ifndef FS_APPEND_OP_H
+#define FS_APPEND_OP_H
+
+#include "client/producer.h"
+#include "fs/kinds/records/append.h"
+#include "fs/tree/op.h"
+
+struct append_batch {
+    struct append_batch *next;
+    struct append_op *owner;
+    size_t taken;     /* Bytes of the request that are stored once this batch is. */
+    uint32_t ordinal; /* Among the op's batches for its partition. */
+    struct client_batch sent;
+};
+
+struct append_outcome {
+    enum error error;
+    /* With an error, these bytes of the request are stored and the rest is certainly not. 0 if the
+     * stored records are no such prefix. */
+    size_t prefix_bytes;
+    bool is_partly_stored;
+    char reason[REASON_BYTES]; /* Set with an error: the cause, and which records are stored. */
+};
+
+struct append_op {
+    struct op op;
+    struct open_file *file; /* NULL for a tail whose file is gone. */
+    uint64_t id;            /* The key of its batches in the hand-over store; 0: none. */
+    struct uuid topic_id;
+    struct kept_route route;
+    struct slice bytes;    /* The request's; borrowed until the batches are built. */
+    uint64_t position;     /* As the writer has it. */
+    size_t accepted;       /* The answer when everything is stored, */
+    uint64_t line_count;   /* and how many lines that is. */
+    char reason[200];      /* Why a line was refused. */
+    struct lines previous; /* The line begun before this write, for when nothing is stored. */
+    struct append_settings settings;
+    int64_t restored_from; /* appender.restored_to without the batches that are not stored. */
+    struct append_batch *batches;
+    uint32_t pending;
+    /* Completes the op. Inside the monitor. */
+    void (*finish)(struct append_op *op, const struct append_outcome *outcome);
+    struct timer grace;        /* Runs after an interrupt. */
+    struct append_batch first; /* Most writes are one batch. */
+};
+
+/* ---- append_route.c; inside the monitor ---- */
+
+/* Sets op->route for `size` bytes from `thread`. */
+void append_route(struct append_op *op, size_t size, pid_t thread);
+
+/* ---- append_build.c; the file's `writing` lock is held ---- */
+
+/* Makes op->batches of the request's lines, and moves the state of the file on. On error there are
+ * no batches. */
+enum error append_build(struct append_op *op);
+
+/* Makes a batch of the line begun, and drops that line. A record that states its length and is cut
+ * short is refused and stays, so that the writer can go on with it. */
+enum error append_build_tail(struct append_op *op);
+
+/* ---- append_send.c ---- */
+
+/* NULL: out of memory. `fuse` may be NULL. */
+struct append_op *append_op_new(struct tree *tree, struct fuse_req *fuse, struct inode *inode,
+                                const char *verb);
+
+/* Puts a batch at `*end` and takes the buffer over. NULL: out of memory. */
+struct append_batch *append_batch_add(struct append_op *op, struct append_batch **end,
+                                      int32_t partition, const struct partition_append *append);
+
+void append_batches_free(struct append_op *op);
+
+/* Both end in op->finish, perhaps from inside. Inside the monitor, after op_enter. */
+void append_send(struct append_op *op);
+void append_refuse(struct append_op *op, enum error error);
+
+#endif

@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Gives the batches of an append to the producer, and says what became of them. */
+#include "fs/kinds/records/append_op.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+#include "fs/kinds/records/reason.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { INTERRUPT_GRACE_MS = 1000, FATE_BYTES = 200, CAUSE_BYTES = REASON_BYTES - FATE_BYTES - 40 };
+
+/* ---- the outcome ---- */
+
+struct tally {
+    const struct client_batch *failed; /* The first one; NULL: all are stored. */
+    uint64_t records, stored, in_doubt;
+    size_t prefix_bytes;
+    bool is_prefix; /* One partition, and nothing behind the failed batch can be stored. */
+};
+
+static struct tally tally_of(struct append_op *op)
+{
+    struct tally tally = {.is_prefix = true};
+    for (const struct append_batch *batch = op->batches; batch != NULL; batch = batch->next) {
+        const struct client_batch *sent = &batch->sent;
+        const struct batch_header *header = &sent->append.facts.header;
+        uint64_t count = (uint64_t)header->record_count;
+        bool is_stored = sent->error == ERROR_NONE;
+        if (!is_stored && tally.failed == NULL)
+            tally.failed = sent;
+        tally.records += count;
+        tally.stored += is_stored ? count : 0;
+        tally.in_doubt += !is_stored && sent->may_be_stored ? count : 0;
+        if (sent->partition != op->batches->sent.partition ||
+            (tally.failed != NULL && (is_stored || sent->may_be_stored)))
+            tally.is_prefix = false;
+        if (tally.failed != NULL)
+            continue;
+        tally.prefix_bytes = batch->taken;
+        if (sent->append.keeps_offsets)
+            op->restored_from = batch_last_offset(header) + 1;
+    }
+    return tally;
+}
+
+static void fate_describe(const struct tally *tally, char out[FATE_BYTES])
+{
+    static const char advice[] = "read the topic before you write again";
+    if (tally->stored == 0 && tally->in_doubt == 0)
+        (void)snprintf(out, FATE_BYTES, "nothing is stored");
+    else if (tally->in_doubt == tally->records)
+        (void)snprintf(out, FATE_BYTES, "%s may be stored: %s",
+                       tally->records == 1 ? "the record" : "the records", advice);
+    else if (tally->in_doubt == 0)
+        (void)snprintf(out, FATE_BYTES,
+                       "%" PRIu64 " of %" PRIu64 " records are stored, and the others are not",
+                       tally->stored, tally->records);
+    else
+        (void)snprintf(out, FATE_BYTES,
+                       "%" PRIu64 " of %" PRIu64 " records are stored, and %" PRIu64
+                       " more may be stored: %s",
+                       tally->stored, tally->records, tally->in_doubt, advice);
+}
+
+static void failure_describe(struct append_op *op, const struct tally *tally,
+                             struct append_outcome *outcome)
+{
+    char found[REASON_BYTES], fate[FATE_BYTES], place[32] = "";
+    const char *cause = NULL;
+    struct tree *tree = op->op.tree;
+    enum error error = tally->failed->error;
+    if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION) {
+        error = ERROR_STALE;
+    } else if (error == ERROR_INTERRUPTED && tree->closing) {
+        error = ERROR_CLOSING;
+    } else if (error == ERROR_INTERRUPTED) {
+        /* Programs repeat a write after EINTR, which would store the records twice. */
+        error = ERROR_REQUEST_TIMED_OUT;
+        cause = "a signal ended the wait for the acknowledgement";
+    } else {
+        cause = reason_of_records(tree, op->op.inode, tally->failed->partition, error, found);
+    }
+    if (op->op.inode->index < 0)
+        (void)snprintf(place, sizeof place, "partition %d: ", tally->failed->partition);
+    fate_describe(tally, fate);
+    (void)snprintf(outcome->reason, sizeof outcome->reason, "%s%.*s; %s", place, (int)CAUSE_BYTES,
+                   cause != NULL ? cause : error_text(error), fate);
+    outcome->error = error;
+    outcome->prefix_bytes = tally->is_prefix ? tally->prefix_bytes : 0;
+    outcome->is_partly_stored = tally->stored > 0;
+}
+
+/* The results of all batches are final. */
+static void conclude(struct append_op *op)
+{
+    struct append_outcome outcome;
+    const struct tally tally = tally_of(op);
+    executor_timer_stop(tree_executor(op->op.tree), &op->grace);
+    outcome.error = ERROR_NONE;
+    if (tally.failed != NULL)
+        failure_describe(op, &tally, &outcome);
+    op->finish(op, &outcome);
+}
+
+void append_refuse(struct append_op *op, enum error error)
+{
+    char found[REASON_BYTES];
+    struct append_outcome outcome = {.error = error};
+    const char *reason = op->reason;
+    if (reason[0] == '\0' && error == ERROR_INVALID_RECORD)
+        reason = "the topic is compacted: its records need a key, and a line has none";
+    else if (reason[0] == '\0')
+        reason = reason_of_records(op->op.tree, op->op.inode, op->route.partition, error, found);
+    (void)snprintf(outcome.reason, sizeof outcome.reason, "%s",
+                   reason != NULL ? reason : error_text(error));
+    op->finish(op, &outcome);
+}
+
+/* ---- sending ---- */
+
+static struct append_batch *batch_of(struct client_batch *sent)
+{
+    return container_of(sent, struct append_batch, sent);
+}
+
+static bool batch_save(struct client_batch *sent)
+{
+    const struct append_batch *batch = batch_of(sent);
+    return kept_batch(batch->owner->op.tree->kept, batch->owner->id, batch->ordinal, sent);
+}
+
+static bool batch_is_allowed(struct client_batch *sent)
+{
+    struct op *op = &batch_of(sent)->owner->op;
+    return guard_allows(op->tree, op->caller, op->inode, NEED_WRITE);
+}
+
+static void batch_done(struct client_batch *sent)
+{
+    struct append_op *op = batch_of(sent)->owner;
+    if (sent->error == ERROR_NONE)
+        remote_forget_age(op->op.tree, &sent->topic_id, sent->partition);
+    /* Nothing is stored behind a gap. */
+    for (struct append_batch *later = batch_of(sent)->next;
+         later != NULL && sent->error != ERROR_NONE && !sent->is_withdrawn; later = later->next) {
+        if (later->sent.partition == sent->partition)
+            client_producer_withdraw(&later->sent);
+    }
+    ASSERT(op->pending > 0);
+    if (--op->pending > 0)
+        return;
+    if (!op->op.complete)
+        conclude(op);
+    op_unref(&op->op);
+}
+
+void append_send(struct append_op *op)
+{
+    struct tree *tree = op->op.tree;
+    enum error error = ERROR_NONE;
+    int64_t deadline_ms =
+        executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+    if (op->route.partition_count > 0 && op->batches != NULL)
+        kept_route(tree->kept, op->id, &op->route);
+    for (struct append_batch *batch = op->batches; batch != NULL; batch = batch->next) {
+        struct client_batch *sent = &batch->sent;
+        sent->topic_id = op->topic_id;
+        sent->user = op->op.caller != NULL ? slice_of(op->op.caller->name) : SLICE_NULL;
+        sent->deadline_ms = deadline_ms;
+        sent->save = tree->kept != NULL ? batch_save : NULL;
+        sent->is_allowed = batch_is_allowed;
+        sent->done = batch_done;
+        kept_batch_resume(tree->kept, op->id, batch->ordinal, sent);
+        if (error == ERROR_NONE)
+            error = client_producer_send(tree->kinds->producer, sent);
+        if (error == ERROR_NONE) {
+            op->pending++;
+        } else {
+            sent->error = error;
+            sent->may_be_stored = sent->stage != CLIENT_BATCH_NEW;
+        }
+    }
+    if (op->pending == 0)
+        conclude(op);
+    else /* The batches stay until the producer is done with them. */
+        atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
+}
+
+static void abandon(struct append_op *op)
+{
+    for (struct append_batch *batch = op->batches; batch != NULL; batch = batch->next)
+        client_producer_cancel(&batch->sent);
+    conclude(op);
+}
+
+static void grace_over(struct timer *timer)
+{
+    abandon(container_of(timer, struct append_op, grace));
+}
+
+/* The records may be in the log already and cannot be taken back. The answer is waited for a moment
+ * longer, so that a program that catches SIGINT usually learns the outcome. */
+static void op_cancel(struct op *op)
+{
+    struct append_op *append = container_of(op, struct append_op, op);
+    if (op->tree->closing)
+        abandon(append);
+    else
+        executor_timer_start(tree_executor(op->tree), &append->grace, INTERRUPT_GRACE_MS);
+}
+
+/* ---- memory ---- */
+
+struct append_batch *append_batch_add(struct append_op *op, struct append_batch **end,
+                                      int32_t partition, const struct partition_append *append)
+{
+    struct buffer *buffer = append->buffer;
+    struct append_batch *batch = op->batches == NULL ? &op->first : memory_allocate(sizeof *batch);
+    if (batch == NULL) {
+        buffer_unref(buffer);
+        return NULL;
+    }
+    *batch =
+        (struct append_batch){.owner = op, .sent = {.partition = partition, .append = *append}};
+    batch->sent.append.batch = buffer->data;
+    batch->sent.append.size = buffer->size;
+    batch->sent.append.acks = op->op.tree->options.acks;
+    *end = batch;
+    return batch;
+}
+
+void append_batches_free(struct append_op *op)
+{
+    while (op->batches != NULL) {
+        struct append_batch *batch = op->batches;
+        op->batches = batch->next;
+        buffer_unref(batch->sent.append.buffer);
+        if (batch != &op->first)
+            memory_free(batch);
+    }
+}
+
+static void op_release(struct op *op)
+{
+    struct append_op *append = container_of(op, struct append_op, op);
+    append_batches_free(append);
+    memory_free(append);
+}
+
+struct append_op *append_op_new(struct tree *tree, struct fuse_req *fuse, struct inode *inode,
+                                const char *verb)
+{
+    struct append_op *op = memory_allocate(sizeof *op);
+    if (op == NULL)
+        return NULL;
+    op_begin(&op->op, tree, fuse, inode, verb);
+    op->op.cancel = op_cancel;
+    op->op.release = op_release;
+    op->topic_id = inode->topic_id;
+    op->grace.fire = grace_over;
+    return op;
+}

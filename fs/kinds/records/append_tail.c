@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Stores a last line without a newline, or a blob.
+ *
+ * The kernel does not wait for a release, and a program may be killed in fsync(2). So no request
+ * can be relied on to come again after a restart. Instead the line leaves the file's state and its
+ * batch enters the hand-over store in one step, and the next program sends that batch by itself. */
+#include "fs/kinds/records/append_op.h"
+
+#include "base/memory.h"
+#include "base/report.h"
+#include "fs/tree/principals.h"
+
+/* Ends the tail in the hand-over store. A failure is saved with the file in the same step. */
+static void tail_forget(struct append_op *op, struct open_file *file, enum error error)
+{
+    struct tree *tree = op->op.tree;
+    bool saves_error = file != NULL && error != ERROR_NONE;
+    if (saves_error)
+        (void)pthread_mutex_lock(&appender_of(file)->writing);
+    kept_begin(tree->kept);
+    kept_drop(tree->kept, KEPT_TAIL, op->id);
+    kept_batches_drop(tree->kept, op->id);
+    if (saves_error) {
+        appender_of(file)->tail_error = error;
+        appender_save(tree, file, 0, 0);
+    }
+    kept_end(tree->kept);
+    if (saves_error)
+        (void)pthread_mutex_unlock(&appender_of(file)->writing);
+}
+
+/* False: no call waits for the tail. */
+static bool waiters_tell(struct appender *appender, enum error error, const char *reason)
+{
+    struct list waiters;
+    if (list_empty(&appender->tail_waiters) || (error == ERROR_NONE && appender->tails_running > 0))
+        return false;
+    list_move(&appender->tail_waiters, &waiters);
+    for (struct list *link; (link = list_take(&waiters)) != NULL;) {
+        struct tail_waiter *waiter = container_of(link, struct tail_waiter, link);
+        waiter->done(waiter, error, reason);
+    }
+    return true;
+}
+
+static void tail_finish(struct append_op *op, const struct append_outcome *outcome)
+{
+    struct tree *tree = op->op.tree;
+    enum error error = outcome->error;
+    const char *reason = error == ERROR_NONE ? NULL : outcome->reason;
+    struct open_file *file = op->file != NULL && !list_empty(&op->file->link) ? op->file : NULL;
+    tail_forget(op, file, error);
+    if (file != NULL)
+        appender_of(file)->tails_running--;
+    bool is_told = file != NULL && waiters_tell(appender_of(file), error, reason);
+    if (is_told || (error == ERROR_CLOSING && kept_is_handed_over(tree->kept)))
+        error = ERROR_NONE; /* The waiter or the next program reports it. */
+    if (error != ERROR_NONE)
+        report(REPORT_ERROR, "tail_not_stored", "",
+               "error=\"%s\" lost=\"the last record of a program, which only close(2) or fsync(2) "
+               "ended, unless .errors says that it may be stored\" do=\"see .errors; end lines "
+               "with a newline to be told by write(2)\"",
+               error_text(error));
+    if (op->file != NULL)
+        open_file_release(tree, op->file);
+    op_complete(&op->op, error, reason);
+}
+
+static bool tail_reply(struct op *op)
+{
+    (void)op;
+    return true;
+}
+
+/* The op is entered. NULL: out of memory. */
+static struct append_op *tail_new(struct tree *tree, struct inode *inode, struct open_file *file,
+                                  bool is_late)
+{
+    struct append_op *op = append_op_new(tree, NULL, inode, "close");
+    if (op == NULL)
+        return NULL;
+    op->op.reply = tail_reply;
+    op->op.is_late = is_late;
+    op->finish = tail_finish;
+    op->file = file;
+    if (file != NULL) {
+        open_file_hold(file);
+        appender_of(file)->tails_running++;
+    }
+    op_enter(&op->op);
+    return op;
+}
+
+static void tail_save(const struct append_op *op)
+{
+    struct kept *kept = op->op.tree->kept;
+    const struct client_batch *sent = &op->batches->sent;
+    struct slice user = slice_of(op->op.caller == NULL ? "" : op->op.caller->name);
+    struct kept_tail value = {.size = sizeof value,
+                              .partition = sent->partition,
+                              .inode = op->op.inode->kernel_number,
+                              .file = op->file == NULL ? 0 : op->file->kernel_number,
+                              .text_bytes = sent->append.facts.text_bytes,
+                              .user_bytes = (uint32_t)user.size,
+                              .is_late = op->op.is_late};
+    if (kept == NULL)
+        return;
+    memcpy(value.topic_id, op->topic_id.bytes, sizeof value.topic_id);
+    kept_begin(kept);
+    kept_put_with(kept, KEPT_TAIL, op->id, &value, sizeof value, user);
+    ledger_add(kept_ledger(kept), (struct ledger_key){KEPT_TAIL, op->id},
+               slice_from(sent->append.batch, sent->append.size));
+    kept_end(kept);
+}
+
+static enum error tail_build(struct append_op *op)
+{
+    struct tree *tree = op->op.tree;
+    struct appender *appender = appender_of(op->file);
+    (void)pthread_mutex_lock(&appender->writing);
+    appender->settings = append_settings_of(tree, op->file->inode);
+    enum error error = append_build_tail(op);
+    if (error != ERROR_NONE)
+        appender->tail_error = error;
+    kept_begin(tree->kept);
+    appender_save(tree, op->file, 0, 0);
+    if (inode_is_blob(op->file->inode))
+        kept_drop(tree->kept, KEPT_KEY, op->file->kernel_number);
+    if (op->batches != NULL)
+        tail_save(op);
+    kept_end(tree->kept);
+    (void)pthread_mutex_unlock(&appender->writing);
+    return error;
+}
+
+void append_tail(struct tree *tree, struct open_file *file, uint64_t request)
+{
+    struct appender *appender = appender_of(file);
+    if (!appender_has_tail(appender))
+        return;
+    struct append_op *op =
+        tail_new(tree, file->inode, file, request == 0 && file->late.inode != NULL);
+    if (op == NULL) {
+        if (!waiters_tell(appender, ERROR_OUT_OF_MEMORY, NULL))
+            appender_note(tree, file, ERROR_OUT_OF_MEMORY, "the last record is not stored");
+        return;
+    }
+    op->op.caller = file->caller;
+    /* Earlier releases saved a tail's numbers under the kernel's request. */
+    op->id = request != 0 ? request : kernel_number(kept_life(tree->kept), op);
+    append_route(op, 0, 0);
+    enum error error = tail_build(op);
+    if (error == ERROR_NONE)
+        append_send(op);
+    else
+        append_refuse(op, error);
+    op_settle(&op->op);
+}
+
+/* ---- the previous program's tails ---- */
+
+struct resumption {
+    struct tree *tree;
+    enum error error;
+};
+
+static enum error tail_resume(struct tree *tree, uint64_t id, const struct kept_tail *was,
+                              const char *user, struct slice bytes)
+{
+    struct partition_append append = {
+        .facts = {.offsets_in_order = true, .text_bytes = was->text_bytes}};
+    if (batch_header_read(bytes.data, bytes.size, &append.facts.header) != ERROR_NONE)
+        return ERROR_NONE;
+    append.facts.max_timestamp = append.facts.header.max_timestamp;
+    append.buffer = buffer_new(bytes.size);
+    struct open_file *file = kept_file_of(tree->kept, was->file);
+    struct append_op *op =
+        append.buffer == NULL
+            ? NULL
+            : tail_new(tree, kept_inode_of(tree->kept, was->inode),
+                       file->kernel_number == was->file ? file : NULL, was->is_late);
+    if (op == NULL) {
+        buffer_unref(append.buffer);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    memcpy(append.buffer->data, bytes.data, bytes.size);
+    append.buffer->size = bytes.size;
+    op->id = id;
+    op->op.caller = user[0] == '\0' ? NULL : principals_named(tree->guard.principals, user);
+    memcpy(op->topic_id.bytes, was->topic_id, sizeof was->topic_id);
+    (void)append_batch_add(op, &op->batches, was->partition, &append); /* The first is embedded. */
+    tail_save(op);
+    op_settle(&op->op);
+    return ERROR_NONE;
+}
+
+static void tail_take(void *context, uint64_t id, struct slice value)
+{
+    struct resumption *resumption = context;
+    struct kept_tail was;
+    char user[PRINCIPAL_NAME_BYTES + 1] = "";
+    struct slice rest = kept_read(value, &was, sizeof was);
+    if (resumption->error != ERROR_NONE || slice_is_null(rest) || was.user_bytes >= sizeof user ||
+        was.user_bytes > rest.size)
+        return;
+    memcpy(user, rest.data, was.user_bytes);
+    resumption->error =
+        tail_resume(resumption->tree, id, &was, user,
+                    slice_from(rest.data + was.user_bytes, rest.size - was.user_bytes));
+}
+
+enum error append_tails_resume(struct tree *tree)
+{
+    struct resumption resumption = {.tree = tree};
+    ledger_left_each(kept_ledger(tree->kept), KEPT_TAIL, tail_take, &resumption);
+    return resumption.error;
+}
+
+void append_tails_send(struct tree *tree)
+{
+    list_for_each_safe(link, &tree->parked)
+    {
+        struct op *op = container_of(link, struct op, link);
+        struct append_op *tail = container_of(op, struct append_op, op);
+        if (op->reply == tail_reply && tail->pending == 0)
+            append_send(tail);
+    }
+}
