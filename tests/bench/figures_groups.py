@@ -37,7 +37,7 @@ def figure_groups(bench: typing.Any) -> list[Row]:
     node.clear()
     node.start(mount=True)
     try:
-        node.create("t")
+        (node.mount / "t").mkdir()
         few = tar_ms(bench, 0, FEW)
         many = tar_ms(bench, FEW, MANY)
     finally:

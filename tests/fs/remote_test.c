@@ -42,6 +42,43 @@ static void sizes_are_the_leaders(void **state)
     elsewhere_end(&e);
 }
 
+struct followers_report {
+    struct timer timer;
+    struct partition *partition;
+};
+
+static void followers_report(struct timer *timer)
+{
+    struct partition *partition = container_of(timer, struct followers_report, timer)->partition;
+    partition_replica_progress(partition, 2, 1, 1, 1, 0);
+    partition_replica_progress(partition, 3, 1, 1, 1, 0);
+}
+
+/* The leader is elected again, and learns only from its followers that a record is committed. */
+static void the_size_waits_until_a_new_leader_knows_its_end(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct elsewhere e;
+    struct followers_report report = {.timer.fire = followers_report};
+    struct uuid topic_id = fixture_replicated_topic(f, "orders")->id;
+    struct partition_config config = broker_partition_config(&f->broker, NULL);
+    struct partition_assignment next = {.leader = 1,
+                                        .leader_epoch = 2,
+                                        .partition_epoch = 2,
+                                        .replica_count = 3,
+                                        .isr_count = 3,
+                                        .replicas = {1, 2, 3},
+                                        .isr = {1, 2, 3}};
+    fixture_produce_one(f, "orders", 0, 1);
+    elsewhere_start(&e, f, "timeo=5");
+    assert_int_equal(partition_table_assign(f->broker.partitions, "orders", &topic_id, 0, &config,
+                                            &next, &report.partition, NULL),
+                     ERROR_NONE);
+    executor_timer_start(f->broker.executor, &report.timer, 500);
+    assert_true(size_of(&e, "orders/0") > 0);
+    elsewhere_end(&e);
+}
+
 /* ls -l of many partitions is one question to a leader, not one each. */
 static void many_partitions_are_one_question(void **state)
 {
@@ -119,6 +156,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(sizes_are_the_leaders),
+        WITH_BROKER(the_size_waits_until_a_new_leader_knows_its_end),
         WITH_BROKER(many_partitions_are_one_question),
         WITH_BROKER(without_a_leader_the_last_size_stands),
         WITH_BROKER(views_are_found_by_the_leader),

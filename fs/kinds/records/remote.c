@@ -12,6 +12,7 @@
 enum {
     CALL_PARTITIONS_MAX = 512,
     CALL_TIMEOUT_MS = 2000,
+    SETTLING_WAIT_MS = 1500, /* Less than a stat(2) waits. */
     STALE_MS = 250, /* Others of the topic that are older are asked for in the same call. */
 };
 
@@ -186,6 +187,11 @@ static uint64_t to_ours(const struct remote_partition *known, int64_t theirs)
     return (uint64_t)(theirs - known->shift);
 }
 
+static bool is_settling(struct tree *tree, const struct remote_partition *known)
+{
+    return executor_monotonic_ms(tree_executor(tree)) < known->settling_until_ms;
+}
+
 static void partition_heard(struct tree *tree, struct remote_partition *known,
                             const struct text_stat_response_partition_answer *answer)
 {
@@ -195,9 +201,14 @@ static void partition_heard(struct tree *tree, struct remote_partition *known,
     } else if (known->epoch != answer->leader_epoch) {
         known->shift = answer->places[0].position - (int64_t)known->anchor_text;
     }
+    int64_t now_ms = executor_monotonic_ms(tree_executor(tree));
+    if (!answer->unsettled)
+        known->settling_until_ms = 0;
+    else if (known->settling_until_ms == 0 || known->epoch != answer->leader_epoch)
+        known->settling_until_ms = now_ms + SETTLING_WAIT_MS;
     known->known = true;
     known->epoch = answer->leader_epoch;
-    known->looked_ms = executor_monotonic_ms(tree_executor(tree));
+    known->looked_ms = is_settling(tree, known) ? INT64_MIN / 2 : now_ms;
     known->text_start = to_ours(known, answer->text_start);
     known->anchor_offset =
         tree_end_offset(tree, answer->high_watermark, answer->last_stable_offset);
@@ -242,7 +253,11 @@ static enum error call_error_of(struct client_request *request)
         if (answer->error_code == 0)
             partition_heard(call->tree, &topic->partitions[answer->partition_index], answer);
     }
-    return error_from_kafka(answer_at(call, 0)->error_code);
+    const struct text_stat_response_partition_answer *first = answer_at(call, 0);
+    if (first->error_code == 0 &&
+        is_settling(call->tree, &topic->partitions[first->partition_index]))
+        return ERROR_OFFSET_NOT_AVAILABLE;
+    return error_from_kafka(first->error_code);
 }
 
 /* ---- looking ---- */

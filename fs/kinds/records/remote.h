@@ -26,8 +26,11 @@ struct remote_partition {
     uint64_t anchor_text;
     int64_t looked_ms;      /* Monotonic; of the last answer. */
     int64_t asked_until_ms; /* Until then other requests do not take it along. */
-    uint64_t text_start;    /* In the tree's text. */
-    uint64_t text_end;      /* Never goes back. */
+    /* A new leader does not know its end yet, and looks wait for it until then. They wait no
+     * longer, because it may need replicas that are down. 0: the end is known. */
+    int64_t settling_until_ms;
+    uint64_t text_start; /* In the tree's text. */
+    uint64_t text_end;   /* Never goes back. */
     int64_t log_start_offset;
     int64_t high_watermark;
     int64_t last_stable_offset;
