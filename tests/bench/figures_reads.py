@@ -83,7 +83,8 @@ def figure_aborted(bench: typing.Any) -> list[Row]:
         rows = []
         for name, command in readers.items():
             pairs = [(cost(command, "aborted"), cost(command, "committed")) for _ in range(bench.rounds)]
-            rows.append(compare(f"{name} with half the transactions aborted, CPU", *zip(*pairs),
+            rows.append(compare(f"{name} with half the transactions aborted, CPU",
+                                [pair[0] for pair in pairs], [pair[1] for pair in pairs],
                                 latency("cpu_ms"), "ms", 3, True))
         return rows
     finally:
