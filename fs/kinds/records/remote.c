@@ -171,15 +171,6 @@ void remote_forget_age(struct tree *tree, const struct uuid *topic_id, int32_t i
         known->looked_ms = INT64_MIN / 2;
 }
 
-bool remote_error_passes(struct tree *tree, const struct uuid *topic_id, enum error error)
-{
-    if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION || error == ERROR_UNKNOWN_TOPIC_ID)
-        return catalog_held_find_id(tree->broker->catalog, topic_id) != NULL;
-    /* The leader may not know this node yet. */
-    return error_is_retriable(error) || error == ERROR_INTERRUPTED ||
-           error == ERROR_CLUSTER_AUTHORIZATION_FAILED;
-}
-
 /* ---- what is heard ---- */
 
 static uint64_t to_ours(const struct remote_partition *known, int64_t theirs)

@@ -103,7 +103,4 @@ void remote_look_start(struct tree *tree, struct remote_look *look);
 /* Ends it without done. Accepts one that is not under way. */
 void remote_look_stop(struct remote_look *look);
 
-/* Errors that pass when another leader is there, or when it has learnt of the topic. */
-bool remote_error_passes(struct tree *tree, const struct uuid *topic_id, enum error error);
-
 #endif
