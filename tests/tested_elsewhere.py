@@ -218,7 +218,7 @@ TESTED_ELSEWHERE = {
     "broker/client/consumer.c": "tests/mount/work.sh; tests/cluster/remote_files.sh",
     "fs/kinds/work/worker_offsets.c": "tests/fs/worker_test.c",
     "fs/kinds/work/worker_reading.c": "tests/mount/work.sh",
-    "fs/kinds/work/worker_resume.c": "tests/mount/outlives.sh",
+    "fs/kinds/work/worker_resume.c": "tests/mount/readers_restarted.sh",
     "broker/partition/state_log.c": "by a coordinator: tests/transaction/load_test.c and store_test.c",
     "broker/partition/state_shards.c": "by its coordinators: tests/transaction/load_test.c, tests/group/load_test.c",
     "replicate/core/isr.c": "proposals only: tests/sim runs it in whole clusters",

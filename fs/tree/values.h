@@ -30,6 +30,7 @@ enum kept_kind {
     KEPT_TX,      /* struct kept_tx, the names of its group and topic behind it. */
     KEPT_MARK,    /* struct mark: where a reader of a format is. */
     KEPT_OFFSETS, /* Of a queue file: struct kept_offset, several. */
+    KEPT_CURSOR,  /* Of `all`: struct kept_cursor, a struct range behind it or nothing. */
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
@@ -117,6 +118,18 @@ struct kept_tail {
     uint64_t text_bytes;
     uint32_t user_bytes;
     uint8_t is_late;
+};
+
+/* The range behind it, or else KEPT_RANGE, gives the file's bytes from `position` on. */
+struct kept_cursor {
+    uint32_t size;
+    uint8_t end_was_told;
+    uint8_t is_merged;    /* KEPT_RANGE ends at merged_to. */
+    uint64_t end_request; /* The read that was told so. */
+    uint64_t position;
+    uint64_t merged_to; /* The reader may have the bytes up to here. */
+    uint64_t given_to;  /* These two are a follower's: see fs/kinds/all/all_reader.c. */
+    uint64_t shift;
 };
 
 struct kept_work {

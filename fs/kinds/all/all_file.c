@@ -13,6 +13,9 @@
 struct all_inode {
     struct inode_records records;
     struct range *counted_range; /* The records that counted_size covers; may be NULL. */
+    uint64_t reached;            /* These three: see all_inode_reached. */
+    struct range *read_range;    /* May be NULL. */
+    uint64_t read_size;
 };
 
 static struct all_inode *all_inode_of(const struct inode *inode)
@@ -58,7 +61,8 @@ struct all_count {
     struct node_op *op;
     struct all_stream *stream;
     struct range *range;
-    uint64_t size; /* Of what was counted before. */
+    uint64_t size;      /* Of what was counted before. */
+    bool is_for_reader; /* It counts on from read_range. */
 };
 
 static void count_stop(void *state)
@@ -69,14 +73,32 @@ static void count_stop(void *state)
     *count = (struct all_count){0};
 }
 
-/* It never shrinks for who has it open: `tail -f` would begin again. */
+void all_inode_reached(struct inode *inode, uint64_t position, const struct range *whole)
+{
+    struct all_inode *all = all_inode_of(inode);
+    if (all->reached < position)
+        all->reached = position;
+    if (whole == NULL || whole->has_end)
+        return;
+    memory_free(all->read_range);
+    all->read_range = range_copy(slice_from(whole, range_bytes(whole->count)));
+    all->read_size = position;
+}
+
+/* `tail -f` reads as many bytes as the size has grown, and begins again when it shrinks. So the
+ * size of an open file follows its reader, although retention and places such as @-5 move its
+ * start. */
 static void stat_end(struct node_op *op, uint64_t size, int64_t newest_ms)
 {
     struct inode *inode = op->op.inode;
     if (inode->open_files == 0 || size > records_of(inode)->counted_size)
         records_of(inode)->counted_size = size;
+    if (all_inode_of(inode)->read_range == NULL)
+        size = records_of(inode)->counted_size;
+    if (size < all_inode_of(inode)->reached)
+        size = all_inode_of(inode)->reached;
     guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
-    op->found_stat.st_size = (off_t)records_of(inode)->counted_size;
+    op->found_stat.st_size = (off_t)size;
     if (newest_ms >= 0)
         stat_set_time(&op->found_stat, newest_ms);
     node_op_done(op, ERROR_NONE);
@@ -89,7 +111,7 @@ static void counted(struct all_stream_owner *owner, size_t got, enum error error
     struct inode *inode = op->op.inode;
     uint64_t size = count->size + got;
     int64_t newest_ms = count->range->newest_ms;
-    if (error == ERROR_NONE && !inode->class->is_selection) {
+    if (error == ERROR_NONE && !inode->class->is_selection && !count->is_for_reader) {
         memory_free(all_inode_of(inode)->counted_range);
         all_inode_of(inode)->counted_range = count->range;
         count->range = NULL;
@@ -113,7 +135,14 @@ static void count_begin(struct node_op *op, struct range *range)
         return;
     }
     *count = (struct all_count){.owner = {.read = counted}, .op = op, .range = range};
-    for (uint32_t i = 0; before != NULL && i < before->count && i < range->count; i++) {
+    const struct range *read = all_inode_of(inode)->read_range;
+    if (read != NULL) {
+        range_continue(range, read);
+        count->size = all_inode_of(inode)->read_size;
+        count->is_for_reader = true;
+    }
+    for (uint32_t i = 0; read == NULL && before != NULL && i < before->count && i < range->count;
+         i++) {
         if (range->each[i].from < before->each[i].to)
             range->each[i].from = before->each[i].to;
         count->size = records_of(inode)->counted_size;
@@ -135,10 +164,12 @@ static void stat_ranged(struct node_op *op)
     struct range *range = range_new(op, inode, &error);
     if (range == NULL && error == ERROR_REQUEST_TIMED_OUT) {
         op->reason[0] = '\0';
-        stat_end(op, records_of(inode)->counted_size, -1);
+        stat_end(op, all_inode_of(inode)->read_range != NULL ? 0 : records_of(inode)->counted_size,
+                 -1);
     } else if (range == NULL) {
         node_op_done(op, error);
-    } else if (inode->class->format != NULL || range->skip > 0) {
+    } else if (inode->class->format != NULL || range->skip > 0 ||
+               all_inode_of(inode)->read_range != NULL) {
         count_begin(op, range);
     } else {
         uint64_t size = range->text_bytes;
@@ -180,6 +211,7 @@ static void all_found(struct node_op *op)
 static void all_inode_done(struct inode *inode)
 {
     memory_free(all_inode_of(inode)->counted_range);
+    memory_free(all_inode_of(inode)->read_range);
     inode_records_done(inode);
 }
 
@@ -251,7 +283,7 @@ static enum error all_resume(struct tree *tree, struct open_file *file,
     struct all_file *state = all_file_of(file);
     struct slice range = kept_left(tree->kept, KEPT_RANGE, file->kernel_number);
     (void)saved;
-    if (!slice_is_null(range) && (state->all_reader = all_reader_again(tree, file, range)) == NULL)
+    if (!slice_is_null(range) && (state->all_reader = all_reader_resume(tree, file, range)) == NULL)
         return ERROR_OUT_OF_MEMORY;
     appender_resume(tree, file);
     return ERROR_NONE;
@@ -259,7 +291,13 @@ static enum error all_resume(struct tree *tree, struct open_file *file,
 
 static void all_close(struct tree *tree, struct open_file *file)
 {
+    struct all_inode *all = all_inode_of(file->inode);
     (void)tree;
+    if (all_file_of(file)->all_reader != NULL) { /* Another reader sets them again. */
+        memory_free(all->read_range);
+        all->read_range = NULL;
+        all->reached = 0;
+    }
     all_reader_close(all_file_of(file)->all_reader);
     all_file_of(file)->all_reader = NULL;
 }

@@ -15,6 +15,12 @@ enum {
     PARTITIONS_LOOK_MS = 1000,     /* How soon the records of a partition that was added come. */
 };
 
+/* Merging `range` gives the stream's bytes from `position` on. */
+struct checkpoint {
+    struct range *range; /* NULL: there is none. */
+    uint64_t position;
+};
+
 struct all_reader {
     struct all_stream_owner owner;
     struct tree *tree;
@@ -24,16 +30,25 @@ struct all_reader {
     bool follows;        /* At the end a read waits for the next record. */
     bool as_they_come;   /* The stream has no end. */
     bool is_over;        /* The stream has given all it has. */
-    bool end_was_told;   /* By a read that gave nothing. */
+    bool end_was_told;   /* The last read gave nothing. */
     bool reading;        /* From the stream, */
     bool passing;        /* and what comes is passed over. */
     struct list waiting; /* struct read_op, in the order they came. */
     uint8_t *window;
     size_t window_size;
-    uint64_t end;         /* The position behind the window. */
-    uint64_t given_to;    /* Where the last read ended. */
-    struct node_op *look; /* Asks where the partitions end now; NULL: not under way. */
-    struct timer timer;   /* Looks for partitions that were added. */
+    uint64_t end;                 /* The position behind the window. */
+    uint64_t given_to;            /* Where the last read ended. */
+    uint64_t end_request;         /* The kernel's number for the read that was told the end. */
+    uint64_t shift;               /* A follower's position in the stream, minus that in the file. */
+    uint64_t merged_before;       /* Where the window of the previous program ended. */
+    struct checkpoint checkpoint; /* Not behind any read that the kernel may repeat. */
+    struct checkpoint candidate;  /* Takes its place when a read begins behind it. */
+    bool is_merged;               /* `range` ends at merged_to(). */
+    bool has_failed;              /* The last read of the stream has. */
+    bool has_moved;               /* The stream has, since the last candidate. */
+    bool is_kept;                 /* The hand-over store is up to date. */
+    struct node_op *look;         /* Asks where the partitions end now; NULL: not under way. */
+    struct timer timer;           /* Looks for partitions that were added. */
 };
 
 /* One read(2). */
@@ -41,15 +56,96 @@ struct read_op {
     struct op op;
     struct list link;
     struct all_reader *reader;
-    uint64_t position;
+    uint64_t file_position;
+    uint64_t position; /* In the stream. */
     uint8_t *block;
     size_t size;
     size_t used;
     bool waits;
+    bool has_looked; /* For new records behind the end. */
     bool would_wait; /* And the file is open with O_NONBLOCK. */
 };
 
 static void reader_serve(struct all_reader *reader);
+
+/* ---- checkpoints ---- */
+
+static uint64_t merged_to(const struct all_reader *reader)
+{
+    return reader->end > reader->merged_before ? reader->end : reader->merged_before;
+}
+
+static void candidate_promote(struct all_reader *reader, uint64_t position)
+{
+    if (reader->candidate.range == NULL || position < reader->candidate.position)
+        return;
+    memory_free(reader->checkpoint.range);
+    reader->checkpoint = reader->candidate;
+    reader->candidate.range = NULL;
+    reader->is_kept = false;
+}
+
+/* A read begins at `position`, so the reader has the bytes before it. */
+static void checkpoint_advance(struct all_reader *reader, uint64_t position)
+{
+    size_t given = 0;
+    candidate_promote(reader, position);
+    if (reader->candidate.range != NULL || !reader->has_moved || reader->tree->kept == NULL)
+        return;
+    reader->candidate.range = all_stream_rest(reader->stream, &given);
+    reader->candidate.position = reader->end - given;
+    reader->has_moved = reader->candidate.range == NULL;
+    candidate_promote(reader, position);
+}
+
+/* For a new stream, which begins at reader->end. */
+static void checkpoint_reset(struct all_reader *reader)
+{
+    memory_free(reader->candidate.range);
+    reader->candidate.range = NULL;
+    reader->has_moved = true;
+    reader->is_merged = false;
+    checkpoint_advance(reader, reader->end);
+}
+
+/* A follower's checkpoint ends behind the records that have just come. */
+static void checkpoint_extend(struct all_reader *reader)
+{
+    size_t given;
+    struct range *before = reader->checkpoint.range;
+    struct range *now = before == NULL ? NULL : all_stream_rest(reader->stream, &given);
+    if (now == NULL)
+        return;
+    for (uint32_t i = 0; i < now->count; i++)
+        now->each[i].from = i < before->count ? before->each[i].from : 0;
+    memory_free(before);
+    reader->checkpoint.range = now;
+}
+
+void all_reader_keep(struct all_reader *reader)
+{
+    struct kept *kept = reader->tree->kept;
+    const struct range *rest = reader->checkpoint.range;
+    if (kept == NULL || rest == NULL)
+        return;
+    const struct kept_cursor cursor = {.size = sizeof cursor,
+                                       .end_was_told = reader->end_was_told,
+                                       .is_merged = reader->is_merged,
+                                       .end_request = reader->end_request,
+                                       .position = reader->checkpoint.position,
+                                       .merged_to = merged_to(reader),
+                                       .given_to = reader->given_to,
+                                       .shift = reader->shift};
+    /* Only a reader that does not follow can go back to the start of its range. */
+    const struct range *range = reader->follows ? rest : reader->range;
+    uint64_t file = reader->file->kernel_number;
+    ledger_begin(kept_ledger(kept));
+    kept_put(kept, KEPT_RANGE, file, range, range_bytes(range->count));
+    kept_put_with(kept, KEPT_CURSOR, file, &cursor, sizeof cursor,
+                  slice_from(rest, reader->follows ? 0 : range_bytes(rest->count)));
+    ledger_end(kept_ledger(kept));
+    reader->is_kept = true;
+}
 
 /* ---- the stream ---- */
 
@@ -63,7 +159,6 @@ static bool stream_renew(struct all_reader *reader, const struct range *range)
     all_stream_close(reader->stream, NULL);
     reader->stream = stream;
     reader->is_over = false;
-    reader->end_was_told = false;
     return true;
 }
 
@@ -81,20 +176,52 @@ static bool follow_on(struct all_reader *reader)
     return stream_renew(reader, range);
 }
 
+static void read_answer(struct all_reader *reader, struct read_op *read, enum error error,
+                        const char *reason)
+{
+    list_remove(&read->link);
+    if (read->used > 0) {
+        reader->given_to = read->position + read->used;
+        reader->is_kept = reader->is_kept && !reader->end_was_told && !reader->follows;
+        reader->end_was_told = false;
+    }
+    if (!reader->is_kept)
+        all_reader_keep(reader);
+    op_complete(&read->op, error, reason);
+}
+
 /* The first read ends with it, unless it has got something. */
 static void read_fail(struct all_reader *reader, enum error error, const char *reason)
 {
     if (list_empty(&reader->waiting))
         return;
     struct read_op *read = container_of(reader->waiting.next, struct read_op, link);
-    list_remove(&read->link);
-    op_complete(&read->op, read->used > 0 ? ERROR_NONE : error, reason);
+    read_answer(reader, read, read->used > 0 ? ERROR_NONE : error, reason);
 }
 
 static void poll_wake(struct all_reader *reader)
 {
     if (reader->file->poll_handle != NULL && all_reader_is_ready(reader))
         open_file_wake(reader->tree, reader->file);
+}
+
+static void size_tell(const struct all_reader *reader)
+{
+    if (!reader->follows)
+        all_inode_reached(reader->file->inode, merged_to(reader),
+                          reader->is_merged ? reader->range : NULL);
+}
+
+static void range_progress(struct all_reader *reader)
+{
+    bool is_over = all_stream_is_over(reader->stream);
+    /* Retention has removed records of the checkpoint. Those that follow keep their positions. */
+    if (is_over && reader->end < reader->merged_before && (reader->follows || reader->is_merged)) {
+        reader->given_to = reader->end = reader->merged_before;
+        reader->window_size = 0;
+    }
+    reader->is_merged = reader->is_merged || is_over;
+    size_tell(reader);
 }
 
 static void stream_gave(struct all_stream_owner *owner, size_t got, enum error error)
@@ -104,8 +231,15 @@ static void stream_gave(struct all_stream_owner *owner, size_t got, enum error e
     reader->end += got;
     reader->window_size = reader->passing ? 0 : reader->window_size + got;
     reader->is_over = got == 0 && error == ERROR_NONE;
+    reader->has_moved = true;
+    reader->is_kept = false;
+    if (reader->as_they_come)
+        checkpoint_extend(reader);
+    else
+        range_progress(reader);
     if (error == ERROR_NONE && !follow_on(reader))
         error = ERROR_OUT_OF_MEMORY;
+    reader->has_failed = error != ERROR_NONE;
     if (error != ERROR_NONE)
         read_fail(reader, error, NULL);
     reader_serve(reader);
@@ -145,10 +279,10 @@ static void ends_known(struct node_op *op)
     struct range *fresh = reader == NULL ? NULL : range_new(op, op->op.inode, &error);
     if (fresh != NULL) {
         struct range *old = reader->range;
-        for (uint32_t i = 0; i < fresh->count && i < old->count; i++)
-            fresh->each[i].from = old->each[i].to;
-        fresh->skip = 0;
-        if (!stream_renew(reader, fresh))
+        range_continue(fresh, old);
+        if (stream_renew(reader, fresh))
+            checkpoint_reset(reader);
+        else
             error = ERROR_OUT_OF_MEMORY;
         for (uint32_t i = 0; error == ERROR_NONE && i < fresh->count && i < old->count; i++)
             fresh->each[i].from = old->each[i].from;
@@ -210,8 +344,9 @@ static enum error reader_move(struct all_reader *reader, uint64_t at)
     if (at < reader->end) {
         if (!stream_renew(reader, reader->range))
             return ERROR_OUT_OF_MEMORY;
-        reader->end = 0;
+        reader->end = reader->merged_before = 0;
         reader->window_size = 0;
+        checkpoint_reset(reader);
     }
     if (at - reader->end <= WINDOW_KEPT_BYTES)
         return window_fill(reader);
@@ -221,25 +356,48 @@ static enum error reader_move(struct all_reader *reader, uint64_t at)
     return ERROR_NONE;
 }
 
+/* A follower can read only what is near. A read elsewhere gets what comes next. */
+static void read_place(struct all_reader *reader, struct read_op *read)
+{
+    uint64_t at = read->file_position + reader->shift;
+    if (at < reader->end - reader->window_size || at > merged_to(reader))
+        reader->shift = reader->given_to - read->file_position;
+    read->position = read->file_position + reader->shift;
+}
+
+/* At the end a read gives nothing; the next one looks for new records. True: it gives nothing. */
+static bool read_meets_end(struct all_reader *reader, struct read_op *read)
+{
+    bool is_repeated = read->op.request != 0 && read->op.request == reader->end_request;
+    bool reads_on = (reader->end_was_told && !is_repeated) || read->position > reader->end;
+    if (reads_on && !read->has_looked && !reader->range->has_end) {
+        read->has_looked = true;
+        return false;
+    }
+    if (!reader->end_was_told) {
+        reader->end_was_told = true;
+        reader->end_request = read->op.request;
+        reader->is_kept = false;
+    }
+    return true;
+}
+
 /* True: it is over. Otherwise something is under way. */
 static bool read_step(struct all_reader *reader, struct read_op *read, enum error *ret_error)
 {
-    uint64_t at = read->position + read->used;
-    bool is_elsewhere = at < reader->end - reader->window_size || at > reader->end;
-    if (reader->follows && is_elsewhere) /* There is only what comes next. */
-        read->position = at = reader->end;
+    if (reader->follows)
+        read_place(reader, read);
+    checkpoint_advance(reader, read->position);
     window_copy(reader, read);
     if (read->used == read->size || (read->used > 0 && (reader->follows || reader->is_over)))
         return true;
-    at = read->position + read->used;
+    uint64_t at = read->position + read->used;
     if (reader->follows && !read->waits && !all_stream_is_ready(reader->stream)) {
         read->would_wait = true;
         return true;
     }
     if (reader->is_over && at >= reader->end) {
-        bool is_first = !reader->end_was_told;
-        reader->end_was_told = true;
-        if (is_first || reader->range->has_end || at > reader->end)
+        if (read_meets_end(reader, read))
             return true;
         *ret_error = ends_look(reader);
     } else {
@@ -253,11 +411,10 @@ static void reader_serve(struct all_reader *reader)
     while (!reader->reading && reader->look == NULL && !list_empty(&reader->waiting)) {
         enum error error = ERROR_NONE;
         struct read_op *read = container_of(reader->waiting.next, struct read_op, link);
-        if (!read_step(reader, read, &error))
-            continue;
-        list_remove(&read->link);
-        reader->given_to = read->position + read->used;
-        op_complete(&read->op, error, NULL);
+        if (read_step(reader, read, &error))
+            read_answer(reader, read, error, NULL);
+        else if (!reader->is_kept)
+            all_reader_keep(reader);
     }
 }
 
@@ -306,15 +463,13 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
     read->op.release = read_release;
     read->op.is_interruptible = reader->follows;
     read->reader = reader;
-    read->position = position;
+    read->file_position = read->position = position;
     read->block = block;
     read->size = size < tree->blocks.block_size ? size : tree->blocks.block_size;
     read->waits = waits;
     list_init(&read->link);
     monitor_enter(tree->monitor);
     op_enter(&read->op);
-    if (reader->follows) /* Who reads on has what was given before. */
-        all_reader_keep(reader);
     list_push(&reader->waiting, &read->link);
     reader_serve(reader);
     if (!waits && reader->follows && !read->op.complete && !all_stream_is_ready(reader->stream)) {
@@ -327,9 +482,15 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
 
 bool all_reader_is_ready(struct all_reader *reader)
 {
-    return !reader->follows || !inode_alive(reader->tree, reader->file->inode) ||
-           reader->end > reader->given_to ||
-           (!reader->reading && all_stream_is_ready(reader->stream));
+    if (!reader->follows || !inode_alive(reader->tree, reader->file->inode) ||
+        merged_to(reader) > reader->given_to)
+        return true;
+    if (reader->reading)
+        return false;
+    /* After a restart the stream first gives bytes that the reader has. They are no news. */
+    if (reader->end < reader->given_to && !reader->as_they_come)
+        return reader->has_failed || window_fill(reader) != ERROR_NONE;
+    return all_stream_is_ready(reader->stream);
 }
 
 /* ---- opening and closing ---- */
@@ -343,15 +504,15 @@ static void partitions_look(struct timer *timer)
     executor_timer_start(tree_executor(reader->tree), timer, PARTITIONS_LOOK_MS);
     if (!reader->as_they_come || topic == NULL || topic->partition_count <= count)
         return;
-    size_t size = sizeof *reader->range + topic->partition_count * sizeof reader->range->each[0];
-    struct range *range = memory_allocate(size);
-    if (range == NULL)
-        return; /* It is tried again. */
-    range->count = topic->partition_count;
-    for (uint32_t i = 0; i < range->count; i++)
-        range->each[i] = (struct edge){0, INT64_MAX};
+    size_t given = 0;
+    struct range *rest = all_stream_rest(reader->stream, &given);
+    struct range *range =
+        rest == NULL || given > 0 ? NULL : memory_allocate(range_bytes(topic->partition_count));
+    for (uint32_t i = 0; range != NULL && i < topic->partition_count; i++)
+        range->each[range->count++] = (struct edge){i < count ? rest->each[i].from : 0, INT64_MAX};
+    memory_free(rest);
     bool was_reading = reader->reading;
-    if (!all_stream_edges(reader->stream, range->each) || !stream_renew(reader, range)) {
+    if (range == NULL || !stream_renew(reader, range)) { /* It is tried again. */
         memory_free(range);
         return;
     }
@@ -362,11 +523,14 @@ static void partitions_look(struct timer *timer)
         reader_serve(reader);
 }
 
-struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range)
+/* Takes both ranges over. `rest` is NULL or gives the bytes from cursor->position on. */
+static struct all_reader *reader_new(struct tree *tree, struct open_file *file, struct range *range,
+                                     struct range *rest, const struct kept_cursor *cursor)
 {
     struct all_reader *reader = memory_allocate(sizeof *reader);
     if (reader == NULL) {
         memory_free(range);
+        memory_free(rest);
         return NULL;
     }
     *reader = (struct all_reader){
@@ -375,52 +539,50 @@ struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, str
         .file = file,
         .range = range,
         .follows = file->inode->class->follows && !range->has_end,
+        .end_was_told = cursor->end_was_told,
+        .end_request = cursor->end_request,
+        .end = cursor->position,
+        .merged_before = cursor->merged_to,
+        .given_to = cursor->given_to,
+        .shift = cursor->shift,
         .timer = {.fire = partitions_look},
     };
     list_init(&reader->waiting);
-    if (!stream_renew(reader, range) || !follow_on(reader)) {
+    bool has_stream = stream_renew(reader, rest != NULL ? rest : range) && follow_on(reader);
+    memory_free(rest);
+    if (has_stream)
+        checkpoint_reset(reader);
+    if (!has_stream || (tree->kept != NULL && reader->checkpoint.range == NULL)) {
         all_reader_close(reader);
         return NULL;
     }
     if (reader->follows)
         executor_timer_start(tree_executor(tree), &reader->timer, PARTITIONS_LOOK_MS);
+    reader->is_merged = cursor->is_merged;
+    size_tell(reader);
     return reader;
 }
 
-/* Without a record between two readings, which a line that is being given is, the place before it
- * stays. A follower is told from there on, and may hear the last records twice. */
-void all_reader_keep(struct all_reader *reader)
+struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range)
 {
-    const struct range *range = reader->range;
-    size_t size = sizeof *range + range->count * sizeof range->each[0];
-    bool is_between = !reader->reading && reader->given_to == reader->end;
-    if (reader->tree->kept == NULL)
-        return;
-    struct range *now = memory_allocate(size);
-    if (now == NULL)
-        return;
-    memcpy(now, range, size);
-    if (!reader->follows || (is_between && all_stream_edges(reader->stream, now->each))) {
-        for (uint32_t i = 0; reader->as_they_come && i < now->count; i++)
-            now->each[i].to = now->each[i].from;
-        kept_put(reader->tree->kept, KEPT_RANGE, reader->file->kernel_number, now, size);
-    }
-    memory_free(now);
+    return reader_new(tree, file, range, NULL, &(struct kept_cursor){0});
 }
 
-struct all_reader *all_reader_again(struct tree *tree, struct open_file *file, struct slice past)
+struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, struct slice range)
 {
-    struct range head;
-    if (past.size < sizeof head)
-        return NULL;
-    memcpy(&head, past.data, sizeof head);
-    if (past.size != sizeof head + head.count * sizeof head.each[0])
-        return NULL;
-    struct range *range = memory_allocate(past.size);
-    if (range == NULL)
-        return NULL;
-    memcpy(range, past.data, past.size);
-    return all_reader_new(tree, file, range);
+    struct kept_cursor cursor;
+    struct slice behind =
+        kept_read(kept_left(tree->kept, KEPT_CURSOR, file->kernel_number), &cursor, sizeof cursor);
+    /* An older program kept no cursor. Its `tail -f` must not be told the end a second time. */
+    if (slice_is_null(behind))
+        cursor.end_was_told = true;
+    struct range *whole = range_copy(range);
+    struct range *rest = range_copy(behind);
+    if (whole != NULL && (rest != NULL || behind.size == 0))
+        return reader_new(tree, file, whole, rest, &cursor);
+    memory_free(whole);
+    memory_free(rest);
+    return NULL;
 }
 
 void all_reader_close(struct all_reader *reader)
@@ -432,5 +594,7 @@ void all_reader_close(struct all_reader *reader)
     executor_timer_stop(tree_executor(reader->tree), &reader->timer);
     all_stream_close(reader->stream, reader->window);
     memory_free(reader->range);
+    memory_free(reader->checkpoint.range);
+    memory_free(reader->candidate.range);
     memory_free(reader);
 }

@@ -8,7 +8,10 @@
  * merge again.
  *
  * The file ends where the partitions ended at open(2): there a read gives nothing, once. Who reads
- * on, as `tail -f` does, gets what has come since. A file that is followed waits instead. */
+ * on, as `tail -f` does, gets what has come since. A file that is followed waits instead.
+ *
+ * For a restart the hand-over store holds a checkpoint: a position at or before the reader's, and a
+ * range that gives the same bytes from there. The next program merges that range again. */
 #ifndef FS_ALL_READER_H
 #define FS_ALL_READER_H
 
@@ -21,9 +24,9 @@ struct all_reader;
  * all_reader_read.
  */
 struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range);
-/* One of another life of the program, from what all_reader_keep has written down. */
-struct all_reader *all_reader_again(struct tree *tree, struct open_file *file, struct slice past);
-/* Writes down how far it has read; inside the monitor. */
+/* Goes on where the previous program's reader was; `range` is its KEPT_RANGE. */
+struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, struct slice range);
+/* Updates the hand-over store. */
 void all_reader_keep(struct all_reader *reader);
 /* No read is left. Accepts NULL. */
 void all_reader_close(struct all_reader *reader);

@@ -193,14 +193,15 @@ static void stream_step(struct all_stream *stream)
     consumers_fetch(stream);
     if (!stream->reading)
         return;
-    if (stream->got == stream->wanted) {
+    /* Records that came meanwhile may be older than those copied. They are left to the next read,
+     * so that the same order results when a read is repeated after a restart. */
+    if (stream->got == stream->wanted || (merge->as_they_come && stream->got > 0)) {
         read_end(stream, ERROR_NONE);
     } else if (merge_is_ready(merge)) {
         stream->merging = true;
         stream->work = (struct work){.run = merge_run, .done = merge_ran};
         executor_work(executor, &stream->work);
-    } else if (stream->error != ERROR_NONE || merge_is_over(merge) ||
-               (merge->as_they_come && stream->got > 0)) {
+    } else if (stream->error != ERROR_NONE || merge_is_over(merge)) {
         read_end(stream, stream->error);
     } else if (!merge->as_they_come) { /* Whatever comes begins the time anew. */
         executor_timer_start(executor, &stream->timer, stream->tree->options.write_timeout_ms);
@@ -225,16 +226,29 @@ void all_stream_read(struct all_stream *stream, uint8_t *out, size_t size)
     stream->out = out;
     stream->wanted = size;
     stream->got = 0;
+    const struct merge *merge = &stream->merge;
+    if (merge->as_they_come && merge->job != NULL && merge->job->size - merge->given < size)
+        stream->wanted = merge->job->size - merge->given; /* For the same reason as above. */
     step_soon(stream);
 }
 
-bool all_stream_edges(const struct all_stream *stream, struct edge *ret_edges)
+struct range *all_stream_rest(const struct all_stream *stream, size_t *ret_given)
 {
-    if (stream->merging || stream->merge.job != NULL)
-        return false;
-    for (uint32_t i = 0; i < stream->merge.count; i++)
-        ret_edges[i].from = stream->merge.sources[i].next;
-    return true;
+    const struct merge *merge = &stream->merge;
+    struct range *rest = stream->merging ? NULL : memory_allocate(range_bytes(merge->count));
+    if (rest == NULL)
+        return NULL;
+    rest->count = merge->count;
+    rest->skip = merge->skip;
+    rest->skips_offsets = merge->skips_offsets;
+    for (uint32_t i = 0; i < merge->count; i++) {
+        int64_t next = merge->sources[i].next;
+        rest->each[i] = (struct edge){next, merge->as_they_come ? next : stream->consumers[i]->end};
+    }
+    *ret_given = merge->job == NULL ? 0 : merge->given;
+    if (merge->job != NULL)
+        rest->each[merge->job_source].from = merge->job->offset;
+    return rest;
 }
 
 bool all_stream_is_over(const struct all_stream *stream)

@@ -35,9 +35,11 @@ struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const 
 /* One at a time. `out` (NULL: passes over the bytes) stays until the read has ended. */
 void all_stream_read(struct all_stream *stream, uint8_t *out, size_t size);
 
-/* How far the partitions were read: the `from` of each edge, for as many as the stream has. False:
- * a line is being given. */
-bool all_stream_edges(const struct all_stream *stream, struct edge *ret_edges);
+/* A range that gives the rest of the stream, from the start of the line that is begun; *ret_given
+ * bytes of that line were read. With `as_they_come` the range ends behind the records that were
+ * begun: the bytes of one read are those of the range from the rest before it to the rest after it.
+ * The caller frees it. NULL: lines are being copied, or out of memory. */
+struct range *all_stream_rest(const struct all_stream *stream, size_t *ret_given);
 
 /* Whether everything in the range was given. */
 bool all_stream_is_over(const struct all_stream *stream);

@@ -168,7 +168,8 @@ bool merge_is_over(const struct merge *merge)
 /* Begins the next line, or passes over its record. */
 static void job_begin(struct merge *merge)
 {
-    struct merge_source *source = &merge->sources[merge->heap[0]];
+    merge->job_source = merge->heap[0];
+    struct merge_source *source = &merge->sources[merge->job_source];
     struct client_record *job = container_of(list_take(&source->jobs), struct client_record, link);
     uint64_t passed = merge->skips_offsets ? (uint64_t)(job->offset + 1 - source->next) : 1;
     source->bytes -= job_bytes(job);

@@ -39,7 +39,8 @@ struct merge {
     uint64_t skip;             /* So many records are passed over first. */
     bool skips_offsets;        /* Offsets without a record count too. */
     struct client_record *job; /* Begun; NULL: none. */
-    size_t given;              /* Of its line. */
+    uint32_t job_source;
+    size_t given; /* Of its line. */
 };
 
 /* All partitions wait for their first job, which has at least the offset `next` of its source.

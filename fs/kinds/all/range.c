@@ -124,3 +124,27 @@ struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret
         range->skip = found - (uint64_t)from.value;
     return range;
 }
+
+void range_continue(struct range *range, const struct range *before)
+{
+    range->skip = 0;
+    for (uint32_t i = 0; i < range->count; i++) {
+        struct edge *edge = &range->each[i];
+        edge->from = i < before->count ? before->each[i].to : 0;
+        if (edge->to < edge->from) /* A new leader may state too low an end at first. */
+            edge->to = edge->from;
+    }
+}
+
+struct range *range_copy(struct slice bytes)
+{
+    struct range head;
+    if (bytes.size < sizeof head)
+        return NULL;
+    memcpy(&head, bytes.data, sizeof head);
+    struct range *range =
+        bytes.size == range_bytes(head.count) ? memory_allocate(bytes.size) : NULL;
+    if (range != NULL)
+        memcpy(range, bytes.data, bytes.size);
+    return range;
+}

@@ -19,12 +19,26 @@ struct edge {
 struct range {
     uint64_t text_bytes; /* Of values with a '\n' each; too many with `skip`. */
     uint64_t skip;       /* Records to pass over first. */
-    bool skips_offsets;  /* Offsets instead: a leader of an older release did not count records. */
     int64_t newest_ms;   /* Of the newest record; -1: there is none. */
     bool has_end;        /* It was named, and is not where the partitions end now. */
+    bool skips_offsets;  /* Offsets instead: a leader of an older release did not count records. */
     uint32_t count;
     struct edge each[];
 };
+
+_Static_assert(sizeof(struct range) == 32 && offsetof(struct range, count) == 28,
+               "the hand-over store holds this layout, also that of older programs");
+
+static inline size_t range_bytes(uint32_t count)
+{
+    return sizeof(struct range) + count * sizeof(struct edge);
+}
+
+/* The caller frees it. NULL: the bytes are no range, or out of memory. */
+struct range *range_copy(struct slice bytes);
+
+/* Makes `range` begin where `before` ends. Partitions that are new since begin at their start. */
+void range_continue(struct range *range, const struct range *before);
 
 /* Whether SEL means something for all partitions; the reason goes to the op, which is then
  * complete.
