@@ -186,11 +186,18 @@ static enum error gap_begin(struct text_reader *reader, const struct text_source
     return ERROR_NONE;
 }
 
-/* Starts the next batch of the slice. NOT_FOUND: the slice is used up. */
+/* Starts the next batch of the slice, or lets go of a slice that is used up. NOT_FOUND: the batch
+ * lies behind the end of the selection. */
 static enum error batch_start(struct text_reader *reader, struct text_source *source)
 {
     struct batch_header header;
     enum error error = batch_window_next(&reader->window, source->pool, &header);
+    if (error == ERROR_NOT_FOUND) {
+        batch_window_close(&reader->window);
+        reader->located = false;
+        /* A look-up that lands behind what there is would never end. */
+        return reader->skip_bytes > 0 ? ERROR_CORRUPT_MESSAGE : ERROR_NONE;
+    }
     if (error != ERROR_NONE)
         return error;
     reader->batch_end = batch_last_offset(&header) + 1;
@@ -367,14 +374,7 @@ static enum error text_reader_step(struct text_reader *reader, struct text_sourc
     }
     if (reader->walking)
         return batch_copy(reader, source, out, size, ret_size);
-    enum error error = batch_start(reader, source);
-    if (error == ERROR_NOT_FOUND) {
-        batch_window_close(&reader->window);
-        reader->located = false;
-        /* A look-up that lands behind what there is would never end. */
-        return reader->skip_bytes > 0 ? ERROR_CORRUPT_MESSAGE : ERROR_NONE;
-    }
-    return error;
+    return batch_start(reader, source);
 }
 
 /* What was given out so far, as a place among the records. */
