@@ -33,13 +33,17 @@ static void acls_render(struct node_op *op)
 
 /* ---- checking ---- */
 
-static const char *line_problem(const struct broker *broker, struct slice text)
+static const char *line_problem(const struct node_op *op, struct slice text)
 {
+    const struct broker *broker = op->op.tree->broker;
     struct acl_line line;
     const char *problem = acl_line_parse(text, &line);
     /* A stored rule can be written back and removed, even if it matches nothing. */
     if (problem != NULL || acls_has(broker, &line.pattern, &line.rule))
         return problem;
+    /* The write has found the rule, so the program before has removed it. */
+    if (line.removes && op->op.is_again && !op->only_checks)
+        return NULL;
     if (line.doubt != NULL && !acls_is_known_user(broker, line.rule.principal))
         return line.doubt;
     return line.removes ? "there is no such rule: cat .acls shows them"
@@ -59,7 +63,7 @@ static bool input_refused(struct node_op *op)
         return true;
     }
     while (problem == NULL && typed_text_next(&reader, &text))
-        problem = line_problem(broker, text);
+        problem = line_problem(op, text);
     if (problem == NULL)
         problem = reader.problem;
     if (problem != NULL)

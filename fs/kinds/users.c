@@ -46,8 +46,8 @@ static void password_stored(struct node_op *op)
         password_store_next(op);
 }
 
-/* One mechanism a request: Kafka refuses a request that names a user twice. op->number of them are
- * done. */
+/* One mechanism a request: Kafka refuses a request that names a user twice. op->input is a salted
+ * password for each, and op->number of them are done. */
 static void password_store_next(struct node_op *op)
 {
     if (op->number == MECHANISMS) {
@@ -55,14 +55,38 @@ static void password_store_next(struct node_op *op)
         node_op_done(op, ERROR_NONE);
         return;
     }
-    enum sasl_mechanism mechanism = mechanisms[op->number++];
+    struct salted_password salted;
     if (!node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0))
         return;
-    if (user_password_fill(op->request.body, &op->request.arena, inode_name(op->op.inode->parent),
-                           mechanism, op->input) != ERROR_NONE)
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    memcpy(&salted, op->input.data + op->number++ * sizeof salted, sizeof salted);
+    enum error error = user_password_fill(op->request.body, &op->request.arena,
+                                          inode_name(op->op.inode->parent), &salted);
+    secret_wipe(&salted, sizeof salted);
+    if (error != ERROR_NONE)
+        node_op_done(op, error);
     else
         node_op_start(op, password_stored);
+}
+
+/* The next program gets the salted passwords, so that it can finish a change that is half done. */
+static void password_salt(struct node_op *op)
+{
+    struct salted_password salted[MECHANISMS];
+    enum error error = ERROR_NONE;
+    for (size_t i = 0; i < MECHANISMS && error == ERROR_NONE; i++)
+        error = user_password_salt(op->input, mechanisms[i], &salted[i]);
+    secret_wipe(op->input_text.bytes, op->input_text.size);
+    op->input_text.size = 0;
+    if (error == ERROR_NONE)
+        text_add_bytes(&op->input_text, salted, sizeof salted);
+    secret_wipe(salted, sizeof salted);
+    if (error != ERROR_NONE || op->input_text.failed) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    op->input = slice_from(op->input_text.bytes, op->input_text.size);
+    value_resolve(op, op->input);
+    password_store_next(op);
 }
 
 static void password_store(struct node_op *op)
@@ -76,8 +100,12 @@ static void password_store(struct node_op *op)
         node_op_fail(op, ERROR_INVALID_REQUEST, "a password has 1 to %d bytes", PASSWORD_BYTES_MAX);
     else if (op->only_checks)
         node_op_done(op, ERROR_NONE);
-    else
+    else if (!op->is_resolved)
+        password_salt(op);
+    else if (op->input.size == MECHANISMS * sizeof(struct salted_password))
         password_store_next(op);
+    else
+        node_op_fail(op, ERROR_INVALID_REQUEST, "the node restarted: write the password again");
 }
 
 static const struct inode_class password_class = {

@@ -114,6 +114,7 @@ struct node_op {
     bool by_maker;                   /* See restore_is_by_maker. */
     bool only_checks;       /* store: says what it would be refused for, and changes nothing. */
     bool may_go_on;         /* The check is of a write(2): more may follow. */
+    bool is_resolved;       /* store: the input is what the program before gave value_resolve. */
     enum creation creation; /* Of a lookup: see restore_creation. */
     void (*truncated)(struct node_op *op);                  /* See file_ops.truncate. */
     void (*opens)(struct node_op *op, struct inode *inode); /* Set: what was found is opened too. */

@@ -160,6 +160,11 @@ struct kept_value {
     uint32_t size;
     uint8_t is_refused;
     int64_t begin;
+    uint64_t request;     /* The last write(2), or the close or fsync that took the value. */
+    uint64_t size_before; /* Of the text before that write. */
+    int32_t result;       /* The errno of that close or fsync. */
+    uint8_t is_taken;     /* `request` is a close or an fsync. */
+    uint8_t is_resolved;  /* See value_resolve. For older programs `is_refused` is set too. */
 };
 
 /* Copies as much as both sides know, and gives what lies behind the struct. Null: it is none. */

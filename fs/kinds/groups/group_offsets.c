@@ -164,6 +164,15 @@ static void selector_of(const struct node_op *op, struct selector *ret_selector)
     (void)selector_parse(text, executor_wall_clock_ms(tree_executor(op->op.tree)), ret_selector);
 }
 
+/* A step such as +1 would be taken again by the next program. */
+static void offset_commit_resolved(struct node_op *op)
+{
+    char number[sizeof "9223372036854775807"];
+    (void)snprintf(number, sizeof number, "%lld", (long long)op->value);
+    value_resolve(op, slice_of(number));
+    offset_commit(op);
+}
+
 static void offset_measured(struct node_op *op)
 {
     struct selector selector = {.kind = SELECTOR_END};
@@ -173,7 +182,7 @@ static void offset_measured(struct node_op *op)
     if (error == ERROR_NONE)
         error = offset_resolve(op, &selector, stat->answer, &op->value);
     if (error == ERROR_NONE)
-        offset_commit(op);
+        offset_commit_resolved(op);
     else if (error_is_retriable(error))
         node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
                      "the partition's leader did not say where it ends (%s), so nothing was "

@@ -22,7 +22,8 @@ struct value_file {
     pthread_mutex_t writing;
     struct value value;
     bool is_within_line; /* The last piece, even if it was refused, did not end with a newline. */
-    bool is_restored;    /* Its topic is being put back: see fs/tree/restore.h. */
+    struct kept_value kept; /* Its fields from `request` on are up to date. */
+    bool is_restored;       /* Its topic is being put back: see fs/tree/restore.h. */
 };
 
 static struct value_file *state_of(const struct open_file *file)
@@ -36,12 +37,32 @@ static void kept_value(struct tree *tree, const struct open_file *file)
 {
     const struct value *written = &state_of(file)->value;
     struct slice text = slice_from(written->text.bytes, written->text.size);
-    bool is_secret = !(file->inode->class->mode & 0444) && text.size > 0;
-    const struct kept_value value = {.size = sizeof value,
-                                     .is_refused = written->refused != ERROR_NONE || is_secret,
-                                     .begin = written->begin};
+    struct kept_value value = state_of(file)->kept;
+    bool is_secret =
+        file->inode->class->value_kind == VALUE_PASSWORD && text.size > 0 && !value.is_resolved;
+    value.size = sizeof value;
+    value.is_refused = written->refused != ERROR_NONE || is_secret || value.is_resolved;
+    value.begin = written->begin;
     kept_put_with(tree->kept, KEPT_VALUE, file->kernel_number, &value, sizeof value,
                   is_secret ? SLICE_EMPTY : text);
+}
+
+void value_resolve(struct node_op *op, struct slice resolved)
+{
+    const struct kept_value value = {.size = sizeof value, .is_refused = true, .is_resolved = true};
+    if (op->file == NULL || op->only_checks)
+        return;
+    (void)pthread_mutex_lock(&state_of(op->file)->writing);
+    if (value_is_empty(&state_of(op->file)->value)) /* Else another thread has begun the next. */
+        kept_put_with(op->op.tree->kept, KEPT_VALUE, op->file->kernel_number, &value, sizeof value,
+                      resolved);
+    (void)pthread_mutex_unlock(&state_of(op->file)->writing);
+}
+
+/* Whether the program before has had the request at hand. Under the `writing` lock. */
+static bool is_repeated(const struct open_file *file)
+{
+    return op_asked() != 0 && op_asked() == state_of(file)->kept.request;
 }
 
 static const char *reason_of(enum error error)
@@ -82,8 +103,8 @@ static void input_set(struct node_op *op, struct slice value)
 static void store_value(struct node_op *op)
 {
     const struct inode_class *class = op->op.inode->class;
-    struct slice value;
-    const char *problem = value_find(op->input, class->value_kind, &value);
+    struct slice value = op->input;
+    const char *problem = op->is_resolved ? NULL : value_find(op->input, class->value_kind, &value);
     if (op->input_text.failed) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
     } else if (problem != NULL) {
@@ -140,8 +161,22 @@ static bool reply_checked(struct op *op)
     } else {
         value_refuse(&state_of(file)->value, op->error);
     }
+    if (op->error == ERROR_INTERRUPTED)
+        kept_value(op->tree, file);
     (void)pthread_mutex_unlock(&state_of(file)->writing);
     return op_reply_status(op);
+}
+
+/* Takes back the piece of a write that the kernel repeats: with O_APPEND it would be added twice.
+ * Under the `writing` lock. */
+static void write_begin(const struct open_file *file)
+{
+    struct value_file *state = state_of(file);
+    if (state->kept.is_resolved)
+        value_reset(&state->value);
+    if (is_repeated(file) && state->kept.size_before < state->value.text.size)
+        state->value.text.size = state->kept.size_before;
+    state->kept = (struct kept_value){.request = op_asked(), .size_before = state->value.text.size};
 }
 
 static void value_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
@@ -150,6 +185,7 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
     struct slice piece = io->bytes;
     off_t position = (off_t)io->position;
     (void)pthread_mutex_lock(&state_of(file)->writing);
+    write_begin(file);
     state_of(file)->value.bytes_max = file->inode->class->value_bytes_max;
     state_of(file)->value.has_lines = file->inode->class->value_kind == VALUE_DOCUMENT;
     bool was_refused = value_stays_refused(&state_of(file)->value, position, io->appends);
@@ -195,6 +231,7 @@ static void value_truncate(struct node_op *op)
     if (file != NULL && op->number == 0) {
         (void)pthread_mutex_lock(&state_of(file)->writing);
         value_reset(&state_of(file)->value);
+        state_of(file)->kept = (struct kept_value){0};
         kept_value(op->op.tree, file);
         (void)pthread_mutex_unlock(&state_of(file)->writing);
     }
@@ -209,6 +246,8 @@ static bool reply_stored(struct op *op)
     if (op->fuse == NULL)
         return true;
     (void)pthread_mutex_lock(&state_of(file)->writing);
+    state_of(file)->kept = (struct kept_value){
+        .request = op->request, .result = error_to_errno(op->error), .is_taken = true};
     kept_value(op->tree, file);
     (void)pthread_mutex_unlock(&state_of(file)->writing);
     return op_reply_status(op);
@@ -220,14 +259,20 @@ static void take_value(struct tree *tree, struct fuse_req *request, struct open_
 {
     struct text input = {0};
     (void)pthread_mutex_lock(&state_of(file)->writing);
-    enum error refused = state_of(file)->value.refused;
-    bool is_empty = refused != ERROR_NONE || value_is_empty(&state_of(file)->value);
+    const struct kept_value was = state_of(file)->kept;
+    int result = was.is_taken && is_repeated(file) ? was.result
+                                                   : error_to_errno(state_of(file)->value.refused);
+    bool is_empty = result != 0 || value_is_empty(&state_of(file)->value);
     if (!is_empty)
         input = copy_value(file);
     value_reset(&state_of(file)->value);
+    state_of(file)->kept =
+        (struct kept_value){.request = op_asked(), .result = result, .is_taken = is_empty};
+    if (is_empty || request == NULL) /* A release that the kernel repeats finds no value. */
+        kept_value(tree, file);
     (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (is_empty) {
-        (void)reply_error(tree, request, refused);
+        (void)reply_errno(tree, request, result);
         return;
     }
     struct node_op *op = node_op_new(tree, request, file->inode, verb, reply_stored);
@@ -237,6 +282,7 @@ static void take_value(struct tree *tree, struct fuse_req *request, struct open_
     }
     give_input(op, file, input);
     op->file = request == NULL ? NULL : file; /* Without an answer to wait for it may be closed. */
+    op->is_resolved = was.is_resolved;
     op->op.is_late = request == NULL && file->late.inode != NULL;
     node_op_run(op, NEED_WRITE, store_value);
 }
@@ -247,6 +293,7 @@ static bool is_unfinished(const struct open_file *file)
 {
     const struct value_file *state = state_of(file);
     return (!value_is_empty(&state->value) || state->value.refused != ERROR_NONE) &&
+           !state->kept.is_resolved &&
            (state->is_within_line || file->inode->class->value_kind == VALUE_DOCUMENT);
 }
 
@@ -383,7 +430,8 @@ static enum error value_resume(struct tree *tree, struct open_file *file,
         return ERROR_NONE;
     text_add_bytes(&value->text, text.data, text.size);
     value->begin = was.begin;
-    value->is_lost = was.is_refused || value->text.failed;
+    state_of(file)->kept = was;
+    value->is_lost = (was.is_refused && !was.is_resolved) || value->text.failed;
     state_of(file)->is_within_line = value->is_lost || ends_within_line(text);
     if (value->is_lost)
         value_refuse(value, ERROR_INVALID_REQUEST);

@@ -13,6 +13,11 @@ extern const struct file_ops value_file_ops;
 /* Read only. The file grows while it is open, as a log does. */
 extern const struct file_ops growing_file_ops;
 
+/* For a class's `store`, before it changes anything. If the node ends before the answer, the next
+ * program stores `resolved` in place of the written text, with op->is_resolved set. So it must have
+ * the same effect however often it is stored: 42, and not +1. */
+void value_resolve(struct node_op *op, struct slice resolved);
+
 /* For value_file_ops: renders op->file if it is opened to be read, and completes the op. */
 void small_file_render(struct node_op *op);
 void small_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
