@@ -352,8 +352,10 @@ static enum error mount_new(const struct mount_settings *settings, struct princi
                                   &settings->options, &libfuse_ops);
     mount->tree.kept = mount->tree.inodes.kept = error == ERROR_NONE ? kept : NULL;
     mount->tree.inodes.life = kept_life(mount->tree.kept);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
         guard_start(&mount->tree, principals, settings->broker->access != NULL);
+        errors_keep(&mount->tree.errors, kept, "", SLICE_EMPTY);
+    }
     monitor_leave(settings->monitor);
     if (error != ERROR_NONE)
         memory_free(mount);

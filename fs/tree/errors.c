@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "base/text.h"
+#include "fs/tree/kept.h"
 
 #include <string.h>
 
@@ -21,18 +22,58 @@ static void drop_older_half(struct error_list *list)
     memmove(list->bytes, kept, list->size);
 }
 
+static size_t room_of(const struct error_list *list)
+{
+    return list->is_private ? ERRORS_PRIVATE_BYTES_MAX : ERRORS_BYTES_MAX;
+}
+
+/* FNV-1a. */
+static uint64_t id_of(const char *user)
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    for (; *user != '\0'; user++)
+        hash = (hash ^ (uint8_t)*user) * UINT64_C(0x100000001b3);
+    return hash;
+}
+
+static void keep_all(const struct error_list *list)
+{
+    if (list->kept != NULL)
+        kept_put_with(list->kept, KEPT_ERRORS, id_of(list->user), list->user,
+                      strlen(list->user) + 1, slice_from(list->bytes, list->size));
+}
+
+void errors_keep(struct error_list *list, struct kept *kept, const char *user, struct slice lines)
+{
+    list->kept = kept;
+    list->user = user;
+    list->size = 0;
+    if (list->bytes == NULL && lines.size > 0)
+        list->bytes = memory_allocate_raw(room_of(list));
+    if (list->bytes != NULL && lines.size > 0 && lines.size <= room_of(list)) {
+        memcpy(list->bytes, lines.data, lines.size);
+        list->size = lines.size;
+    }
+    keep_all(list);
+}
+
 /* Takes the line over and ends it. */
 static void add_line(struct error_list *list, struct text *line)
 {
-    size_t room = list->is_private ? ERRORS_PRIVATE_BYTES_MAX : ERRORS_BYTES_MAX;
+    size_t room = room_of(list);
     text_add_bytes(line, "\n", 1);
     if (list->bytes == NULL)
         list->bytes = memory_allocate_raw(room);
     if (list->bytes != NULL && !line->failed) {
-        if (list->size + line->size > room)
+        if (list->size + line->size > room) {
             drop_older_half(list);
+            keep_all(list);
+        }
         memcpy(list->bytes + list->size, line->bytes, line->size);
         list->size += line->size;
+        if (list->kept != NULL)
+            ledger_add(kept_ledger(list->kept), (struct ledger_key){KEPT_ERRORS, id_of(list->user)},
+                       slice_from(line->bytes, line->size));
     }
     text_done(line);
 }

@@ -6,6 +6,7 @@
 #define FS_ERRORS_H
 
 #include "base/error.h"
+#include "base/slice.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -13,12 +14,21 @@
 
 enum { ERRORS_BYTES_MAX = 256 << 10, ERRORS_PRIVATE_BYTES_MAX = 32 << 10 };
 
+struct kept;
+
 struct error_list {
     char *bytes; /* Whole lines, oldest first. NULL: none was added. */
     size_t size;
     bool is_private;       /* One user's: shorter, and without what the node reports. */
     uint64_t reports_seen; /* See report_each_kept. */
+    struct kept *kept;     /* Gets every change. NULL: see errors_keep. */
+    const char *user;
 };
+
+/* From now on the next program can go on with the list, so that `tail -f` keeps its position.
+ * `user` is empty for the owner's list, and outlives the list. `lines` replace those of the list.
+ */
+void errors_keep(struct error_list *list, struct kept *kept, const char *user, struct slice lines);
 
 /* Remembers one: when (wall clock, ms), "write", "orders/0", the error and why (NULL: its text).
  * Lost without a word when memory is refused. */

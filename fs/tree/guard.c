@@ -240,6 +240,8 @@ void guard_note(struct tree *tree, struct principal *caller, const char *verb, c
     errors_add(&tree->errors, now_ms, verb, path, error, reason);
     if (caller == NULL)
         return;
+    if (caller->errors.kept == NULL && tree->kept != NULL)
+        errors_keep(&caller->errors, tree->kept, caller->name, SLICE_EMPTY);
     errors_add(&caller->errors, now_ms, verb, path, error, reason);
     if (error_to_errno(error) == EACCES)
         audit_tell(tree->broker, &(struct audit_event){.principal = slice_of(caller->name),

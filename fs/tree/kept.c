@@ -171,6 +171,7 @@ void kept_inode_gone(struct kept *kept, const struct inode *inode)
         return;
     kept_drop(kept, KEPT_INODE, inode->kernel_number);
     kept_drop(kept, KEPT_ANCHOR, inode->kernel_number);
+    kept_drop(kept, KEPT_USER, inode->kernel_number);
     former_forget(&kept->inodes, inode->kernel_number);
 }
 

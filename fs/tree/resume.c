@@ -24,6 +24,33 @@ struct past {
     size_t inode_count;
 };
 
+/* NULL: the name is empty or too long. */
+static struct principal *user_named(struct tree *tree, struct slice name)
+{
+    char text[PRINCIPAL_NAME_BYTES + 1] = "";
+    if (name.size == 0 || name.size >= sizeof text)
+        return NULL;
+    memcpy(text, name.data, name.size);
+    return principals_named(tree->guard.principals, text);
+}
+
+/* Inside the monitor. */
+static void errors_take(void *context, uint64_t id, struct slice value)
+{
+    struct tree *tree = context;
+    const uint8_t *end = value.size == 0 ? NULL : memchr(value.data, '\0', value.size);
+    (void)id;
+    if (end == NULL)
+        return;
+    struct slice name = slice_from(value.data, (size_t)(end - value.data));
+    struct slice lines = slice_from(end + 1, value.size - name.size - 1);
+    struct principal *user = user_named(tree, name);
+    if (name.size == 0)
+        errors_keep(&tree->errors, tree->kept, "", lines);
+    else if (user != NULL && slice_equals_text(name, user->name)) /* Else memory was refused. */
+        errors_keep(&user->errors, tree->kept, user->name, lines);
+}
+
 /* ---- inodes ---- */
 
 static void inode_take(void *context, uint64_t id, struct slice value)
@@ -52,14 +79,16 @@ static bool finding_reply(struct op *op)
 }
 
 /* What has that name now; one reference. NULL: nothing, or another node would have to be asked. */
-static struct inode *child_find(struct tree *tree, struct inode *directory, struct slice name)
+static struct inode *child_find(struct tree *tree, struct inode *directory,
+                                const struct past_inode *past)
 {
     struct inode *found = NULL;
     struct node_op *op = node_op_new(tree, NULL, directory, NULL, finding_reply);
     if (op == NULL)
         return NULL;
     op->finds = &found;
-    memcpy(op->name, name.data, name.size);
+    op->op.caller = user_named(tree, kept_left(tree->kept, KEPT_USER, past->kernel_number));
+    memcpy(op->name, past->name.data, past->name.size);
     op->op.name = op->name;
     monitor_enter(tree->monitor);
     op_enter(&op->op);
@@ -115,7 +144,7 @@ static void inodes_resume(struct past *past)
             tree->inodes.generation = one->was.generation;
         struct inode *found = one->name.size >= sizeof((struct node_op *)NULL)->name
                                   ? NULL
-                                  : child_find(tree, directory, one->name);
+                                  : child_find(tree, directory, one);
         if (found == NULL)
             continue;
         if (is_what_it_was(found, &one->was)) {
@@ -236,6 +265,7 @@ enum error resume(struct tree *tree)
             qsort(past.inodes, past.inode_count, sizeof past.inodes[0], by_generation);
         inodes_resume(&past);
         monitor_enter(tree->monitor);
+        ledger_left_each(ledger, KEPT_ERRORS, errors_take, tree);
         ledger_left_each(ledger, KEPT_FILE, file_take, &past);
         monitor_leave(tree->monitor);
         kept_numbers_left(tree->kept);

@@ -36,6 +36,10 @@ enum kept_kind {
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
     /* By the same number as its KEPT_NUMBERS: */
     KEPT_TAIL = 48, /* struct kept_tail, the name of its user and its batch behind it. */
+    /* By the hash of a user's name, which is empty for the owner of the mount: */
+    KEPT_ERRORS = 64, /* The name, a NUL, and the lines of that user's `.errors`. */
+    /* By the number of an inode: */
+    KEPT_USER, /* The name of the user for whom it was looked up, if each user has another. */
 };
 
 struct kept_inode {

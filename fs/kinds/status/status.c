@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/status/health_filter.h"
+#include "fs/tree/kept.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/proposal.h"
@@ -53,10 +54,19 @@ static size_t own_errors_read(struct tree *tree, const struct inode *inode, size
     return errors_read(own_errors(tree, inode), position, out, size);
 }
 
+static void own_errors_save(struct tree *tree, const struct inode *inode, struct kept_inode *saved)
+{
+    (void)saved;
+    kept_put(tree->kept, KEPT_USER, inode->kernel_number, inode->name, strlen(inode->name));
+}
+
+static const struct inode_ops own_errors_attributes = {.save = own_errors_save};
+
 const struct inode_class own_errors_class = {
     .name = "own-errors",
     .mode = S_IFREG | 0444,
     .file = &growing_file_ops,
+    .attributes = &own_errors_attributes,
     .size = own_errors_size,
     .read = own_errors_read,
 };
