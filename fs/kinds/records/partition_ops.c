@@ -188,7 +188,8 @@ static void reply_text(struct tree *tree, struct fuse_req *request, struct open_
     open_file_hold(file); /* Once the answer is taken it may be closed. */
     (void)reply_data(tree, request, block, got);
     block_pool_give(&tree->blocks, block);
-    if (got == size)
+    /* Not for a follower: poll(2) takes the reader's position for the program's. */
+    if (got == size && !open_file_follows(file))
         read_ahead(tree, file, position + got, size);
     open_file_release_outside(tree, file);
 }
