@@ -457,9 +457,9 @@ static void mount_end(struct mount *mount, bool leaves)
         struct timespec pause = {0, WAKE_INTERVAL_MS * 1000000L};
         (void)nanosleep(&pause, NULL);
     }
-    if (leaves)
-        answers_drop(mount);
     monitor_enter(tree->monitor);
+    if (leaves) /* No op may end between the freeze of the store and the end of the answers. */
+        answers_drop(mount);
     op_cancel_all(tree);
     monitor_leave(tree->monitor); /* What was cancelled ends: it still looks at its open file. */
     while (atomic_load(&tree->replies_deferred) > 0)
