@@ -77,6 +77,7 @@ struct kept_file {
     int64_t first_offset;
     int64_t limit_offset;
     uint64_t end_told;
+    uint64_t rewrites; /* A truncation was refused, so writes are too. */
 };
 
 struct kept_write {

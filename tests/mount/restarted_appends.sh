@@ -35,7 +35,7 @@ seq 3 >> "$MOUNT/source/0"
 seq 4 5 >> "$MOUNT/source/0"
 mkfifo "$TEST_DIR/go"
 python3 -u - "$MOUNT" "$TEST_DIR/go" > "$TEST_DIR/holder.out" << 'PYTHON' &
-import os, sys
+import contextlib, os, sys
 os.chdir(sys.argv[1])
 batches = open("source/.raw/0", "rb").read()
 raw, blob, whole = (open(name, "ab", buffering=0) for name in ("copy/.raw/0", "blobs/.blob/0", "source/.all"))
@@ -43,10 +43,15 @@ os.setxattr("blobs/.blob/0", "user.kafka.key", b"first")
 blob.write(b"one")
 os.fsync(blob.fileno())
 whole.write(b"unended")
+saved = open("source/0", "ab", buffering=0)
+with contextlib.suppress(PermissionError):
+    saved.truncate(0)
 print("begun")
 open(sys.argv[2]).close()
 raw.write(batches[12 + int.from_bytes(batches[8:12], "big"):])  # Without the first, it begins at offset 3.
 blob.write(b"two")
+with contextlib.suppress(PermissionError):
+    saved.write(b"rewritten\n")
 for file in raw, blob, whole:
     file.close()
 PYTHON
@@ -58,5 +63,6 @@ check 'a program goes on with its open files' wait $holder
 check_equal 'a copy that was opened before a restart keeps its offsets' 5 "$(cat "$MOUNT/copy/0@4")"
 check_equal 'the key of a stored blob is not given to the next' $'first\tone\n\\N\ttwo' "$(cat "$MOUNT/blobs/.kv/0")"
 check 'the unended line of .all is stored at close' wait_for 10 grep -qx unended "$MOUNT/source/0"
+check_not 'a write after a refused truncation is still refused' grep -qx rewritten "$MOUNT/source/0"
 stop_node
 finish

@@ -3,6 +3,7 @@
  * partition. Records without a key go to one partition that changes now and then. */
 #include "fs/kinds/records/append_op.h"
 
+#include "base/assertion.h"
 #include "handle/broker.h"
 
 enum { STICKY_BYTES = 16384 /* The Java client's batch.size. */ };
@@ -18,6 +19,7 @@ static bool has_leader(struct tree *tree, const struct catalog_topic *topic, uin
 static int32_t choose_at_random(struct tree *tree, const struct catalog_topic *topic)
 {
     uint32_t led = 0;
+    ASSERT(topic->partition_count > 0);
     uint64_t random = executor_random(tree_executor(tree));
     for (uint32_t i = 0; i < topic->partition_count; i++)
         led += has_leader(tree, topic, i);

@@ -68,8 +68,10 @@ static void truncate_looked(struct node_op *op)
         op->truncated(op);
         return;
     }
-    if (file != NULL)
+    if (file != NULL) {
         partition_file_of(file)->rewrites = extent > 0;
+        kept_open(op->op.tree, file);
+    }
     if (op->number == 0 && !inode->class->is_selection)
         emptiness_ask(op, inode, truncate_emptiness_known);
     else
@@ -297,6 +299,7 @@ static void file_save(struct tree *tree, struct open_file *file, struct kept_fil
     saved->text_base = state->text_base;
     saved->first_offset = state->first_offset;
     saved->limit_offset = state->limit_offset;
+    saved->rewrites = state->rewrites;
 }
 
 static enum error file_resume(struct tree *tree, struct open_file *file,
@@ -306,6 +309,7 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
     state->text_base = saved->text_base;
     state->first_offset = saved->first_offset;
     state->limit_offset = saved->limit_offset;
+    state->rewrites = saved->rewrites;
     if (file->inode->class->format != NULL)
         mark_resume(tree, file);
     appender_resume(tree, file);
