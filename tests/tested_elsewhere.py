@@ -193,6 +193,8 @@ TESTED_ELSEWHERE = {
     "fs/kernel/ops_numbers.c": "two lives of a mount: tests/fs/resume_test.c",
     "fs/kernel/ops_refused.c": MOUNT,
     "fs/tree/former.c": "two lives of a mount: tests/fs/resume_test.c",
+    "fs/kinds/transactions/handover.c": "two lives of a mount: tests/fs/resume_test.c, tests/mount/tx_restart.sh",
+    "fs/kinds/transactions/writes.c": "through the file: tests/fs/tx_test.c",
     "fs/tree/kept.c": "two lives of a mount: tests/fs/resume_test.c",
     "fs/kinds/values/ops_value.c": MOUNT,
     "fs/kinds/records/partition_file.c": MOUNT,

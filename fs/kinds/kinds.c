@@ -11,7 +11,7 @@
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/reason.h"
-#include "fs/kinds/schemas/registry.h"
+#include "fs/kinds/schemas/change.h"
 #include "fs/kinds/transactions/tx.h"
 #include "fs/kinds/values/small_file.h"
 #include "fs/kinds/work/worker.h"
@@ -64,6 +64,8 @@ enum error kinds_resume(struct tree *tree)
     if (error != ERROR_NONE)
         return error;
     monitor_enter(tree->monitor);
+    tx_resume_closed(tree);
+    change_resume(tree);
     error = append_tails_resume(tree);
     monitor_leave(tree->monitor);
     return error;

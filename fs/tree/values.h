@@ -40,6 +40,10 @@ enum kept_kind {
     KEPT_ERRORS = 64, /* The name, a NUL, and the lines of that user's `.errors`. */
     /* By the number of an inode: */
     KEPT_USER, /* The name of the user for whom it was looked up, if each user has another. */
+    /* By the number in a transactional id of `.tx`: */
+    KEPT_TX_ID = 40, /* struct kept_tx_id, the name of its user behind it. */
+    /* Empty, and the id is 0: a change of `.schemas` may have a transaction open. */
+    KEPT_SCHEMA_CHANGE = 41,
 };
 
 struct kept_inode {
@@ -155,10 +159,30 @@ struct kept_offset {
     int64_t offset;
 };
 
+enum kept_tx_outcome {
+    KEPT_TX_NOT_RECORDED, /* By an older release. */
+    KEPT_TX_DONE,
+    KEPT_TX_FAILED,
+    KEPT_TX_IN_DOUBT,
+    KEPT_TX_COMMITTING,
+};
+
 struct kept_tx {
     uint32_t size;
     uint32_t group_bytes; /* Of its reader; 0: it has none. */
     uint8_t is_begun;
+    uint32_t number;   /* Of its transactional id. */
+    uint64_t request;  /* Its last write(2) or fsync(2), */
+    uint64_t accepted; /* the bytes that it took, */
+    uint32_t outcome;  /* and its enum kept_tx_outcome. */
+};
+
+struct kept_tx_id {
+    uint32_t size;
+    uint8_t is_committing; /* EndTxn may have been sent with this epoch and id. */
+    uint8_t has_late_line; /* The last line is carried out after the last close(2). */
+    int16_t producer_epoch;
+    int64_t producer_id;
 };
 
 struct kept_value {

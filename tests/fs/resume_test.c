@@ -435,6 +435,79 @@ static void fsync_covers_the_partitions_written_before_a_restart(void **state)
     end_last(&t.kernel);
 }
 
+#define TX_RECORD "{\"topic\":\"orders\",\"payload\":\"a\"}\n"
+
+enum tx_ending { BY_ONE_WRITE, BY_COMMIT, BY_FSYNC, BY_RELEASE, TX_ENDINGS };
+
+/* Makes the request that ends the transaction, always with the same number. */
+static struct fuse_req *tx_commit(struct kernel *kernel, fuse_ino_t node,
+                                  struct fuse_file_info *info, enum tx_ending ending, bool is_again)
+{
+    const char *text = ending == BY_ONE_WRITE ? TX_RECORD "commit\n" : "commit\n";
+    struct fuse_req *request = request_new(kernel);
+    op_ask(77, is_again);
+    if (ending == BY_RELEASE)
+        kernel->ops.release(request, node, info);
+    else if (ending == BY_FSYNC)
+        kernel->ops.fsync(request, node, 0, info);
+    else
+        kernel->ops.write(request, node, text, strlen(text), 0, info);
+    op_ask(0, false);
+    return request;
+}
+
+/* The program ends after so many steps of a commit. False: the commit took fewer. */
+static bool tx_commit_across(struct kernel *kernel, struct broker_fixture *f, enum tx_ending ending,
+                             int steps)
+{
+    fuse_ino_t node;
+    struct fuse_file_info info;
+    size_t count;
+    assert_int_equal(kernel_path(kernel, ".tx", &node), 0);
+    assert_int_equal(kernel_open(kernel, node, O_WRONLY, &info), 0);
+    if (ending != BY_ONE_WRITE) {
+        const char *text = ending == BY_COMMIT ? TX_RECORD : TX_RECORD "commit";
+        assert_int_equal(kernel_write(kernel, node, &info, text, &count), 0);
+    }
+    struct fuse_req *request = tx_commit(kernel, node, &info, ending, false);
+    for (; steps > 0 && !list_empty(&kernel->tree.parked); steps--)
+        assert_true(simulated_executor_step(f->executor));
+    end_and_begin(kernel, f);
+    if (steps % 2 == 1) /* The next program may end too before it is asked. */
+        end_and_begin(kernel, f);
+    request_free(request);
+    if (ending != BY_RELEASE) {
+        request = tx_commit(kernel, node, &info, ending, true);
+        assert_int_equal(request_finish(request), 0);
+        assert_int_equal(request->count, ending == BY_FSYNC    ? 0
+                                         : ending == BY_COMMIT ? strlen("commit\n")
+                                                               : strlen(TX_RECORD "commit\n"));
+        request_free(request);
+        kernel_release(kernel, node, &info);
+    }
+    return steps < 2;
+}
+
+static void a_commit_takes_effect_once_wherever_the_program_ends(void **state)
+{
+    struct kernel kernel;
+    char expected[1000] = "";
+    size_t size = 0;
+    fixture_raise_level(*state);
+    begin_first(&kernel, *state);
+    for (enum tx_ending ending = 0; ending < TX_ENDINGS; ending++) {
+        bool goes_on = true;
+        for (int steps = 0; goes_on; steps++) {
+            goes_on = tx_commit_across(&kernel, *state, ending, steps);
+            assert_true(size + 2 < sizeof expected);
+            expected[size++] = 'a';
+            expected[size++] = '\n';
+            expect_text(&kernel, "orders/0", expected);
+        }
+    }
+    end_last(&kernel);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -447,6 +520,7 @@ int main(void)
         WITH_BROKER(fsync_covers_the_partitions_written_before_a_restart),
         WITH_BROKER(inodes_are_found_by_their_old_numbers),
         WITH_BROKER(what_was_made_and_removed_before_is_no_error),
+        WITH_BROKER(a_commit_takes_effect_once_wherever_the_program_ends),
         WITH_BROKER(memory_that_runs_out_loses_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -173,6 +173,23 @@ static void a_step_that_fails_aborts(void **state)
     end(&w);
 }
 
+static void a_commit_without_an_answer_may_be_stored(void **state)
+{
+    struct script w;
+    static char errors[TEXT_BYTES];
+    begin(&w, *state);
+    for (int is_sent = 0; is_sent <= 1; is_sent++) {
+        assert_int_equal(tell(&w, RECORD(0, "a")), 0);
+        w.e.mode = is_sent ? CALLS_LOSE_ANSWERS : CALLS_REFUSED;
+        assert_int_equal(tell(&w, "commit\n"), ETIMEDOUT);
+        w.e.mode = CALLS_WORK;
+        assert_int_equal(kernel_cat(&w.e.kernel, ".errors", errors, sizeof errors), 0);
+        assert_int_equal(strstr(errors, "may be stored") != NULL, is_sent);
+    }
+    assert_file(&w, "orders/0", "a\n");
+    end(&w);
+}
+
 static void a_transaction_has_a_minute(void **state)
 {
     struct script w;
@@ -312,6 +329,7 @@ int main(void)
         WITH_BROKER(after_a_wrong_line_all_is_refused_up_to_the_end),
         WITH_BROKER(lost_answers_repeat_nothing),
         WITH_BROKER(a_step_that_fails_aborts),
+        WITH_BROKER(a_commit_without_an_answer_may_be_stored),
         WITH_BROKER(a_transaction_has_a_minute),
         WITH_BROKER(an_interrupted_write_aborts),
         WITH_BROKER(what_was_read_is_committed_with_what_was_written),

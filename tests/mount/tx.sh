@@ -59,6 +59,16 @@ echo commit >&5
 check_equal 'the offset is committed with the copy' 1 "$(cat .groups/copies/orders/0)"
 exec 5>&-
 
+mkdir bell
+check 'poll(2) waits for a record' timeout 60 python3 -c '
+import os, select
+tx = os.open(".tx", os.O_RDWR)
+os.write(tx, b"{\"group\":\"polling\",\"topic\":\"bell\"}\n")
+assert not select.select([tx], [], [], 0.2)[0]
+with open("bell/0", "a") as bell:
+    bell.write("ring\n")
+assert select.select([tx], [], [])[0] and b"ring" in os.read(tx, 4096)'
+
 # One large transaction, from a program that writes as it likes.
 python3 -c '
 for number in range(5000):

@@ -7,6 +7,7 @@
 #include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/schemas/judge.h"
 #include "fs/kinds/schemas/schema_record.h"
+#include "fs/tree/kept.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
 #include "handle/security/access.h"
@@ -36,6 +37,7 @@ struct change {
     struct buffer *batch; /* The record. */
     bool is_alone;        /* Nobody else can write until it is done. */
     bool is_written;      /* The record is on its way to be committed. */
+    bool is_in_doubt;     /* A commit failed, and may have taken effect. */
     struct timer retry;
     int64_t patience_ms; /* The next pause is at most so long. */
 };
@@ -59,6 +61,9 @@ static void finish(struct change *change, enum error error, const char *reason)
 {
     struct registry *registry = change->registry;
     struct node_op *op = change->op;
+    if (error != ERROR_NONE && change->is_in_doubt)
+        reason = "the commit was not confirmed, so the change may be stored: repeating it is safe";
+    kept_drop(registry->tree->kept, KEPT_SCHEMA_CHANGE, 0);
     if (!op->op.complete && reason != NULL && reason[0] != '\0')
         node_op_fail(op, error, "%s", reason);
     else if (!op->op.complete)
@@ -130,6 +135,7 @@ static void start_over(struct change *change)
 static void produced(struct client_transaction *producer, enum error error)
 {
     struct change *change = container_of(producer, struct change, producer);
+    change->is_in_doubt = change->is_in_doubt || producer->is_in_doubt;
     if (is_fenced(error) && time_left_ms(change) > 0) {
         start_over(change);
     } else if (error != ERROR_NONE) {
@@ -316,6 +322,7 @@ static void decide(struct registry_wait *wait, enum error error)
         finish(change, error, NULL);
         return;
     }
+    change->is_in_doubt = false; /* It follows a fence, so a commit that took effect was read. */
     switch (change->wanted.kind) {
     case CHANGE_REGISTER:
         judge(change);
@@ -328,6 +335,9 @@ static void decide(struct registry_wait *wait, enum error error)
         break;
     case CHANGE_DELETE_SUBJECT:
         delete_subject(change);
+        break;
+    case CHANGE_ABORT:
+        finish(change, ERROR_NONE, NULL);
         break;
     }
 }
@@ -347,6 +357,7 @@ static void fenced(struct client_transaction *producer, enum error error)
 
 static void fence(struct change *change)
 {
+    kept_put(tree_of_change(change)->kept, KEPT_SCHEMA_CHANGE, 0, "", 0);
     change->producer.done = fenced;
     client_transaction_abort(&change->producer, time_left_ms(change));
 }
@@ -420,7 +431,10 @@ static void become_alone(struct change *change)
 static void begin(struct registry *registry)
 {
     registry->changing = container_of(list_take(&registry->changes), struct change, link);
-    refresh(registry->changing, decide);
+    if (registry->changing->wanted.kind == CHANGE_ABORT)
+        fence(registry->changing);
+    else
+        refresh(registry->changing, decide);
 }
 
 void change_start(struct node_op *op, const struct change_wanted *wanted)
@@ -450,4 +464,23 @@ void change_start(struct node_op *op, const struct change_wanted *wanted)
     list_push(&tree->kinds->schemas->changes, &change->link);
     if (tree->kinds->schemas->changing == NULL)
         begin(tree->kinds->schemas);
+}
+
+static bool reply_to_nobody(struct op *op)
+{
+    (void)op;
+    return true;
+}
+
+void change_resume(struct tree *tree)
+{
+    const struct change_wanted wanted = {.kind = CHANGE_ABORT};
+    if (slice_is_null(kept_left(tree->kept, KEPT_SCHEMA_CHANGE, 0)))
+        return;
+    struct node_op *op = node_op_new(tree, NULL, tree->root, NULL, reply_to_nobody);
+    if (op == NULL)
+        return; /* The coordinator aborts it when its time is up. */
+    op_enter(&op->op);
+    change_start(op, &wanted);
+    op_settle(&op->op); /* Without a request of the kernel this may run inside the monitor. */
 }

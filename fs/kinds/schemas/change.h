@@ -14,7 +14,13 @@
 
 struct node_op;
 
-enum change_kind { CHANGE_REGISTER, CHANGE_LEVEL, CHANGE_DELETE_VERSION, CHANGE_DELETE_SUBJECT };
+enum change_kind {
+    CHANGE_REGISTER,
+    CHANGE_LEVEL,
+    CHANGE_DELETE_VERSION,
+    CHANGE_DELETE_SUBJECT,
+    CHANGE_ABORT, /* Only ends the transaction that is open. */
+};
 
 struct change_wanted {
     enum change_kind kind;
@@ -26,5 +32,9 @@ struct change_wanted {
 
 /* Completes the op. */
 void change_start(struct node_op *op, const struct change_wanted *wanted);
+
+/* Aborts the change that the previous program left open: readers of `_schemas` would wait for it. A
+ * change that is asked again needs nothing more, because it first reads what is stored. */
+void change_resume(struct tree *tree);
 
 #endif

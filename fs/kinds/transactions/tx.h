@@ -18,4 +18,8 @@
 extern const struct file_ops tx_file_ops;
 extern const struct inode_class tx_class;
 
+/* After the open files are resumed: ends the transactions of files that the previous program had
+ * closed. Inside the monitor. */
+void tx_resume_closed(struct tree *tree);
+
 #endif

@@ -44,7 +44,8 @@ void worker_write(struct tree *tree, struct fuse_req *request, struct worker *wo
                   struct slice bytes);
 
 /* file_ops.poll for the file that reads through the worker: whether a record is there. It takes and
- * confirms nothing. The file is woken when a record comes, until worker_close. */
+ * confirms nothing. The file is woken when a record comes, until worker_close or a call with NULL.
+ */
 bool worker_poll(struct worker *worker, struct open_file *file);
 
 /* ---- the reader of `.tx` ---- */

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of an open `.tx`, shared by its file operations (tx.c), its queue of writes (writes.c)
+ * and its hand-over (handover.c). Inside the monitor, except where said. */
+#ifndef FS_TX_STATE_H
+#define FS_TX_STATE_H
+
+#include "client/transaction.h"
+#include "fs/kinds/transactions/steps.h"
+#include "fs/tree/tree.h"
+#include "fs/tree/values.h"
+
+#include <pthread.h>
+
+/* A longer unended line is not handed over: its transaction fails after a restart. */
+enum { TX_KEPT_LINE_BYTES_MAX = 4096 };
+
+#define TX_RESTART_REASON "the node restarted and aborted the transaction: write it again"
+#define TX_DOUBT_REASON                                                                            \
+    "the commit was not confirmed, so the transaction may be stored: read before you write it "    \
+    "again"
+
+/* A write(2) or fsync(2), as the next program has to know it. */
+struct tx_result {
+    uint64_t request; /* The kernel's number; 0: none. */
+    uint64_t accepted;
+    enum kept_tx_outcome outcome;
+    struct text line; /* The line that it left unended. */
+    bool is_line_lost;
+};
+
+struct tx {
+    struct list link; /* In tree->kinds->transactions. */
+    struct tree *tree;
+    struct inode *inode; /* One reference. */
+    struct principal *caller;
+    uint32_t number; /* Part of the transactional id. */
+    struct client_transaction producer;
+    struct worker *reader;     /* NULL: it only writes. */
+    struct list writes;        /* struct write_op; the first one is under way. */
+    enum error broken;         /* Not NONE: lines are refused until `commit` or `abort`. */
+    const char *broken_reason; /* Static. */
+    bool is_aborting;          /* By itself, for no write. */
+    bool is_closing;
+    bool is_used;            /* Something may have been sent with its transactional id. */
+    bool has_late_line;      /* Its last line is carried out after the last close(2). */
+    struct tx_result last;   /* Of the last write that ended, or is committing. */
+    uint64_t file;           /* As the kernel names it; 0: nothing of it is handed over. */
+    uint64_t former_request; /* `last.request` of the previous program. Any thread. */
+    bool has_old_past;       /* The previous program recorded no results. Any thread. */
+    /* Around the line begun; the monitor may be entered while it is held. */
+    pthread_mutex_t cutting;
+    struct lines lines;
+    struct record_input input;
+    uint32_t turn;
+    atomic_bool drops_line; /* The line begun belongs to a write that failed. */
+};
+
+struct write_op {
+    struct op op;
+    struct list link;
+    struct tx *tx;
+    struct steps steps;
+    struct tx_result result;
+    bool is_repeated; /* The previous program carried it out: its result is tx->last. */
+};
+
+/* ---- writes.c ---- */
+
+/* NULL: out of memory. */
+struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *caller,
+                  uint32_t number);
+/* The lowest number that no `.tx` of this node has, so that __transaction_state does not grow. */
+uint32_t tx_number_choose(const struct tree *tree);
+/* Aborts what is open. The struct frees itself when its writes and that abort have ended. */
+void tx_end(struct tx *tx);
+/* Aborts what is open; writes wait for that. */
+void tx_abort(struct tx *tx);
+
+/* A write without steps; `request` may be NULL. NULL: out of memory. Any thread. */
+struct write_op *write_op_new(struct tx *tx, struct fuse_req *request, const char *verb,
+                              bool (*reply)(struct op *op));
+/* The caller calls op_settle afterwards. */
+void write_op_queue(struct write_op *write);
+/* The `reply` of a write that answers with a status, or not at all. */
+bool write_op_reply_status(struct op *op);
+
+/* ---- handover.c ---- */
+
+/* Puts the state into the hand-over store: before each answer, and before a commit is sent. */
+void tx_note(struct tx *tx);
+
+/* Makes the state of a file that the previous program had open. *ret_tx may be set on error too. */
+enum error tx_resume_file(struct tree *tree, struct open_file *file, struct tx **ret_tx);
+
+#endif

@@ -1,0 +1,392 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The writes of one open `.tx`, in their order: their steps, what a failure means, the end. */
+#include "base/memory.h"
+#include "client/member.h"
+#include "fs/kinds/records/kinds_state.h"
+#include "fs/kinds/transactions/tx_state.h"
+#include "fs/kinds/work/worker.h"
+#include "fs/tree/kept.h"
+#include "handle/broker.h"
+#include "handle/security/access.h"
+
+#include <stdio.h>
+
+static void go_on(struct tx *tx);
+
+/* ---- the end of writes ---- */
+
+static struct write_op *first_write(const struct tx *tx)
+{
+    return list_empty(&tx->writes) ? NULL : container_of(tx->writes.next, struct write_op, link);
+}
+
+/* Makes the first write the one whose result the next program is told. */
+static void result_note(struct tx *tx, enum kept_tx_outcome outcome)
+{
+    struct write_op *write = first_write(tx);
+    if (tx->last.outcome != KEPT_TX_COMMITTING) {
+        text_done(&tx->last.line);
+        tx->last = write->result;
+        tx->last.accepted = write->steps.accepted;
+        write->result.line = (struct text){0};
+    }
+    if (outcome != KEPT_TX_DONE) {
+        text_done(&tx->last.line);
+        tx->last.is_line_lost = false;
+    }
+    tx->last.outcome = outcome;
+    tx_note(tx);
+}
+
+/* Answers the first write, unless its caller was killed meanwhile. */
+static void write_end(struct tx *tx, enum error error, const char *reason)
+{
+    struct write_op *write = first_write(tx);
+    list_remove(&write->link);
+    if (!write->op.complete)
+        op_complete(&write->op, error, reason);
+    op_unref(&write->op);
+}
+
+static void succeed(struct tx *tx)
+{
+    tx->has_late_line = tx->has_late_line && first_write(tx)->op.fuse != NULL;
+    result_note(tx, KEPT_TX_DONE);
+    write_end(tx, ERROR_NONE, NULL);
+}
+
+/* The next program repeats a commit that failed while this one stopped. A new epoch would hide from
+ * it how the transaction ended. */
+static bool must_abort(const struct tx *tx)
+{
+    bool is_handed_over =
+        tx->tree->closing && tx->tree->kept != NULL && tx->producer.call == TRANSACTION_COMMIT;
+    return tx->producer.is_open && !is_handed_over;
+}
+
+void tx_abort(struct tx *tx)
+{
+    tx->is_aborting = true;
+    client_transaction_abort(&tx->producer, tx->tree->options.write_timeout_ms);
+}
+
+/* The first write failed, and its transaction with it. */
+static void fail(struct tx *tx, enum error error, const char *reason)
+{
+    struct write_op *write = first_write(tx);
+    bool is_in_doubt = tx->last.outcome == KEPT_TX_COMMITTING && tx->producer.is_in_doubt;
+    tx->broken = write->steps.ends ? ERROR_NONE : error;
+    tx->broken_reason = "the transaction was aborted for an earlier reason";
+    tx->has_late_line = tx->has_late_line && write->op.fuse != NULL;
+    atomic_store(&tx->drops_line, true);
+    result_note(tx, is_in_doubt ? KEPT_TX_IN_DOUBT : KEPT_TX_FAILED);
+    write_end(tx, error, is_in_doubt ? TX_DOUBT_REASON : reason);
+    if (tx->reader != NULL)
+        worker_go_back(tx->reader);
+    if (must_abort(tx))
+        tx_abort(tx);
+}
+
+/* Answers a write that the previous program carried out. */
+static void repeat(struct tx *tx)
+{
+    first_write(tx)->steps.accepted = tx->last.accepted;
+    if (tx->last.outcome == KEPT_TX_DONE)
+        write_end(tx, ERROR_NONE, NULL);
+    else if (tx->last.outcome == KEPT_TX_FAILED)
+        write_end(tx, ERROR_INVALID_TXN_STATE, TX_RESTART_REASON);
+    else
+        write_end(tx, ERROR_REQUEST_TIMED_OUT, TX_DOUBT_REASON);
+}
+
+static const char *reason_of(enum error error)
+{
+    switch (error) {
+    case ERROR_INVALID_TXN_STATE:
+    case ERROR_PRODUCER_FENCED:
+    case ERROR_INVALID_PRODUCER_EPOCH:
+    case ERROR_INVALID_PRODUCER_ID_MAPPING:
+        return "the transaction took longer than a minute and was aborted";
+    case ERROR_REQUEST_TIMED_OUT:
+    case ERROR_LEADER_NOT_AVAILABLE:
+    case ERROR_COORDINATOR_NOT_AVAILABLE:
+        return "a partition's leader or a coordinator does not answer: see .health";
+    case ERROR_TOO_LARGE:
+        return "a transaction has at most 1000 partitions";
+    default:
+        return NULL;
+    }
+}
+
+/* ---- steps ---- */
+
+static void tx_free(struct tx *tx)
+{
+    struct tree *tree = tx->tree;
+    list_remove(&tx->link);
+    kept_drop(tree->kept, KEPT_TX_ID, tx->number);
+    text_done(&tx->last.line);
+    worker_close(tx->reader);
+    client_transaction_done(&tx->producer);
+    lines_done(&tx->lines);
+    record_input_done(&tx->input);
+    (void)pthread_mutex_destroy(&tx->cutting);
+    inode_unref(&tree->inodes, tx->inode, 1);
+    memory_free(tx);
+    atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
+}
+
+/* The first step was carried out. */
+static void step_end(struct tx *tx)
+{
+    struct steps *steps = &first_write(tx)->steps;
+    enum step_kind kind = container_of(steps->list.next, struct step, link)->kind;
+    if (tx->reader != NULL && kind == STEP_COMMIT)
+        worker_committed(tx->reader);
+    if (tx->reader != NULL && kind == STEP_ABORT)
+        worker_go_back(tx->reader);
+    steps_drop_first(steps);
+}
+
+static void reader_open(struct tx *tx, const struct step *step)
+{
+    struct tree *tree = tx->tree;
+    const struct catalog_topic *topic = catalog_topic_find(tree->broker->catalog, step->topic);
+    if (tx->reader != NULL)
+        fail(tx, ERROR_INVALID_REQUEST,
+             "this open file already reads a topic: open .tx again to read another");
+    else if (topic == NULL || !guard_sees_topic(tree, tx->caller, topic))
+        fail(tx, ERROR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
+    else if (worker_open_tx(tree, tx->inode, tx->caller, step->group, topic, &tx->reader) !=
+             ERROR_NONE)
+        fail(tx, ERROR_OUT_OF_MEMORY, NULL);
+    else
+        step_end(tx);
+}
+
+/* Before a commit: the offsets behind what was read. True when there are any. */
+static bool reader_add_offsets(struct tx *tx)
+{
+    int64_t offset;
+    int32_t partition;
+    bool any = false;
+    struct steps *steps = &first_write(tx)->steps;
+    struct client_member *member = tx->reader == NULL ? NULL : worker_member(tx->reader);
+    while (member != NULL && worker_take_done(tx->reader, &partition, &offset)) {
+        if (!steps_put_offset(steps, member->group, member->topic, partition, offset)) {
+            fail(tx, ERROR_OUT_OF_MEMORY, NULL);
+            return true;
+        }
+        any = true;
+    }
+    return any;
+}
+
+static void step_done(struct client_transaction *producer, enum error error)
+{
+    struct tx *tx = container_of(producer, struct tx, producer);
+    if (tx->is_aborting)
+        tx->is_aborting = false;
+    else if (error != ERROR_NONE)
+        fail(tx, error, reason_of(error));
+    else if (!list_empty(&first_write(tx)->steps.list)) /* A repeated commit has no step. */
+        step_end(tx);
+    go_on(tx);
+}
+
+static bool reader_member(struct client_transaction *producer, int32_t *ret_generation,
+                          struct slice *ret_member_id)
+{
+    const struct client_member *member =
+        worker_member(container_of(producer, struct tx, producer)->reader);
+    *ret_generation = member->generation;
+    *ret_member_id = member->member_id;
+    return client_member_is_settled(member);
+}
+
+static void reader_refused(struct client_transaction *producer)
+{
+    client_member_doubt(worker_member(container_of(producer, struct tx, producer)->reader));
+}
+
+static void step_send(struct tx *tx, const struct step *step, int64_t timeout_ms)
+{
+    const struct transaction_batch batch = {step->topic_id, step->partition, step->batch,
+                                            step->record_count};
+    const struct transaction_offset offset = {.group = step->group,
+                                              .topic = step->topic,
+                                              .partition = step->partition,
+                                              .offset = step->offset,
+                                              .member = step->is_of_reader ? reader_member : NULL,
+                                              .refused =
+                                                  step->is_of_reader ? reader_refused : NULL};
+    if (!tx->is_used) {
+        tx->is_used = true;
+        tx_note(tx);
+    }
+    if (step->kind == STEP_COMMIT)
+        result_note(tx, KEPT_TX_COMMITTING);
+    if (step->kind == STEP_BATCH)
+        client_transaction_send(&tx->producer, &batch, timeout_ms);
+    else if (step->kind == STEP_OFFSET)
+        client_transaction_send_offset(&tx->producer, &offset, timeout_ms);
+    else
+        client_transaction_commit(&tx->producer, timeout_ms);
+}
+
+static void first_step_start(struct tx *tx)
+{
+    struct client_transaction *producer = &tx->producer;
+    struct write_op *write = first_write(tx);
+    struct steps *steps = &write->steps;
+    int64_t timeout_ms = tx->tree->options.write_timeout_ms;
+    if (write->is_repeated) {
+        repeat(tx);
+        return;
+    }
+    if (steps->error != ERROR_NONE) {
+        fail(tx, steps->error, steps->reason);
+        return;
+    }
+    if (list_empty(&steps->list)) {
+        succeed(tx);
+        return;
+    }
+    struct step *step = container_of(steps->list.next, struct step, link);
+    if (step->kind == STEP_ABORT)
+        tx->broken = ERROR_NONE;
+    if (write->op.complete)
+        fail(tx, ERROR_INTERRUPTED, NULL);
+    else if (tx->broken != ERROR_NONE)
+        fail(tx, tx->broken, tx->broken_reason);
+    else if (step->kind == STEP_READ)
+        reader_open(tx, step);
+    else if (step->kind == STEP_COMMIT && reader_add_offsets(tx))
+        return; /* They come first. */
+    else if (step->kind == STEP_COMMIT && tx->reader != NULL && !worker_has_all(tx->reader))
+        fail(tx, ERROR_REBALANCE_IN_PROGRESS,
+             "another reader of the group has a partition now: its records are read there");
+    else if (!producer->is_open && (step->kind == STEP_COMMIT || step->kind == STEP_ABORT))
+        step_end(tx); /* Nothing was in it. */
+    else if (step->kind == STEP_ABORT)
+        client_transaction_abort(producer, timeout_ms);
+    else
+        step_send(tx, step, timeout_ms);
+}
+
+static void go_on(struct tx *tx)
+{
+    while (!tx->producer.is_busy && !list_empty(&tx->writes))
+        first_step_start(tx);
+    if (tx->producer.is_busy || !tx->is_closing)
+        return;
+    if (must_abort(tx))
+        tx_abort(tx);
+    else
+        tx_free(tx);
+}
+
+/* ---- the queue ---- */
+
+static struct write_op *write_op_of(struct op *op)
+{
+    return container_of(op, struct write_op, op);
+}
+
+/* A commit on its way is not called back: its end is decided elsewhere. */
+static void write_cancel(struct op *op)
+{
+    struct tx *tx = write_op_of(op)->tx;
+    struct client_transaction *producer = &tx->producer;
+    bool is_first = first_write(tx) == write_op_of(op);
+    op_complete(op, ERROR_INTERRUPTED, NULL);
+    if (is_first && !tx->is_aborting && producer->call != TRANSACTION_COMMIT &&
+        producer->call != TRANSACTION_ABORT)
+        client_transaction_cancel(producer);
+}
+
+static void write_release(struct op *op)
+{
+    steps_done(&write_op_of(op)->steps);
+    text_done(&write_op_of(op)->result.line);
+    memory_free(write_op_of(op));
+}
+
+bool write_op_reply_status(struct op *op)
+{
+    return op->fuse == NULL || op_reply_status(op);
+}
+
+struct write_op *write_op_new(struct tx *tx, struct fuse_req *request, const char *verb,
+                              bool (*reply)(struct op *op))
+{
+    struct write_op *write = memory_allocate(sizeof *write);
+    if (write == NULL)
+        return NULL;
+    op_begin(&write->op, tx->tree, request, tx->inode, verb);
+    write->op.caller = tx->caller;
+    write->op.reply = reply;
+    write->op.cancel = write_cancel;
+    write->op.release = write_release;
+    write->tx = tx;
+    write->result.request = write->op.request;
+    list_init(&write->steps.list);
+    return write;
+}
+
+void write_op_queue(struct write_op *write)
+{
+    op_enter(&write->op);
+    atomic_fetch_add(&write->op.references, 1); /* The queue's. */
+    list_push(&write->tx->writes, &write->link);
+    go_on(write->tx);
+}
+
+/* ---- beginning and ending ---- */
+
+uint32_t tx_number_choose(const struct tree *tree)
+{
+    uint32_t number = 0;
+    for (bool is_taken = true; is_taken; number += is_taken) {
+        is_taken = false;
+        list_for_each(link, &tree->kinds->transactions) is_taken =
+            is_taken || container_of(link, struct tx, link)->number == number;
+    }
+    return number;
+}
+
+struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *caller, uint32_t number)
+{
+    struct tx *tx = memory_allocate(sizeof *tx);
+    if (tx == NULL)
+        return NULL;
+    tx->tree = tree;
+    tx->inode = inode_ref(inode);
+    tx->number = number;
+    tx->last.outcome = KEPT_TX_DONE;
+    tx->turn = (uint32_t)executor_wall_clock_ms(tree_executor(tree));
+    tx->caller = caller;
+    tx->producer = (struct client_transaction){
+        .broker = tree->broker,
+        .user = caller == NULL ? SLICE_NULL : slice_of(caller->name),
+        .is_stopping = &tree->closing,
+        .done = step_done,
+    };
+    (void)snprintf(tx->producer.id, sizeof tx->producer.id,
+                   ACCESS_TX_FILE_ID_PREFIX "%d" ACCESS_TX_FILE_ID_MIDDLE "%u",
+                   tree->broker->node_id, tx->number);
+    list_init(&tx->writes);
+    (void)pthread_mutex_init(&tx->cutting, NULL); /* Cannot fail like this. */
+    list_push(&tree->kinds->transactions, &tx->link);
+    atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
+    return tx;
+}
+
+void tx_end(struct tx *tx)
+{
+    if (tx->reader != NULL)
+        (void)worker_poll(tx->reader, NULL); /* The reader outlives the file. */
+    tx->file = 0;
+    tx->is_closing = true;
+    go_on(tx);
+}
