@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "client/member.h"
 #include "client/produce.h"
 #include "handle/broker.h"
 #include "wire/api_end_txn.h"
@@ -189,9 +190,7 @@ static enum error offset_error(struct client_request *request)
     if (response->topics_count != 1 || response->topics[0].partitions_count != 1)
         return ERROR_NETWORK;
     enum error error = error_from_kafka(response->topics[0].partitions[0].error_code);
-    bool is_outdated = error == ERROR_ILLEGAL_GENERATION || error == ERROR_UNKNOWN_MEMBER_ID ||
-                       error == ERROR_REBALANCE_IN_PROGRESS;
-    if (!is_outdated || transaction->offset.member == NULL)
+    if (!client_member_is_outdated(error) || transaction->offset.member == NULL)
         return error;
     transaction->offset.refused(transaction);
     return ERROR_REQUEST_TIMED_OUT; /* It is retried in the next generation. */
@@ -246,18 +245,45 @@ static enum error commit_error(struct client_request *request)
     return error_from_kafka(response->error_code);
 }
 
+static void replicas_await(struct client_transaction *transaction);
+
+static void replica_ready(struct own_replica_wait *wait)
+{
+    replicas_await(container_of(wait, struct client_transaction, own));
+}
+
+/* A follower on this node has the marker in its log, but learns a moment later that it is
+ * committed. Readers on this node are to see the transaction when the commit returns. */
+static void replicas_await(struct client_transaction *transaction)
+{
+    struct broker *broker = transaction->broker;
+    const struct end_txn_response *response = transaction->request.response;
+    while (transaction->sequence_count > 0 && !*transaction->is_stopping) {
+        struct partition_offsets offsets;
+        const struct transaction_sequence *written =
+            &transaction->sequences[--transaction->sequence_count];
+        struct partition *replica =
+            partition_table_find_id(broker->partitions, &written->topic_id, written->partition);
+        if (replica != NULL && partition_role(replica) == PARTITION_FOLLOWER &&
+            partition_has_log(replica) && partition_offsets(replica, &offsets) == ERROR_NONE &&
+            own_replica_wait_start(&transaction->own, broker->executor, replica,
+                                   offsets.log_end_offset, replica_ready))
+            return;
+    }
+    epoch_begin(transaction, response->producer_id, response->producer_epoch);
+    finish(transaction, ERROR_NONE);
+}
+
 /* The first answer says that the commit is decided. The coordinator answers a repetition when the
  * markers are written. */
 static void commit_done(struct client_request *request)
 {
     struct client_transaction *transaction = transaction_of(request);
-    const struct end_txn_response *response = request->response;
     transaction->is_in_doubt = transaction->is_in_doubt || request->maybe_applied;
     if (request->error != ERROR_NONE) {
         finish(transaction, request->error);
     } else if (transaction->is_decided) {
-        epoch_begin(transaction, response->producer_id, response->producer_epoch);
-        finish(transaction, ERROR_NONE);
+        replicas_await(transaction);
     } else {
         transaction->is_decided = true;
         request_send(transaction, commit_done);

@@ -10,6 +10,7 @@
 #ifndef BROKER_CLIENT_TRANSACTION_H
 #define BROKER_CLIENT_TRANSACTION_H
 
+#include "client/own_replica.h"
 #include "client/request.h"
 
 enum {
@@ -79,6 +80,7 @@ struct client_transaction {
     bool is_cancelled;
     int64_t deadline_ms; /* Monotonic. */
     struct task task;
+    struct own_replica_wait own;
     struct client_request request;
 };
 

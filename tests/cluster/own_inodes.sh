@@ -21,6 +21,14 @@ check 'a partition lives on node 3 alone' wait_for 20 find_lost
 record() { echo "{\"topic\":\"$1\",\"partition\":$2,\"payload\":\"$3\"}"; }
 commit() { printf '%s\ncommit\n' "$(record "$@")" >> "$here/.tx"; }
 check 'a first transaction' commit good 0 first
+for number in 1 2 3; do
+    for round in $(seq 20); do
+        printf '%s\ncommit\n' "$(record good 1 "$number-$round")" >> "$(mount_of "$number")/.tx"
+        mapfile -t seen < "$(mount_of "$number")/good/1"
+        [ "${seen[*]: -1}" = "$number-$round" ] || break
+    done
+    check_equal "node $number shows each of its commits at once" "$number-20" "${seen[*]: -1}"
+done
 member_stop 3
 
 waits() { [ "$(cat "/proc/$1/wchan")" = request_wait_answer ]; }
