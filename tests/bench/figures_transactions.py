@@ -1,8 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Transactions beside Apache Kafka, and plain requests beside an older build of topicfs."""
 
+import concurrent.futures
 import json
+import os
+import statistics
 import subprocess
+import time
 import typing
 
 from figures import (LARGE, SMALL, Row, compare, cpu_per_gib, interleave, latency, mib_rate,
@@ -51,6 +55,41 @@ def figure_transactions(bench: typing.Any) -> list[Row]:
             compare("transaction of one 1 KiB record, CPU, Kafka", *single,
                     lambda r: r["cpu_seconds"] / r["requests"] * 1e6, "us", 1 / 3, True),
             compare("transactions of 100 records, Kafka", *full, rate, "1/s", 3, False)]
+
+
+def commit_for(path: str, seconds: float) -> int:
+    """Commits one record after another through one open .tx, and counts them."""
+    file = os.open(path, os.O_WRONLY)
+    count, end = 0, time.monotonic() + seconds
+    while time.monotonic() < end:
+        os.write(file, b'{"topic":"t","payload":"one record"}\ncommit\n')
+        count += 1
+    os.close(file)
+    return count
+
+
+def commit_rate(path: str, writers: int, seconds: float) -> float:
+    with concurrent.futures.ThreadPoolExecutor(writers) as pool:
+        return sum(pool.map(commit_for, [path] * writers, [seconds] * writers)) / seconds
+
+
+def figure_tx(bench: typing.Any) -> list[Row]:
+    """Eight writers of .tx beside one, on one partition."""
+    node, seconds = bench.topicfs_mount, 3 * bench.scale
+    path = str(node.mount / ".tx")
+    node.clear()
+    node.start(durability="fsync", mount=True)
+    try:
+        (node.mount / "t").mkdir()
+        commit_rate(path, 8, 1)  # The coordinator's topic and the transactional ids are made.
+        rounds = [(commit_rate(path, 8, seconds), commit_rate(path, 1, seconds))
+                  for _ in range(bench.rounds)]
+    finally:
+        node.stop()
+        node.clear()
+    eight, one = (statistics.median(rates) for rates in zip(*rounds))
+    return [Row("commits of eight `.tx` writers, of one", f"{eight:.0f} 1/s", f"{one:.0f} 1/s",
+                eight / one, 4, False)]
 
 
 def figure_before(bench: typing.Any) -> list[Row]:

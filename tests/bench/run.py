@@ -30,6 +30,7 @@ FIGURES = {**figures.FIGURES, "hold": figures_wait.figure_hold, "busy": figures_
            "groups": figures_groups.figure_groups,
            "head": figures_reads.figure_head, "aborted": figures_reads.figure_aborted,
            "transactions": figures_transactions.figure_transactions,
+           "tx": figures_transactions.figure_tx,
            "before": figures_transactions.figure_before}
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 
