@@ -109,6 +109,7 @@ fs_sources = files(
     'process/proc.c',
     'process/writer.c',
     'tree/errors.c',
+    'tree/flock.c',
     'tree/former.c',
     'tree/guard.c',
     'tree/inode.c',

@@ -186,6 +186,7 @@ TESTED_ELSEWHERE = {
     "fs/kinds/records/growth.c": MOUNT,
     "fs/kernel/mount.c": MOUNT,
     "fs/tree/op.c": MOUNT,
+    "fs/tree/flock.c": "needs the kernel: tests/mount/flock.sh",
     "fs/tree/own_inode.c": "needs the kernel: tests/cluster/own_inodes.sh",
     "fs/kernel/ops.c": MOUNT,
     "fs/kernel/ops_attributes.c": "tests/mount/attributes.sh",

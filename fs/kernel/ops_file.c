@@ -2,6 +2,8 @@
 /* Operations on files: each is checked against the access rules, and passed to the file_ops. */
 #include "fs/kernel/ops.h"
 
+#include "fs/tree/flock.h"
+
 #include <fcntl.h>
 #include <poll.h>
 
@@ -274,6 +276,19 @@ static void ops_poll(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     (void)fuse_reply_poll(request, events);
 }
 
+static void ops_flock(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info,
+                      int operation)
+{
+    struct tree *tree = tree_of(request);
+    struct node_op *op = node_op_new(tree, request, inode_of(tree, number), NULL, op_reply_status);
+    if (op == NULL)
+        return;
+    op->op.caller = NULL; /* Having the file open is enough. */
+    op->file = file_of(tree, info);
+    op->flags = operation;
+    node_op_run(op, NEED_SEE, flock_start);
+}
+
 void ops_fill_file(struct fuse_lowlevel_ops *ops)
 {
     ops->open = ops_open;
@@ -284,4 +299,5 @@ void ops_fill_file(struct fuse_lowlevel_ops *ops)
     ops->flush = ops_flush;
     ops->release = ops_release;
     ops->poll = ops_poll;
+    ops->flock = ops_flock;
 }

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/tree/flock.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/tree.h"
 
@@ -131,6 +132,7 @@ void open_file_free(struct tree *tree, struct open_file *file)
 {
     if (file == NULL)
         return;
+    flock_release(tree, file);
     kept_close(tree, file);
     open_file_wake(tree, file);
     list_remove(&file->link);

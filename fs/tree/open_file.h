@@ -37,6 +37,7 @@ struct open_file {
     atomic_uint holds;
 
     /* Inside the monitor. */
+    uint8_t lock;                        /* LOCK_SH or LOCK_EX of flock(2); 0: none. */
     struct fuse_pollhandle *poll_handle; /* NULL: no program waits in poll(2). */
     /* `late.inode` is set once a close has left the store to the release. */
     struct late_store late;

@@ -3,6 +3,7 @@
 #include "fs/tree/resume.h"
 
 #include "base/memory.h"
+#include "fs/tree/flock.h"
 #include "fs/tree/former.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/tree.h"
@@ -193,6 +194,7 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
     }
     former_set(kept_files(tree->kept), id, file);
     kept_open(tree, file);
+    flock_resume(tree, file);
 }
 
 static void file_take(void *context, uint64_t id, struct slice value)

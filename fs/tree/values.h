@@ -31,19 +31,20 @@ enum kept_kind {
     KEPT_MARK,    /* struct mark: where a reader of a format is. */
     KEPT_OFFSETS, /* Of a queue file: struct kept_offset, several. */
     KEPT_CURSOR,  /* Of `all`: struct kept_cursor, a struct range behind it or nothing. */
+    KEPT_LOCK,    /* One byte: LOCK_SH or LOCK_EX. */
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
+    /* By the number in a transactional id of `.tx`: */
+    KEPT_TX_ID = 40, /* struct kept_tx_id, the name of its user behind it. */
+    /* Empty, and the id is 0: a change of `.schemas` may have a transaction open. */
+    KEPT_SCHEMA_CHANGE = 41,
     /* By the same number as its KEPT_NUMBERS: */
     KEPT_TAIL = 48, /* struct kept_tail, the name of its user and its batch behind it. */
     /* By the hash of a user's name, which is empty for the owner of the mount: */
     KEPT_ERRORS = 64, /* The name, a NUL, and the lines of that user's `.errors`. */
     /* By the number of an inode: */
     KEPT_USER, /* The name of the user for whom it was looked up, if each user has another. */
-    /* By the number in a transactional id of `.tx`: */
-    KEPT_TX_ID = 40, /* struct kept_tx_id, the name of its user behind it. */
-    /* Empty, and the id is 0: a change of `.schemas` may have a transaction open. */
-    KEPT_SCHEMA_CHANGE = 41,
 };
 
 struct kept_inode {
