@@ -48,6 +48,7 @@ static enum error partitions_make(struct core *core)
             config_node_number(config, "log.flush.offset.checkpoint.interval.ms"),
         .cleaner = broker_cleaner_options(config),
         .scrub_interval_ms = config_node_number(config, "topicfs.scrub.interval.ms"),
+        .journal_bytes = config_node_number(config, "topicfs.journal.bytes"),
     };
     return partition_table_new(&table, &core->broker.partitions);
 }

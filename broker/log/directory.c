@@ -5,16 +5,16 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/checkpoint_table.h"
+#include "log/properties.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define PROPERTIES_NAME "meta.properties"
 #define REGISTRATION_NAME "topicfs.registration"
 #define CLEAN_NAME ".kafka_cleanshutdown"
 
-enum { PROPERTIES_BYTES_MAX = 64 << 10, TOPIC_BYTES_MAX = 249 };
+enum { TOPIC_BYTES_MAX = 249 };
 
 static const char *const checkpoint_names[CHECKPOINT_KINDS] = {
     [CHECKPOINT_RECOVERY_POINT] = "recovery-point-offset-checkpoint",
@@ -31,77 +31,44 @@ struct log_directory {
     struct checkpoint_table present;      /* A row for each partition directory. */
     const struct log_checkpoint *writing; /* NULL: none is under way. */
     int64_t registration;
+    bool has_journal; /* meta.properties may name one. */
     bool has_deleted;
     bool was_clean;
 };
 
 /* ---- meta.properties ---- */
 
-/* A line "key=value" of a Java properties file, as far as ids and numbers need it. */
-static void property_read(char *line, struct log_identity *identity, unsigned *seen, bool *sound)
+void log_directory_expect_journal(struct log_directory *directory)
 {
-    enum { SEEN_VERSION = 1, SEEN_CLUSTER = 2, SEEN_NODE = 4, SEEN_DIRECTORY = 8 };
-    line += strspn(line, " \t");
-    if (*line == '\0' || *line == '#' || *line == '!')
-        return;
-    char *value = strchr(line, '=');
-    if (value == NULL) {
-        *sound = false;
-        return;
-    }
-    *value++ = '\0';
-    int used = 0;
-    int number = 0;
-    bool is_number = sscanf(value, "%9d%n", &number, &used) == 1 && value[used] == '\0';
-    if (strcmp(line, "version") == 0) {
-        *sound = *sound && is_number && number == 1;
-        *seen |= SEEN_VERSION;
-    } else if (strcmp(line, "cluster.id") == 0) {
-        *sound = *sound && uuid_from_text(value, &identity->cluster_id);
-        *seen |= SEEN_CLUSTER;
-    } else if (strcmp(line, "node.id") == 0) {
-        *sound = *sound && is_number && number >= 0;
-        identity->node_id = number;
-        *seen |= SEEN_NODE;
-    } else if (strcmp(line, "directory.id") == 0) {
-        *sound = *sound && uuid_from_text(value, &identity->directory_id);
-        *seen |= SEEN_DIRECTORY;
-    }
+    directory->has_journal = true;
 }
 
-static enum error properties_parse(char *text, size_t size, struct log_identity *ret_identity)
+/* The segments have all that the journal held. */
+static enum error journal_end(struct log_directory *directory)
 {
-    struct log_identity identity = {0};
-    unsigned seen = 0;
-    bool sound = strlen(text) == size;
-    char *rest = text;
-    char *line;
-    while (sound && (line = strsep(&rest, "\n")) != NULL) {
-        size_t length = strlen(line);
-        if (length > 0 && line[length - 1] == '\r')
-            line[length - 1] = '\0';
-        property_read(line, &identity, &seen, &sound);
-    }
-    /* Kafka before 3.7 had no directory.id. */
-    if (!sound || (seen & 7) != 7)
-        return ERROR_MALFORMED;
-    *ret_identity = identity;
-    return ERROR_NONE;
+    if (!directory->has_journal)
+        return ERROR_NONE;
+    enum error error =
+        properties_store(directory->storage, &directory->identity, &(struct journal_mark){0});
+    directory->has_journal = error != ERROR_NONE;
+    return error == ERROR_NONE ? journal_files_remove(directory->storage) : error;
 }
 
 static enum error identity_load(struct log_directory *directory, struct failure *failure)
 {
-    char *text;
-    size_t size;
-    enum error error =
-        storage_read_whole(directory->storage, PROPERTIES_NAME, PROPERTIES_BYTES_MAX, &text, &size);
+    struct properties found;
+    enum error error = properties_read(directory->storage, &found);
     if (error == ERROR_NOT_FOUND)
         return ERROR_NONE;
-    if (error == ERROR_NONE) {
-        error = properties_parse(text, size, &directory->identity);
-        memory_free(text);
-    }
-    return error == ERROR_NONE ? ERROR_NONE : failure_at(failure, error, "%s", PROPERTIES_NAME);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "%s", PROPERTIES_NAME);
+    directory->identity = found.identity;
+    directory->has_journal = found.journal.id != 0;
+    if (directory->has_journal)
+        error = journal_replay(directory->storage, &found.journal, failure);
+    if (error == ERROR_NONE)
+        error = journal_end(directory);
+    return error == ERROR_NONE ? error : failure_at(failure, error, "remove the journal");
 }
 
 const struct log_identity *log_directory_identity(const struct log_directory *directory)
@@ -112,16 +79,8 @@ const struct log_identity *log_directory_identity(const struct log_directory *di
 enum error log_directory_identify(struct log_directory *directory,
                                   const struct log_identity *identity)
 {
-    char cluster[UUID_TEXT_BYTES];
-    char own[UUID_TEXT_BYTES];
-    char text[256];
-    uuid_to_text(&identity->cluster_id, cluster);
-    uuid_to_text(&identity->directory_id, own);
-    int size = snprintf(text, sizeof text,
-                        "#\ncluster.id=%s\ndirectory.id=%s\nnode.id=%" PRId32 "\nversion=1\n",
-                        cluster, own, identity->node_id);
-    ASSERT(size > 0 && (size_t)size < sizeof text);
-    enum error error = storage_write_whole(directory->storage, PROPERTIES_NAME, text, (size_t)size);
+    ASSERT(!directory->has_journal);
+    enum error error = properties_store(directory->storage, identity, &(struct journal_mark){0});
     if (error == ERROR_NONE)
         directory->identity = *identity;
     return error;
@@ -365,7 +324,9 @@ void log_checkpoint_end(struct log_directory *directory, struct log_checkpoint *
 enum error log_directory_mark_clean(struct log_directory *directory)
 {
     static const char mark[] = "{\"version\":0,\"brokerEpoch\":-1}";
-    enum error error = log_directory_checkpoint(directory);
+    enum error error = journal_end(directory);
+    if (error == ERROR_NONE)
+        error = log_directory_checkpoint(directory);
     if (error != ERROR_NONE)
         return error;
     return storage_write_whole(directory->storage, CLEAN_NAME, mark, sizeof mark - 1);

@@ -7,6 +7,7 @@
 #include "base/executor.h"
 #include "base/storage.h"
 #include "base/uuid.h"
+#include "log/journal.h"
 
 struct log_directory;
 
@@ -17,7 +18,8 @@ struct log_identity {
 };
 
 /* Reads meta.properties (NOT_FOUND in a fresh directory), the checkpoints and the clean mark, which
- * it then removes. A foreign or damaged meta.properties is an error that names the file. */
+ * it then removes. Replays the journal. A foreign or damaged meta.properties is an error that names
+ * the file. */
 enum error log_directory_open(struct storage *storage, struct executor *executor,
                               struct log_directory **ret_directory, struct failure *failure);
 void log_directory_close(struct log_directory *directory);
@@ -26,6 +28,9 @@ void log_directory_close(struct log_directory *directory);
 const struct log_identity *log_directory_identity(const struct log_directory *directory);
 enum error log_directory_identify(struct log_directory *directory,
                                   const struct log_identity *identity);
+
+/* Before meta.properties names a journal (log/properties.h), which a clean stop has to remove. */
+void log_directory_expect_journal(struct log_directory *directory);
 
 /* The last stop was clean (.kafka_cleanshutdown was there). */
 bool log_directory_was_clean(const struct log_directory *directory);
@@ -84,7 +89,8 @@ void log_checkpoint_run(struct log_directory *directory, struct log_checkpoint *
 /* Inside the monitor again. What failed is written with the next one. */
 void log_checkpoint_end(struct log_directory *directory, struct log_checkpoint *checkpoint);
 
-/* Checkpoints, then leaves the clean mark: last step of a clean stop. */
+/* All logs are synced in place. Removes the journal, checkpoints, then leaves the clean mark: last
+ * step of a clean stop. */
 enum error log_directory_mark_clean(struct log_directory *directory);
 
 /* Names of the partition directories found: calls each(topic, partition, directory name).

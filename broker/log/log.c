@@ -376,6 +376,7 @@ static enum error log_load(struct log *log, const struct log_open_options *optio
     if (options->log_start_offset > log->start_offset)
         log->start_offset = options->log_start_offset < log->end_offset ? options->log_start_offset
                                                                         : log->end_offset;
+    log->durable.base_offset = -1;
     log->synced_offset = log->end_offset;
     if (!options->clean && options->recovery_point < log->end_offset)
         log->synced_offset = options->recovery_point < 0 ? 0 : options->recovery_point;

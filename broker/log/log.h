@@ -173,6 +173,12 @@ enum error log_reset(struct log *log, int64_t offset);
 
 /* ---- sync: group commit is the caller's ---- */
 
+/* A position in the segment that begins at base_offset; -1: none. */
+struct log_durable_point {
+    int64_t base_offset;
+    uint64_t position;
+};
+
 /* What one sync covers; filled by log_sync_begin. Zero-initialised before. */
 struct log_sync {
     struct log *log;
@@ -183,6 +189,9 @@ struct log_sync {
     bool directory;      /* A file was made or renamed since the last sync. */
     bool parent;         /* The log's directory was made, and partition.metadata in it. */
     bool epochs;         /* leader-epoch-checkpoint was written. */
+    struct log_durable_point reach; /* The log's end, if the sync covers all of it. */
+    uint64_t ticket;                /* To be written; 0: none, or it could not be. */
+    bool ticket_written;
     enum error error;
 };
 
@@ -193,6 +202,10 @@ void log_finish(struct log *log);
 
 /* False when nothing is unsynced. At most one sync of a log is under way at a time. */
 bool log_sync_begin(struct log *log, struct log_sync *sync);
+/* Whether the sync that has begun should give the log a ticket, without which it cannot use the
+ * journal. A log's first sync gives none: many logs are written only once. */
+bool log_sync_lacks_ticket(const struct log_sync *sync);
+void log_sync_add_ticket(struct log_sync *sync, uint64_t ticket);
 /* On a pool thread, outside the monitor: fdatasync of the files, fsync of the directory. Sets
  * sync->error. */
 void log_sync_run(struct log_sync *sync);

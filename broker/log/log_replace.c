@@ -88,7 +88,9 @@ enum error log_segments_replace(struct log *log, uint32_t first, uint32_t count,
     struct segment *fresh;
     log_point_normalise(log, &log->visible);
     ASSERT(log->visible.segment->place.base_offset > last->place.base_offset);
-    enum error error = log_removals_reserve(log, count);
+    enum error error = log_journal_leave(log);
+    if (error == ERROR_NONE)
+        error = log_removals_reserve(log, count);
     if (error == ERROR_NONE)
         error = fresh_open(log, first, count, cleaned, &fresh);
     if (error != ERROR_NONE)

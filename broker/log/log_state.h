@@ -78,6 +78,8 @@ struct log {
     int64_t start_text; /* Of start_offset. */
     int64_t end_offset;
     int64_t synced_offset;
+    struct log_durable_point durable; /* Synced in place or in the journal up to here. */
+    uint64_t ticket;          /* The journal's entries count while the directory has it; 0: none. */
     int64_t visible_offset;   /* As declared; */
     struct log_point visible; /* the last batch boundary at or below it. */
     struct log_ring ring;
@@ -109,6 +111,7 @@ struct log {
     bool directory_unsynced; /* Names in it changed. */
     bool parent_unsynced;    /* The directory itself was made, and partition.metadata in it. */
     bool epochs_unsynced;    /* leader-epoch-checkpoint was written. */
+    bool epochs_syncing;     /* The sync under way covers that file. */
     bool epochs_trimmed;     /* That file still has epochs that end before log start. */
     bool finished;           /* The active segment is sealed: nothing was appended since. */
 };
@@ -202,6 +205,14 @@ enum error log_locate(struct log *log, int64_t offset, struct log_lookup *lookup
 
 /* The text position of a point (fills point->text). */
 enum error log_point_text(struct log_point *point);
+
+/* ---- the journal ---- */
+
+void log_durable_advance(struct log *log, struct log_durable_point point);
+
+/* Before bytes of a segment are cut or replaced, which a replay would undo: syncs the log in place
+ * and gives up its ticket. After an error the log is failed. Blocks. */
+enum error log_journal_leave(struct log *log);
 
 /* ---- visible ---- */
 

@@ -3,6 +3,7 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
+#include "log/journal_format.h"
 
 #include <string.h>
 
@@ -17,15 +18,18 @@ bool log_sync_begin(struct log *log, struct log_sync *sync)
     while (first > 0 &&
            (log->segments[first - 1]->unsynced || log->segments[first - 1]->indexes_unsynced))
         first--;
-    *sync = (struct log_sync){.log = log,
-                              .end_offset = log->end_offset,
-                              .directory = log->directory_unsynced,
-                              .parent = log->parent_unsynced,
-                              .epochs = log->epochs_unsynced};
+    *sync = (struct log_sync){
+        .log = log,
+        .end_offset = log->end_offset,
+        .directory = log->directory_unsynced,
+        .parent = log->parent_unsynced,
+        .epochs = log->epochs_unsynced,
+        .reach = {log_active(log)->place.base_offset, log_active(log)->size_bytes}};
     for (uint32_t i = first; i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (sync->segment_count == SYNC_SEGMENTS_MAX) {
             sync->end_offset = segment->place.base_offset;
+            sync->reach.base_offset = -1;
             break;
         }
         ASSERT(segment->file != NULL || !segment->unsynced);
@@ -34,14 +38,30 @@ bool log_sync_begin(struct log *log, struct log_sync *sync)
         segment->unsynced = false;
         sync->segments[sync->segment_count++] = segment_ref(segment);
     }
+    /* Segments that retention is renaming are not covered, and a crash may bring them back. */
+    if (log->write != NULL && log_write_trim(log->write) != NULL)
+        sync->reach.base_offset = -1;
     if (sync->segment_count == 0 && !sync->directory && !sync->parent)
         return false;
     log->directory_unsynced = false;
     log->parent_unsynced = false;
+    log->epochs_syncing = sync->epochs;
     log->epochs_unsynced = false;
     log->sync_under_way = true;
     log->sync_clip = INT64_MAX;
     return true;
+}
+
+bool log_sync_lacks_ticket(const struct log_sync *sync)
+{
+    return sync->log->ticket == 0 && !sync->parent;
+}
+
+void log_sync_add_ticket(struct log_sync *sync, uint64_t ticket)
+{
+    ASSERT(log_sync_lacks_ticket(sync));
+    sync->ticket = ticket;
+    sync->directory = true;
 }
 
 enum file_step { FILE_SYNC, FILE_WRITE_BACK_START, FILE_WRITE_BACK };
@@ -75,6 +95,22 @@ static enum error index_run(const struct file_place *place, const char *suffix, 
     char path[FILE_PATH_BYTES];
     file_path(place, suffix, path);
     return path_run(place->storage, path, step);
+}
+
+/* A log without a ticket is synced in place, so a failure here is not the log's. */
+static void ticket_run(struct log_sync *sync, enum file_step step)
+{
+    const struct log *log = sync->log;
+    char path[FILE_PATH_BYTES];
+    if (sync->ticket == 0)
+        return;
+    file_path_in(log->directory, TICKET_FILE_NAME, path);
+    enum error error = ERROR_NONE;
+    if (!sync->ticket_written)
+        error = journal_ticket_write(log->storage, log->directory, sync->ticket);
+    sync->ticket_written = true;
+    if (error != ERROR_NONE || path_run(log->storage, path, step) != ERROR_NONE)
+        sync->ticket = 0;
 }
 
 /* The small files beside the segments. */
@@ -121,6 +157,7 @@ static enum error parent_sync(const struct log *log)
 
 void log_sync_run(struct log_sync *sync)
 {
+    ticket_run(sync, FILE_SYNC);
     enum error error = notes_run(sync, FILE_SYNC);
     for (uint32_t i = 0; i < sync->segment_count && error == ERROR_NONE; i++)
         error = segment_run(sync, i, FILE_SYNC);
@@ -134,6 +171,7 @@ void log_sync_run(struct log_sync *sync)
 void log_sync_write_back(struct log_sync *sync, bool wait)
 {
     enum file_step step = wait ? FILE_WRITE_BACK : FILE_WRITE_BACK_START;
+    ticket_run(sync, step);
     if (sync->error == ERROR_NONE)
         sync->error = notes_run(sync, step);
     for (uint32_t i = 0; i < sync->segment_count && sync->error == ERROR_NONE; i++)
@@ -149,6 +187,7 @@ enum error log_sync_end(struct log *log, struct log_sync *sync)
 {
     ASSERT(log->sync_under_way);
     log->sync_under_way = false;
+    log->epochs_syncing = false;
     for (uint32_t i = 0; i < sync->segment_count; i++) {
         /* After a truncation meanwhile it may not be sealed any more, or anew. */
         if ((sync->index_mask & 1u << i) != 0 && sync->error == ERROR_NONE &&
@@ -166,5 +205,9 @@ enum error log_sync_end(struct log *log, struct log_sync *sync)
         end = log->end_offset;
     if (end > log->synced_offset)
         log->synced_offset = end;
+    if (sync->ticket != 0)
+        log->ticket = sync->ticket;
+    if (log->sync_clip == INT64_MAX)
+        log_durable_advance(log, sync->reach);
     return ERROR_NONE;
 }

@@ -90,6 +90,8 @@ enum error log_truncate(struct log *log, int64_t offset)
     if ((offset <= log->start_offset && offset < log->visible_offset) ||
         holds_nothing_below(log, offset))
         return log_reset(log, log->start_offset);
+    if (log_journal_leave(log) != ERROR_NONE)
+        return ERROR_STORAGE;
     log->cuts++;
     log_points_forget(log);
     if (offset < log->visible_offset) {
@@ -149,6 +151,8 @@ enum error log_reset(struct log *log, int64_t offset)
 {
     ASSERT(log->write == NULL);
     int64_t text = log->visible.text > log->start_text ? log->visible.text : log->start_text;
+    if (log_journal_leave(log) != ERROR_NONE)
+        return ERROR_STORAGE;
     log->cuts++;
     log_points_forget(log);
     enum error error = log_left_overs_retire(log);

@@ -83,6 +83,11 @@ static void round_run(struct work *work)
         move->error = move->kind == MOVE_ASIDE ? writer->checkpoint.error : ERROR_NONE;
         if (move->kind == MOVE_TO_SET_ASIDE)
             move->error = set_aside_make(table->options.storage);
+        if (move->error == ERROR_NONE && move->is_journaled) {
+            bool keeps = move->kind != MOVE_TO_DELETE;
+            enum error error = journal_directory_leave(table->options.storage, from, keeps);
+            move->error = keeps ? error : ERROR_NONE;
+        }
         if (move->error == ERROR_NONE)
             move->error = storage_rename(table->options.storage, from, to);
     }

@@ -195,7 +195,10 @@ static void stall_one(void *context, struct partition *partition)
     struct isr_check *check = context;
     int64_t lag_max_ms = partition->table->options.replica_lag_time_max_ms;
     bool write = queue_is_busy(partition) && check->now_ms - partition->queue.begun_ms > lag_max_ms;
-    bool sync = partition->syncing && check->now_ms - partition->sync_begun_ms > lag_max_ms;
+    int64_t sync_begun_ms = partition->syncing             ? partition->sync_begun_ms
+                            : partition->journal.is_member ? partition->table->journal.begun_ms
+                                                           : check->now_ms;
+    bool sync = check->now_ms - sync_begun_ms > lag_max_ms;
     if (check->stalled || !(write || sync))
         return;
     check->stalled = true;
@@ -203,7 +206,7 @@ static void stall_one(void *context, struct partition *partition)
         return;
     partition->table->stalled_since_ms =
         executor_wall_clock_ms(partition->table->options.executor) -
-        (check->now_ms - (write ? partition->queue.begun_ms : partition->sync_begun_ms));
+        (check->now_ms - (write ? partition->queue.begun_ms : sync_begun_ms));
     partition_report(partition, REPORT_ERROR, "disk_stalled",
                      "reason=\"a %s has not ended for replica.lag.time.max.ms\" lost=nothing "
                      "do=\"check the disk; other replicas lead meanwhile\"",

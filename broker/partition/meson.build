@@ -7,6 +7,8 @@ partition_sources = files(
     'directory_writer.c',
     'followers.c',
     'isr.c',
+    'journal.c',
+    'journal_ring.c',
     'loan.c',
     'marker.c',
     'obstacle.c',

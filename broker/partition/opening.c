@@ -236,6 +236,7 @@ static void aside_done(struct directory_move *move)
             from, to);
     }
     partition->aside_due = false;
+    pins_release(partition);
     opening_prepare(opening);
 }
 
@@ -251,6 +252,7 @@ static void aside_begin(struct opening *opening)
                                             .topic = partition->topic->directory,
                                             .index = partition->index,
                                             .unique = uuid_random(table->options.executor),
+                                            .is_journaled = is_pinning(partition),
                                             .done = aside_done};
     directory_move(table, &opening->move);
 }

@@ -38,7 +38,7 @@ void partition_discard_log(struct partition *partition)
     ASSERT(partition->deleted);
     if (!queue_is_busy(partition))
         directory_move_release(partition->table, &partition->removal);
-    if (partition->syncing || queue_is_busy(partition))
+    if (partition->syncing || partition->journal.is_member || queue_is_busy(partition))
         return; /* Whichever ends last comes here again. */
     log_discard(partition->log);
     partition->log = NULL;

@@ -496,6 +496,7 @@ struct partition_table_options {
     int64_t checkpoint_interval_ms;
     struct partition_cleaner_options cleaner;
     int64_t scrub_interval_ms; /* Between rounds of reading everything again; not above 0: none. */
+    int64_t journal_bytes;     /* The journal grows up to it; below 64 KiB there is none. */
 };
 
 enum error partition_table_new(const struct partition_table_options *options,

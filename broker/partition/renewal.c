@@ -182,8 +182,8 @@ static void begin_anew(struct partition *partition)
     /* After a failed sync no disk is to be trusted before a restart. */
     if (partition->sync_failed && !partition->cut_met_damage)
         return;
-    if (partition->syncing || queue_is_busy(partition) || partition->inspecting ||
-        partition->advance.partition != NULL) {
+    if (partition->syncing || partition->journal.is_member || queue_is_busy(partition) ||
+        partition->inspecting || partition->advance.partition != NULL) {
         isr_retry_later(partition);
         return;
     }

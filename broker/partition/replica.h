@@ -6,8 +6,10 @@
 #include "base/table.h"
 #include "log/cleaning.h"
 #include "log/producer_state.h"
+#include "partition/journal.h"
 #include "partition/partition.h"
 #include "partition/refusals.h"
+#include "partition/sync.h"
 
 struct table_topic;
 
@@ -83,6 +85,7 @@ struct directory_move {
     int32_t index;
     const char *topic;  /* What the directory is named after; stays until `done`. */
     struct uuid unique; /* Part of the new name. */
+    bool is_journaled;  /* The journal may have entries for it. */
     bool is_held;       /* Its files are still being written: directory_move_release follows. */
     enum error error;   /* Result. */
     void (*done)(struct directory_move *move);
@@ -166,6 +169,9 @@ struct partition {
     int64_t epoch_begun_ms;
     int64_t sync_begun_ms;
     bool syncing;
+    bool wants_ticket; /* Its next sync in place is one that the journal could have made. */
+    bool flushing;     /* That sync is part of a flush. */
+    struct partition_journal journal;
     struct log_queue queue;
 };
 
@@ -282,6 +288,8 @@ struct partition_table {
     uint32_t round_answers;   /* Appends that wait for the one under way. */
     uint32_t round_expected;  /* Appends that waited for the last one. */
     struct sync_together together;
+    struct sync_together flush; /* In the background, for the journal. */
+    struct journal journal;
     uint64_t queued_bytes; /* Of all queues. */
     bool disk_stalled;     /* A write or a sync has been under way for replica.lag.time.max.ms. */
     int64_t stalled_since_ms; /* Wall clock. */
@@ -554,19 +562,6 @@ void partition_close_log(struct partition *partition, bool clean);
 
 /* Reports a directory that could not be deleted. */
 void removal_report(struct partition *partition, const struct directory_move *move);
-
-/* ---- sync.c ---- */
-
-/* Belief 3: with durability fsync a replica, leader or not, votes with what is synced. Asks for the
- * sync of what is not. */
-void partition_sync_vote(struct partition *partition);
-
-/* The log is back from a loan: a sync may have ended, or been asked for. */
-void sync_resume(struct partition *partition);
-void sync_rounds_init(struct partition_table *table);
-
-/* While closing: rounds begin at once and go on until nothing is unsynced. */
-void sync_rounds_stop(struct partition_table *table);
 
 /* ---- cleaner.c ---- */
 

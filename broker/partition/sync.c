@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Group commit, over all partitions of the node: syncs begin together, in rounds, because the disk
- * and the filesystem's journal are flushed once for those that come at the same time.
+/* Syncs in place, for the partitions that cannot use the journal (journal.c). They begin together,
+ * in rounds, because the disk is flushed once for those that come at the same time.
  *
  *   append, append, append --> wanted --> round: a sync a partition --> high watermarks --> answers
  *        append, append ...... (while the round runs) .... --> wanted --> round --> ...
@@ -48,6 +48,18 @@ static void sync_run(struct work *work)
     log_sync_run(&partition->sync);
 }
 
+void partition_synced(struct partition *partition)
+{
+    partition_tell(partition, PARTITION_NEWS_SYNCED);
+    partition_commit(partition);
+    /* What one sync did not cover: what was appended meanwhile may be the last for long. */
+    if (partition->table->closing)
+        (void)partition_sync(partition);
+    else
+        partition_sync_vote(partition);
+    partition_wake_waits(partition); /* Whoever asked for the sync. */
+}
+
 /* Takes the caller's hold of the partition. */
 static void sync_finish(struct partition *partition)
 {
@@ -57,7 +69,7 @@ static void sync_finish(struct partition *partition)
         return; /* sync_resume comes here again. */
     partition->syncing = false;
     table->works_under_way--;
-    if (--table->syncs_under_way == 0) {
+    if (!partition->flushing && --table->syncs_under_way == 0) {
         table->round_expected = table->round_answers;
         table->round_answers = 0;
     }
@@ -78,14 +90,8 @@ static void sync_finish(struct partition *partition)
         queue_revoke(partition, error); /* A log that failed takes no write, begun or not. */
         partition_abandon(partition, error);
     } else {
-        partition_tell(partition, PARTITION_NEWS_SYNCED);
-        partition_commit(partition);
-        /* What one sync did not cover: what was appended meanwhile may be the last for long. */
-        if (table->closing)
-            (void)partition_sync(partition);
-        else
-            partition_sync_vote(partition);
-        partition_wake_waits(partition); /* Whoever asked for the sync. */
+        pin_flush_end(partition);
+        partition_synced(partition);
     }
     partition_unref(partition);
 }
@@ -101,17 +107,28 @@ static void sync_done(struct work *work)
 }
 
 /* False when there is nothing to sync. */
-static bool sync_begin(struct partition *partition)
+static bool sync_begin(struct partition *partition, bool is_flush)
 {
     struct partition_table *table = partition->table;
     ASSERT(!partition->syncing);
     partition->lent.sync_wanted = partition->lent.log != NULL;
-    if (partition->log == NULL || partition->deleted || partition->sync_failed ||
-        !log_sync_begin(partition->log, &partition->sync))
+    if (partition->log == NULL || partition->deleted || partition->sync_failed)
         return false;
+    if (!log_sync_begin(partition->log, &partition->sync)) {
+        if (!log_has_failed(partition->log) && partition->sync.reach.base_offset >= 0)
+            pins_release(partition);
+        return false;
+    }
+    if (partition->sync.reach.base_offset >= 0)
+        pin_flush_begin(partition);
+    if (partition->wants_ticket && !table->closing && log_sync_lacks_ticket(&partition->sync) &&
+        ring_prepare(table))
+        log_sync_add_ticket(&partition->sync, executor_random(table->options.executor) | 1);
+    partition->wants_ticket = false;
+    partition->flushing = is_flush;
     partition->syncing = true;
     partition->sync_begun_ms = executor_monotonic_ms(table->options.executor);
-    table->syncs_under_way++;
+    table->syncs_under_way += !is_flush;
     table->works_under_way++;
     return true;
 }
@@ -124,11 +141,8 @@ static struct log_sync *sync_of(struct list *link)
 }
 
 /* On a pool thread: the members and their syncs belong to it. */
-static void together_run(struct work *work)
+static void write_back_together(struct storage *storage, struct sync_together *together)
 {
-    struct partition_table *table = container_of(work, struct partition_table, together.work);
-    struct storage *storage = table->options.storage;
-    struct sync_together *together = &table->together;
     together->whole = storage_can_sync_all(storage, together->count);
     list_for_each(link, &together->members)
     {
@@ -146,6 +160,12 @@ static void together_run(struct work *work)
         if (sync_of(link)->error == ERROR_NONE)
             sync_of(link)->error = error;
     }
+}
+
+static void together_run(struct work *work)
+{
+    struct partition_table *table = container_of(work, struct partition_table, together.work);
+    write_back_together(table->options.storage, &table->together);
 }
 
 /* Each member has a sync begun; takes the holds. */
@@ -191,6 +211,49 @@ static void members_sync(struct partition_table *table, struct list *members, ui
     executor_work(table->options.executor, &table->together.work);
 }
 
+/* ---- flushes ---- */
+
+static void flush_run(struct work *work)
+{
+    struct partition_table *table = container_of(work, struct partition_table, flush.work);
+    write_back_together(table->options.storage, &table->flush);
+    list_for_each(link, &table->flush.members)
+    {
+        if (!table->flush.whole && sync_of(link)->error == ERROR_NONE)
+            log_sync_run(sync_of(link));
+    }
+}
+
+static void flush_done(struct work *work)
+{
+    struct partition_table *table = container_of(work, struct partition_table, flush.work);
+    for (struct list *link; (link = list_take(&table->flush.members)) != NULL;)
+        sync_finish(container_of(link, struct partition, sync_link));
+    table->flush.count = 0;
+    table->flush.under_way = false;
+}
+
+/* A partition that has a sync in place coming, or under way, needs no second one. */
+void flush_member_add(struct partition *partition)
+{
+    struct sync_together *flush = &partition->table->flush;
+    ASSERT(!flush->under_way);
+    if (partition->syncing || !list_empty(&partition->sync_link) || partition->log == NULL ||
+        !sync_begin(partition, true))
+        return;
+    list_push(&flush->members, &partition_ref(partition)->sync_link);
+    flush->count++;
+}
+
+void flush_start(struct partition_table *table)
+{
+    if (table->flush.count == 0)
+        return;
+    table->flush.under_way = true;
+    table->flush.work = (struct work){.run = flush_run, .done = flush_done};
+    executor_work(table->options.executor, &table->flush.work);
+}
+
 /* ---- rounds ---- */
 
 static void round_start(struct partition_table *table)
@@ -204,7 +267,7 @@ static void round_start(struct partition_table *table)
     struct list *link;
     while ((link = list_take(&table->sync_wanted)) != NULL) {
         struct partition *partition = container_of(link, struct partition, sync_link);
-        if (sync_begin(partition)) {
+        if (sync_begin(partition, false)) {
             list_push(&members, &partition->sync_link);
             count++;
         } else {
@@ -244,6 +307,7 @@ void sync_rounds_init(struct partition_table *table)
     list_init(&table->sync_wanted);
     list_init(&table->round_task.link);
     list_init(&table->together.members);
+    list_init(&table->flush.members);
     table->round_task.run = round_asked;
     table->round_timer.fire = round_timed_out;
 }
@@ -257,7 +321,7 @@ void sync_rounds_stop(struct partition_table *table)
         list_remove(&table->round_task.link);
 }
 
-enum error partition_sync(struct partition *partition)
+enum error partition_sync_in_place(struct partition *partition)
 {
     struct partition_table *table = partition->table;
     if (partition->sync_failed)
@@ -273,6 +337,14 @@ enum error partition_sync(struct partition *partition)
     if (list_empty(&table->round_task.link))
         executor_post(table->options.executor, &table->round_task);
     return ERROR_NONE;
+}
+
+enum error partition_sync(struct partition *partition)
+{
+    if (!partition->sync_failed && journal_sync(partition))
+        return ERROR_NONE;
+    partition->wants_ticket = true;
+    return partition_sync_in_place(partition);
 }
 
 void partition_sync_vote(struct partition *partition)

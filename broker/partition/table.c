@@ -19,6 +19,7 @@ enum error partition_table_new(const struct partition_table_options *options,
     table->open_failures = 1;
     directory_writer_init(table);
     sync_rounds_init(table);
+    journal_init(table);
     upkeep_start(table);
     isr_watch_start(table);
     *ret_table = table;
@@ -199,6 +200,7 @@ static enum error partition_new(struct table_topic *topic, struct partition_tabl
     list_init(&partition->lookups);
     list_init(&partition->news);
     list_init(&partition->sync_link);
+    list_init(&partition->journal.link);
     list_init(&partition->isr_link);
     queue_init(&partition->queue);
     topic->partitions[index] = partition;
@@ -274,6 +276,7 @@ static void removal_done(struct directory_move *move)
         partition_report(partition, REPORT_ERROR, "set_aside_failed",
                          "error=\"%s\" directory=%s lost=nothing do=\"move it by hand\"",
                          error_text(move->error), from);
+    pins_release(partition);
     renewal_finish(partition);
     partition_unref(partition);
 }
@@ -286,6 +289,7 @@ static void remove_files(struct partition *partition, enum move_kind kind)
                                 .topic = partition->topic->directory,
                                 .index = partition->index,
                                 .unique = uuid_random(partition->table->options.executor),
+                                .is_journaled = is_pinning(partition),
                                 .is_held = true,
                                 .done = removal_done};
     directory_move(partition->table, &partition_ref(partition)->removal);
@@ -402,7 +406,8 @@ void partition_table_full(struct partition_table *table, bool full)
 
 bool partition_table_idle(const struct partition_table *table)
 {
-    return table->works_under_way == 0 && list_empty(&table->sync_wanted);
+    return table->works_under_way == 0 && list_empty(&table->sync_wanted) &&
+           list_empty(&table->journal.wanted);
 }
 
 static void stop_one(void *context, struct partition *partition)
@@ -424,6 +429,8 @@ void partition_table_stop(struct partition_table *table)
 /* Nothing of it would be lost by a power cut. */
 static bool all_synced(const struct partition *partition)
 {
+    if (is_pinning(partition))
+        return false;
     return partition->log == NULL ||
            (!partition->sync_failed &&
             log_synced_offset(partition->log) == log_end_offset(partition->log));
@@ -460,6 +467,7 @@ bool partition_table_close(struct partition_table *table, bool clean)
     bool all_clean = clean;
     while (table->by_id != NULL)
         all_clean = close_topic(table, table->by_id, clean) && all_clean;
+    journal_done(table);
     scrub_free(table);
     memory_free(table);
     return all_clean;

@@ -26,6 +26,8 @@ static void rest_one(void *context, struct partition *partition)
     (void)context;
     if (partition->log == NULL)
         return;
+    if (is_pinning(partition)) /* Its file stays open until it is synced. */
+        (void)partition_sync_in_place(partition);
     log_rest(partition->log); /* Forgets when they were used last, */
     log_rest(partition->log); /* and closes. */
 }
@@ -66,7 +68,7 @@ static void checkpoint_one(void *context, struct partition *partition)
     if (partition->log == NULL)
         return;
     files_report_enough(partition);
-    (void)partition_sync(partition);
+    (void)partition_sync_in_place(partition);
     (void)partition_note_checkpoint(partition); /* Without memory: next time. */
 }
 

@@ -9,6 +9,7 @@
 #include "catalog/survivors.h"
 #include "replicate/engine/stored_metadata.h"
 #include "replicate/recovery/changeover.h"
+#include "sim/node.h"
 #include "sim/process_memory.h"
 
 #include <stdio.h>
@@ -47,7 +48,7 @@ void cluster_node_failed(struct cluster_node *node, enum error error, const char
 
 static void config_make(struct cluster_node *node)
 {
-    static const char *const rows[][2] = {
+    const char *const rows[][2] = {
         {"auto.leader.rebalance.enable", "true"},
         {"broker.heartbeat.interval.ms", "400"},
         {"broker.session.timeout.ms", "3000"},
@@ -64,6 +65,7 @@ static void config_make(struct cluster_node *node)
         {"replica.socket.timeout.ms", "2000"},
         {"topicfs.audit", "false"},
         {"topicfs.durability", "fsync"},
+        {"topicfs.journal.bytes", journal_bytes_of_seed(node->cluster->seed)},
         {"topicfs.scrub.interval.ms", "5000"},
     };
     enum error error = config_set_new(&node->config);

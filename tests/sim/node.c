@@ -20,7 +20,7 @@ static struct executor *executor_of(struct node *node)
 
 void node_init(struct node *node, uint64_t seed, const struct node_setting *settings)
 {
-    *node = (struct node){.settings = settings};
+    *node = (struct node){.settings = settings, .journal_bytes = journal_bytes_of_seed(seed)};
     node->disk = simulated_storage_new(seed);
 
     /* Every other node's disk can be synced as a whole. */
@@ -53,6 +53,9 @@ static void config_make(struct node *node)
     enum error error = config_set_new(&node->config);
     ASSERT(error == ERROR_NONE);
     error = config_set_put(node->config, CONFIG_NODE, "topicfs.audit", "false", reason);
+    ASSERT(error == ERROR_NONE);
+    error = config_set_put(node->config, CONFIG_NODE, "topicfs.journal.bytes", node->journal_bytes,
+                           reason);
     ASSERT(error == ERROR_NONE);
     for (const struct node_setting *setting = node->settings;
          setting != NULL && setting->key != NULL; setting++) {

@@ -23,6 +23,7 @@ struct node {
     struct simulated_storage *disk;
     struct simulated_executor *events;
     const struct node_setting *settings; /* Up to one with a NULL key; NULL: none. */
+    const char *journal_bytes;
     struct core core;
     struct config_set *config;
     struct catalog *catalog;
@@ -51,6 +52,12 @@ struct node {
 };
 
 enum { NODE_ID = 1 };
+
+/* The setting topicfs.journal.bytes: odd seeds have a journal, so small that it turns often. */
+static inline const char *journal_bytes_of_seed(uint64_t seed)
+{
+    return seed % 2 == 1 ? "131072" : "0";
+}
 
 void node_init(struct node *node, uint64_t seed, const struct node_setting *settings);
 

@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Writing the journal: its files, its records, and the tickets of partition directories. */
+#include "base/byteorder.h"
+#include "base/crc32c.h"
+#include "base/memory.h"
+#include "log/journal_format.h"
+#include "log/segment.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { FILL_BYTES = 64 << 10, TICKET_DIGITS = 16, TICKET_FILE_BYTES_MAX = 64 };
+
+/* ---- files ---- */
+
+void journal_file_name(uint32_t index, char ret_name[FILE_PATH_BYTES])
+{
+    (void)snprintf(ret_name, FILE_PATH_BYTES, JOURNAL_FILE_PREFIX "%" PRIu32, index);
+}
+
+static enum error file_fill(struct storage_file *file, uint64_t id, uint32_t index, uint32_t size)
+{
+    uint8_t *block = memory_allocate(FILL_BYTES);
+    if (block == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    memcpy(block, JOURNAL_MAGIC, FILE_ID_AT);
+    store_be64(block + FILE_ID_AT, id);
+    store_be32(block + FILE_INDEX_AT, index);
+    store_be32(block + FILE_SIZE_AT, size);
+    store_be32(block + FILE_CRC_AT, crc32c(0, block, FILE_CRC_AT));
+    enum error error = ERROR_NONE;
+    for (uint32_t at = 0; error == ERROR_NONE && at < size; at += FILL_BYTES) {
+        error = storage_write(file, at, block, size - at < FILL_BYTES ? size - at : FILL_BYTES);
+        memset(block, 0, JOURNAL_BLOCK_BYTES);
+    }
+    memory_free(block);
+    return error == ERROR_NONE ? storage_sync(file) : error;
+}
+
+enum error journal_file_make(struct storage *storage, uint64_t id, uint32_t index, uint32_t size,
+                             struct storage_file **ret_file)
+{
+    char name[FILE_PATH_BYTES];
+    struct storage_file *file;
+    journal_file_name(index, name);
+    enum error error = storage_open(
+        storage, name, STORAGE_WRITE | STORAGE_CREATE | STORAGE_TRUNCATE | STORAGE_ONE_OF_MANY,
+        &file);
+    if (error != ERROR_NONE)
+        return error;
+    error = file_fill(file, id, index, size);
+    if (error == ERROR_NONE)
+        error = storage_sync_directory(storage, "");
+    if (error == ERROR_NONE) {
+        *ret_file = file;
+        return ERROR_NONE;
+    }
+    storage_close(file);
+    (void)storage_remove(storage, name); /* If it stays, the next one replaces it. */
+    return error;
+}
+
+static void file_count_note(void *context, const struct storage_entry *entry)
+{
+    uint32_t *count = context;
+    if (strncmp(entry->name, JOURNAL_FILE_PREFIX, strlen(JOURNAL_FILE_PREFIX)) != 0)
+        return;
+    unsigned long index = strtoul(entry->name + strlen(JOURNAL_FILE_PREFIX), NULL, 10);
+    if (index >= *count && index < JOURNAL_FILES_MAX)
+        *count = (uint32_t)index + 1;
+}
+
+enum error journal_files_remove(struct storage *storage)
+{
+    uint32_t count = 0;
+    enum error error = storage_list(storage, "", file_count_note, &count);
+    for (uint32_t i = 0; (error == ERROR_NONE || error == ERROR_NOT_FOUND) && i < count; i++) {
+        char name[FILE_PATH_BYTES];
+        journal_file_name(i, name);
+        error = storage_remove(storage, name);
+    }
+    return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+}
+
+/* ---- records ---- */
+
+size_t journal_entry_bytes(const struct journal_entry *entry)
+{
+    return ENTRY_HEADER_BYTES + strlen(entry->segment->place.directory) + entry->size;
+}
+
+/* The kernel may have dropped pages that it could not write: their place then reads as zeros. */
+static bool batches_are_sound(const uint8_t *bytes, size_t size)
+{
+    struct batch_header header;
+    for (size_t at = 0; at < size; at += header.size) {
+        if (batch_header_read(bytes + at, size - at, &header) != ERROR_NONE ||
+            !batch_crc_valid(bytes + at, header.size))
+            return false;
+    }
+    return true;
+}
+
+void journal_record_add(struct journal_record *record, struct journal_entry *entry)
+{
+    const struct file_place *place = &entry->segment->place;
+    size_t name_size = strlen(place->directory), got = 0;
+    uint8_t *header = record->bytes + record->size;
+    uint8_t *batches = header + ENTRY_HEADER_BYTES + name_size;
+    entry->error = storage_read(entry->segment->file, entry->position, batches, entry->size, &got);
+    if (entry->error == ERROR_NONE && (got != entry->size || !batches_are_sound(batches, got)))
+        entry->error = ERROR_CORRUPT_MESSAGE;
+    if (entry->error != ERROR_NONE)
+        return;
+    store_be64(header, entry->ticket);
+    store_be64(header + ENTRY_BASE_OFFSET_AT, (uint64_t)place->base_offset);
+    store_be32(header + ENTRY_POSITION_AT, (uint32_t)entry->position);
+    store_be32(header + ENTRY_SIZE_AT, entry->size);
+    store_be16(header + ENTRY_NAME_SIZE_AT, (uint16_t)name_size);
+    memcpy(header + ENTRY_HEADER_BYTES, place->directory, name_size);
+    record->size += journal_entry_bytes(entry);
+}
+
+enum error journal_record_write(struct journal_record *record, struct storage_file *file,
+                                uint64_t position)
+{
+    uint8_t *header = record->bytes;
+    size_t body_size = record->size - JOURNAL_RECORD_HEADER_BYTES;
+    size_t size = journal_round_up(record->size);
+    store_be64(header, record->id);
+    store_be64(header + RECORD_SEQUENCE_AT, record->sequence);
+    store_be64(header + RECORD_LIVE_FROM_AT, record->live_from);
+    store_be32(header + RECORD_SIZE_AT, (uint32_t)body_size);
+    store_be32(header + RECORD_BODY_CRC_AT,
+               crc32c(0, header + JOURNAL_RECORD_HEADER_BYTES, body_size));
+    store_be32(header + RECORD_CRC_AT, crc32c(0, header, RECORD_CRC_AT));
+    memset(record->bytes + record->size, 0, size - record->size);
+    enum error error = storage_write(file, position, record->bytes, size);
+    return error == ERROR_NONE ? storage_sync(file) : error;
+}
+
+/* ---- tickets ---- */
+
+enum error journal_ticket_write(struct storage *storage, const char *directory, uint64_t ticket)
+{
+    char path[FILE_PATH_BYTES], text[TICKET_DIGITS + 2];
+    file_path_in(directory, TICKET_FILE_NAME, path);
+    (void)snprintf(text, sizeof text, "%016" PRIx64 "\n", ticket);
+    return storage_write_over(storage, path, text, TICKET_DIGITS + 1);
+}
+
+enum error journal_ticket_read(struct storage *storage, const char *directory, uint64_t *ret_ticket)
+{
+    char path[FILE_PATH_BYTES], *text, *end;
+    size_t size;
+    file_path_in(directory, TICKET_FILE_NAME, path);
+    *ret_ticket = 0;
+    enum error error = storage_read_whole(storage, path, TICKET_FILE_BYTES_MAX, &text, &size);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND || error == ERROR_TOO_LARGE ? ERROR_NONE : error;
+    uint64_t ticket = strtoull(text, &end, 16);
+    if (end == text + TICKET_DIGITS)
+        *ret_ticket = ticket;
+    memory_free(text);
+    return ERROR_NONE;
+}
+
+struct segments_sync {
+    struct storage *storage;
+    const char *directory;
+    enum error error;
+};
+
+static void segment_sync(void *context, const struct storage_entry *entry)
+{
+    struct segments_sync *sync = context;
+    struct storage_file *file = NULL;
+    char path[FILE_PATH_BYTES];
+    const char *suffix;
+    int64_t offset;
+    if (sync->error != ERROR_NONE || !file_name_parse(entry->name, &offset, &suffix) ||
+        strcmp(suffix, LOG_SUFFIX) != 0)
+        return;
+    file_path_in(sync->directory, entry->name, path);
+    sync->error = storage_open(sync->storage, path, STORAGE_READ, &file);
+    if (sync->error == ERROR_NONE)
+        sync->error = storage_sync(file);
+    storage_close(file);
+}
+
+enum error journal_directory_leave(struct storage *storage, const char *directory,
+                                   bool keeps_records)
+{
+    char path[FILE_PATH_BYTES];
+    struct segments_sync sync = {storage, directory, ERROR_NONE};
+    enum error error =
+        keeps_records ? storage_list(storage, directory, segment_sync, &sync) : ERROR_NONE;
+    if (error == ERROR_NONE)
+        error = sync.error;
+    file_path_in(directory, TICKET_FILE_NAME, path);
+    if (error == ERROR_NONE)
+        error = storage_remove(storage, path);
+    return error == ERROR_NONE || error == ERROR_NOT_FOUND
+               ? storage_sync_directory(storage, directory)
+               : error;
+}

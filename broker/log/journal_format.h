@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The journal's bytes on disk, for the code that writes them and the code that replays them. */
+#ifndef BROKER_LOG_JOURNAL_FORMAT_H
+#define BROKER_LOG_JOURNAL_FORMAT_H
+
+#include "log/file_name.h"
+#include "log/journal.h"
+
+#define JOURNAL_FILE_PREFIX "topicfs.journal."
+#define JOURNAL_MAGIC "TFSJRNL1"
+#define TICKET_FILE_NAME "topicfs.ticket"
+
+/* Positions of fields. Each header ends with the CRC-32C of the fields before it. */
+enum { FILE_ID_AT = 8, FILE_INDEX_AT = 16, FILE_SIZE_AT = 20, FILE_CRC_AT = 24 };
+enum {
+    RECORD_SEQUENCE_AT = 8,
+    RECORD_LIVE_FROM_AT = 16,
+    RECORD_SIZE_AT = 24,
+    RECORD_BODY_CRC_AT = 28,
+    RECORD_CRC_AT = 32,
+};
+enum {
+    ENTRY_BASE_OFFSET_AT = 8,
+    ENTRY_POSITION_AT = 16,
+    ENTRY_SIZE_AT = 20,
+    ENTRY_NAME_SIZE_AT = 24,
+    ENTRY_HEADER_BYTES = 26,
+};
+
+void journal_file_name(uint32_t index, char ret_name[FILE_PATH_BYTES]);
+
+/* The ticket is not synced. */
+enum error journal_ticket_write(struct storage *storage, const char *directory, uint64_t ticket);
+/* 0 when the directory has none. */
+enum error journal_ticket_read(struct storage *storage, const char *directory,
+                               uint64_t *ret_ticket);
+
+#endif

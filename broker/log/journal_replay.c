@@ -1,0 +1,373 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Replaying the journal after a crash.
+ *
+ *   find the records in all files --> sort by sequence --> write each entry --> sync the segments
+ *
+ * Only the last record can be torn: the next one is written after its sync. Any other record that
+ * is missing or fails its checksum has rotted. */
+#include "base/byteorder.h"
+#include "base/crc32c.h"
+#include "base/report.h"
+#include "base/table.h"
+#include "log/directory.h"
+#include "log/journal_format.h"
+#include "log/segment.h"
+#include "log/set_aside.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define JOURNAL_ADVICE                                                                             \
+    "put the right file back, or set version=1 in meta.properties to accept the loss"
+
+enum { TARGETS_OPEN_MAX = 128 };
+
+struct found_record {
+    uint64_t sequence;
+    uint64_t live_from;
+    uint32_t file;
+    uint32_t position;
+    uint32_t body_size;
+    uint32_t body_crc;
+};
+
+/* A segment that entries name. */
+struct target {
+    uint8_t key[ENTRY_POSITION_AT]; /* The ticket and the base offset, as in an entry. */
+    bool is_void;                   /* It was cut, replaced or deleted since. */
+    bool has_gap;
+    uint64_t size;
+    struct storage_file *file; /* NULL: it is opened for each use. */
+    char path[FILE_PATH_BYTES];
+    UT_hash_handle hh;
+};
+
+struct replay {
+    struct storage *storage;
+    const struct journal_mark *mark;
+    struct failure *failure;
+    uint8_t *bytes; /* Holds file `loaded`, which has `size` bytes. */
+    uint32_t loaded;
+    size_t size;
+    struct found_record *records;
+    size_t record_count;
+    struct target *targets;
+    uint32_t open_count;
+    uint64_t entry_count;
+    uint64_t faults; /* Damaged headers and records, and segments with a gap. */
+};
+
+/* ---- finding records ---- */
+
+static enum error file_load(struct replay *replay, uint32_t index)
+{
+    char name[FILE_PATH_BYTES];
+    struct storage_file *file = NULL;
+    if (index == replay->loaded)
+        return ERROR_NONE;
+    journal_file_name(index, name);
+    enum error error = storage_open(replay->storage, name, STORAGE_READ, &file);
+    if (error == ERROR_NONE)
+        error = storage_read(file, 0, replay->bytes, JOURNAL_FILE_BYTES_MAX, &replay->size);
+    storage_close(file);
+    replay->loaded = index;
+    if (error == ERROR_NOT_FOUND)
+        return failure_at(replay->failure, error,
+                          "%s may hold acknowledged records: " JOURNAL_ADVICE, name);
+    return error == ERROR_NONE ? error : failure_at(replay->failure, error, "read %s", name);
+}
+
+static enum error header_check(struct replay *replay, uint32_t index)
+{
+    const uint8_t *header = replay->bytes;
+    bool is_sound = replay->size >= JOURNAL_BLOCK_BYTES &&
+                    memcmp(header, JOURNAL_MAGIC, FILE_ID_AT) == 0 &&
+                    load_be32(header + FILE_CRC_AT) == crc32c(0, header, FILE_CRC_AT);
+    if (is_sound && (load_be64(header + FILE_ID_AT) != replay->mark->id ||
+                     load_be32(header + FILE_INDEX_AT) != index))
+        return failure_at(
+            replay->failure, ERROR_MALFORMED,
+            JOURNAL_FILE_PREFIX "%" PRIu32 " is from another node or run: " JOURNAL_ADVICE, index);
+    replay->faults += !is_sound || load_be32(header + FILE_SIZE_AT) != replay->size;
+    return ERROR_NONE;
+}
+
+/* A record's contents cannot pass for a header: no client knows the journal's id. */
+static enum error file_scan(struct replay *replay, uint32_t index)
+{
+    enum error error = file_load(replay, index);
+    if (error == ERROR_NONE)
+        error = header_check(replay, index);
+    size_t block_count = replay->size / JOURNAL_BLOCK_BYTES;
+    if (error != ERROR_NONE || block_count == 0)
+        return error;
+    struct found_record *grown =
+        memory_resize(replay->records, (replay->record_count + block_count) * sizeof *grown);
+    if (grown == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    replay->records = grown;
+    for (size_t block = 1; block < block_count; block++) {
+        size_t position = block * JOURNAL_BLOCK_BYTES;
+        const uint8_t *header = replay->bytes + position;
+        if (load_be64(header) != replay->mark->id ||
+            load_be32(header + RECORD_CRC_AT) != crc32c(0, header, RECORD_CRC_AT))
+            continue;
+        grown[replay->record_count++] = (struct found_record){
+            .sequence = load_be64(header + RECORD_SEQUENCE_AT),
+            .live_from = load_be64(header + RECORD_LIVE_FROM_AT),
+            .file = index,
+            .position = (uint32_t)position,
+            .body_size = load_be32(header + RECORD_SIZE_AT),
+            .body_crc = load_be32(header + RECORD_BODY_CRC_AT),
+        };
+    }
+    return ERROR_NONE;
+}
+
+static int by_sequence(const void *a, const void *b)
+{
+    const struct found_record *one = a, *other = b;
+    return one->sequence < other->sequence ? -1 : one->sequence > other->sequence;
+}
+
+/* ---- segments ---- */
+
+static enum error target_open(struct replay *replay, struct target *target)
+{
+    if (target->file != NULL)
+        return ERROR_NONE;
+    enum error error = storage_open(replay->storage, target->path, STORAGE_WRITE, &target->file);
+    replay->open_count += error == ERROR_NONE;
+    return error;
+}
+
+static void target_rest(struct replay *replay, struct target *target)
+{
+    if (target->file == NULL || replay->open_count <= TARGETS_OPEN_MAX)
+        return;
+    storage_close(target->file);
+    target->file = NULL;
+    replay->open_count--;
+}
+
+static enum error target_check(struct replay *replay, struct target *target, const char *directory)
+{
+    uint64_t ticket;
+    struct file_place place = {replay->storage, directory,
+                               (int64_t)load_be64(target->key + ENTRY_BASE_OFFSET_AT)};
+    file_path(&place, LOG_SUFFIX, target->path);
+    enum error error = journal_ticket_read(replay->storage, directory, &ticket);
+    target->is_void = error != ERROR_NONE || ticket != load_be64(target->key);
+    if (target->is_void)
+        return error;
+    error = target_open(replay, target);
+    target->is_void = error == ERROR_NOT_FOUND; /* Retention has removed it. */
+    if (error == ERROR_NONE)
+        error = storage_size(target->file, &target->size);
+    return target->is_void ? ERROR_NONE : error;
+}
+
+static enum error target_get(struct replay *replay, const uint8_t *entry, const char *directory,
+                             struct target **ret_target)
+{
+    struct target *target = NULL;
+    HASH_FIND(hh, replay->targets, entry, sizeof target->key, target);
+    *ret_target = target;
+    if (target != NULL)
+        return ERROR_NONE;
+    target = memory_allocate(sizeof *target);
+    if (target == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    memcpy(target->key, entry, sizeof target->key);
+    HASH_ADD(hh, replay->targets, key, sizeof target->key, target);
+    if (target->hh.tbl == NULL) {
+        memory_free(target);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    *ret_target = target;
+    return target_check(replay, target, directory);
+}
+
+/* The bytes are written even where they are there: after a failed sync the page cache has them, and
+ * the disk does not. */
+static enum error target_write(struct replay *replay, struct target *target, uint64_t position,
+                               struct slice batches)
+{
+    if (target->is_void || target->has_gap)
+        return ERROR_NONE;
+    if (position > target->size) {
+        target->has_gap = true;
+        replay->faults++;
+        report(REPORT_ERROR, "journal_gap", "",
+               "file=%s size=%" PRIu64 " expected=%" PRIu64 " lost=\"its records from there on\" "
+               "do=\"see journal_damaged\"",
+               target->path, target->size, position);
+        return ERROR_NONE;
+    }
+    enum error error = target_open(replay, target);
+    if (error == ERROR_NONE)
+        error = storage_write(target->file, position, batches.data, batches.size);
+    if (position + batches.size > target->size)
+        target->size = position + batches.size;
+    replay->entry_count++;
+    return error;
+}
+
+enum target_step { WRITE_BACK_START, WRITE_BACK_WAIT, SYNC_FILE };
+
+static enum error targets_run(struct replay *replay, enum target_step step)
+{
+    for (struct target *target = replay->targets; target != NULL; target = target->hh.next) {
+        if (target->is_void)
+            continue;
+        enum error error = target_open(replay, target);
+        if (error == ERROR_NONE)
+            error = step == SYNC_FILE ? storage_sync(target->file)
+                                      : storage_write_back(target->file, step == WRITE_BACK_WAIT);
+        target_rest(replay, target);
+        if (error != ERROR_NONE)
+            return failure_at(replay->failure, error, "sync %s", target->path);
+    }
+    return ERROR_NONE;
+}
+
+static enum error targets_sync(struct replay *replay)
+{
+    bool at_once = storage_can_sync_all(replay->storage, HASH_COUNT(replay->targets));
+    enum error error = targets_run(replay, WRITE_BACK_START);
+    if (error == ERROR_NONE)
+        error = targets_run(replay, at_once ? WRITE_BACK_WAIT : SYNC_FILE);
+    return error == ERROR_NONE && at_once ? storage_sync_all(replay->storage) : error;
+}
+
+/* ---- records ---- */
+
+/* An entry names a directory in the data directory, and nothing else. */
+static bool name_take(struct slice name, char ret_directory[LOG_DIRECTORY_NAME_BYTES])
+{
+    if (name.size >= LOG_DIRECTORY_NAME_BYTES || memchr(name.data, '/', name.size) != NULL ||
+        memchr(name.data, '-', name.size) == NULL || memchr(name.data, '\0', name.size) != NULL)
+        return false;
+    memcpy(ret_directory, name.data, name.size);
+    ret_directory[name.size] = '\0';
+    return true;
+}
+
+static enum error entries_write(struct replay *replay, const uint8_t *entry, size_t left)
+{
+    while (left >= ENTRY_HEADER_BYTES) {
+        char directory[LOG_DIRECTORY_NAME_BYTES];
+        struct slice name =
+            slice_from(entry + ENTRY_HEADER_BYTES, load_be16(entry + ENTRY_NAME_SIZE_AT));
+        uint64_t size = ENTRY_HEADER_BYTES + name.size + (uint64_t)load_be32(entry + ENTRY_SIZE_AT);
+        if (size > left || !name_take(name, directory) ||
+            (int64_t)load_be64(entry + ENTRY_BASE_OFFSET_AT) < 0)
+            break;
+        struct target *target;
+        enum error error = target_get(replay, entry, directory, &target);
+        if (error == ERROR_NONE)
+            error =
+                target_write(replay, target, load_be32(entry + ENTRY_POSITION_AT),
+                             slice_from(name.data + name.size, load_be32(entry + ENTRY_SIZE_AT)));
+        if (error != ERROR_NONE)
+            return failure_at(replay->failure, error, "replay the journal into %s", directory);
+        target_rest(replay, target);
+        entry += size;
+        left -= size;
+    }
+    replay->faults += left > 0;
+    return ERROR_NONE;
+}
+
+static enum error record_replay(struct replay *replay, const struct found_record *record,
+                                bool is_last)
+{
+    enum error error = file_load(replay, record->file);
+    size_t body_at = record->position + JOURNAL_RECORD_HEADER_BYTES;
+    if (error != ERROR_NONE)
+        return error;
+    if (body_at + record->body_size <= replay->size &&
+        crc32c(0, replay->bytes + body_at, record->body_size) == record->body_crc)
+        return entries_write(replay, replay->bytes + body_at, record->body_size);
+    if (is_last)
+        report(REPORT_WARNING, "journal_tail_cut", "",
+               "bytes=%" PRIu32 " lost=\"nothing that was acknowledged, unless the disk lost it\" "
+               "do=\"nothing, after a crash or a power cut\"",
+               record->body_size);
+    replay->faults += !is_last;
+    return ERROR_NONE;
+}
+
+static enum error records_replay(struct replay *replay)
+{
+    if (replay->record_count == 0)
+        return ERROR_NONE;
+    qsort(replay->records, replay->record_count, sizeof *replay->records, by_sequence);
+    const struct found_record *last = &replay->records[replay->record_count - 1];
+    uint64_t expected = last->live_from;
+    enum error error = ERROR_NONE;
+    for (const struct found_record *at = replay->records; error == ERROR_NONE && at <= last; at++) {
+        if (at->sequence < expected) /* From an earlier turn of the ring. */
+            continue;
+        replay->faults += at->sequence > expected;
+        expected = at->sequence + 1;
+        error = record_replay(replay, at, at == last);
+    }
+    return error;
+}
+
+/* A copy, so that a crash meanwhile leaves the journal whole. */
+static enum error journal_set_aside(struct replay *replay)
+{
+    char path[FILE_PATH_BYTES];
+    enum error error = set_aside_make(replay->storage);
+    for (uint32_t i = 0; error == ERROR_NONE && i < replay->mark->file_count; i++) {
+        (void)snprintf(path, sizeof path, SET_ASIDE_DIRECTORY "/journal-%016" PRIx64 ".%" PRIu32,
+                       replay->mark->id, i);
+        error = file_load(replay, i);
+        if (error == ERROR_NONE)
+            error = storage_write_whole(replay->storage, path, replay->bytes, replay->size);
+    }
+    if (error != ERROR_NONE)
+        return failure_at(replay->failure, error,
+                          "copy the damaged journal to " SET_ASIDE_DIRECTORY);
+    report(REPORT_ERROR, "journal_damaged", "",
+           "faults=%" PRIu64 " file=" SET_ASIDE_DIRECTORY "/journal-%016" PRIx64 ".* lost=\"the "
+           "newest records of some partitions may be missing on this node\" do=\"check the disk; "
+           "other replicas restore the records. Then remove the copy\"",
+           replay->faults, replay->mark->id);
+    return ERROR_NONE;
+}
+
+enum error journal_replay(struct storage *storage, const struct journal_mark *mark,
+                          struct failure *failure)
+{
+    struct replay replay = {.storage = storage,
+                            .mark = mark,
+                            .failure = failure,
+                            .bytes = memory_allocate_raw(JOURNAL_FILE_BYTES_MAX),
+                            .loaded = UINT32_MAX};
+    enum error error = replay.bytes == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    for (uint32_t i = 0; error == ERROR_NONE && i < mark->file_count; i++)
+        error = file_scan(&replay, i);
+    if (error == ERROR_NONE)
+        error = records_replay(&replay);
+    if (error == ERROR_NONE)
+        error = targets_sync(&replay);
+    if (error == ERROR_NONE && replay.faults > 0)
+        error = journal_set_aside(&replay);
+    if (error == ERROR_NONE)
+        report(REPORT_INFO, "journal_replayed", "", "entries=%" PRIu64 " segments=%u",
+               replay.entry_count, HASH_COUNT(replay.targets));
+    struct target *target = replay.targets;
+    HASH_CLEAR(hh, replay.targets);
+    for (struct target *next; target != NULL; target = next) {
+        next = target->hh.next;
+        storage_close(target->file);
+        memory_free(target);
+    }
+    memory_free(replay.records);
+    memory_free(replay.bytes);
+    return error == ERROR_NONE ? error : failure_at(failure, error, "replay the journal");
+}

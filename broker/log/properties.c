@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reading and writing meta.properties. */
+#include "log/properties.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    PROPERTIES_BYTES_MAX = 64 << 10,
+    PROPERTIES_VERSION = 1,         /* Apache Kafka's. */
+    PROPERTIES_VERSION_JOURNAL = 4, /* While the directory needs its journal. */
+};
+
+/* A line "key=value" of a Java properties file, as far as ids and numbers need it. */
+static void property_read(char *line, struct properties *found, unsigned *seen, bool *sound)
+{
+    struct log_identity *identity = &found->identity;
+    enum { SEEN_VERSION = 1, SEEN_CLUSTER = 2, SEEN_NODE = 4, SEEN_DIRECTORY = 8 };
+    line += strspn(line, " \t");
+    if (*line == '\0' || *line == '#' || *line == '!')
+        return;
+    char *value = strchr(line, '=');
+    if (value == NULL) {
+        *sound = false;
+        return;
+    }
+    *value++ = '\0';
+    int used = 0;
+    int number = 0;
+    bool is_number = sscanf(value, "%9d%n", &number, &used) == 1 && value[used] == '\0';
+    if (strcmp(line, "version") == 0) {
+        *sound = *sound && is_number &&
+                 (number == PROPERTIES_VERSION || number == PROPERTIES_VERSION_JOURNAL);
+        found->version = number;
+        *seen |= SEEN_VERSION;
+    } else if (strcmp(line, "cluster.id") == 0) {
+        *sound = *sound && uuid_from_text(value, &identity->cluster_id);
+        *seen |= SEEN_CLUSTER;
+    } else if (strcmp(line, "node.id") == 0) {
+        *sound = *sound && is_number && number >= 0;
+        identity->node_id = number;
+        *seen |= SEEN_NODE;
+    } else if (strcmp(line, "directory.id") == 0) {
+        *sound = *sound && uuid_from_text(value, &identity->directory_id);
+        *seen |= SEEN_DIRECTORY;
+    } else if (strcmp(line, "topicfs.journal.id") == 0) {
+        *sound = *sound && sscanf(value, "%16" SCNx64, &found->journal.id) == 1;
+    } else if (strcmp(line, "topicfs.journal.files") == 0) {
+        *sound = *sound && is_number && number > 0 && number <= JOURNAL_FILES_MAX;
+        found->journal.file_count = (uint32_t)number;
+    }
+}
+
+static enum error properties_parse(char *text, size_t size, struct properties *ret_found)
+{
+    struct properties found = {0};
+    unsigned seen = 0;
+    bool sound = strlen(text) == size;
+    char *rest = text;
+    char *line;
+    while (sound && (line = strsep(&rest, "\n")) != NULL) {
+        size_t length = strlen(line);
+        if (length > 0 && line[length - 1] == '\r')
+            line[length - 1] = '\0';
+        property_read(line, &found, &seen, &sound);
+    }
+    /* Kafka before 3.7 had no directory.id. */
+    if (!sound || (seen & 7) != 7)
+        return ERROR_MALFORMED;
+    if (found.version == PROPERTIES_VERSION)
+        found.journal.id = 0;
+    else if (found.journal.id == 0 || found.journal.file_count == 0)
+        return ERROR_MALFORMED;
+    *ret_found = found;
+    return ERROR_NONE;
+}
+
+enum error properties_store(struct storage *storage, const struct log_identity *identity,
+                            const struct journal_mark *mark)
+{
+    char cluster[UUID_TEXT_BYTES];
+    char own[UUID_TEXT_BYTES];
+    char text[400], journal[200] = "";
+    uuid_to_text(&identity->cluster_id, cluster);
+    uuid_to_text(&identity->directory_id, own);
+    if (mark->id != 0)
+        (void)snprintf(journal, sizeof journal,
+                       "# Until a clean stop the newest records may be in topicfs.journal.* only.\n"
+                       "topicfs.journal.files=%" PRIu32 "\ntopicfs.journal.id=%016" PRIx64 "\n",
+                       mark->file_count, mark->id);
+    int size = snprintf(text, sizeof text,
+                        "#\ncluster.id=%s\ndirectory.id=%s\nnode.id=%" PRId32 "\n%sversion=%d\n",
+                        cluster, own, identity->node_id, journal,
+                        mark->id != 0 ? PROPERTIES_VERSION_JOURNAL : PROPERTIES_VERSION);
+    ASSERT(size > 0 && (size_t)size < sizeof text);
+    return storage_write_whole(storage, PROPERTIES_NAME, text, (size_t)size);
+}
+
+enum error properties_read(struct storage *storage, struct properties *ret_found)
+{
+    char *text;
+    size_t size;
+    enum error error =
+        storage_read_whole(storage, PROPERTIES_NAME, PROPERTIES_BYTES_MAX, &text, &size);
+    if (error != ERROR_NONE)
+        return error;
+    error = properties_parse(text, size, ret_found);
+    memory_free(text);
+    return error;
+}

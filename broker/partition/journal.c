@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Group commit through the journal: the new bytes of all waiting partitions are one record, and one
+ * sync makes them durable.
+ *
+ *   append, append --> wanted --> a record is written and synced --> high watermarks --> answers
+ *        append, append ...... (meanwhile) ...... --> wanted --> the next record --> ...
+ *
+ * The segments have the same bytes, so a partition that cannot use the journal for any reason is
+ * synced in place (sync.c), and loses nothing but time. */
+#include "partition/replica.h"
+
+#include "base/assertion.h"
+#include "base/report.h"
+
+enum {
+    /* More is synced in place: writing it twice costs more than a sync of its own. */
+    ENTRY_BYTES_MAX = 512 << 10,
+    /* A longer record would keep its first members waiting, while the disk gains little. */
+    RECORD_BYTES_MAX = 1 << 20,
+};
+
+static struct partition *member_at(struct list *link)
+{
+    return container_of(link, struct partition, journal.link);
+}
+
+/* Takes the caller's hold. */
+static void sync_instead(struct partition *partition)
+{
+    (void)partition_sync_in_place(partition); /* A failure was reported when it came. */
+    partition_unref(partition);
+}
+
+/* ---- a record ---- */
+
+static void record_run(struct work *work)
+{
+    struct journal *journal = container_of(work, struct journal, work);
+    list_for_each(link, &journal->members)
+    {
+        journal_record_add(&journal->record, &member_at(link)->journal.entry);
+    }
+    journal->error = journal_record_write(&journal->record, journal->file, journal->position);
+}
+
+/* Takes the member's hold. */
+static void member_done(struct partition *partition, enum error error)
+{
+    struct journal_entry *entry = &partition->journal.entry;
+    bool is_durable = error == ERROR_NONE && entry->error == ERROR_NONE && partition->log != NULL &&
+                      !partition->deleted;
+    partition->journal.is_member = false;
+    log_journal_end(is_durable ? partition->log : NULL, entry);
+    if (partition->deleted)
+        partition_discard_log(partition);
+    else if (is_durable)
+        partition_synced(partition);
+    else
+        (void)partition_sync_in_place(partition); /* A failure was reported when it came. */
+    partition_unref(partition);
+}
+
+static void record_start(struct partition_table *table);
+
+static void record_done(struct work *work)
+{
+    struct partition_table *table = container_of(work, struct partition_table, journal.work);
+    struct journal *journal = &table->journal;
+    if (journal->error == ERROR_NONE) {
+        ring_advance(&journal->ring, journal->record.size);
+    } else {
+        journal->has_failed = true;
+        report(REPORT_ERROR, "journal_failed", "",
+               "error=\"%s\" lost=nothing do=\"check the disk, then restart the node: until then "
+               "partitions are synced one by one\"",
+               error_text(journal->error));
+    }
+    for (struct list *link; (link = list_take(&journal->members)) != NULL;)
+        member_done(member_at(link), journal->error);
+    journal->is_writing = false;
+    table->works_under_way--;
+    record_start(table);
+}
+
+/* Fills the partition's entry. False: the journal is not for it now. */
+static bool entry_begin(struct partition *partition)
+{
+    const struct journal *journal = &partition->table->journal;
+    size_t size_max = journal->ring.file_bytes / 4;
+    return !journal->has_failed && !partition->table->closing && !partition->deleted &&
+           partition->log != NULL && log_journal_qualifies(partition->log) &&
+           log_journal_begin(partition->log,
+                             size_max < ENTRY_BYTES_MAX ? size_max : ENTRY_BYTES_MAX,
+                             &partition->journal.entry);
+}
+
+/* Moves waiting partitions into the record while they fit, and returns its size. 0: no record is to
+ * be written. */
+static size_t members_take(struct partition_table *table)
+{
+    struct journal *journal = &table->journal;
+    size_t size = JOURNAL_RECORD_HEADER_BYTES, room = 0;
+    while (!list_empty(&journal->wanted)) {
+        struct partition *partition = member_at(journal->wanted.next);
+        if (!entry_begin(partition)) {
+            list_remove(&partition->journal.link);
+            sync_instead(partition);
+            continue;
+        }
+        size_t grown = size + journal_entry_bytes(&partition->journal.entry);
+        bool is_first = list_empty(&journal->members);
+        if (is_first)
+            room = ring_room(table, grown, journal->record.sequence + 1);
+        if (grown <= room && grown <= journal->record_room) {
+            list_push(&journal->members, list_take(&journal->wanted));
+            partition->journal.is_member = true;
+            pin_take(partition);
+            size = grown;
+            continue;
+        }
+        log_journal_end(NULL, &partition->journal.entry);
+        if (!is_first || ring_can_free(&journal->ring))
+            return size;
+        list_remove(&partition->journal.link);
+        sync_instead(partition);
+    }
+    return list_empty(&journal->members) ? 0 : size;
+}
+
+static void record_start(struct partition_table *table)
+{
+    struct journal *journal = &table->journal;
+    if (journal->is_writing || members_take(table) == 0)
+        return;
+    journal->is_writing = true;
+    journal->begun_ms = executor_monotonic_ms(table->options.executor);
+    journal->record.id = journal->ring.mark.id;
+    journal->record.sequence++;
+    journal->record.live_from = ring_live_from(&journal->ring);
+    journal->record.size = JOURNAL_RECORD_HEADER_BYTES;
+    journal->file = ring_active(&journal->ring)->file;
+    journal->position = journal->ring.position;
+    journal->work = (struct work){.run = record_run, .done = record_done};
+    table->round_waiting = 0; /* These appends do not wait for a round in place. */
+    table->works_under_way++;
+    executor_work(table->options.executor, &journal->work);
+}
+
+static void record_asked(struct task *task)
+{
+    record_start(container_of(task, struct partition_table, journal.task));
+}
+
+/* ---- asking for one ---- */
+
+bool journal_sync(struct partition *partition)
+{
+    struct partition_table *table = partition->table;
+    struct journal *journal = &table->journal;
+    const struct log *log = partition->log;
+    if (log == NULL || table->closing || journal->has_failed ||
+        journal->ring.mark.file_count == 0 || !log_journal_qualifies(log))
+        return false;
+    if (log_synced_offset(log) == log_end_offset(log) || !list_empty(&partition->journal.link))
+        return true; /* The end of a member's record asks again. */
+    if (journal->record.bytes == NULL)
+        journal->record.bytes = memory_allocate_raw(journal->record_room);
+    if (journal->record.bytes == NULL)
+        return false;
+    list_push(&journal->wanted, &partition_ref(partition)->journal.link);
+    /* As a task: appends that come in one go are in one record. */
+    if (!journal->is_writing && list_empty(&journal->task.link))
+        executor_post(table->options.executor, &journal->task);
+    return true;
+}
+
+void journal_init(struct partition_table *table)
+{
+    struct journal *journal = &table->journal;
+    ring_init(table);
+    journal->record_room =
+        journal->ring.file_bytes < RECORD_BYTES_MAX ? journal->ring.file_bytes : RECORD_BYTES_MAX;
+    list_init(&journal->wanted);
+    list_init(&journal->members);
+    list_init(&journal->task.link);
+    journal->task.run = record_asked;
+}
+
+void journal_done(struct partition_table *table)
+{
+    struct journal *journal = &table->journal;
+    ASSERT(!journal->is_writing && list_empty(&journal->wanted));
+    list_remove(&journal->task.link);
+    ring_done(&journal->ring);
+    memory_free(journal->record.bytes);
+}

@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The node's use of the journal (log/journal.h): see journal.c and journal_ring.c. For this module
+ * only. */
+#ifndef BROKER_PARTITION_JOURNAL_H
+#define BROKER_PARTITION_JOURNAL_H
+
+#include "base/executor.h"
+#include "log/directory.h"
+
+struct partition;
+struct partition_table;
+
+struct journal_file {
+    struct list link;
+    struct storage_file *file;
+    uint64_t first_sequence;
+    uint32_t pins; /* Partitions whose oldest entry that is not synced in place lies here. */
+};
+
+struct journal_ring {
+    struct list live;    /* struct journal_file, oldest first; the last one is written. */
+    struct list retired; /* Not needed, but the last record on disk does not say so yet. */
+    struct list spare;
+    uint32_t live_count;
+    uint32_t file_bytes; /* 0: the journal is turned off. */
+    uint32_t files_max;
+    uint32_t files_wanted;
+    uint64_t position; /* Of the next record in the last live file. */
+    struct journal_mark mark;
+    int64_t flushed_ms;    /* Monotonic: when the last flush was asked for. */
+    int64_t grow_after_ms; /* Monotonic: the last file could not be made. */
+    bool is_full_told;
+    /* While a file is made, the pool thread owns these. */
+    struct work work;
+    struct journal_file *making; /* NULL: none is. */
+    struct log_identity identity;
+    enum error error;
+};
+
+struct journal {
+    struct journal_ring ring;
+    struct list wanted; /* struct partition by journal.link, counted: for the next record. */
+    struct task task;
+    bool is_writing;
+    bool has_failed;
+    int64_t begun_ms;
+    /* While a record is written, the pool thread owns these and the members' entries. */
+    struct work work;
+    struct list members;
+    struct journal_record record;
+    size_t record_room;
+    struct storage_file *file;
+    uint64_t position;
+    enum error error;
+};
+
+struct partition_journal {
+    struct list link;
+    struct journal_entry entry;
+    bool is_member;                 /* Of the record that is being written. */
+    struct journal_file *pin;       /* NULL: no entry since the last sync in place began. */
+    struct journal_file *flush_pin; /* The pin that the sync in place releases if it succeeds. */
+};
+
+/* ---- journal.c ---- */
+
+void journal_init(struct partition_table *table);
+/* Has the next record make the log durable. False: it has to be synced in place. */
+bool journal_sync(struct partition *partition);
+void journal_done(struct partition_table *table);
+
+/* ---- journal_ring.c ---- */
+
+void ring_init(struct partition_table *table);
+void ring_done(struct journal_ring *ring);
+
+/* Whether logs should get tickets. The first call has the first files made. */
+bool ring_prepare(struct partition_table *table);
+
+/* Retires the files that are not needed, and returns how large the next record may be. It goes on
+ * to the next file if `size` bytes do not fit. Less than `size`: the ring is full. */
+size_t ring_room(struct partition_table *table, size_t size, uint64_t sequence);
+/* The ring is full, but a record without entries would free files. */
+bool ring_can_free(const struct journal_ring *ring);
+struct journal_file *ring_active(const struct journal_ring *ring);
+uint64_t ring_live_from(const struct journal_ring *ring);
+/* A record is on stable storage. */
+void ring_advance(struct journal_ring *ring, size_t size);
+
+/* The partition has an entry in the file that is being written. */
+void pin_take(struct partition *partition);
+/* A sync in place has begun that covers the whole log; it has succeeded. */
+void pin_flush_begin(struct partition *partition);
+void pin_flush_end(struct partition *partition);
+/* The segments need no entry any more. */
+void pins_release(struct partition *partition);
+bool is_pinning(const struct partition *partition);
+
+#endif
