@@ -183,7 +183,7 @@ static bool reply_made_before(struct op *op)
 static void ops_mkdir(fuse_req_t request, fuse_ino_t parent, const char *name, mode_t mode)
 {
     (void)mode;
-    if (!op_asked_again()) {
+    if (!op_asked_again() || parent != FUSE_ROOT_ID) {
         directory_make(request, parent, name);
         return;
     }

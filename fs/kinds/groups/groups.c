@@ -252,7 +252,8 @@ static void group_make(struct node_op *op);
 static void groups_make_looked(struct node_op *op)
 {
     enum error error = op->request.error;
-    if (error == ERROR_NONE && op->number == MAKING)
+    /* The kernel repeats a request that the program before may have carried out. */
+    if (error == ERROR_NONE && (op->number == MAKING || op->op.is_again))
         group_found(op, op->thread);
     else if (error != ERROR_GROUP_ID_NOT_FOUND)
         node_op_done(op, error == ERROR_NONE ? ERROR_EXISTS : error);
