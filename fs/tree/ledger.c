@@ -19,8 +19,10 @@
 enum {
     LEDGER_VERSION = 1,
     HEAD_BYTES = 4096,
-    HALF_BYTES = 512 << 20,  /* Only what was written takes memory. */
-    IDLE_BYTES = 1 << 20,    /* Less is not worth copying. */
+    HALF_BYTES = 512 << 20, /* Only what was written takes memory. */
+    IDLE_BYTES = 1 << 20,   /* Less is not worth copying. */
+    /* A half keeps this much of its memory: faulting it in again costs more than a blob's copy. */
+    REUSED_BYTES = 2 * IDLE_BYTES,
     RESERVE_BYTES = 1 << 20, /* For drops, when values have taken all else. */
 };
 
@@ -112,7 +114,8 @@ static void publish(struct ledger *ledger)
 static void half_give_back(const struct ledger *ledger, bool is_other)
 {
     (void)fallocate(ledger->file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-                    HEAD_BYTES + (is_other ? HALF_BYTES : 0), HALF_BYTES);
+                    HEAD_BYTES + (is_other ? HALF_BYTES : 0) + REUSED_BYTES,
+                    HALF_BYTES - REUSED_BYTES);
 }
 
 /* What counts goes to the other half. A key's entries keep their order, so whatever lies behind its
