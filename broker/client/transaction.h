@@ -14,6 +14,7 @@
 #include "client/request.h"
 
 enum {
+    TRANSACTION_ID_BYTES = 48,
     TRANSACTION_PARTITIONS_MAX = 1000,
     TRANSACTION_TIMEOUT_MS = 60000, /* Then the coordinator aborts a transaction. */
 };
@@ -55,9 +56,9 @@ enum transaction_call {
 struct client_transaction {
     /* Set before the first call; the rest is zeroed. */
     struct broker *broker;
-    struct slice user;       /* See struct client_request. */
-    char id[48];             /* The transactional id. */
-    const bool *is_stopping; /* While it is true, nothing is retried. */
+    struct slice user;             /* See struct client_request. */
+    char id[TRANSACTION_ID_BYTES]; /* The transactional id. */
+    const bool *is_stopping;       /* While it is true, nothing is retried. */
     void (*done)(struct client_transaction *transaction, enum error error);
 
     /* Read only. */

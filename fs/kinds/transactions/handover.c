@@ -8,7 +8,6 @@
  * The result of a write is stored before anything else is sent with the id, so the coordinator
  * still knows how the last transaction ended. */
 #include "client/member.h"
-#include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/transactions/tx.h"
 #include "fs/kinds/transactions/tx_state.h"
 #include "fs/kinds/work/worker.h"
@@ -126,7 +125,7 @@ enum error tx_resume_file(struct tree *tree, struct open_file *file, struct tx *
         kept_read(kept_left(tree->kept, KEPT_TX, file->kernel_number), &was, sizeof was);
     bool is_old = was.outcome == KEPT_TX_NOT_RECORDED;
     struct tx *tx = *ret_tx =
-        tx_new(tree, file->inode, file->caller, is_old ? tx_number_choose(tree) : was.number);
+        tx_new(tree, file->inode, file->caller, is_old ? tx_number_lowest(tree) : was.number);
     if (tx == NULL)
         return ERROR_OUT_OF_MEMORY;
     tx->has_old_past = is_old;
@@ -146,23 +145,13 @@ enum error tx_resume_file(struct tree *tree, struct open_file *file, struct tx *
     return error == ERROR_NONE ? reader_resume(tx, names, was.group_bytes) : error;
 }
 
-static bool is_taken(const struct tree *tree, uint64_t number)
-{
-    list_for_each(link, &tree->kinds->transactions)
-    {
-        if (container_of(link, struct tx, link)->number == number)
-            return true;
-    }
-    return false;
-}
-
 static void closed_resume(void *context, uint64_t number, struct slice value)
 {
     struct tree *tree = context;
     struct kept_tx_id was;
     char user[PRINCIPAL_NAME_BYTES + 1] = "";
     struct slice name = kept_read(value, &was, sizeof was);
-    if (slice_is_null(name) || name.size >= sizeof user || is_taken(tree, number))
+    if (slice_is_null(name) || name.size >= sizeof user || tx_number_is_taken(tree, number))
         return;
     memcpy(user, name.data, name.size);
     struct principal *caller =

@@ -69,8 +69,12 @@ struct write_op {
 /* NULL: out of memory. */
 struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *caller,
                   uint32_t number);
-/* The lowest number that no `.tx` of this node has, so that __transaction_state does not grow. */
+/* A free number. Low ones are used again, so __transaction_state does not grow. It prefers ids of
+ * one partition of that topic: a commit writes there three times, and writers then share syncs. */
 uint32_t tx_number_choose(const struct tree *tree);
+/* The number that an older release would choose. */
+uint32_t tx_number_lowest(const struct tree *tree);
+bool tx_number_is_taken(const struct tree *tree, uint64_t number);
 /* Aborts what is open. The struct frees itself when its writes and that abort have ended. */
 void tx_end(struct tx *tx);
 /* Aborts what is open; writes wait for that. */

@@ -8,8 +8,13 @@
 #include "fs/tree/kept.h"
 #include "handle/broker.h"
 #include "handle/security/access.h"
+#include "handle/topics/topic_creation.h"
+#include "partition/state_log.h"
 
 #include <stdio.h>
+
+/* With the default of 50 partitions, about 40 of these numbers share one. */
+enum { NUMBERS_TRIED = 2000 };
 
 static void go_on(struct tx *tx);
 
@@ -344,15 +349,47 @@ void write_op_queue(struct write_op *write)
 
 /* ---- beginning and ending ---- */
 
-uint32_t tx_number_choose(const struct tree *tree)
+static void id_of(const struct tree *tree, uint32_t number, char id[TRANSACTION_ID_BYTES])
+{
+    (void)snprintf(id, TRANSACTION_ID_BYTES,
+                   ACCESS_TX_FILE_ID_PREFIX "%d" ACCESS_TX_FILE_ID_MIDDLE "%u",
+                   tree->broker->node_id, number);
+}
+
+bool tx_number_is_taken(const struct tree *tree, uint64_t number)
+{
+    list_for_each(link, &tree->kinds->transactions)
+    {
+        if (container_of(link, struct tx, link)->number == number)
+            return true;
+    }
+    return false;
+}
+
+uint32_t tx_number_lowest(const struct tree *tree)
 {
     uint32_t number = 0;
-    for (bool is_taken = true; is_taken; number += is_taken) {
-        is_taken = false;
-        list_for_each(link, &tree->kinds->transactions) is_taken =
-            is_taken || container_of(link, struct tx, link)->number == number;
-    }
+    while (tx_number_is_taken(tree, number))
+        number++;
     return number;
+}
+
+uint32_t tx_number_choose(const struct tree *tree)
+{
+    char id[TRANSACTION_ID_BYTES];
+    uint32_t count = transactions_topic_partitions(tree->broker, false);
+    if (count == 0)
+        count = (uint32_t)config_node_number(tree->broker->config,
+                                             "transaction.state.log.num.partitions");
+    id_of(tree, 0, id);
+    int32_t partition = state_log_partition_of(slice_of(id), count);
+    for (uint32_t number = 0; number < NUMBERS_TRIED; number++) {
+        id_of(tree, number, id);
+        if (state_log_partition_of(slice_of(id), count) == partition &&
+            !tx_number_is_taken(tree, number))
+            return number;
+    }
+    return tx_number_lowest(tree);
 }
 
 struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *caller, uint32_t number)
@@ -372,9 +409,7 @@ struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *call
         .is_stopping = &tree->closing,
         .done = step_done,
     };
-    (void)snprintf(tx->producer.id, sizeof tx->producer.id,
-                   ACCESS_TX_FILE_ID_PREFIX "%d" ACCESS_TX_FILE_ID_MIDDLE "%u",
-                   tree->broker->node_id, tx->number);
+    id_of(tree, number, tx->producer.id);
     list_init(&tx->writes);
     (void)pthread_mutex_init(&tx->cutting, NULL); /* Cannot fail like this. */
     list_push(&tree->kinds->transactions, &tx->link);
