@@ -223,6 +223,8 @@ TESTED_ELSEWHERE = {
     "fs/kinds/view.c": "tests/mount/formats.sh",
     "broker/client/member.c": "tests/mount/work.sh; tests/cluster/remote_files.sh",
     "broker/client/consumer.c": "tests/mount/work.sh; tests/cluster/remote_files.sh",
+    "fs/kinds/work/ack_file.c": "tests/mount/claims.sh",
+    "fs/kinds/work/worker_claims.c": "tests/mount/claims.sh",
     "fs/kinds/work/worker_offsets.c": "tests/fs/worker_test.c",
     "fs/kinds/work/worker_reading.c": "tests/mount/work.sh",
     "fs/kinds/work/worker_resume.c": "tests/mount/readers_restarted.sh",

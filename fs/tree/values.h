@@ -32,6 +32,7 @@ enum kept_kind {
     KEPT_OFFSETS, /* Of a queue file: struct kept_offset, several. */
     KEPT_CURSOR,  /* Of `all`: struct kept_cursor, a struct range behind it or nothing. */
     KEPT_LOCK,    /* One byte: LOCK_SH or LOCK_EX. */
+    KEPT_ACK,     /* struct kept_ack. */
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
@@ -151,13 +152,28 @@ struct kept_work {
     uint8_t is_partial; /* That is not all of it. */
 };
 
-enum kept_offset_kind { KEPT_GIVEN_TO = 1, KEPT_CONFIRMED };
+enum kept_offset_kind { KEPT_GIVEN_TO = 1, KEPT_CONFIRMED, KEPT_CLAIMED };
 
 /* It has no size, and grows by new kinds. */
 struct kept_offset {
     int32_t partition;
     uint32_t kind;
     int64_t offset;
+};
+
+/* The start of a line that is not ended yet. */
+struct kept_ack_line {
+    uint8_t head[48];
+    uint8_t size;
+    uint8_t is_skipping; /* The rest of the line. */
+    uint8_t may_be_cut;
+};
+
+struct kept_ack {
+    uint32_t size;
+    uint64_t request; /* The last write(2), and the line before and after it. */
+    struct kept_ack_line before;
+    struct kept_ack_line line;
 };
 
 enum kept_tx_outcome {

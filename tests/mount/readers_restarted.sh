@@ -42,21 +42,23 @@ start() {
     readers+=($!)
 }
 write_more 5
-for file in .all .kv/all .json/all .all@-5 .json/all@start; do
+for file in .all .kv/all .json/all .json/all@start; do
     start "tail-${file//\//}" tail -s 0.1 -c +1 -f "$t/$file"
 done
 for file in all .kv/all .json/all; do start "cat-${file//\//}" cat "$t/.follow/$file@start"; done
 start read by_line "$t/.follow/all@start"
-start polled python3 "$reader" polled "$t/.follow/all@start"
 start pieces python3 "$reader" in_pieces "$t/.follow/.json/all@start"
 start next by_line "$MOUNT/.groups/next/t/next"
 start take python3 "$reader" in_pieces "$MOUNT/.groups/take/t/take"
 check 'all readers have begun' wait_for 20 all_have_all
-if [ -n "${TOPICFS_OLD:-}" ]; then # That program keeps too little for a restart in the middle of a read.
+if [ -n "${TOPICFS_OLD:-}" ]; then # That program keeps too little for the readers that start below.
     restart KILL
     write_more 4
     check 'they go on after an upgrade' wait_for 20 all_have_all
 fi
+start polled python3 "$reader" polled "$t/.follow/all@start"
+start tail-last tail -s 0.1 -c +1 -f "$t/.all@-$written"
+wait_for 20 has_all out/tail-last
 start next-polled python3 "$reader" polled "$MOUNT/.groups/polled/t/next"
 write_more 10
 check 'they follow' wait_for 20 all_have_all

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The kind "queue": `next` and `take`. The state of an open file is its worker. */
-#include "fs/formats/format.h"
-#include "fs/kinds/work/worker.h"
+/* The kind "queue": `next`, `take` and `claim`. The state of an open file is its worker. */
+#include "fs/kinds/work/worker_state.h"
 
 #define QUEUE_CLASS(name_, format_)                                                                \
     {                                                                                              \
@@ -12,17 +11,24 @@ static const struct inode_class next_class = QUEUE_CLASS("group-next", NULL);
 static const struct inode_class next_json_class = QUEUE_CLASS("group-next-json", &json_format);
 static const struct inode_class take_class = QUEUE_CLASS("group-take", NULL);
 static const struct inode_class take_json_class = QUEUE_CLASS("group-take-json", &json_format);
+static const struct inode_class claim_class = QUEUE_CLASS("group-claim", NULL);
+static const struct inode_class claim_json_class = QUEUE_CLASS("group-claim-json", &json_format);
+static const struct inode_class ack_class = {
+    .name = "group-ack", .mode = S_IFREG | 0666, .file = &ack_file_ops};
 
 /* They are not listed: reading them takes records away from others. */
 const struct fixed_entry queue_files[] = {
-    {"next", &next_class, true}, {"next.json", &next_json_class, true},
-    {"take", &take_class, true}, {"take.json", &take_json_class, true},
-    {NULL, NULL, false},
+    {"next", &next_class, true},   {"next.json", &next_json_class, true},
+    {"take", &take_class, true},   {"take.json", &take_json_class, true},
+    {"claim", &claim_class, true}, {"claim.json", &claim_json_class, true},
+    {"ack", &ack_class, true},     {NULL, NULL, false},
 };
 
-static enum worker_mode mode_of(const struct open_file *file)
+static enum worker_mode mode_of(const struct inode *inode)
 {
-    const struct inode_class *class = file->inode->class;
+    const struct inode_class *class = inode->class;
+    if (class == &claim_class || class == &claim_json_class)
+        return WORKER_CLAIM;
     return class == &take_class || class == &take_json_class ? WORKER_TAKE : WORKER_NEXT;
 }
 
@@ -31,11 +37,22 @@ static struct worker **worker_at(const struct open_file *file)
     return file->state;
 }
 
+struct worker *queue_file_worker(const struct open_file *file)
+{
+    return file->ops == &queue_file_ops ? *worker_at(file) : NULL;
+}
+
 static void queue_open(struct node_op *op, struct inode *inode)
 {
+    if (mode_of(inode) == WORKER_CLAIM && node_op_opens_to_change(op)) {
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "claim can only be read: write a record's PARTITION:OFFSET to ack beside it");
+        return;
+    }
     struct open_file *file = open_file_begin(op, inode);
     if (file != NULL)
-        node_op_done(op, worker_open(op->op.tree, file, mode_of(file), false, worker_at(file)));
+        node_op_done(op,
+                     worker_open(op->op.tree, file, mode_of(file->inode), false, worker_at(file)));
 }
 
 static void queue_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
@@ -60,7 +77,7 @@ static enum error queue_resume(struct tree *tree, struct open_file *file,
                                const struct kept_file *saved)
 {
     (void)saved;
-    return worker_open(tree, file, mode_of(file), true, worker_at(file));
+    return worker_open(tree, file, mode_of(file->inode), true, worker_at(file));
 }
 
 static bool queue_poll(struct tree *tree, struct open_file *file, bool notifies)

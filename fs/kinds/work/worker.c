@@ -52,7 +52,10 @@ void worker_consumer_init(struct worker *worker, struct client_consumer *consume
     consumer->topic = worker->member.topic;
     consumer->partition = index;
     consumer->read_uncommitted = worker->tree->options.read_uncommitted;
-    consumer->write_line = worker->format == NULL ? NULL : worker->format->write;
+    if (worker->format != NULL)
+        consumer->write_line = worker->format->write;
+    else if (worker->mode == WORKER_CLAIM)
+        consumer->write_line = claim_line_write;
     consumer->arrived = records_arrived;
     worker->holds++;
 }
@@ -84,6 +87,7 @@ static void partition_give_up(struct worker *worker, struct assigned *partition)
     if (is_current)
         worker->current.from = NULL;
     list_remove(&partition->link);
+    worker_claims_drop(worker, partition->consumer.partition);
     worker_waits_check(worker, partition);
     client_consumer_end(&partition->consumer);
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* .groups/GROUP/TOPIC/{next,take}{,.json}: each open file is a member of the group, and a read
- * gives the next record of the partitions that it was assigned.
+/* .groups/GROUP/TOPIC/{next,take,claim}{,.json}: each open file is a member of the group, and a
+ * read gives the next record of the partitions that it was assigned.
  *
  *   next   a record is confirmed when the one behind it is read, or by the line "ack"
  *   take   a record is committed before it is given
+ *   claim  a record is confirmed when its id is written to the file `ack`, in any order
  *
  * A close confirms nothing: a reader that is killed at its work closes the file too. Inside the
  * monitor, except where said. */
@@ -16,12 +17,14 @@ struct client_member;
 struct worker;
 
 extern const struct file_ops queue_file_ops;   /* queue_file.c */
+extern const struct file_ops ack_file_ops;     /* ack_file.c */
 extern const struct fixed_entry queue_files[]; /* In .groups/GROUP/TOPIC. */
 
 /* When a record counts as done. */
 enum worker_mode {
     WORKER_NEXT,
     WORKER_TAKE,
+    WORKER_CLAIM,
     WORKER_TX, /* As `next`, but fs/kinds/transactions/tx.c commits the offsets. */
 };
 

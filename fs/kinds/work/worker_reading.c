@@ -40,7 +40,7 @@ void worker_current_drop(struct worker *worker)
 static void current_confirm(struct worker *worker)
 {
     struct assigned *from = worker->current.from;
-    if (from != NULL && from->confirmed <= worker->current.offset)
+    if (worker->mode != WORKER_CLAIM && from != NULL && from->confirmed <= worker->current.offset)
         from->confirmed = worker->current.offset + 1;
     worker_current_drop(worker);
     worker_offsets_go_on(worker);
@@ -82,9 +82,12 @@ static bool current_is_back(struct worker *worker)
     return current->fetching == NULL;
 }
 
-/* A partition that has a record, in turn. Fetches for those before it. NULL: none has one. */
+/* A partition that has a record, in turn. Fetches for those before it. NULL: none has one, or
+ * too many records are claimed. */
 static struct assigned *partition_with_record(struct worker *worker)
 {
+    if (worker->claim_count == CLAIMS_MAX)
+        return NULL;
     list_for_each(link, &worker->partitions)
     {
         struct assigned *partition = container_of(link, struct assigned, link);
@@ -111,6 +114,8 @@ static bool current_take(struct worker *worker)
                                        .from = from,
                                        .partition = from->consumer.partition,
                                        .offset = record->offset};
+    if (worker->mode == WORKER_CLAIM)
+        worker_claim_add(worker, (struct record_id){from->consumer.partition, record->offset});
     if (worker->mode == WORKER_TAKE) {
         from->confirmed = from->given_to;
         worker_note(worker); /* Before the commit, or a restart would lose the record. */

@@ -20,11 +20,14 @@ static void offsets_note(struct worker *worker)
     list_for_each(link, &worker->partitions)
     {
         const struct assigned *partition = container_of(link, struct assigned, link);
-        if (partition->given_to <= partition->committed)
+        /* A repeated acknowledgement needs the partition, even if all of it is committed. */
+        if (partition->given_to <= (worker->mode == WORKER_CLAIM ? -1 : partition->committed))
             continue;
         offset_note(worker, partition->consumer.partition, KEPT_GIVEN_TO, partition->given_to);
         offset_note(worker, partition->consumer.partition, KEPT_CONFIRMED, partition->confirmed);
     }
+    for (uint32_t i = 0; i < worker->claim_count; i++)
+        offset_note(worker, worker->claims[i].partition, KEPT_CLAIMED, worker->claims[i].offset);
     if (notes->failed) /* The next program goes on at the group's offsets. */
         text_done(notes);
     if (notes->size > 0)
@@ -76,6 +79,8 @@ static enum error offsets_resume(struct worker *worker, struct slice values)
             partition->given_to = value.offset;
         else if (value.kind == KEPT_CONFIRMED)
             partition->confirmed = value.offset;
+        else if (value.kind == KEPT_CLAIMED && worker->claim_count < CLAIMS_MAX)
+            worker_claim_add(worker, (struct record_id){value.partition, value.offset});
     }
     return ERROR_NONE;
 }
@@ -90,7 +95,9 @@ static void fetching_ended(struct client_consumer *consumer)
 static enum error current_resume(struct worker *worker, const struct kept_work *was)
 {
     struct assigned *from = worker_partition_find(worker, was->partition);
-    if (from == NULL) { /* It is committed, or the previous program did not keep offsets. */
+    /* It is committed, or the previous program did not keep offsets. But `claim` has lost the
+     * partition then, and must not skip the records before this one. */
+    if (from == NULL && worker->mode != WORKER_CLAIM) {
         from = worker_partition_add(worker, was->partition);
         if (from == NULL)
             return ERROR_OUT_OF_MEMORY;

@@ -8,6 +8,14 @@
 #include "fs/formats/format.h"
 #include "fs/kinds/work/worker.h"
 
+/* A pipe reads ahead as far as it can, and a partition that moves has all of these given again. */
+enum { CLAIMS_MAX = 100 };
+
+struct record_id {
+    int32_t partition;
+    int64_t offset;
+};
+
 /* A partition of the worker. Each offset is the one behind the records in question; -1: none. */
 struct assigned {
     struct list link;
@@ -43,6 +51,8 @@ struct worker {
     struct client_member member;
     struct list partitions; /* struct assigned, in the order of their turns. */
     struct current current;
+    struct record_id claims[CLAIMS_MAX]; /* Given by `claim`, and not acknowledged. */
+    uint32_t claim_count;
     struct list reads;        /* struct worker_op, in their order. */
     struct list acks;         /* struct worker_op: they wait for current.fetching. */
     struct list commit_waits; /* struct commit_wait. */
@@ -110,6 +120,26 @@ void worker_confirm(struct worker *worker);
 
 /* Forgets the current record. */
 void worker_current_drop(struct worker *worker);
+
+/* ---- worker_claims.c ---- */
+
+enum claim_state { CLAIM_UNKNOWN, CLAIM_HELD, CLAIM_ACKNOWLEDGED };
+
+/* A line of `claim`: "PARTITION:OFFSET", a tab, the value. Any thread. */
+void claim_line_write(const struct record_place *place, const struct record *record,
+                      struct text *line);
+
+void worker_claim_add(struct worker *worker, struct record_id id);
+void worker_claims_drop(struct worker *worker, int32_t partition);
+enum claim_state worker_claim_state(const struct worker *worker, struct record_id id);
+
+/* For a record that is not CLAIM_UNKNOWN. Returns its partition, whose commit is under way. */
+const struct assigned *worker_acknowledge(struct worker *worker, struct record_id id);
+
+/* ---- queue_file.c ---- */
+
+/* NULL: it is not a queue file. */
+struct worker *queue_file_worker(const struct open_file *file);
 
 /* ---- worker_resume.c ---- */
 

@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The kind "ack": .groups/GROUP/TOPIC/ack. Each line acknowledges a record that a reader of `claim`
+ * on this node holds. The writer needs no descriptor of that reader, and is no member. */
+#include "base/memory.h"
+#include "base/typed_text.h"
+#include "fs/kinds/work/worker_state.h"
+#include "fs/tree/kept.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum {
+    /* A writer that is killed between two writes of full buffers leaves a line that is cut off. */
+    BUFFER_UNIT_BYTES = 512,
+    ID_DIGITS_MAX = 18,
+    ACK_REASON_BYTES = 256,
+};
+
+/* One write(2), or the last line at the release. */
+struct ack_op {
+    struct op op;
+    size_t size;
+    struct list waits; /* struct ack_wait: one for each partition that is being committed. */
+    enum error error;  /* Of the first line that failed. */
+    char reason[ACK_REASON_BYTES];
+    bool is_reading; /* More lines may add waits. */
+};
+
+struct ack_wait {
+    struct list link;
+    struct commit_wait commit;
+    struct ack_op *ack;
+};
+
+static struct kept_ack *state_of(const struct open_file *file)
+{
+    return file->state;
+}
+
+/* ---- the answer ---- */
+
+/* Whether this is the first failure. The caller then sets the reason. */
+static bool ack_fails(struct ack_op *ack, enum error error)
+{
+    if (ack->error != ERROR_NONE)
+        return false;
+    ack->error = error;
+    return true;
+}
+
+static void ack_end_if_over(struct ack_op *ack)
+{
+    if (!ack->is_reading && list_empty(&ack->waits))
+        op_complete(&ack->op, ack->error, ack->reason[0] != '\0' ? ack->reason : NULL);
+}
+
+static void wait_over(struct commit_wait *commit, enum error error)
+{
+    struct ack_wait *wait = container_of(commit, struct ack_wait, commit);
+    struct ack_op *ack = wait->ack;
+    if (error != ERROR_NONE && ack_fails(ack, error) && error == ERROR_STALE)
+        (void)snprintf(ack->reason, sizeof ack->reason,
+                       "the reader of claim lost the partition before the group's offset was "
+                       "stored: the record may be given again");
+    list_remove(&wait->link);
+    memory_free(wait);
+    ack_end_if_over(ack);
+}
+
+static void ack_await(struct ack_op *ack, struct worker *worker, const struct assigned *partition)
+{
+    list_for_each(link, &ack->waits)
+    {
+        struct commit_wait *commit = &container_of(link, struct ack_wait, link)->commit;
+        if (commit->partition == partition) {
+            commit->offset = partition->confirmed;
+            return;
+        }
+    }
+    struct ack_wait *wait = memory_allocate(sizeof *wait);
+    if (wait == NULL) {
+        (void)ack_fails(ack, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    wait->ack = ack;
+    wait->commit = (struct commit_wait){
+        .partition = partition, .offset = partition->confirmed, .done = wait_over};
+    list_push(&ack->waits, &wait->link);
+    worker_await_commit(worker, &wait->commit);
+}
+
+/* ---- lines ---- */
+
+/* Takes a number off the front. */
+static bool number_take(struct slice *text, int64_t *ret_number)
+{
+    size_t size = 0;
+    *ret_number = 0;
+    for (; size < text->size && size < ID_DIGITS_MAX; size++) {
+        if (text->data[size] < '0' || text->data[size] > '9')
+            break;
+        *ret_number = *ret_number * 10 + (text->data[size] - '0');
+    }
+    *text = slice_from(text->data + size, text->size - size);
+    return size > 0;
+}
+
+static bool id_parse(struct slice text, struct record_id *ret_id)
+{
+    int64_t partition;
+    if (!number_take(&text, &partition) || partition > INT32_MAX || text.size == 0 ||
+        text.data[0] != ':')
+        return false;
+    ret_id->partition = (int32_t)partition;
+    text = slice_from(text.data + 1, text.size - 1);
+    return number_take(&text, &ret_id->offset) && text.size == 0;
+}
+
+/* The reader that holds the record, or else one that knows it to be done. */
+static struct worker *reader_find(struct tree *tree, const struct inode *ack, struct record_id id)
+{
+    struct worker *found = NULL;
+    list_for_each(link, &tree->open_files)
+    {
+        struct worker *worker = queue_file_worker(container_of(link, struct open_file, link));
+        if (worker == NULL || !uuid_equals(&worker->topic_id, &ack->topic_id) ||
+            !slice_equals(worker->member.group, inode_name(ack->parent->parent)))
+            continue;
+        enum claim_state state = worker_claim_state(worker, id);
+        if (state == CLAIM_HELD)
+            return worker;
+        if (state == CLAIM_ACKNOWLEDGED)
+            found = worker;
+    }
+    return found;
+}
+
+static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
+{
+    struct record_id id;
+    struct slice head = slice_from(line->head, line->size);
+    struct slice text = typed_trim(typed_without_mark(head));
+    if (text.size == 0 ? !line->is_skipping : text.data[0] == '#')
+        return;
+    if (line->size == sizeof line->head || !id_parse(typed_without_comment(text), &id)) {
+        if (ack_fails(ack, ERROR_INVALID_REQUEST))
+            (void)snprintf(
+                ack->reason, sizeof ack->reason, "%s",
+                typed_is_utf16(head)
+                    ? TYPED_UTF16_PROBLEM
+                    : "write one PARTITION:OFFSET a line, such as 0:17, as it stands "
+                      "before the tab in claim; for values with newlines read claim.json");
+        return;
+    }
+    struct worker *worker = reader_find(ack->op.tree, ack->op.inode, id);
+    if (worker != NULL)
+        ack_await(ack, worker, worker_acknowledge(worker, id));
+    else if (ack_fails(ack, ERROR_STALE))
+        (void)snprintf(ack->reason, sizeof ack->reason,
+                       "no reader of claim on this mount holds %" PRId32 ":%" PRId64
+                       ": its reader has ended or lost the partition, or it was never given. "
+                       "Keep claim open until its records are acknowledged",
+                       id.partition, id.offset);
+}
+
+/* A tab ends the id, so that a whole line of `claim` can be written back. */
+static void lines_apply(struct ack_op *ack, struct kept_ack_line *line, struct slice bytes)
+{
+    for (size_t i = 0; i < bytes.size; i++) {
+        if (bytes.data[i] == '\n') {
+            line_apply(ack, line);
+            *line = (struct kept_ack_line){0};
+        } else if (bytes.data[i] == '\t' || line->size == sizeof line->head) {
+            line->is_skipping = true;
+        } else if (!line->is_skipping) {
+            line->head[line->size++] = bytes.data[i];
+        }
+    }
+    line->may_be_cut = line->size > 0 && !line->is_skipping && bytes.size % BUFFER_UNIT_BYTES == 0;
+}
+
+/* ---- operations ---- */
+
+static void ack_cancel(struct op *op)
+{
+    struct ack_op *ack = container_of(op, struct ack_op, op);
+    for (struct list *link; (link = list_take(&ack->waits)) != NULL;) {
+        struct ack_wait *wait = container_of(link, struct ack_wait, link);
+        list_remove(&wait->commit.link);
+        memory_free(wait);
+    }
+    op_complete(op, ERROR_INTERRUPTED, NULL);
+}
+
+static void ack_free(struct op *op)
+{
+    memory_free(container_of(op, struct ack_op, op));
+}
+
+static bool ack_reply(struct op *op)
+{
+    if (op->fuse == NULL)
+        return true;
+    if (op->error != ERROR_NONE)
+        return reply_error(op->tree, op->fuse, op->error);
+    return reply_written(op->tree, op->fuse, container_of(op, struct ack_op, op)->size);
+}
+
+/* The store has the unended line as it was before the write too, in case the kernel repeats it. */
+static void write_apply(struct ack_op *ack, struct open_file *file, struct slice bytes)
+{
+    struct kept_ack *state = state_of(file);
+    if (ack->op.request == 0 || ack->op.request != state->request)
+        state->before = state->line;
+    state->request = ack->op.request;
+    state->line = state->before;
+    lines_apply(ack, &state->line, bytes);
+    if (ack->error != ERROR_NONE) /* The writer takes the whole write for failed. */
+        state->line = (struct kept_ack_line){0};
+    kept_put(ack->op.tree->kept, KEPT_ACK, file->kernel_number, state, sizeof *state);
+}
+
+static void last_line_apply(struct ack_op *ack, const struct kept_ack_line *line)
+{
+    if (!line->may_be_cut)
+        line_apply(ack, line);
+    else if (ack_fails(ack, ERROR_INVALID_REQUEST))
+        (void)snprintf(ack->reason, sizeof ack->reason,
+                       "the last line may be cut off and does not count: end it with a newline");
+}
+
+/* Without a request it is the release. */
+static void ack_run(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                    struct slice bytes)
+{
+    struct ack_op *ack = memory_allocate(sizeof *ack);
+    if (ack == NULL) {
+        if (request != NULL) /* A last line that is lost has its record given again. */
+            (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    op_begin(&ack->op, tree, request, file->inode, request != NULL ? "write" : "close");
+    ack->op.caller = file->caller;
+    ack->op.reply = ack_reply;
+    ack->op.cancel = ack_cancel;
+    ack->op.release = ack_free;
+    ack->size = bytes.size;
+    ack->is_reading = true;
+    list_init(&ack->waits);
+    monitor_enter(tree->monitor);
+    op_enter(&ack->op);
+    if (request != NULL)
+        write_apply(ack, file, bytes);
+    else
+        last_line_apply(ack, &state_of(file)->line);
+    ack->is_reading = false;
+    ack_end_if_over(ack);
+    monitor_leave(tree->monitor);
+    op_settle(&ack->op);
+}
+
+static void ack_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                      const struct file_io *io)
+{
+    ack_run(tree, request, file, io->bytes);
+}
+
+static void ack_release(struct tree *tree, struct open_file *file)
+{
+    if (state_of(file)->line.size > 0)
+        ack_run(tree, NULL, file, SLICE_EMPTY);
+}
+
+static void ack_init(struct open_file *file)
+{
+    state_of(file)->size = sizeof(struct kept_ack);
+}
+
+static void ack_open(struct node_op *op, struct inode *inode)
+{
+    if ((op->flags & O_ACCMODE) != O_WRONLY)
+        node_op_fail(op, ERROR_NOT_PERMITTED, "ack can only be written: read records from claim");
+    else if (open_file_begin(op, inode) != NULL)
+        node_op_done(op, ERROR_NONE);
+}
+
+static void ack_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
+{
+    (void)saved;
+    kept_put(tree->kept, KEPT_ACK, file->kernel_number, file->state, sizeof(struct kept_ack));
+}
+
+static enum error ack_resume(struct tree *tree, struct open_file *file,
+                             const struct kept_file *saved)
+{
+    struct kept_ack *state = state_of(file);
+    (void)saved;
+    (void)kept_read(kept_left(tree->kept, KEPT_ACK, file->kernel_number), state, sizeof *state);
+    ack_init(file);
+    bool fits = state->line.size <= sizeof state->line.head &&
+                state->before.size <= sizeof state->before.head;
+    return fits ? ERROR_NONE : ERROR_MALFORMED;
+}
+
+const struct file_ops ack_file_ops = {
+    .name = "ack",
+    .state_size = sizeof(struct kept_ack),
+    .has_own_inodes = true,
+    .init = ack_init,
+    .open = ack_open,
+    .write = ack_write,
+    .release = ack_release,
+    .save = ack_save,
+    .resume = ack_resume,
+};

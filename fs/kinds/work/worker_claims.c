@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The records that `claim` has given and that are not acknowledged yet. A group has one offset a
+ * partition, which stays at the oldest of them. */
+#include "base/assertion.h"
+#include "fs/kinds/work/worker_state.h"
+
+void claim_line_write(const struct record_place *place, const struct record *record,
+                      struct text *line)
+{
+    text_add_number(line, place->partition);
+    text_add_bytes(line, ":", 1);
+    text_add_number(line, record->offset);
+    text_add_bytes(line, "\t", 1);
+    if (record->value.size > 0)
+        text_add_bytes(line, record->value.data, record->value.size);
+    text_add_bytes(line, "\n", 1);
+}
+
+void worker_claim_add(struct worker *worker, struct record_id id)
+{
+    ASSERT(worker->claim_count < CLAIMS_MAX);
+    worker->claims[worker->claim_count++] = id;
+}
+
+void worker_claims_drop(struct worker *worker, int32_t partition)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < worker->claim_count; i++) {
+        if (worker->claims[i].partition != partition)
+            worker->claims[count++] = worker->claims[i];
+    }
+    worker->claim_count = count;
+}
+
+/* claim_count: it has no such claim. */
+static uint32_t claim_find(const struct worker *worker, struct record_id id)
+{
+    uint32_t at = 0;
+    while (at < worker->claim_count &&
+           (worker->claims[at].partition != id.partition || worker->claims[at].offset != id.offset))
+        at++;
+    return at;
+}
+
+enum claim_state worker_claim_state(const struct worker *worker, struct record_id id)
+{
+    const struct assigned *partition = worker_partition_find(worker, id.partition);
+    if (worker->mode != WORKER_CLAIM || partition == NULL)
+        return CLAIM_UNKNOWN;
+    if (claim_find(worker, id) < worker->claim_count)
+        return CLAIM_HELD;
+    return id.offset < partition->given_to || id.offset < partition->committed ? CLAIM_ACKNOWLEDGED
+                                                                               : CLAIM_UNKNOWN;
+}
+
+const struct assigned *worker_acknowledge(struct worker *worker, struct record_id id)
+{
+    struct assigned *partition = worker_partition_find(worker, id.partition);
+    uint32_t at = claim_find(worker, id);
+    ASSERT(partition != NULL);
+    if (at == worker->claim_count)
+        return partition;
+    worker->claim_count--;
+    memmove(&worker->claims[at], &worker->claims[at + 1],
+            (worker->claim_count - at) * sizeof worker->claims[0]);
+    partition->confirmed = partition->given_to;
+    for (uint32_t i = 0; i < worker->claim_count; i++) {
+        if (worker->claims[i].partition == id.partition &&
+            worker->claims[i].offset < partition->confirmed)
+            partition->confirmed = worker->claims[i].offset;
+    }
+    worker_note(worker);
+    worker_offsets_go_on(worker);
+    worker_serve(worker); /* A read may wait for the room. */
+    return partition;
+}
