@@ -50,7 +50,7 @@ static enum error store_init(struct client_request *request, const struct client
     struct store_batch_request *body = request->body;
     body->topic_id = batch->topic_id;
     body->partition_index = batch->partition;
-    body->acks = (int16_t)(append->acks == 0 ? 1 : append->acks);
+    body->acks = (int8_t)(append->acks == 0 ? 1 : append->acks);
     body->timeout_ms = timeout_ms;
     body->keeps_offsets = append->keeps_offsets;
     body->end_expected = append->end_expected;
