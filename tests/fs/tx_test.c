@@ -31,6 +31,7 @@ struct script {
 
 static void open_again(struct script *w)
 {
+    w->position = 0;
     assert_int_equal(kernel_path(&w->e.kernel, ".tx", &w->node), 0);
     assert_int_equal(kernel_open(&w->e.kernel, w->node, O_RDWR | O_TRUNC, &w->info), 0);
 }
