@@ -55,6 +55,12 @@ MAY_INCLUDE = {
                "secure", "handle", "client", "net", "replicate", "fs", "page"},
 }
 
+# The folders of fs/, from the top. A file includes its own folder and those below it.
+FS_LAYERS = ["foreign", "kernel", "kinds", "kinds/groups", "kinds/schemas", "kinds/transactions",
+             "kinds/work", "kinds/status", "kinds/all", "kinds/records", "kinds/values", "tree",
+             "formats", "process"]
+FS_TABLE_OF_KINDS = "fs/kinds/kinds.h"
+
 # Rooms that run in the simulator: no thread, lock, clock, socket or file but through the seams.
 SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "catalog", "handle",
              "client", "replicate/core", "replicate/recovery"}
@@ -246,6 +252,31 @@ def check_includes(tidy, path, lines):
                 tidy.say(path, number, f"{name}: {room} may not use {target}")
 
 
+def fs_layer_of(name: str) -> str:
+    return name.removeprefix("fs/").rpartition("/")[0]
+
+
+def check_fs_layers(tidy: Tidy, path: pathlib.Path, lines: list[str]) -> None:
+    """No include points upwards, and only fs/kinds/ knows the kinds of file."""
+    if room_of(path) != "fs":
+        return
+    layer = fs_layer_of(str(path))
+    if layer not in FS_LAYERS:
+        tidy.say(path, 0, "its folder is not in FS_LAYERS")
+        return
+    for number, line in enumerate(lines, 1):
+        if re.match(r"#include <(fuse|linux/fuse)", line) and layer not in ("foreign", "kernel"):
+            tidy.say(path, number, "only fs/kernel/ and fs/foreign/ include libfuse")
+        included = re.match(r'#include "(fs/[^"]+)"', line)
+        if included is None:
+            continue
+        name = included.group(1)
+        if fs_layer_of(name) not in FS_LAYERS[FS_LAYERS.index(layer):]:
+            tidy.say(path, number, f"{name}: the include points upwards from fs/{layer}/")
+        elif layer == "kernel" and name.startswith("fs/kinds/") and name != FS_TABLE_OF_KINDS:
+            tidy.say(path, number, f"{name}: fs/kernel/ knows the kinds only by {FS_TABLE_OF_KINDS}")
+
+
 def check_globals(tidy, path, lines):
     if room_of(path) is None or path.suffix != ".c" or str(path) in MUTABLE_GLOBALS:
         return
@@ -392,6 +423,7 @@ def main():
             check_shape(tidy, path, lines)
             check_opening(tidy, path, lines)
             check_includes(tidy, path, lines)
+            check_fs_layers(tidy, path, lines)
             check_globals(tidy, path, lines)
         if path.suffix == ".c":
             check_functions(tidy, path, lines)
