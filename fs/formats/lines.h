@@ -5,7 +5,7 @@
  *   | aaa\nbb      | bbbb            | bb\ncc   |      lines: "aaa", "bbbbbbbb"; kept: "cc"
  *
  * A request's edge is no line's edge: the bytes behind the last '\n' are kept until their line ends
- * (fuse.md: the kernel cuts a write at 1 MiB and at page edges). A line larger than the limit is
+ * (the kernel cuts a write at 1 MiB and at page edges). A line larger than the limit is
  * refused whole, nothing of it is ever given out. One thread at a time.
  *
  * Records that say themselves how long they are (`measure` in fs/formats/format.h) are cut in the

@@ -449,7 +449,7 @@ static void ops_init(void *context, struct fuse_conn_info *connection)
 {
     (void)context;
     connection->max_write = 1 << 20;
-    /* Never: the kernel would turn appends into page writes at stale offsets (filesystem.md 0.10).
+    /* Never: the kernel would turn appends into page writes at stale offsets.
      */
     connection->want &= ~(unsigned)FUSE_CAP_WRITEBACK_CACHE;
     /* Of one asynchronous write with O_DIRECT the kernel would send all pieces at once, and the

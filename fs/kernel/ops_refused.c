@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Operations that these files never allow. Each is answered, because a missing operation says
- * "Function not implemented" (fuse.md 1). */
+ * "Function not implemented". */
 #include "fs/kernel/ops.h"
 
 void ops_refuse_rename(fuse_req_t request, fuse_ino_t parent, const char *name)

@@ -236,7 +236,7 @@ static void topic_delete_empty(struct node_op *op, const struct catalog_topic *t
     leader_stats_gather(op, op->op.tree->options.write_timeout_ms, emptiness_known);
 }
 
-/* rmdir: DeleteTopics, records and all (filesystem.md 3.3; cgroupfs is the precedent), into
+/* rmdir: DeleteTopics, records and all (cgroupfs is the precedent), into
  * .trash/; unless the mount was made with rmdir=empty. */
 static void root_remove_directory(struct node_op *op)
 {

@@ -9,7 +9,7 @@
  * An op that is not complete when its thread leaves is parked: the kernel's interrupt finds it in
  * tree->parked. The kernel interrupts for any signal, and only once: an op goes on waiting, as a
  * call on a local file does, and is cancelled as soon as a signal is to end its caller. A daemon
- * that ignored that would leave processes nobody can kill (filesystem.md 0.7). */
+ * that ignored that would leave processes nobody can kill. */
 #ifndef FS_OP_H
 #define FS_OP_H
 

@@ -201,7 +201,7 @@ static void what_was_cut_off_is_stored_again(void **state)
     cluster_end(&c);
 }
 
-/* reliability.md 94: a majority is gone. Writes end with ETIMEDOUT after timeo, what is committed
+/* A majority is gone. Writes end with ETIMEDOUT after timeo, what is committed
  * can be read, and afterwards writing goes on. */
 static void without_a_quorum_writes_time_out_and_reads_work(void **state)
 {

@@ -221,7 +221,7 @@ static void positions_beyond_the_end_read_nothing(void **state)
     text_reader_done(&reader, &f->pool);
 }
 
-/* filesystem.md 0.5: retention removed the head; the reader goes on at the new start, once. */
+/* Retention removed the head; the reader goes on at the new start, once. */
 static void a_reader_below_the_start_goes_on_at_the_start(void **state)
 {
     struct fixture *f = *state;

@@ -554,7 +554,7 @@ enum error partition_source_read(struct partition_source *from, struct open_file
 }
 
 /* While its positions are the same it does not shrink for who has it open, though records in it
- * were removed (filesystem.md 0.5). */
+ * were removed. */
 void partition_file_counted(struct inode *inode, uint64_t size)
 {
     if (!inode->class->is_selection &&

@@ -8,7 +8,7 @@
  *
  * A read that begins where the last one ended goes on without a look-up. Such a reader is anchored
  * to the records, not to positions: when retention removes the head below it, it goes on at the new
- * log start, once, without a gap in what it returns (filesystem.md 0.5, 3.5); when compaction takes
+ * log start, once, without a gap in what it returns; when compaction takes
  * records out before or around it, at the next record that is left. Every batch's CRC is
  * checked: damage is an error, never data. One thread at a time, outside the monitor.
  *
