@@ -104,27 +104,35 @@ static void blob_flush(struct tree *tree, struct fuse_req *request, struct open_
         (void)reply_error(tree, request, ERROR_NONE);
 }
 
+static bool is_preferred(const struct open_file *newer, const struct open_file *older,
+                         const struct inode *inode)
+{
+    return newer->inode == inode || older->inode != inode;
+}
+
 /* The key is for the record that `thread` writes, or its parent process, or else the only writer.
- * NULL: there is no such record. Inside the monitor. */
+ * Of a process's files the one with this inode counts, else the newest: the release of one that it
+ * has closed may still be on its way. NULL: there is no such record. Inside the monitor. */
 static struct open_file *file_of_caller(struct tree *tree, const struct inode *inode, pid_t thread,
                                         pid_t parent)
 {
-    struct open_file *any = NULL, *parents = NULL;
+    struct open_file *any = NULL, *own = NULL, *parents = NULL;
     uint32_t count = 0;
     list_for_each(link, &tree->open_files)
     {
         struct open_file *file = container_of(link, struct open_file, link);
         if (inode_shared(file->inode) != inode_shared(inode) || !file->is_writable)
             continue;
-        if (file->opener == thread)
-            return file;
-        if (parent != 0 && file->opener == parent)
+        if (file->opener == thread && (own == NULL || is_preferred(file, own, inode)))
+            own = file;
+        if (parent != 0 && file->opener == parent &&
+            (parents == NULL || is_preferred(file, parents, inode)))
             parents = file;
         any = file;
         count++;
     }
-    if (parents != NULL)
-        return parents;
+    if (own != NULL || parents != NULL)
+        return own != NULL ? own : parents;
     return count == 1 ? any : NULL;
 }
 
