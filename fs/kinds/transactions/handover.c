@@ -105,7 +105,8 @@ static enum error id_resume(struct tx *tx)
     return ERROR_NONE;
 }
 
-static enum error reader_resume(struct tx *tx, struct slice names, uint32_t group_bytes)
+static enum error reader_resume(struct tx *tx, uint64_t file, struct slice names,
+                                uint32_t group_bytes)
 {
     if (group_bytes == 0 || group_bytes > names.size)
         return ERROR_NONE;
@@ -114,7 +115,7 @@ static enum error reader_resume(struct tx *tx, struct slice names, uint32_t grou
     if (topic == NULL)
         return ERROR_NONE; /* Reading says so. */
     return worker_open_tx(tx->tree, tx->inode, tx->caller, slice_from(names.data, group_bytes),
-                          topic, &tx->reader);
+                          topic, file, &tx->reader);
 }
 
 enum error tx_resume_file(struct tree *tree, struct open_file *file, struct tx **ret_tx)
@@ -142,7 +143,8 @@ enum error tx_resume_file(struct tree *tree, struct open_file *file, struct tx *
         text_add_bytes(&tx->last.line, line.data, line.size);
         error = tx->last.line.failed ? ERROR_OUT_OF_MEMORY : lines_put_at(&tx->lines, 0, line);
     }
-    return error == ERROR_NONE ? reader_resume(tx, names, was.group_bytes) : error;
+    return error == ERROR_NONE ? reader_resume(tx, file->kernel_number, names, was.group_bytes)
+                               : error;
 }
 
 static void closed_resume(void *context, uint64_t number, struct slice value)

@@ -162,8 +162,8 @@ static void reader_open(struct tx *tx, const struct step *step)
              "this open file already reads a topic: open .tx again to read another");
     else if (topic == NULL || !guard_sees_topic(tree, tx->caller, topic))
         fail(tx, ERROR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
-    else if (worker_open_tx(tree, tx->inode, tx->caller, step->group, topic, &tx->reader) !=
-             ERROR_NONE)
+    else if (worker_open_tx(tree, tx->inode, tx->caller, step->group, topic, tx->file,
+                            &tx->reader) != ERROR_NONE)
         fail(tx, ERROR_OUT_OF_MEMORY, NULL);
     else
         step_end(tx);
@@ -419,8 +419,10 @@ struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *call
 
 void tx_end(struct tx *tx)
 {
-    if (tx->reader != NULL)
-        (void)worker_poll(tx->reader, NULL); /* The reader outlives the file. */
+    if (tx->reader != NULL) { /* The reader outlives the file. */
+        (void)worker_poll(tx->reader, NULL);
+        worker_keep(tx->reader, 0);
+    }
     tx->file = 0;
     tx->is_closing = true;
     go_on(tx);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A file as a member of its group: its life and its partitions. */
 #include "fs/kinds/work/worker_state.h"
+#include "fs/tree/kept.h"
 
 #include "base/memory.h"
 #include "fs/tree/principals.h"
@@ -231,7 +232,7 @@ void worker_close(struct worker *worker)
 /* ---- the reader of `.tx` ---- */
 
 enum error worker_open_tx(struct tree *tree, struct inode *inode, struct principal *caller,
-                          struct slice group, const struct catalog_topic *topic,
+                          struct slice group, const struct catalog_topic *topic, uint64_t file,
                           struct worker **ret_worker)
 {
     struct worker *worker = worker_new(tree, inode, caller, group, slice_of(topic->name));
@@ -240,7 +241,13 @@ enum error worker_open_tx(struct tree *tree, struct inode *inode, struct princip
     worker->topic_id = topic->id;
     worker->mode = WORKER_TX;
     worker->format = &json_format;
-    client_member_start(&worker->member, SLICE_EMPTY);
+    struct kept_work was;
+    struct slice member_id =
+        tree->kept == NULL ? SLICE_NULL
+                           : kept_read(kept_left(tree->kept, KEPT_WORK, file), &was, sizeof was);
+    client_member_start(&worker->member, slice_is_null(member_id) ? SLICE_EMPTY : member_id);
+    if (tree->kept != NULL)
+        worker_keep(worker, file);
     *ret_worker = worker;
     return ERROR_NONE;
 }

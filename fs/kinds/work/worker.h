@@ -53,8 +53,10 @@ bool worker_poll(struct worker *worker, struct open_file *file);
 
 /* ---- the reader of `.tx` ---- */
 
+/* `file` is the kernel's number of the open file. If the program before had a reader there, this
+ * one is the same member: a new one would wait until the session of the old one has timed out. */
 enum error worker_open_tx(struct tree *tree, struct inode *inode, struct principal *caller,
-                          struct slice group, const struct catalog_topic *topic,
+                          struct slice group, const struct catalog_topic *topic, uint64_t file,
                           struct worker **ret_worker);
 
 struct client_member *worker_member(struct worker *worker);
