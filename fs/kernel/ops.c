@@ -45,6 +45,10 @@ static bool forbidden(fuse_req_t request, fuse_ino_t number, struct principal *c
 
 bool ops_forbidden(fuse_req_t request, fuse_ino_t number, const char *verb, enum need need)
 {
+    if (inode_of(tree_of(request), number)->class == &lost_class) {
+        (void)ops_reply_error(request, ERROR_STALE); /* The kernel looks the name up again. */
+        return true;
+    }
     return forbidden(request, number, guard_caller(tree_of(request), request), verb, need,
                      ERROR_NOT_FOUND);
 }
