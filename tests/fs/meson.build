@@ -64,3 +64,5 @@ foreach name : [
 endforeach
 # The mount alone, to try and to measure.
 executable('mount_host', 'mount_host.c', dependencies: [fs_dep])
+# The table of kinds, for tests/mount/kinds.sh.
+executable('list_kinds', 'list_kinds.c', dependencies: [fs_dep])

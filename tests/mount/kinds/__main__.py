@@ -1,0 +1,139 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One test for all kinds of file. tests/mount/kinds*.sh run it, each with the node set up another way.
+
+    recipes.py    samples of each kind, and the exceptions that the manual states
+    restarts.py   across kill -9 and SIGUSR2 each write is applied once, and readers miss and repeat nothing
+    waits.py      harmless signals change nothing, SIGKILL ends the caller, open files are independent
+    identity.py   inode numbers differ, and a user without the right learns nothing
+
+A new kind of file needs only a recipe. The test fails until every operation of the kind is in one.
+
+Arguments of a script choose parts: `kinds.sh alone cluster`. In the environment, KINDS chooses kinds,
+RESTARTS sets the restarts of a part, and SAMPLES_PER_CALL how many samples wait in each call."""
+
+import os
+import pathlib
+import random
+import re
+import signal
+import sys
+import time
+
+from . import recipes
+from .callers import started
+from .identity import fill, test_inode_numbers, test_secrecy
+from .node import FAR, NEAR, Node
+from .restarts import test_orderly_stop, test_restarts
+from .results import Stuck, check, failures
+from .samples import Sample, Writer
+from .waits import test_waits_for_leader, test_waits_for_program
+
+MANUAL = pathlib.Path(__file__).resolve().parents[3] / "fs/topicfs-files.7.md"
+RESTARTS = int(os.environ.get("RESTARTS", "4"))
+
+# The operations of struct file_ops that a step reaches, besides the one of its own name.
+REACHED = {
+    "open": {"init", "release", "close", "done"},
+    "close": {"flush"},
+    "line": {"read"},
+}
+
+
+def operations_of(sample: Sample) -> set[str]:
+    found = {operation for call in sample.calls() for operation in {call, *REACHED.get(call, ())}}
+    if sample.opening:  # The file stays open across restarts.
+        found |= {"save", "resume"}
+    if isinstance(sample, Writer) and sample.before_stop:  # See test_orderly_stop.
+        found.add("finish")
+    if sample.writes_in_two_pieces():  # See test_waits_for_program.
+        found.add("abandon")
+    return found
+
+
+def test_recipes(table: dict[str, set[str]]) -> None:
+    check("each recipe is for a kind in the table", sorted(recipes.RECIPES.keys() - table.keys()))
+    for kind, operations in table.items():
+        tried = {operation for sample in recipes.RECIPES.get(kind, []) for operation in operations_of(sample)}
+        check(f"each operation of the kind {kind} is in a recipe", sorted(operations - tried))
+    manual = " ".join(MANUAL.read_text().split())
+    check("the manual states each exception", [quote for quote in recipes.EXCEPTIONS if quote not in manual])
+
+
+def asks_again() -> bool:
+    """See OLD_KERNEL in recipes.py."""
+    return [int(part) for part in re.findall(r"\d+", os.uname().release)[:2]] >= [6, 9]
+
+
+def endings(rng: random.Random) -> list[signal.Signals]:
+    return rng.sample([signal.SIGKILL if i % 4 else signal.SIGUSR2 for i in range(RESTARTS)], RESTARTS)
+
+
+def part_alone(node: Node, rng: random.Random) -> None:
+    """One node with default access."""
+    test_inode_numbers(node)
+    test_orderly_stop(node, [(kind, sample) for kind, sample in recipes.all_samples(False)
+                             if isinstance(sample, Writer) and sample.before_stop])
+    if asks_again():
+        test_restarts(node, rng, endings(rng), NEAR)
+
+
+def part_program(node: Node, rng: random.Random) -> None:
+    if asks_again():
+        test_waits_for_program(node, rng)
+
+
+def part_rules(node: Node, _: random.Random) -> None:
+    test_secrecy(node)
+
+
+def part_leader(node: Node, rng: random.Random) -> None:
+    test_waits_for_leader(node, rng)
+
+
+def part_cluster(node: Node, rng: random.Random) -> None:
+    """Access rules hold, and another node leads the partitions."""
+    if asks_again():
+        test_restarts(node, rng, endings(rng), FAR)
+
+
+def turn_rules_on(node: Node) -> None:
+    node.end(signal.SIGTERM)
+    node.has_rules = True
+    node.start()
+    resources = ["TOPIC LITERAL *", "GROUP LITERAL *", "TRANSACTIONAL_ID LITERAL *", "CLUSTER LITERAL kafka-cluster"]
+    pathlib.Path(node.mount, ".acls").write_text("".join(f"{name} ALLOW ALL * User:ann\n" for name in resources))
+
+
+def main() -> int:
+    way, program, directory, *rest = sys.argv[1:]
+    ports, wanted = [int(port) for port in rest[:3]], rest[3:]
+    lines = pathlib.Path(directory, "kinds").read_text().splitlines()
+    test_recipes({kind: set(operations) for kind, *operations in map(str.split, lines)})
+    if not asks_again():
+        print("skip - restarts: the kernel does not repeat requests")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    node = Node(way, program, directory, ports)
+    try:
+        node.start()
+        for place in "one", "two":  # Also makes the internal topics, before another node could lead them.
+            fill(node, place)
+        for part in part_alone, part_program, part_rules, part_leader, part_cluster:
+            name, began = part.__name__.removeprefix("part_"), time.monotonic()
+            if part is part_rules:
+                turn_rules_on(node)
+            if part is part_leader:
+                node.add_far_node()
+            if name in wanted or not wanted:
+                part(node, random.Random(f"{os.environ['TEST_SEED']} {name}"))
+                print(f"# {name}: {time.monotonic() - began:.1f} s")
+        node.end(signal.SIGTERM)
+    except Stuck as stuck:
+        check("the test comes to its end", [str(stuck)])
+    finally:
+        for caller in started:
+            caller.signal(signal.SIGKILL)
+        node.close()
+    return 1 if failures else 0
+
+
+sys.exit(main())
