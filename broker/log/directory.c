@@ -66,8 +66,12 @@ static enum error identity_load(struct log_directory *directory, struct failure 
     directory->has_journal = found.journal.id != 0;
     if (directory->has_journal)
         error = journal_replay(directory->storage, &found.journal, failure);
-    if (error == ERROR_NONE)
-        error = journal_end(directory);
+    if (error != ERROR_NONE)
+        return error;
+    /* Files without a name in meta.properties are left from a crash while a journal began or ended.
+     */
+    error =
+        directory->has_journal ? journal_end(directory) : journal_files_remove(directory->storage);
     return error == ERROR_NONE ? error : failure_at(failure, error, "remove the journal");
 }
 

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { FILL_BYTES = 64 << 10, TICKET_DIGITS = 16, TICKET_FILE_BYTES_MAX = 64 };
+enum { FILL_BYTES = 64 << 10, TICKET_FILE_BYTES = 26, TICKET_FILE_BYTES_MAX = 64 };
 
 /* ---- files ---- */
 
@@ -73,11 +73,19 @@ static void file_count_note(void *context, const struct storage_entry *entry)
 
 enum error journal_files_remove(struct storage *storage)
 {
+    char name[FILE_PATH_BYTES];
+    struct storage_file *first = NULL;
     uint32_t count = 0;
-    enum error error = storage_list(storage, "", file_count_note, &count);
-    for (uint32_t i = 0; (error == ERROR_NONE || error == ERROR_NOT_FOUND) && i < count; i++) {
-        char name[FILE_PATH_BYTES];
-        journal_file_name(i, name);
+    journal_file_name(0, name); /* It is made first and removed last. */
+    enum error error = storage_open(storage, name, STORAGE_READ, &first);
+    storage_close(first);
+    /* A killed process may have replaced meta.properties without the sync. */
+    if (error == ERROR_NONE)
+        error = storage_sync_directory(storage, "");
+    if (error == ERROR_NONE)
+        error = storage_list(storage, "", file_count_note, &count);
+    while ((error == ERROR_NONE || error == ERROR_NOT_FOUND) && count > 0) {
+        journal_file_name(--count, name);
         error = storage_remove(storage, name);
     }
     return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
@@ -142,28 +150,42 @@ enum error journal_record_write(struct journal_record *record, struct storage_fi
 
 /* ---- tickets ---- */
 
+static void ticket_format(uint64_t ticket, char ret_text[TICKET_FILE_BYTES + 1])
+{
+    uint8_t bytes[sizeof ticket];
+    store_be64(bytes, ticket);
+    (void)snprintf(ret_text, TICKET_FILE_BYTES + 1, "%016" PRIx64 " %08" PRIx32 "\n", ticket,
+                   crc32c(0, bytes, sizeof bytes));
+}
+
 enum error journal_ticket_write(struct storage *storage, const char *directory, uint64_t ticket)
 {
-    char path[FILE_PATH_BYTES], text[TICKET_DIGITS + 2];
+    char path[FILE_PATH_BYTES], text[TICKET_FILE_BYTES + 1];
     file_path_in(directory, TICKET_FILE_NAME, path);
-    (void)snprintf(text, sizeof text, "%016" PRIx64 "\n", ticket);
-    return storage_write_over(storage, path, text, TICKET_DIGITS + 1);
+    ticket_format(ticket, text);
+    return storage_write_over(storage, path, text, TICKET_FILE_BYTES);
 }
 
 enum error journal_ticket_read(struct storage *storage, const char *directory, uint64_t *ret_ticket)
 {
-    char path[FILE_PATH_BYTES], *text, *end;
+    char path[FILE_PATH_BYTES], expected[TICKET_FILE_BYTES + 1], *text;
     size_t size;
     file_path_in(directory, TICKET_FILE_NAME, path);
     *ret_ticket = 0;
     enum error error = storage_read_whole(storage, path, TICKET_FILE_BYTES_MAX, &text, &size);
+    if (error == ERROR_NOT_FOUND)
+        return ERROR_NONE;
     if (error != ERROR_NONE)
-        return error == ERROR_NOT_FOUND || error == ERROR_TOO_LARGE ? ERROR_NONE : error;
-    uint64_t ticket = strtoull(text, &end, 16);
-    if (end == text + TICKET_DIGITS)
+        return error == ERROR_TOO_LARGE ? ERROR_MALFORMED : error;
+    uint64_t ticket = strtoull(text, NULL, 16);
+    ticket_format(ticket, expected);
+    /* A crash may leave a new ticket short, or with zeros at its end. */
+    if (strcmp(text, expected) == 0)
         *ret_ticket = ticket;
+    else if (size >= TICKET_FILE_BYTES && text[size - 1] != '\0')
+        error = ERROR_MALFORMED;
     memory_free(text);
-    return ERROR_NONE;
+    return error;
 }
 
 struct segments_sync {

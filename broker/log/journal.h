@@ -80,6 +80,7 @@ enum error journal_record_write(struct journal_record *record, struct storage_fi
 enum error journal_file_make(struct storage *storage, uint64_t id, uint32_t index, uint32_t size,
                              struct storage_file **ret_file);
 
+/* When meta.properties names no journal. */
 enum error journal_files_remove(struct storage *storage);
 
 /* Makes the journal's entries for a partition directory void, before it gets another name. With

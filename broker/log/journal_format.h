@@ -31,7 +31,7 @@ void journal_file_name(uint32_t index, char ret_name[FILE_PATH_BYTES]);
 
 /* The ticket is not synced. */
 enum error journal_ticket_write(struct storage *storage, const char *directory, uint64_t ticket);
-/* 0 when the directory has none. */
+/* 0 when the directory has none. MALFORMED: it has rotted. */
 enum error journal_ticket_read(struct storage *storage, const char *directory,
                                uint64_t *ret_ticket);
 

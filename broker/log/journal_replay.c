@@ -55,7 +55,10 @@ struct replay {
     struct target *targets;
     uint32_t open_count;
     uint64_t entry_count;
-    uint64_t faults; /* Damaged headers and records, and segments with a gap. */
+    uint64_t void_count; /* Entries that were skipped. */
+    uint64_t faults;     /* Damaged headers, records and tickets, and segments with a gap. */
+    bool is_tail_cut;    /* The last record fails a checksum, or may be one whose header does. */
+    char subject[sizeof "journal=0123456789abcdef"];
 };
 
 /* ---- finding records ---- */
@@ -72,7 +75,7 @@ static enum error file_load(struct replay *replay, uint32_t index)
         error = storage_read(file, 0, replay->bytes, JOURNAL_FILE_BYTES_MAX, &replay->size);
     storage_close(file);
     replay->loaded = index;
-    if (error == ERROR_NOT_FOUND)
+    if (error == ERROR_NOT_FOUND || error == ERROR_STORAGE)
         return failure_at(replay->failure, error,
                           "%s may hold acknowledged records: " JOURNAL_ADVICE, name);
     return error == ERROR_NONE ? error : failure_at(replay->failure, error, "read %s", name);
@@ -93,7 +96,19 @@ static enum error header_check(struct replay *replay, uint32_t index)
     return ERROR_NONE;
 }
 
-/* A record's contents cannot pass for a header: no client knows the journal's id. */
+/* A record's contents cannot pass for a header: no client knows the journal's id. A block that has
+ * either the id or the checksum that goes with it is a header that has rotted. */
+static bool record_begins(struct replay *replay, const uint8_t *block)
+{
+    uint8_t header[RECORD_CRC_AT];
+    memcpy(header, block, sizeof header);
+    store_be64(header, replay->mark->id);
+    bool has_id = load_be64(block) == replay->mark->id;
+    bool has_crc = load_be32(block + RECORD_CRC_AT) == crc32c(0, header, sizeof header);
+    replay->is_tail_cut = replay->is_tail_cut || has_id != has_crc;
+    return has_id && has_crc;
+}
+
 static enum error file_scan(struct replay *replay, uint32_t index)
 {
     enum error error = file_load(replay, index);
@@ -110,8 +125,7 @@ static enum error file_scan(struct replay *replay, uint32_t index)
     for (size_t block = 1; block < block_count; block++) {
         size_t position = block * JOURNAL_BLOCK_BYTES;
         const uint8_t *header = replay->bytes + position;
-        if (load_be64(header) != replay->mark->id ||
-            load_be32(header + RECORD_CRC_AT) != crc32c(0, header, RECORD_CRC_AT))
+        if (!record_begins(replay, header))
             continue;
         grown[replay->record_count++] = (struct found_record){
             .sequence = load_be64(header + RECORD_SEQUENCE_AT),
@@ -151,6 +165,18 @@ static void target_rest(struct replay *replay, struct target *target)
     replay->open_count--;
 }
 
+/* The entries cannot be replayed from here on. */
+static void target_give_up(struct replay *replay, struct target *target, const char *reason)
+{
+    char subject[sizeof replay->subject + sizeof " file=" + FILE_PATH_BYTES];
+    target->has_gap = true;
+    replay->faults++;
+    (void)snprintf(subject, sizeof subject, "%s file=%s", replay->subject, target->path);
+    report(REPORT_ERROR, "journal_gap", subject,
+           "reason=\"%s\" lost=\"its newest records may be missing\" do=\"see journal_damaged\"",
+           reason);
+}
+
 static enum error target_check(struct replay *replay, struct target *target, const char *directory)
 {
     uint64_t ticket;
@@ -159,6 +185,10 @@ static enum error target_check(struct replay *replay, struct target *target, con
     file_path(&place, LOG_SUFFIX, target->path);
     enum error error = journal_ticket_read(replay->storage, directory, &ticket);
     target->is_void = error != ERROR_NONE || ticket != load_be64(target->key);
+    if (error == ERROR_MALFORMED) {
+        target_give_up(replay, target, TICKET_FILE_NAME " is damaged");
+        return ERROR_NONE;
+    }
     if (target->is_void)
         return error;
     error = target_open(replay, target);
@@ -194,15 +224,10 @@ static enum error target_get(struct replay *replay, const uint8_t *entry, const 
 static enum error target_write(struct replay *replay, struct target *target, uint64_t position,
                                struct slice batches)
 {
-    if (target->is_void || target->has_gap)
-        return ERROR_NONE;
-    if (position > target->size) {
-        target->has_gap = true;
-        replay->faults++;
-        report(REPORT_ERROR, "journal_gap", "",
-               "file=%s size=%" PRIu64 " expected=%" PRIu64 " lost=\"its records from there on\" "
-               "do=\"see journal_damaged\"",
-               target->path, target->size, position);
+    if (!target->is_void && !target->has_gap && position > target->size)
+        target_give_up(replay, target, "it ends before the journal's entry begins");
+    if (target->is_void || target->has_gap) {
+        replay->void_count++;
         return ERROR_NONE;
     }
     enum error error = target_open(replay, target);
@@ -290,11 +315,7 @@ static enum error record_replay(struct replay *replay, const struct found_record
     if (body_at + record->body_size <= replay->size &&
         crc32c(0, replay->bytes + body_at, record->body_size) == record->body_crc)
         return entries_write(replay, replay->bytes + body_at, record->body_size);
-    if (is_last)
-        report(REPORT_WARNING, "journal_tail_cut", "",
-               "bytes=%" PRIu32 " lost=\"nothing that was acknowledged, unless the disk lost it\" "
-               "do=\"nothing, after a crash or a power cut\"",
-               record->body_size);
+    replay->is_tail_cut = replay->is_tail_cut || is_last;
     replay->faults += !is_last;
     return ERROR_NONE;
 }
@@ -332,7 +353,7 @@ static enum error journal_set_aside(struct replay *replay)
     if (error != ERROR_NONE)
         return failure_at(replay->failure, error,
                           "copy the damaged journal to " SET_ASIDE_DIRECTORY);
-    report(REPORT_ERROR, "journal_damaged", "",
+    report(REPORT_ERROR, "journal_damaged", replay->subject,
            "faults=%" PRIu64 " file=" SET_ASIDE_DIRECTORY "/journal-%016" PRIx64 ".* lost=\"the "
            "newest records of some partitions may be missing on this node\" do=\"check the disk; "
            "other replicas restore the records. Then remove the copy\"",
@@ -349,6 +370,7 @@ enum error journal_replay(struct storage *storage, const struct journal_mark *ma
                             .bytes = memory_allocate_raw(JOURNAL_FILE_BYTES_MAX),
                             .loaded = UINT32_MAX};
     enum error error = replay.bytes == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    (void)snprintf(replay.subject, sizeof replay.subject, "journal=%016" PRIx64, mark->id);
     for (uint32_t i = 0; error == ERROR_NONE && i < mark->file_count; i++)
         error = file_scan(&replay, i);
     if (error == ERROR_NONE)
@@ -357,9 +379,14 @@ enum error journal_replay(struct storage *storage, const struct journal_mark *ma
         error = targets_sync(&replay);
     if (error == ERROR_NONE && replay.faults > 0)
         error = journal_set_aside(&replay);
+    else if (error == ERROR_NONE && replay.is_tail_cut)
+        report(REPORT_WARNING, "journal_tail_cut", replay.subject,
+               "lost=\"nothing that was acknowledged, unless the disk lost it\" "
+               "do=\"nothing, after a crash or a power cut\"");
     if (error == ERROR_NONE)
-        report(REPORT_INFO, "journal_replayed", "", "entries=%" PRIu64 " segments=%u",
-               replay.entry_count, HASH_COUNT(replay.targets));
+        report(REPORT_INFO, "journal_replayed", "",
+               "entries=%" PRIu64 " skipped=%" PRIu64 " segments=%u", replay.entry_count,
+               replay.void_count, HASH_COUNT(replay.targets));
     struct target *target = replay.targets;
     HASH_CLEAR(hh, replay.targets);
     for (struct target *next; target != NULL; target = next) {

@@ -215,6 +215,8 @@ void log_sync_run(struct log_sync *sync);
 void log_sync_write_back(struct log_sync *sync, bool wait);
 /* Whether it takes nothing until it is opened again. */
 bool log_has_failed(const struct log *log);
+/* For a sync that has failed, when log_sync_end has to come later. */
+void log_fail(struct log *log);
 
 /* Back inside: advances synced_offset, or marks the log failed for good; returns sync->error. */
 enum error log_sync_end(struct log *log, struct log_sync *sync);

@@ -17,9 +17,9 @@ bool log_journal_begin(struct log *log, size_t size_max, struct journal_entry *r
     ASSERT(log_journal_qualifies(log));
     ASSERT(log->durable.position <= active->size_bytes);
     uint64_t size = active->size_bytes - log->durable.position;
-    if (size == 0 || size > size_max)
+    /* A closed segment was synced in place, by a sync that did not move the durable point. */
+    if (size == 0 || size > size_max || active->file == NULL)
         return false;
-    ASSERT(active->file != NULL); /* A segment with unsynced bytes does not rest. */
     *ret_entry = (struct journal_entry){.segment = segment_ref(active),
                                         .ticket = log->ticket,
                                         .position = log->durable.position,
@@ -50,12 +50,12 @@ void log_journal_end(struct log *log, struct journal_entry *entry)
 
 enum error log_journal_leave(struct log *log)
 {
-    enum error error = ERROR_NONE;
     log->durable.base_offset = -1;
     if (log->ticket == 0)
         return ERROR_NONE;
     if (log->failed) /* The journal may hold the only copy. */
         return ERROR_STORAGE;
+    enum error error = log_left_overs_retire(log); /* They are not synced, so they must go. */
     for (uint32_t i = 0; error == ERROR_NONE && i < log->segment_count; i++) {
         if (log->segments[i]->file != NULL)
             error = storage_sync(log->segments[i]->file);

@@ -180,7 +180,7 @@ enum error log_left_overs_retire(struct log *log)
 
 /* ---- in three steps ---- */
 
-static bool has_left_overs(const struct log *log)
+bool log_has_left_overs(const struct log *log)
 {
     for (uint32_t i = 0; i < log->removal_count; i++) {
         if (!log->removals[i].is_renamed)
@@ -197,7 +197,7 @@ enum error log_retention_begin(struct log *log, int64_t wall_clock_ms, struct lo
     if (log->failed)
         return ERROR_NONE;
     uint32_t count = expired_count(log, wall_clock_ms, &asked);
-    if (count == 0 && asked == NULL && !has_left_overs(log))
+    if (count == 0 && asked == NULL && !log_has_left_overs(log))
         return ERROR_NONE;
     struct log_trim *trim = memory_allocate(sizeof *trim);
     if (trim == NULL)

@@ -181,6 +181,7 @@ enum error log_removals_reserve(struct log *log, uint32_t count);
 enum error log_segment_retire(struct log *log, const struct file_place *place);
 /* Renames what could not be renamed when its segment left the log: a segment may take its name. */
 enum error log_left_overs_retire(struct log *log);
+bool log_has_left_overs(const struct log *log);
 
 /* Makes an empty active segment at `base_offset`. */
 enum error log_segment_add(struct log *log, int64_t base_offset);

@@ -38,8 +38,8 @@ bool log_sync_begin(struct log *log, struct log_sync *sync)
         segment->unsynced = false;
         sync->segments[sync->segment_count++] = segment_ref(segment);
     }
-    /* Segments that retention is renaming are not covered, and a crash may bring them back. */
-    if (log->write != NULL && log_write_trim(log->write) != NULL)
+    /* Segments that retention has yet to rename are not covered, and a crash brings them back. */
+    if ((log->write != NULL && log_write_trim(log->write) != NULL) || log_has_left_overs(log))
         sync->reach.base_offset = -1;
     if (sync->segment_count == 0 && !sync->directory && !sync->parent)
         return false;
@@ -181,6 +181,11 @@ void log_sync_write_back(struct log_sync *sync, bool wait)
 bool log_has_failed(const struct log *log)
 {
     return log->failed;
+}
+
+void log_fail(struct log *log)
+{
+    log->failed = true;
 }
 
 enum error log_sync_end(struct log *log, struct log_sync *sync)

@@ -162,7 +162,7 @@ static void step_done(struct log_loan *loan, struct partition *partition, enum e
 
 static void piece_done(struct work *work)
 {
-    static const struct log_loan_kind step = {.run = step_run, .done = step_done};
+    static const struct log_loan_kind step = {.run = step_run, .done = step_done, .rewrites = true};
     struct cleaner *cleaner = container_of(work, struct cleaner, work);
     struct partition *partition = cleaner->partition;
     if (partition->deleted || partition->sync_failed)

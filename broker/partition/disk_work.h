@@ -20,7 +20,8 @@ struct log_loan_kind {
     enum error (*run)(struct log_loan *loan, struct log *log);
     /* Inside, with the log back in its place if `run` came. May free the loan. */
     void (*done)(struct log_loan *loan, struct partition *partition, enum error error);
-    bool cuts; /* The end of the log changes. */
+    bool cuts;     /* The end of the log changes. */
+    bool rewrites; /* Segments are replaced. */
 };
 
 /* Waits until the checkpoint files hold what was noted so far: see directory_writer.c. */

@@ -158,9 +158,12 @@ bool journal_sync(struct partition *partition)
     struct partition_table *table = partition->table;
     struct journal *journal = &table->journal;
     const struct log *log = partition->log;
-    if (log == NULL || table->closing || journal->has_failed ||
-        journal->ring.mark.file_count == 0 || !log_journal_qualifies(log))
+    if (log == NULL || table->closing || journal->has_failed || !log_journal_qualifies(log))
         return false;
+    if (journal->ring.mark.file_count == 0) {
+        (void)ring_prepare(table); /* The first attempt may have failed. */
+        return false;
+    }
     if (log_synced_offset(log) == log_end_offset(log) || !list_empty(&partition->journal.link))
         return true; /* The end of a member's record asks again. */
     if (journal->record.bytes == NULL)

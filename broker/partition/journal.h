@@ -32,7 +32,8 @@ struct journal_ring {
     bool is_full_told;
     /* While a file is made, the pool thread owns these. */
     struct work work;
-    struct journal_file *making; /* NULL: none is. */
+    bool is_making;
+    struct journal_file *making; /* Stays after an error, for the next attempt. */
     struct log_identity identity;
     enum error error;
 };
@@ -58,6 +59,7 @@ struct partition_journal {
     struct list link;
     struct journal_entry entry;
     bool is_member;                 /* Of the record that is being written. */
+    bool writes_ticket;             /* The sync in place that is under way does. */
     struct journal_file *pin;       /* NULL: no entry since the last sync in place began. */
     struct journal_file *flush_pin; /* The pin that the sync in place releases if it succeeds. */
 };

@@ -50,6 +50,8 @@ void ring_init(struct partition_table *table)
 void ring_done(struct journal_ring *ring)
 {
     struct list *lists[] = {&ring->live, &ring->retired, &ring->spare};
+    if (ring->making != NULL)
+        list_push(&ring->spare, &ring->making->link);
     for (int i = 0; i < 3; i++) {
         for (struct list *link; (link = list_take(lists[i])) != NULL;) {
             storage_close(file_at(link)->file);
@@ -65,8 +67,11 @@ static void make_run(struct work *work)
     struct partition_table *table = container_of(work, struct partition_table, journal.ring.work);
     struct journal_ring *ring = &table->journal.ring;
     struct journal_mark grown = {ring->mark.id, ring->mark.file_count + 1};
-    ring->error = journal_file_make(table->options.storage, grown.id, ring->mark.file_count,
-                                    ring->file_bytes, &ring->making->file);
+    ring->error = ERROR_NONE;
+    /* After a failed attempt meta.properties may name the file, so it is not made a second time. */
+    if (ring->making->file == NULL)
+        ring->error = journal_file_make(table->options.storage, grown.id, ring->mark.file_count,
+                                        ring->file_bytes, &ring->making->file);
     if (ring->error == ERROR_NONE)
         ring->error = properties_store(table->options.storage, &ring->identity, &grown);
 }
@@ -77,12 +82,12 @@ static void make_done(struct work *work)
 {
     struct partition_table *table = container_of(work, struct partition_table, journal.ring.work);
     struct journal_ring *ring = &table->journal.ring;
-    struct journal_file *made = ring->making;
-    ring->making = NULL;
+    ring->is_making = false;
     table->works_under_way--;
     if (ring->error == ERROR_NONE) {
         ring->mark.file_count++;
-        list_push(&ring->spare, &made->link);
+        list_push(&ring->spare, &ring->making->link);
+        ring->making = NULL;
         ring_grow(table);
         return;
     }
@@ -91,32 +96,29 @@ static void make_done(struct work *work)
            "by one\"",
            error_text(ring->error), ring->mark.file_count, error_advice(ring->error));
     ring->grow_after_ms = now_ms(table) + GROW_RETRY_MS;
-    /* meta.properties may name the file by now, so it must not be made a second time. */
-    if (made->file != NULL)
-        ring->files_max = ring->mark.file_count;
-    storage_close(made->file);
-    memory_free(made);
 }
 
 static void ring_grow(struct partition_table *table)
 {
     struct journal_ring *ring = &table->journal.ring;
     struct storage_space space;
-    if (ring->making != NULL || ring->mark.file_count >= ring->files_wanted ||
+    if (ring->is_making || ring->mark.file_count >= ring->files_wanted ||
         ring->mark.file_count >= ring->files_max || table->closing ||
         now_ms(table) < ring->grow_after_ms)
         return;
     ring->identity = *log_directory_identity(table->options.directory);
-    if (uuid_is_zero(&ring->identity.cluster_id) ||
+    if (ring->making == NULL)
+        ring->making = memory_allocate(sizeof *ring->making);
+    if (ring->making == NULL || uuid_is_zero(&ring->identity.cluster_id) ||
         storage_space(table->options.storage, &space) != ERROR_NONE ||
-        space.free_bytes / FREE_SPACE_FACTOR < (uint64_t)ring->files_wanted * ring->file_bytes ||
-        (ring->making = memory_allocate(sizeof *ring->making)) == NULL) {
+        space.free_bytes / FREE_SPACE_FACTOR < (uint64_t)ring->files_wanted * ring->file_bytes) {
         ring->grow_after_ms = now_ms(table) + GROW_RETRY_MS;
         return;
     }
     if (ring->mark.id == 0)
         ring->mark.id = executor_random(table->options.executor) | 1;
     log_directory_expect_journal(table->options.directory);
+    ring->is_making = true;
     ring->work = (struct work){.run = make_run, .done = make_done};
     table->works_under_way++;
     executor_work(table->options.executor, &ring->work);
@@ -128,7 +130,7 @@ bool ring_prepare(struct partition_table *table)
     if (table->journal.has_failed)
         return false;
     ring_grow(table);
-    return ring->mark.file_count > 0 || ring->making != NULL;
+    return ring->mark.file_count > 0 || ring->is_making;
 }
 
 /* ---- turning ---- */
@@ -196,6 +198,7 @@ size_t ring_room(struct partition_table *table, size_t size, uint64_t sequence)
     }
     if (ring->live_count > 1 && 2 * ring->live_count > ring->mark.file_count)
         ring_flush(table, ring_active(ring));
+    ring_grow(table); /* A ring of one file has no flush that would ask for the second. */
     return room_left(ring);
 }
 

@@ -6,7 +6,11 @@
  *      all who waited go on <-- done <-- the log is back <--------------------------------'
  *
  * To everybody else a lent log is one that is not open yet: appends are held, readers hear PENDING.
- * Only this partition waits. Slices in readers' hands and a sync under way go on. */
+ * Only this partition waits. Slices in readers' hands and a sync under way go on.
+ *
+ * A loan that cuts or rewrites the log makes its entries in the journal void, after a sync of its
+ * own. The kernel reports lost pages to one sync only. So that loan waits for a sync under way, and
+ * finds the log failed if that one fails. */
 #include "partition/replica.h"
 
 #include "base/assertion.h"
@@ -97,7 +101,21 @@ static void loan_begin(struct log_loan *loan)
     partition->log = NULL;
     partition->queue.begun_ms = executor_monotonic_ms(executor);
     partition->queue.work = (struct work){.run = loan_run, .done = loan_returned};
-    executor_work(executor, &partition->queue.work);
+    partition->lent.awaits_sync =
+        (loan->kind->cuts || loan->kind->rewrites) && partition->syncing && is_pinning(partition);
+    if (!partition->lent.awaits_sync)
+        executor_work(executor, &partition->queue.work);
+}
+
+void loan_sync_ended(struct partition *partition)
+{
+    partition->lent.sync_ended = true;
+    if (!partition->lent.awaits_sync)
+        return;
+    partition->lent.awaits_sync = false;
+    if (partition->sync.error != ERROR_NONE)
+        log_fail(partition->lent.log);
+    executor_work(partition->table->options.executor, &partition->queue.work);
 }
 
 bool loan_next(struct partition *partition)

@@ -36,7 +36,8 @@ void partition_close_log(struct partition *partition, bool clean)
 void partition_discard_log(struct partition *partition)
 {
     ASSERT(partition->deleted);
-    if (!queue_is_busy(partition))
+    /* A ticket is written by name: a late one would replace that of the next log of this name. */
+    if (!queue_is_busy(partition) && !partition->journal.writes_ticket)
         directory_move_release(partition->table, &partition->removal);
     if (partition->syncing || partition->journal.is_member || queue_is_busy(partition))
         return; /* Whichever ends last comes here again. */

@@ -74,6 +74,7 @@ struct lent_log {
     int64_t size_bytes;
     bool sync_ended; /* The log is yet to hear of it. */
     bool sync_wanted;
+    bool awaits_sync; /* The loan runs when the sync under way has ended. */
 };
 
 /* A partition directory that gets another name: see directory_writer.c. */

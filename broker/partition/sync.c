@@ -64,10 +64,13 @@ void partition_synced(struct partition *partition)
 static void sync_finish(struct partition *partition)
 {
     struct partition_table *table = partition->table;
-    partition->lent.sync_ended = partition->lent.log != NULL;
-    if (partition->lent.sync_ended)
+    if (partition->lent.log != NULL) {
+        loan_sync_ended(partition);
         return; /* sync_resume comes here again. */
+    }
+    partition->lent.sync_ended = false;
     partition->syncing = false;
+    partition->journal.writes_ticket = false;
     table->works_under_way--;
     if (!partition->flushing && --table->syncs_under_way == 0) {
         table->round_expected = table->round_answers;
@@ -90,7 +93,9 @@ static void sync_finish(struct partition *partition)
         queue_revoke(partition, error); /* A log that failed takes no write, begun or not. */
         partition_abandon(partition, error);
     } else {
-        pin_flush_end(partition);
+        /* A write that failed meanwhile may have taken the report of lost pages. */
+        if (!log_has_failed(partition->log))
+            pin_flush_end(partition);
         partition_synced(partition);
     }
     partition_unref(partition);
@@ -121,8 +126,10 @@ static bool sync_begin(struct partition *partition, bool is_flush)
     }
     if (partition->sync.reach.base_offset >= 0)
         pin_flush_begin(partition);
-    if (partition->wants_ticket && !table->closing && log_sync_lacks_ticket(&partition->sync) &&
-        ring_prepare(table))
+    partition->journal.writes_ticket = partition->wants_ticket && !table->closing &&
+                                       log_sync_lacks_ticket(&partition->sync) &&
+                                       ring_prepare(table);
+    if (partition->journal.writes_ticket)
         log_sync_add_ticket(&partition->sync, executor_random(table->options.executor) | 1);
     partition->wants_ticket = false;
     partition->flushing = is_flush;

@@ -20,6 +20,9 @@ void partition_synced(struct partition *partition);
 void flush_member_add(struct partition *partition);
 void flush_start(struct partition_table *table);
 
+/* A sync has ended while the log is lent (loan.c). */
+void loan_sync_ended(struct partition *partition);
+
 /* The log is back from a loan: a sync may have ended, or been asked for. */
 void sync_resume(struct partition *partition);
 void sync_rounds_init(struct partition_table *table);

@@ -172,9 +172,9 @@ static void reset_done(struct log_loan *loan, struct partition *partition, enum 
     truncation_end(truncation_of(loan), error);
 }
 
-static const struct log_loan_kind cut = {cut_begin, cut_run, cut_done, true};
-static const struct log_loan_kind reset = {reset_begin, reset_run, reset_done, true};
-static const struct log_loan_kind restart = {NULL, reset_run, reset_done, true};
+static const struct log_loan_kind cut = {cut_begin, cut_run, cut_done, .cuts = true};
+static const struct log_loan_kind reset = {reset_begin, reset_run, reset_done, .cuts = true};
+static const struct log_loan_kind restart = {NULL, reset_run, reset_done, .cuts = true};
 
 /* ---- before it ---- */
 

@@ -9,6 +9,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'format_fuzz': fs_dep,
         'frame_fuzz': wire_dep,
         'frames_fuzz': fs_dep,
+        'journal_fuzz': log_fixture_dep,
         'line_parser_fuzz': fs_dep,
         'node_request_fuzz': [handle_fixture_dep, cmocka],
         'pattern_fuzz': base_dep,
@@ -33,6 +34,7 @@ if meson.get_compiler('c').get_id() == 'clang'
             link_args: '-fsanitize=fuzzer')
     endforeach
     executable('frame_seeds', 'frame_seeds.c', dependencies: wire_samples_dep)
+    executable('journal_seeds', 'journal_seeds.c', dependencies: log_fixture_dep)
     executable('node_request_seeds', 'node_request_seeds.c', dependencies: wire_samples_dep)
     executable('segment_seeds', 'segment_seeds.c', dependencies: log_fixture_dep)
 endif

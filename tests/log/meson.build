@@ -1,5 +1,6 @@
 log_test_include = include_directories('..')
-log_fixture = static_library('log_fixture', ['cleaning_fixture.c', 'fixture.c'], include_directories: log_test_include,
+log_fixture = static_library('log_fixture', ['cleaning_fixture.c', 'fixture.c', 'journal_fixture.c'],
+    include_directories: log_test_include,
     dependencies: [log_dep, simulation_dep])
 log_fixture_dep = declare_dependency(link_with: log_fixture, include_directories: log_test_include,
     dependencies: [log_dep, simulation_dep])
@@ -18,6 +19,8 @@ foreach name : [
     'epoch_cache_test',
     'fault_test',
     'file_name_test',
+    'journal_replay_test',
+    'journal_test',
     'key_map_test',
     'log_append_run_test',
     'log_committed_test',
@@ -25,6 +28,7 @@ foreach name : [
     'log_epoch_test',
     'log_files_test',
     'log_find_test',
+    'log_journal_test',
     'log_producer_test',
     'log_read_test',
     'log_recover_test',

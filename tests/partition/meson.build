@@ -7,6 +7,10 @@ foreach name : ['comparison_test', 'replica_test', 'role_test', 'truncation_test
 endforeach
 test('partition_renewal_test', executable('partition_renewal_test', 'renewal_test.c', 'pair_fixture.c',
     'partition_fixture.c', dependencies: [partition_dep, simulation_dep]), suite: 'unit')
+foreach name : ['journal_test', 'journal_ring_test']
+    test('partition_' + name, executable('partition_' + name, name + '.c', 'journal_load.c', 'pair_fixture.c',
+        'partition_fixture.c', dependencies: [partition_dep, simulation_dep]), suite: 'unit')
+endforeach
 foreach name : [
     'append_test',
     'cleaner_test',

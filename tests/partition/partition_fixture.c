@@ -91,6 +91,7 @@ void fixture_open(struct partition_fixture *f)
         .retention_check_interval_ms = 300000,
         .checkpoint_interval_ms = 60000,
         .scrub_interval_ms = f->scrub_interval_ms,
+        .journal_bytes = f->journal_bytes,
         .cleaner = {
             .enabled = true, .backoff_ms = 15000, .map_bytes = 1 << 16, .buffer_bytes = 1000}};
     assert_int_equal(partition_table_new(&options, &f->table), ERROR_NONE);

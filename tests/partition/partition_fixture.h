@@ -37,6 +37,7 @@ struct partition_fixture {
     char reported[2000]; /* Warnings and errors: "sync_failed orders-0;" */
     struct fixture_quorum quorum;
     int64_t scrub_interval_ms; /* Of tables opened from now on; 0: nothing is read again. */
+    int64_t journal_bytes;     /* Of tables opened from now on; 0: no journal. */
 };
 
 /* For cmocka_unit_test_setup_teardown; *state is the fixture, without partitions. */

@@ -315,6 +315,7 @@ static enum error directory_open(struct cluster_node *node)
     bool any = false;
     enum error error = log_directory_open(simulated_storage_seam(node->disk), executor_of(node),
                                           &node->directory, NULL);
+    journal_expect_sound();
     if (error == ERROR_NONE && is_identified(node))
         error = log_directory_each(node->directory, note_partition, ignore_stray, &any);
     node->fresh = !any;

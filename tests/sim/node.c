@@ -4,12 +4,14 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/report.h"
 #include "sim/process_memory.h"
 #include "sim/simulated_file.h"
 #include "sim/simulated_raft_io.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { START_MS = 600000, STOP_MS = 600000 };
 
@@ -64,11 +66,29 @@ static void config_make(struct node *node)
     }
 }
 
+static void damage_refuse(void *context, int64_t wall_clock_ms, const char *line)
+{
+    (void)context;
+    (void)wall_clock_ms;
+    if (strstr(line, "event=journal_damaged") == NULL && strstr(line, "event=journal_gap") == NULL)
+        return;
+    printf("\nBROKEN: a sound journal is called damaged: %s\n", line);
+    (void)fflush(stdout);
+    _exit(1);
+}
+
+void journal_expect_sound(void)
+{
+    static uint64_t seen;
+    seen = report_each_kept(seen, damage_refuse, NULL);
+}
+
 static enum error directory_open(struct node *node)
 {
     struct executor *executor = executor_of(node);
     enum error error =
         log_directory_open(simulated_storage_seam(node->disk), executor, &node->directory, NULL);
+    journal_expect_sound();
     if (error != ERROR_NONE)
         return error;
     node->fresh = uuid_is_zero(&log_directory_identity(node->directory)->cluster_id);

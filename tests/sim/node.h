@@ -59,6 +59,10 @@ static inline const char *journal_bytes_of_seed(uint64_t seed)
     return seed % 2 == 1 ? "131072" : "0";
 }
 
+/* After a data directory was opened. No simulated fault damages a journal, so a report of damage
+ * ends the program. */
+void journal_expect_sound(void);
+
 void node_init(struct node *node, uint64_t seed, const struct node_setting *settings);
 
 /* Opens what is on the disk (a fresh one founds a cluster) and serves. On error the node is down

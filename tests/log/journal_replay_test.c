@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A replay restores what was acknowledged, and names a journal that is torn, rotten, missing or
+ * foreign. */
+#include "base/memory.h"
+#include "log/journal_fixture.h"
+#include "log/properties.h"
+#include "sim/sweep.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* The five records of writer_leave_crash: three in the first file, two in the second. */
+enum { SECOND_RECORD_AT = 2 * JOURNAL_BLOCK_BYTES, LAST_RECORD_AT = 2 * JOURNAL_BLOCK_BYTES };
+
+struct crashed {
+    struct fixture disk;
+    struct journal_writer writer;
+};
+
+static int64_t replay(struct crashed *c)
+{
+    assert_int_equal(directory_recover(c->disk.storage, c->disk.executor, NULL), ERROR_NONE);
+    simulated_storage_crash_losing_all(c->disk.disk);
+    return recovered_end(c->disk.storage, c->disk.executor);
+}
+
+static void expect_damaged(const struct crashed *c)
+{
+    char path[FILE_PATH_BYTES];
+    assert_true(writer_was_reported(&c->writer, "event=journal_damaged"));
+    (void)snprintf(path, sizeof path, "set-aside/journal-%016" PRIx64 ".1", c->writer.mark.id);
+    assert_true(file_exists(c->disk.storage, path));
+}
+
+static void expect_refusal(const struct crashed *c, enum error error, const char *text)
+{
+    struct failure failure = {0};
+    assert_int_equal(directory_recover(c->disk.storage, c->disk.executor, &failure), error);
+    assert_non_null(strstr(failure.where, text));
+    assert_true(file_exists(c->disk.storage, FIRST_JOURNAL_FILE));
+}
+
+static void crash_again(struct crashed *c)
+{
+    fixture_done(&c->disk);
+    fixture_init(&c->disk, 1);
+    writer_leave_crash(&c->writer, c->disk.storage, c->disk.executor);
+}
+
+static void a_sound_journal_is_replayed_and_removed(void **state)
+{
+    struct crashed *c = *state;
+    struct properties found;
+    assert_int_equal(directory_recover(c->disk.storage, c->disk.executor, NULL), ERROR_NONE);
+    assert_false(file_exists(c->disk.storage, FIRST_JOURNAL_FILE));
+    /* The cut brings the files back, and the next start removes them. */
+    simulated_storage_crash_losing_all(c->disk.disk);
+    assert_true(file_exists(c->disk.storage, SECOND_JOURNAL_FILE));
+    assert_int_equal(directory_recover(c->disk.storage, c->disk.executor, NULL), ERROR_NONE);
+    assert_false(file_exists(c->disk.storage, SECOND_JOURNAL_FILE));
+    assert_int_equal(properties_read(c->disk.storage, &found), ERROR_NONE);
+    assert_int_equal(found.version, 1);
+    assert_int_equal(recovered_end(c->disk.storage, c->disk.executor), CRASH_END);
+    assert_false(writer_was_reported(&c->writer, "event="));
+}
+
+static void records_of_an_earlier_turn_do_not_count(void **state)
+{
+    struct crashed *c = *state;
+    fixture_done(&c->disk);
+    fixture_init(&c->disk, 1);
+    assert_int_equal(writer_begin(&c->writer, c->disk.storage), ERROR_NONE);
+    fixture_open(&c->disk, false, -1);
+    assert_int_equal(log_give_ticket(c->disk.log, WRITER_TICKET), ERROR_NONE);
+    for (int i = 1; i <= 7; i++) {
+        fixture_append(c->disk.log, 1, 0);
+        assert_int_equal(writer_commit(&c->writer, c->disk.log), ERROR_NONE);
+        if (i == 4) {
+            assert_int_equal(fixture_sync(c->disk.log), ERROR_NONE);
+            c->writer.live_from = 4;
+        }
+    }
+    simulated_storage_crash_losing_all(c->disk.disk);
+    simulated_storage_rot(c->disk.disk, FIRST_JOURNAL_FILE, SECOND_RECORD_AT + 100, 0);
+    assert_int_equal(replay(c), CRASH_IN_PLACE + 7);
+    assert_false(writer_was_reported(&c->writer, "event="));
+}
+
+static void any_bad_byte_of_the_last_record_is_named(void **state)
+{
+    struct crashed *c = *state;
+    for (uint64_t at = 0; at < JOURNAL_RECORD_HEADER_BYTES + ENTRY_HEADER_BYTES; at++) {
+        crash_again(c);
+        simulated_storage_rot(c->disk.disk, SECOND_JOURNAL_FILE, LAST_RECORD_AT + at, at % 8);
+        assert_int_equal(replay(c), CRASH_END - 1);
+        assert_true(writer_was_reported(&c->writer, "event=journal_tail_cut"));
+        assert_false(writer_was_reported(&c->writer, "level=error"));
+    }
+}
+
+static void any_bad_byte_of_an_earlier_record_is_damage(void **state)
+{
+    struct crashed *c = *state;
+    for (uint64_t at = 0; at < JOURNAL_RECORD_HEADER_BYTES + ENTRY_HEADER_BYTES; at++) {
+        crash_again(c);
+        simulated_storage_rot(c->disk.disk, FIRST_JOURNAL_FILE, SECOND_RECORD_AT + at, at % 8);
+        assert_int_equal(replay(c), CRASH_IN_PLACE + 1);
+        assert_true(writer_was_reported(&c->writer, "file=" FIRST_SEGMENT));
+        expect_damaged(c);
+    }
+}
+
+static void a_rotten_file_header_costs_no_record(void **state)
+{
+    struct crashed *c = *state;
+    simulated_storage_rot(c->disk.disk, FIRST_JOURNAL_FILE, FILE_ID_AT, 0);
+    assert_int_equal(replay(c), CRASH_END);
+    expect_damaged(c);
+}
+
+static void a_shortened_file_is_damage(void **state)
+{
+    struct crashed *c = *state;
+    for (uint64_t size = 0; size < LAST_RECORD_AT + 100; size += 1030) {
+        crash_again(c);
+        file_resize(c->disk.storage, SECOND_JOURNAL_FILE, size);
+        assert_in_range(replay(c), CRASH_END - 2, CRASH_END - 1);
+        expect_damaged(c);
+    }
+}
+
+static void a_rotten_ticket_is_damage(void **state)
+{
+    struct crashed *c = *state;
+    simulated_storage_rot(c->disk.disk, TICKET_PATH, 15, 1);
+    assert_int_equal(replay(c), CRASH_IN_PLACE);
+    assert_true(writer_was_reported(&c->writer, TICKET_FILE_NAME " is damaged"));
+    expect_damaged(c);
+}
+
+static void a_shortened_segment_gets_no_hole(void **state)
+{
+    struct crashed *c = *state;
+    file_resize(c->disk.storage, FIRST_SEGMENT, 0);
+    assert_int_equal(replay(c), 0);
+    assert_true(writer_was_reported(&c->writer, "event=journal_gap"));
+    expect_damaged(c);
+}
+
+static void a_missing_file_stops_the_start_until_the_loss_is_accepted(void **state)
+{
+    struct crashed *c = *state;
+    char *text;
+    size_t size;
+    assert_int_equal(storage_remove(c->disk.storage, SECOND_JOURNAL_FILE), ERROR_NONE);
+    expect_refusal(c, ERROR_NOT_FOUND, SECOND_JOURNAL_FILE " may hold acknowledged records");
+    expect_refusal(c, ERROR_NOT_FOUND, "set version=1 in meta.properties");
+    assert_int_equal(storage_read_whole(c->disk.storage, PROPERTIES_NAME, 1000, &text, &size),
+                     ERROR_NONE);
+    strstr(text, "version=4")[strlen("version=")] = '1';
+    assert_int_equal(storage_write_whole(c->disk.storage, PROPERTIES_NAME, text, size), ERROR_NONE);
+    memory_free(text);
+    assert_int_equal(replay(c), CRASH_IN_PLACE);
+}
+
+static void a_file_of_another_node_or_place_stops_the_start(void **state)
+{
+    struct crashed *c = *state;
+    struct storage_file *file;
+    assert_int_equal(journal_file_make(c->disk.storage, 12345, 1, WRITER_FILE_BYTES, &file),
+                     ERROR_NONE);
+    storage_close(file);
+    expect_refusal(c, ERROR_MALFORMED, SECOND_JOURNAL_FILE " is from another node");
+    crash_again(c);
+    assert_int_equal(storage_rename(c->disk.storage, SECOND_JOURNAL_FILE, FIRST_JOURNAL_FILE),
+                     ERROR_NONE);
+    expect_refusal(c, ERROR_MALFORMED, FIRST_JOURNAL_FILE " is from another node");
+}
+
+static void a_segment_that_cannot_be_synced_stops_the_start(void **state)
+{
+    struct crashed *c = *state;
+    struct simulated_fault fault = {SIMULATED_SYNC, ".log", 0, ERROR_STORAGE, true};
+    simulated_storage_fail(c->disk.disk, &fault);
+    expect_refusal(c, ERROR_STORAGE, "sync " FIRST_SEGMENT);
+    /* The page cache has the bytes now, and the disk may not. */
+    simulated_storage_fail_end(c->disk.disk);
+    assert_int_equal(replay(c), CRASH_END);
+}
+
+static void sweep_prepare(struct storage *storage, void *context)
+{
+    struct crashed *c = context;
+    writer_leave_crash(&c->writer, storage, c->disk.executor);
+}
+
+static enum error sweep_replay(struct storage *storage, void *context)
+{
+    return directory_recover(storage, ((struct crashed *)context)->disk.executor, NULL);
+}
+
+static void sweep_check(struct storage *storage, void *context, enum error got)
+{
+    struct crashed *c = context;
+    (void)got;
+    assert_int_equal(sweep_replay(storage, c), ERROR_NONE);
+    assert_int_equal(recovered_end(storage, c->disk.executor), CRASH_END);
+    assert_false(writer_was_reported(&c->writer, "event="));
+}
+
+static void a_replay_that_fails_or_crashes_is_repeated(void **state)
+{
+    struct sweep sweep = {sweep_prepare, sweep_replay, sweep_check, *state, .seed = 1};
+    assert_true(sweep_faults(&sweep) > 20);
+    assert_true(sweep_memory(&sweep) > 5);
+    assert_true(sweep_crashes(&sweep, 6) > 10);
+}
+
+static int setup(void **state)
+{
+    static struct crashed crashed;
+    fixture_init(&crashed.disk, 1);
+    crash_again(&crashed);
+    *state = &crashed;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    fixture_done(&((struct crashed *)*state)->disk);
+    return 0;
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_sound_journal_is_replayed_and_removed),
+        TEST(records_of_an_earlier_turn_do_not_count),
+        TEST(any_bad_byte_of_the_last_record_is_named),
+        TEST(any_bad_byte_of_an_earlier_record_is_damage),
+        TEST(a_rotten_file_header_costs_no_record),
+        TEST(a_shortened_file_is_damage),
+        TEST(a_rotten_ticket_is_damage),
+        TEST(a_shortened_segment_gets_no_hole),
+        TEST(a_missing_file_stops_the_start_until_the_loss_is_accepted),
+        TEST(a_file_of_another_node_or_place_stops_the_start),
+        TEST(a_segment_that_cannot_be_synced_stops_the_start),
+        TEST(a_replay_that_fails_or_crashes_is_repeated),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

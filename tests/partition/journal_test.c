@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Group commit through the journal: one sync for all partitions, and no answer without it. */
+#include "base/memory.h"
+#include "journal_load.h"
+
+#include <string.h>
+
+/* A log's second sync gives it a ticket. */
+enum { WARM_ROUNDS = 2 };
+
+static uint64_t all_syncs(const struct partition_fixture *f)
+{
+    struct simulated_counters counters = simulated_storage_counters(f->disk);
+    return counters.syncs + counters.directory_syncs + counters.whole_syncs + counters.write_backs;
+}
+
+static void a_round_costs_one_sync_however_many_partitions_it_has(void **state)
+{
+    static const int counts[] = {1, 6, 32, LOAD_PARTITIONS_MAX};
+    struct partition_fixture *f = *state;
+    fixture_close(f, true);
+    f->journal_bytes = 4 << 20;
+    fixture_open(f);
+    load_rounds(f, LOAD_PARTITIONS_MAX, WARM_ROUNDS);
+    for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
+        uint64_t before = all_syncs(f);
+        load_rounds(f, counts[i], 10);
+        assert_int_equal(all_syncs(f) - before, 10);
+    }
+    load_expect_durable(f, 1, WARM_ROUNDS + 40);
+    assert_int_equal(fixture_end(load_partition(f, LOAD_PARTITIONS_MAX - 1)), WARM_ROUNDS + 10);
+}
+
+static void a_clean_stop_leaves_no_journal(void **state)
+{
+    struct partition_fixture *f = *state;
+    load_rounds(f, 3, 6);
+    assert_true(load_has_file(f, "topicfs.journal.0"));
+    fixture_close(f, true);
+    simulated_storage_crash_losing_all(f->disk);
+    assert_false(load_has_file(f, "topicfs.journal.0"));
+    fixture_open(f);
+    assert_true(log_directory_was_clean(f->directory));
+    load_expect_durable(f, 3, 6);
+}
+
+static void a_stop_whose_sync_fails_keeps_the_journal(void **state)
+{
+    struct partition_fixture *f = *state;
+    load_rounds(f, 3, 6);
+    load_fail(f, SIMULATED_SYNC, ".log");
+    fixture_close(f, true);
+    simulated_storage_crash_losing_all(f->disk);
+    assert_true(load_has_file(f, "topicfs.journal.0"));
+    fixture_open(f);
+    load_expect_durable(f, 3, 6);
+}
+
+static void after_a_failed_sync_of_the_journal_partitions_are_synced_in_place(void **state)
+{
+    struct partition_fixture *f = *state;
+    load_rounds(f, 3, 4);
+    load_rounds(f, 1, 1);
+    load_fail(f, SIMULATED_SYNC, "topicfs.journal");
+    load_rounds(f, 1, 2);
+    assert_true(load_was_reported("event=journal_failed"));
+    assert_string_equal(f->reported, "");
+    load_expect_durable(f, 1, 7);
+    assert_int_equal(fixture_end(load_partition(f, 2)), 4);
+}
+
+static void a_segment_that_cannot_be_read_is_synced_in_place(void **state)
+{
+    struct partition_fixture *f = *state;
+    load_rounds(f, 3, 3);
+    load_fail(f, SIMULATED_READ, "orders-1");
+    load_rounds(f, 3, 1);
+    assert_int_equal(simulated_storage_faults_met(f->disk), 1);
+    load_expect_durable(f, 3, 4);
+}
+
+static void a_log_without_a_ticket_is_synced_in_place(void **state)
+{
+    struct partition_fixture *f = *state;
+    load_fail(f, SIMULATED_SYNC, "topicfs.ticket");
+    load_rounds(f, 1, WARM_ROUNDS + 3);
+    assert_int_equal(simulated_storage_faults_met(f->disk), 1);
+    load_expect_durable(f, 1, WARM_ROUNDS + 3);
+}
+
+static void no_answer_is_wrong_when_memory_is_short(void **state)
+{
+    bool was_refused = true;
+    for (int countdown = 0; was_refused; countdown++) {
+        struct partition_fixture *f = *state;
+        struct fixture_append append;
+        int64_t acknowledged = 1;
+        load_rounds(f, 1, 1);
+        was_refused = false;
+        for (int i = 0; i < WARM_ROUNDS; i++) {
+            fixture_append_start(f, load_partition(f, 0), &append, 1, -1, FIXTURE_WAIT_MS);
+            memory_fault_arm(countdown);
+            fixture_run(f);
+            was_refused = was_refused || memory_fault_fired() != 0;
+            memory_fault_arm(-1);
+            assert_int_equal(append.done, 1);
+            acknowledged += append.append.error == ERROR_NONE;
+            fixture_append_done(&append);
+        }
+        load_power_cut(f);
+        assert_true(fixture_end(load_partition(f, 0)) >= acknowledged);
+        (void)partition_fixture_teardown(state);
+        (void)load_setup(state);
+    }
+}
+
+/* ---- a sync in place that is under way ---- */
+
+static bool is_syncing(void *partition)
+{
+    return ((struct partition *)partition)->syncing;
+}
+
+/* The kernel reports lost pages once. The truncation's own sync would succeed. */
+static void a_truncation_keeps_the_entries_when_a_sync_beside_it_fails(void **state)
+{
+    for (int64_t work_ms = 0; work_ms < 20; work_ms++) {
+        struct partition_fixture *f = *state;
+        simulated_executor_work_takes(f->events, work_ms);
+        struct partition *a = pair_lead(f, 'a', 1);
+        for (int i = 0; i < 8; i++)
+            pair_append(f, a, 1);
+        assert_true(is_pinning(a));
+        a = pair_follow(f, 'a', 2);
+        load_fail(f, SIMULATED_SYNC, ".log");
+        assert_int_equal(partition_sync_in_place(a), ERROR_NONE);
+        assert_true(simulated_executor_run_until(f->events, is_syncing, a, FIXTURE_WAIT_MS));
+        struct partition_divergence divergence = {.epoch = 1, .end_offset = 7};
+        assert_int_equal(pair_truncate(f, a, 2, divergence), ERROR_STORAGE);
+        fixture_run(f);
+        load_power_cut(f);
+        assert_int_equal(fixture_end(pair_lead(f, 'a', 3)), 8);
+        (void)partition_fixture_teardown(state);
+        (void)load_setup(state);
+    }
+}
+
+/* The ticket is written by name, so it could land in the next topic of that name. */
+static void a_directory_keeps_its_name_while_its_ticket_is_written(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct fixture_append append;
+    load_rounds(f, 1, 1);
+    struct partition *partition = partition_ref(load_partition(f, 0));
+    fixture_append_start(f, partition, &append, 1, -1, FIXTURE_WAIT_MS);
+    assert_true(simulated_executor_run_until(f->events, is_syncing, partition, FIXTURE_WAIT_MS));
+    partition_table_remove(f->table, "orders", 0);
+    assert_true(partition->removal.is_held);
+    partition_unref(partition);
+    fixture_run(f);
+    fixture_append_done(&append);
+    assert_false(load_has_file(f, "orders-0/topicfs.ticket"));
+}
+
+static void a_topic_that_is_made_again_gets_no_old_record(void **state)
+{
+    struct partition_fixture *f = *state;
+    load_rounds(f, 2, 8);
+    partition_table_remove(f->table, "orders", 0);
+    fixture_run(f);
+    load_rounds(f, 1, 3);
+    load_expect_durable(f, 1, 3);
+    assert_int_equal(fixture_end(load_partition(f, 1)), 8);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        LOAD_TEST(a_round_costs_one_sync_however_many_partitions_it_has),
+        LOAD_TEST(a_clean_stop_leaves_no_journal),
+        LOAD_TEST(a_stop_whose_sync_fails_keeps_the_journal),
+        LOAD_TEST(after_a_failed_sync_of_the_journal_partitions_are_synced_in_place),
+        LOAD_TEST(a_segment_that_cannot_be_read_is_synced_in_place),
+        LOAD_TEST(a_log_without_a_ticket_is_synced_in_place),
+        LOAD_TEST(no_answer_is_wrong_when_memory_is_short),
+        LOAD_TEST(a_truncation_keeps_the_entries_when_a_sync_beside_it_fails),
+        LOAD_TEST(a_directory_keeps_its_name_while_its_ticket_is_written),
+        LOAD_TEST(a_topic_that_is_made_again_gets_no_old_record),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
