@@ -8,8 +8,6 @@
 #include "client/request.h"
 #include "handle/records/producer_ids.h"
 
-enum { IN_FLIGHT_MAX = 5 /* A leader remembers this many batches of a producer. */ };
-
 struct client_producer {
     struct broker *broker;
     int64_t id; /* PRODUCER_ID_NONE: not given yet. */
@@ -331,7 +329,7 @@ static bool may_follow(const struct client_batch *batch, int32_t leader_epoch)
     if (!needs_number(batch))
         return oldest->stage == CLIENT_BATCH_NEW;
     return queue->is_established && is_of_current_epoch(oldest) &&
-           batch->order - oldest->order < IN_FLIGHT_MAX;
+           batch->order - oldest->order < CLIENT_IN_FLIGHT_MAX;
 }
 
 /* False: the batch cannot be sent yet. */

@@ -21,6 +21,8 @@ struct broker;
 struct client_producer;
 struct client_request;
 
+enum { CLIENT_IN_FLIGHT_MAX = 5 /* A leader remembers this many batches of a producer. */ };
+
 struct client_sequence {
     int64_t producer_id;
     int32_t base_sequence;

@@ -98,8 +98,8 @@ void kept_batches_drop(struct kept *kept, uint64_t id);
 
 /* Set what the previous program saved, if anything. */
 void kept_route_resume(const struct kept *kept, uint64_t id, struct kept_route *route);
-void kept_batch_resume(const struct kept *kept, uint64_t id, uint32_t ordinal,
-                       struct client_batch *batch);
+void kept_batch_resume(const struct kept *kept, uint64_t id, const struct kept_route *route,
+                       uint32_t ordinal, struct client_batch *batch);
 
 /* Somebody waits in poll(2). */
 void kept_poll(struct kept *kept, uint64_t file, uint64_t poll_handle);

@@ -404,6 +404,22 @@ static void a_failure_whose_answer_was_lost_is_repeated(void **state)
     end_last(&t.kernel);
 }
 
+/* The store as the release before wrote it: numbers, and no outcomes. */
+static void old_numbers_tell_which_batches_were_acknowledged(void **state)
+{
+    struct kernel kernel;
+    struct client_batch batch = {.stage = CLIENT_BATCH_NUMBERED};
+    begin_first(&kernel, *state);
+    for (uint32_t ordinal = 0; ordinal < 7; ordinal++)
+        assert_true(kept_batch(kernel.tree.kept, 77, ordinal, &batch));
+    end_and_begin(&kernel, *state);
+    for (uint32_t ordinal = 0; ordinal < 7; ordinal++) {
+        kept_batch_resume(kernel.tree.kept, 77, &(struct kept_route){0}, ordinal, &batch);
+        assert_int_equal(batch.stage, ordinal < 2 ? CLIENT_BATCH_STORED : CLIENT_BATCH_NUMBERED);
+    }
+    end_last(&kernel);
+}
+
 static bool is_durable(struct trial *t, int32_t index)
 {
     struct partition_offsets offsets;
@@ -518,6 +534,7 @@ int main(void)
         WITH_BROKER(a_tail_is_stored_once_wherever_it_is_cut),
         WITH_BROKER(a_failure_whose_answer_was_lost_is_repeated),
         WITH_BROKER(fsync_covers_the_partitions_written_before_a_restart),
+        WITH_BROKER(old_numbers_tell_which_batches_were_acknowledged),
         WITH_BROKER(inodes_are_found_by_their_old_numbers),
         WITH_BROKER(what_was_made_and_removed_before_is_no_error),
         WITH_BROKER(a_commit_takes_effect_once_wherever_the_program_ends),

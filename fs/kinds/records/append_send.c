@@ -172,7 +172,7 @@ void append_send(struct append_op *op)
         sent->save = tree->kept != NULL ? batch_save : NULL;
         sent->is_allowed = batch_is_allowed;
         sent->done = batch_done;
-        kept_batch_resume(tree->kept, op->id, batch->ordinal, sent);
+        kept_batch_resume(tree->kept, op->id, &op->route, batch->ordinal, sent);
         if (error == ERROR_NONE)
             error = client_producer_send(tree->kinds->producer, sent);
         if (error == ERROR_NONE) {
