@@ -237,6 +237,16 @@ void kept_route(struct kept *kept, uint64_t id, const struct kept_route *route)
     number_add(kept, id, &number);
 }
 
+void kept_split(struct kept *kept, uint64_t id, const struct kept_route *route,
+                const struct kept_split *split)
+{
+    const struct kept_number number = {.partition = route->partition,
+                                       .ordinal = KEPT_NUMBER_SPLIT,
+                                       .producer_id = split->now_ms,
+                                       .sequence = split->batch_bytes_max};
+    number_add(kept, id, &number);
+}
+
 static const uint32_t stage_bits[] = {
     [CLIENT_BATCH_STORED] = KEPT_NUMBER_STORED, [CLIENT_BATCH_IN_DOUBT] = KEPT_NUMBER_IN_DOUBT};
 
@@ -277,6 +287,15 @@ void kept_route_resume(const struct kept *kept, uint64_t id, struct kept_route *
     route->partition = numbers->each[0].partition;
     if (numbers->each[0].ordinal == KEPT_NUMBER_ROUTE)
         route->partition_count = (uint32_t)numbers->each[0].sequence;
+}
+
+void kept_split_resume(const struct kept *kept, uint64_t id, struct kept_split *split)
+{
+    const struct numbers *numbers = numbers_of(kept, id);
+    for (size_t i = 0; numbers != NULL && i < numbers->count; i++) {
+        if (numbers->each[i].ordinal == KEPT_NUMBER_SPLIT)
+            *split = (struct kept_split){numbers->each[i].producer_id, numbers->each[i].sequence};
+    }
 }
 
 /* Earlier releases saved no outcomes. But they numbered the fifth batch after this one only when

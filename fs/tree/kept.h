@@ -90,14 +90,24 @@ struct kept_route {
     uint32_t partition_count; /* Keys are spread over this many partitions; 0: they are not. */
 };
 
+/* These decide where an append's lines are split into batches. Timestamps count because they are
+ * stored as differences of variable length. */
+struct kept_split {
+    int64_t now_ms;
+    int32_t batch_bytes_max;
+};
+
 /* These save the route of an append and the stages of its batches under `id`, which is usually the
  * kernel's request; 0 saves nothing. kept_batch is a `save` of client/producer.h. */
 void kept_route(struct kept *kept, uint64_t id, const struct kept_route *route);
+void kept_split(struct kept *kept, uint64_t id, const struct kept_route *route,
+                const struct kept_split *split);
 bool kept_batch(struct kept *kept, uint64_t id, uint32_t ordinal, const struct client_batch *batch);
 void kept_batches_drop(struct kept *kept, uint64_t id);
 
 /* Set what the previous program saved, if anything. */
 void kept_route_resume(const struct kept *kept, uint64_t id, struct kept_route *route);
+void kept_split_resume(const struct kept *kept, uint64_t id, struct kept_split *split);
 void kept_batch_resume(const struct kept *kept, uint64_t id, const struct kept_route *route,
                        uint32_t ordinal, struct client_batch *batch);
 

@@ -118,6 +118,8 @@ enum {
     KEPT_NUMBER_STORED = 1 << 30,
     KEPT_NUMBER_IN_DOUBT = 1 << 29,
     KEPT_NUMBER_ROUTE = 1 << 28, /* No batch: a struct kept_route, its count in `sequence`. */
+    /* No batch: a struct kept_split, its time in `producer_id` and its size in `sequence`. */
+    KEPT_NUMBER_SPLIT = 1 << 27,
 };
 
 struct kept_tail {

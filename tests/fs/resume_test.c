@@ -241,12 +241,15 @@ struct trial {
     char text[TEXT_BYTES]; /* For CALL_WRITE. */
     uint64_t request;
     int steps_left;
+    bool raises_limit; /* The next program allows larger batches. */
 };
 
 static void trial_open(struct trial *t, const char *name)
 {
     char path[64];
     (void)snprintf(t->topic, sizeof t->topic, "t%d", (int)++t->request);
+    if (t->raises_limit)
+        fixture_set(t->kernel.broker, "message.max.bytes", "100");
     fixture_topic(t->kernel.broker, t->topic, PARTITIONS);
     (void)snprintf(path, sizeof path, "%s/%s", t->topic, name);
     assert_int_equal(kernel_path(&t->kernel, path, &t->node), 0);
@@ -289,6 +292,8 @@ static bool call_and_kill(struct trial *t, bool is_again, int steps)
     t->steps_left = steps;
     assert_true(simulated_executor_run_until(f->executor, is_time_to_kill, t, 10000));
     bool was_over = list_empty(&t->kernel.tree.parked);
+    if (t->raises_limit)
+        fixture_set(f, "message.max.bytes", "200");
     end_and_begin(&t->kernel, f);
     request_free(request);
     return was_over;
@@ -351,7 +356,6 @@ static void a_write_is_stored_once_wherever_it_is_cut(void **state)
     static const char *const names[] = {"1", ".all", ".kv/2", ".kv/all"};
     struct trial t = {.call = CALL_WRITE};
     begin_first(&t.kernel, *state);
-    fixture_set(*state, "message.max.bytes", "100");
     for (size_t n = 0; n < sizeof names / sizeof *names; n++) {
         size_t size = 0;
         for (int i = 0; i < LINES; i++) {
@@ -361,6 +365,8 @@ static void a_write_is_stored_once_wherever_it_is_cut(void **state)
             size += (size_t)snprintf(t.text + size, sizeof t.text - size, "%sline-%d\n",
                                      strstr(names[n], "kv") != NULL ? key : "", i);
         }
+        t.raises_limit = n % 2 == 1;
+        fixture_set(*state, "message.max.bytes", "100");
         sweep(&t, names[n], NULL);
     }
     end_last(&t.kernel);

@@ -161,11 +161,15 @@ static void build_start(struct append_build *build, struct append_op *op)
     if (settings->line_bytes_max == 0)
         settings->line_bytes_max = append_line_bytes_max(settings, op->op.inode->class->format);
     op->settings = *settings;
-    int64_t now_ms = executor_wall_clock_ms(tree_executor(op->op.tree));
+    op->split = (struct kept_split){executor_wall_clock_ms(tree_executor(op->op.tree)),
+                                    settings->batch_bytes_max};
+    /* A repeated request makes the same batches as in the previous program. */
+    kept_split_resume(op->op.tree->kept, op->id, &op->split);
+    int64_t now_ms = op->split.now_ms;
     struct batch_options options = batch_options_default();
     options.codec = settings->codec;
     options.level = settings->level;
-    options.size_bytes_max = (size_t)settings->batch_bytes_max;
+    options.size_bytes_max = (size_t)op->split.batch_bytes_max;
     if (settings->append_time) {
         options.timestamp_type = TIMESTAMP_APPEND;
         options.append_timestamp = now_ms;

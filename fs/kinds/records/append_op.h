@@ -34,6 +34,7 @@ struct append_op {
     uint64_t id;            /* The key of its batches in the hand-over store; 0: none. */
     struct uuid topic_id;
     struct kept_route route;
+    struct kept_split split;
     struct slice bytes;    /* The request's; borrowed until the batches are built. */
     uint64_t position;     /* As the writer has it. */
     size_t accepted;       /* The answer when everything is stored, */

@@ -164,6 +164,8 @@ void append_send(struct append_op *op)
         executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
     if (op->route.partition_count > 0 && op->batches != NULL)
         kept_route(tree->kept, op->id, &op->route);
+    if (op->bytes.size > 0 && op->batches != NULL) /* A tail is saved as its batch. */
+        kept_split(tree->kept, op->id, &op->route, &op->split);
     for (struct append_batch *batch = op->batches; batch != NULL; batch = batch->next) {
         struct client_batch *sent = &batch->sent;
         sent->topic_id = op->topic_id;
