@@ -101,7 +101,8 @@ def turn_rules_on(node: Node) -> None:
     node.has_rules = True
     node.start()
     resources = ["TOPIC LITERAL *", "GROUP LITERAL *", "TRANSACTIONAL_ID LITERAL *", "CLUSTER LITERAL kafka-cluster"]
-    pathlib.Path(node.mount, ".acls").write_text("".join(f"{name} ALLOW ALL * User:ann\n" for name in resources))
+    for resource in resources:
+        pathlib.Path(node.mount, ".acls").write_text(f"{resource} ALLOW ALL * User:ann\n")
 
 
 def main() -> int:

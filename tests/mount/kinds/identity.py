@@ -35,8 +35,9 @@ def walk(directory: str, depth: int = 0) -> Iterator[tuple[str, os.stat_result]]
         path = f"{directory}/{name}"
         try:
             status = os.stat(path)
-        except OSError as error:  # Leaders do not serve `all` of a deleted topic.
-            if error.errno == errno.ENOENT or error.errno == errno.ESTALE and "/.trash/" in path:
+        except OSError as error:
+            is_excepted = error.errno == errno.ESTALE and "/.trash/" in path and "all" in name  # See DELETED_ALL.
+            if error.errno == errno.ENOENT or is_excepted:
                 continue
             raise
         yield path, status

@@ -14,8 +14,10 @@ UNSEEN_SIGNAL = "Any signal interrupts a call that waits: it fails with **EINTR*
 PASSWORD = "A password that is still being written is not kept"
 TRANSACTION = "aborts a transaction of **.tx** that was open, and refuses its lines"
 AT_MOST_ONCE = "At most once: a record counts as done before it is given"
+DELETED_ALL = "its files can be read and copied, except those that merge its partitions"
 OLD_KERNEL = "With a kernel before 6.9 what was being answered when the program ended fails"
-EXCEPTIONS = [APPENDERS, FOLLOWER, UNSEEN_CLOSE, UNSEEN_SIGNAL, PASSWORD, TRANSACTION, AT_MOST_ONCE, OLD_KERNEL]
+EXCEPTIONS = [APPENDERS, FOLLOWER, UNSEEN_CLOSE, UNSEEN_SIGNAL, PASSWORD, TRANSACTION, AT_MOST_ONCE, DELETED_ALL,
+              OLD_KERNEL]
 
 # ---- what the recipes share ----
 
