@@ -220,7 +220,7 @@ def catch_up(bench, size_bytes):
 def leader_of(cluster, topic):
     """Which of the nodes leads its partition: by the port that a driver is sent to."""
     port = cluster.drive("leaders", "--topic", topic)["ports"][0]
-    return cluster.PORTS.index(port)
+    return cluster.ports.index(port)
 
 
 def figure_catch_up(bench):

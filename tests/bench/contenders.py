@@ -109,8 +109,8 @@ class Contender:
 
 
 class BareNode(Contender):
-    def __init__(self, bench):
-        super().__init__(bench, "bare_node", 19990)
+    def __init__(self, bench, port=19990):
+        super().__init__(bench, "bare_node", port)
 
     def start(self):
         self.clear()
@@ -158,18 +158,23 @@ class BareMount(Contender):
         self.pid = 0
 
 
+def overrides(durability: str | None, *settings: str) -> list[str]:
+    """Words of topicfs's command line. A durability of None leaves the default."""
+    if durability is not None:
+        settings = (f"topicfs.durability={durability}", *settings)
+    return [word for setting in settings for word in ("--override", setting)]
+
+
 class Topicfs(Contender):
-    def __init__(self, bench, name="topicfs", program=None):
-        super().__init__(bench, name, 19992)
+    def __init__(self, bench, name="topicfs", program=None, port=19992):
+        super().__init__(bench, name, port)
         self.program = program or bench.topicfs
         self.mount = bench.folder / f"{name}.mnt"
 
     def command(self, durability, mount, extra=()):
-        words = [str(self.program)]
-        for setting in (f"listeners=PLAINTEXT://127.0.0.1:{self.port}",
-                        f"log.dirs={self.folder}/data", f"topicfs.durability={durability}", *extra):
-            words += ["--override", setting]
-        return words + ([str(self.mount)] if mount else ["--no-mount"])
+        words = overrides(durability, f"listeners=PLAINTEXT://127.0.0.1:{self.port}",
+                          f"log.dirs={self.folder}/data", *extra)
+        return [str(self.program), *words, str(self.mount) if mount else "--no-mount"]
 
     def start(self, durability="replicated", mount=False, extra=(), environment=None):
         self.folder.mkdir(parents=True, exist_ok=True)
@@ -209,25 +214,28 @@ class Topicfs(Contender):
 
 
 class TopicfsCluster(Contender):
-    """Three nodes on this machine, without mounts."""
+    """Three nodes on this machine, on every second port from `port`."""
 
-    PORTS = (19992, 19994, 19996)
-
-    def __init__(self, bench, durability):
-        super().__init__(bench, f"topicfs-{durability}", self.PORTS[0])
+    def __init__(self, bench, durability, name=None, program=None, port=19992, extra=(),
+                 mounts=False):
+        super().__init__(bench, name or f"topicfs-{durability}", port)
+        self.ports = (port, port + 2, port + 4)
         self.durability = durability
+        self.program = program or bench.topicfs
+        self.extra = extra
+        self.mounts = [self.folder / f"{number}.mnt" for number in range(3)] if mounts else []
         self.nodes = {}
 
     def pids(self):
         return [process.pid for process in self.nodes.values()]
 
     def start_node(self, number):
-        words = [str(self.bench.topicfs), "-f", "--no-mount"]
-        for setting in ("topicfs.nodes=" + ",".join(f"127.0.0.1:{port}" for port in self.PORTS),
-                        f"topicfs.token.file={self.folder}/token",
-                        f"listeners=PLAINTEXT://127.0.0.1:{self.PORTS[number]}",
-                        f"log.dirs={self.folder}/{number}", f"topicfs.durability={self.durability}"):
-            words += ["--override", setting]
+        words = [str(self.program), "-f", str(self.mounts[number]) if self.mounts else "--no-mount"]
+        words += overrides(self.durability,
+                           "topicfs.nodes=" + ",".join(f"127.0.0.1:{port}" for port in self.ports),
+                           f"topicfs.token.file={self.folder}/token",
+                           f"listeners=PLAINTEXT://127.0.0.1:{self.ports[number]}",
+                           f"log.dirs={self.folder}/{number}", *self.extra)
         with open(self.folder.with_suffix(".out"), "ab") as log:
             self.nodes[number] = subprocess.Popen(words, stdout=log, stderr=log)
 
@@ -246,9 +254,11 @@ class TopicfsCluster(Contender):
         token = self.folder / "token"
         token.write_text(os.urandom(32).hex())
         token.chmod(0o600)
-        for number in range(len(self.PORTS)):
+        for mount in self.mounts:
+            mount.mkdir(exist_ok=True)
+        for number in range(len(self.ports)):
             self.start_node(number)
-        wait_for("three nodes to answer", lambda: self.alive() and all(map(port_open, self.PORTS)))
+        wait_for("three nodes to answer", lambda: self.alive() and all(map(port_open, self.ports)))
         wait_for("the nodes to know each other", self.formed)
 
     def formed(self):
@@ -289,8 +299,8 @@ def create_replicated(contender, topic, partitions, replicas, configs):
 class Kafka(Contender):
     """Apache Kafka, by a script with `start DIR [NODES]`, `stop DIR` and `pids DIR`."""
 
-    def __init__(self, bench, script, nodes=1):
-        super().__init__(bench, "kafka", 19092)
+    def __init__(self, bench, script, nodes=1, port=19092):
+        super().__init__(bench, "kafka", port)
         self.script = script
         self.nodes = nodes
         self.node_pids = []
@@ -301,7 +311,8 @@ class Kafka(Contender):
     def start(self, extra=()):
         """`extra`: settings besides the script's own."""
         self.folder.mkdir(parents=True, exist_ok=True)
-        environment = {**os.environ, **({"KAFKA_EXTRA": "\n".join(extra)} if extra else {})}
+        environment = {**os.environ, "KAFKA_PORT": str(self.port),
+                       **({"KAFKA_EXTRA": "\n".join(extra)} if extra else {})}
         # The script leaves the node running with its own output open: give it files, not pipes.
         with open(self.folder.with_suffix(".out"), "ab") as log:
             subprocess.run([self.script, "start", str(self.folder), str(self.nodes)], stdout=log,

@@ -24,6 +24,7 @@ struct options {
     long acks;
     long requests;
     long requests_before;
+    long milliseconds;
     long replicas;
     bool leaders;
     bool has_tls;
@@ -47,6 +48,7 @@ static const struct argp_option option_rows[] = {
     {"acks", 'a', "0|1|-1", 0, "(1)", 0},
     {"requests", 'n', "N", 0, "to measure (1000)", 0},
     {"requests-before", 'w', "N", 0, "to send before measuring (0)", 0},
+    {"milliseconds", 's', "N", 0, "to send for, instead of a number of requests", 0},
     {"rate", 'R', "MIB", 0,
      "MiB of values a second, of fetch-bytes when fetching; 0: as fast as answers come (0)", 0},
     {"pid", 'i', "PID[,PID...]", 0, "the brokers', for their processor time", 0},
@@ -81,6 +83,8 @@ static long *number_of(struct options *options, int key)
         return &options->requests;
     case 'w':
         return &options->requests_before;
+    case 's':
+        return &options->milliseconds;
     case 'F':
         return &options->replicas;
     default:
@@ -234,7 +238,8 @@ static struct load_wish wish_of(const struct options *options)
         .place_count = place_count,
         .connections = (uint32_t)options->connections,
         .in_flight = (uint32_t)options->in_flight,
-        .requests = (uint64_t)options->requests,
+        .requests = options->milliseconds > 0 ? INT64_MAX : (uint64_t)options->requests,
+        .seconds = (double)options->milliseconds / 1e3,
         .requests_before = (uint64_t)options->requests_before,
         .pids = options->pids,
         .pid_count = options->pid_count,
@@ -244,7 +249,7 @@ static struct load_wish wish_of(const struct options *options)
 
 static void print_result(const struct load_result *result, double bytes)
 {
-    printf("{\"requests\": %lu, \"bytes\": %.0f, \"seconds\": %.6f, \"cpu_seconds\": %.3f, ",
+    printf("{\"requests\": %lu, \"bytes\": %.0f, \"seconds\": %.6f, \"cpu_seconds\": %.6f, ",
            (unsigned long)result->requests, bytes, result->seconds, result->cpu_seconds);
     histogram_print_ms(&result->latencies);
     printf("}\n");

@@ -317,6 +317,8 @@ void load_run(const struct load_wish *wish, struct load_result *ret_result)
     (void)sigaction(SIGUSR1, &(struct sigaction){.sa_handler = on_enough}, NULL);
     open_connections(&load);
     load.start_ns = measure_now_ns();
+    uint64_t end_ns =
+        wish->seconds > 0 ? load.start_ns + (uint64_t)(wish->seconds * 1e9) : UINT64_MAX;
     if (wish->requests_before == 0) {
         load.measure_start_ns = load.start_ns;
         load.cpu_start = measure_cpu_seconds(wish->pids, wish->pid_count);
@@ -325,8 +327,8 @@ void load_run(const struct load_wish *wish, struct load_result *ret_result)
         send_what_may_go(&load, &load.connections[i]);
     while (load.ended < load.wanted) {
         int count = wait_for_events(&load, events, sizeof events / sizeof *events);
-        if (is_enough) {
-            is_enough = 0;
+        if (end_ns != 0 && (is_enough || measure_now_ns() >= end_ns)) {
+            end_ns = 0;
             end_schedule(&load);
         }
         for (int i = 0; i < count; i++) {

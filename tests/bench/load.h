@@ -27,6 +27,7 @@ struct load_wish {
     double requests_per_second; /* 0: closed loop. */
     uint64_t requests;          /* Measured. */
     uint64_t requests_before;   /* Sent before measuring begins. */
+    double seconds;             /* Above 0: the load ends after this time at the latest. */
     const int *pids;            /* Of brokers whose processor time is wanted, all together. */
     uint32_t pid_count;
     bool unanswered; /* acks=0. */

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 uint64_t measure_now_ns(void)
 {
@@ -19,20 +18,12 @@ uint64_t measure_now_ns(void)
 
 static double cpu_seconds_of(int pid)
 {
-    char path[64], text[1024];
-    (void)snprintf(path, sizeof path, "/proc/%d/stat", pid);
-    FILE *file = fopen(path, "re");
-    size_t size = file == NULL ? 0 : fread(text, 1, sizeof text - 1, file);
-    if (file != NULL)
-        (void)fclose(file);
-    text[size] = '\0';
-    /* The program's name is in parentheses and may hold anything: count fields behind it. */
-    const char *next = strrchr(text, ')');
-    unsigned long user, system;
-    if (next == NULL || sscanf(next + 1, " %*c %*d %*d %*d %*d %*d %*u %*u %*u %*u %*u %lu %lu",
-                               &user, &system) != 2)
-        fail("read %s", path);
-    return (double)(user + system) / (double)sysconf(_SC_CLK_TCK);
+    clockid_t clock;
+    struct timespec used;
+    errno = clock_getcpuclockid(pid, &clock);
+    if (errno != 0 || clock_gettime(clock, &used) != 0)
+        fail("read the processor time of process %d", pid);
+    return (double)used.tv_sec + (double)used.tv_nsec / 1e9;
 }
 
 double measure_cpu_seconds(const int *pids, size_t count)

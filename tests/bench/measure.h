@@ -10,8 +10,8 @@
 /* On the monotonic clock. */
 uint64_t measure_now_ns(void);
 
-/* User and system time of all threads of these processes so far, living and ended, to the clock
- * tick. Ends the program when there is no such process. */
+/* User and system time of all threads of these processes so far, living and ended. Ends the
+ * program when there is no such process. */
 double measure_cpu_seconds(const int *pids, size_t count);
 
 /* A word of the command line; ends the program when it is no number, or below 0. */

@@ -78,13 +78,13 @@ def close(bench, all_contenders):
     shutil.rmtree(bench.folder, ignore_errors=True)
 
 
-def touch_memory():
+def touch_memory(bytes_max: int = sys.maxsize) -> None:
     """The first touch of a guest's page costs more than anything measured here."""
     available = 0
     for line in pathlib.Path("/proc/meminfo").read_text().splitlines():
         if line.startswith("MemAvailable:"):
             available = int(line.split()[1]) * 1024
-    size = available * 6 // 10
+    size = min(available * 6 // 10, bytes_max)
     path = pathlib.Path("/dev/shm") / f"topicfs-bench-{os.getpid()}"
     block = bytes(1 << 20)
     try:

@@ -1,0 +1,219 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Measures topicfs beside Apache Kafka, both with their default settings and acks=all, and prints
+Markdown. Without --kafka it measures topicfs alone. See README.md."""
+
+import argparse
+import dataclasses
+import functools
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import time
+import typing
+
+import contenders
+import table
+from cluster import PARTITIONS, produce_while_busy
+from figures import cpu_per_gib, latency, mib_rate
+from figures_wait import BUSY_GIB
+from table import Bench, Contender, Result
+
+BATCH_BYTES = 15 * 1024  # The records of 1 KiB that fit into a request of 16 KiB.
+RUN_MS = 3000
+WARM_SECONDS = 30
+CLIENT_RECORDS = 500000
+CLIENT_RECORD_BYTES = 1000
+TOUCH_BYTES = 3 << 30
+
+
+@dataclasses.dataclass(frozen=True)
+class Work:
+    title: str
+    nodes: int
+    partitions: int
+    goal: float | None
+    measure: typing.Callable[[Bench, Contender, str, int], Result]
+
+
+def produce(side: Contender, topic: str, partitions: int, in_flight: int, milliseconds: float,
+            batch_bytes: int = BATCH_BYTES) -> Result:
+    """One connection for each partition, to its leader."""
+    result: Result = side.drive(
+        "produce", "--topic", topic, "--partitions", partitions, "--connections", partitions,
+        "--leaders", "--in-flight", in_flight, "--acks", -1, "--batch-bytes", batch_bytes,
+        "--milliseconds", max(1, int(milliseconds)))
+    return result
+
+
+def requests(in_flight: int, bench: Bench, side: Contender, topic: str, partitions: int) -> Result:
+    return produce(side, topic, partitions, in_flight, RUN_MS * bench.scale)
+
+
+def producer_tool(bench: Bench, side: Contender, topic: str, _partitions: int) -> Result:
+    """The class behind kafka-producer-perf-test.sh. Its rate leaves the start of the JVM out."""
+    script = bench.arguments.kafka or pathlib.Path(__file__).resolve().with_name("kafka.sh")
+    output = table.output_of(
+        script, "tool", bench.folder, "org.apache.kafka.tools.ProducerPerformance", "--topic", topic,
+        "--num-records", int(CLIENT_RECORDS * bench.scale), "--record-size", CLIENT_RECORD_BYTES,
+        "--throughput", -1, "--bootstrap-server", f"127.0.0.1:{side.port}", "--command-property",
+        "acks=all")
+    total = re.search(r"^(\d+) records sent, ([\d.]+) records/sec.* (\d+) ms 99th", output, re.M)
+    if total is None or int(total[1]) != int(CLIENT_RECORDS * bench.scale):
+        raise RuntimeError(f"the producer tool did not send every record: {output[-500:]}")
+    return {"records_per_second": float(total[2]), "p99_ms": float(total[3])}
+
+
+def kcat(bench: Bench, side: Contender, topic: str, _partitions: int) -> Result:
+    lines, count = bench.folder / "lines", int(CLIENT_RECORDS * bench.scale)
+    if not lines.exists():
+        with open(lines, "wb") as file:
+            file.writelines(b"%0*d\n" % (CLIENT_RECORD_BYTES, number) for number in range(count))
+        bench.settle(TOUCH_BYTES)
+    seconds = table.seconds_of("kcat", "-P", "-b", f"127.0.0.1:{side.port}", "-t", topic, "-X",
+                               "acks=all", "-l", lines)
+    return {"records_per_second": count / seconds}
+
+
+WORKS = {
+    "one": Work("requests of 16 KiB, 1 partition, 5 in flight", 1, 1, 1.2,
+                functools.partial(requests, 5)),
+    "six": Work("6 partitions, 5 in flight each", 1, 6, 1.2, functools.partial(requests, 5)),
+    "many": Work("200 partitions, 1 in flight each", 1, 200, 1.5, functools.partial(requests, 1)),
+    "tool": Work("Kafka's producer tool, 1 KB records, 6 partitions", 1, 6, 0.95, producer_tool),
+    "kcat": Work("kcat, 1 KB records, 6 partitions", 1, 6, None, kcat),
+    "three": Work("three nodes, three replicas, 6 partitions, 5 in flight each", 3, 6, 5,
+                  functools.partial(requests, 5)),
+}
+
+
+def drop_from_cache(folder: pathlib.Path) -> None:
+    """Otherwise the segments of earlier runs fill the memory, and later runs pay for evicting."""
+    os.sync()
+    for path in folder.rglob("*.log"):
+        try:
+            with open(path, "rb") as file:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        except FileNotFoundError:
+            continue  # The broker has removed it meanwhile.
+
+
+def start_kafka(bench: Bench, kafka: Contender, with_tool: bool) -> None:
+    """The JVM compiles by the number of calls, so small requests warm it up with little disk."""
+    kafka.start()
+    kafka.create("warm", 6, kafka.nodes)
+    end = time.monotonic() + WARM_SECONDS * bench.scale
+    if with_tool:  # Only this client is idempotent, which takes other code in the broker.
+        producer_tool(bench, kafka, "warm", 6)
+    while time.monotonic() < end:
+        produce(kafka, "warm", 6, 5, 2000 * bench.scale, 1024)
+        produce(kafka, "warm", 6, 5, 500 * bench.scale)
+
+
+def start_topicfs(bench: Bench, ours: Contender) -> None:
+    if isinstance(ours, contenders.TopicfsCluster):
+        ours.start()
+    else:
+        ours.start(durability=None, extra=bench.arguments.set)
+
+
+def topicfs_of(bench: Bench, nodes: int) -> Contender:
+    if nodes == 1:
+        return contenders.Topicfs(bench, port=bench.arguments.port)
+    return contenders.TopicfsCluster(bench, None, "topicfs", port=bench.arguments.port,
+                                     extra=bench.arguments.set)
+
+
+def measure_work(bench: Bench, name: str, kafkas: list[Contender]) -> None:
+    work = WORKS[name]
+    ours = topicfs_of(bench, work.nodes)
+    sides = [ours, *kafkas]
+
+    def measure(side: Contender) -> Result:
+        result = work.measure(bench, side, name, work.partitions)
+        drop_from_cache(side.folder)
+        return result
+
+    with table.stopped_afterwards(ours):
+        start_topicfs(bench, ours)
+        for side in sides:
+            contenders.create_replicated(side, name, work.partitions, work.nodes, {})
+            produce(side, name, work.partitions, 1, 300 * bench.scale)
+            drop_from_cache(side.folder)
+        results = bench.take_turns(sides, measure, TOUCH_BYTES)
+    if "records_per_second" in results[0][0]:
+        table.print_row(work.title, results, latency("records_per_second"),
+                        table.RECORDS_PER_SECOND, work.goal)
+        return
+    table.print_row(work.title, results, mib_rate, table.MIB_PER_SECOND, work.goal)
+    if bench.arguments.details:
+        table.print_row("the same: p99", results, latency("p99_ms"), table.MILLISECONDS, None)
+        table.print_row("the same: the brokers' CPU", results, cpu_per_gib, table.CPU_PER_GIB, None)
+
+
+def measure_works(bench: Bench, nodes: int, names: list[str]) -> None:
+    """Kafka stays up and warm for all works with this number of nodes."""
+    script, port = bench.arguments.kafka, bench.arguments.kafka_port
+    kafkas = [contenders.Kafka(bench, script, nodes, port)] if script else []
+    with bench.attempt(f"{nodes} node(s)"), table.stopped_afterwards(*kafkas):
+        for kafka in kafkas:
+            start_kafka(bench, kafka, "tool" in names)
+        for name in names:
+            with bench.attempt(WORKS[name].title):
+                measure_work(bench, name, kafkas)
+
+
+def measure_busy(bench: Bench) -> None:
+    """One run: topicfs and the bare loop wait for the same disk at the same time."""
+    ours, path = topicfs_of(bench, 3), bench.folder / "synced"
+    with table.stopped_afterwards(ours):
+        ours.start()
+        ours.create("busy", PARTITIONS, 3)
+        bench.settle(0)
+        words = [str(bench.program("bare_sync")), str(path), "16384", str(1 << 40), "20"]
+        with subprocess.Popen(words, stdout=subprocess.PIPE) as loop:
+            try:
+                result = produce_while_busy(bench, ours, "busy")
+            finally:
+                loop.send_signal(signal.SIGUSR1)
+                output = loop.communicate()[0]
+    if result["errors"] or loop.returncode != 0:
+        raise RuntimeError("a request or the bare loop failed while the disk was busy")
+    bare = json.loads(output)
+    title = f"three nodes at 20 MiB/s while `dd` writes {BUSY_GIB * bench.scale:.3g} GiB: p99"
+    for work, theirs, name, goal in (
+            (title, bare, "p99_ms", 3),
+            ("the same, beside the loop's single rounds of write and fdatasync", bare["rounds"],
+             "p99_ms", None),
+            ("the longest wait", bare, "max_ms", None)):
+        table.print_row(work, [[result], [theirs]], latency(name), table.MILLISECONDS, goal)
+
+
+def measure_all(bench: Bench) -> None:
+    wanted = bench.arguments.names
+    ours = " ".join(["topicfs", *(f"`{setting}`" for setting in bench.arguments.set)])
+    if any(name in WORKS for name in wanted):
+        table.print_head("work", ours,
+                         *(("Apache Kafka", "ratio", "goal") if bench.arguments.kafka else ()))
+    for nodes in (1, 3):
+        names = [name for name in wanted if name in WORKS and WORKS[name].nodes == nodes]
+        if names:
+            measure_works(bench, nodes, names)
+    if "busy" in wanted:
+        table.print_head("work", ours, "bare write and fdatasync at 20 MiB/s", "ratio", "goal")
+        with bench.attempt("busy disk"):
+            measure_busy(bench)
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE",
+                        help="a setting of topicfs; may be repeated")
+    parser.add_argument("--details", action="store_true", help="rows for p99 and CPU too")
+    parser.add_argument("--kafka-port", type=int, default=19092, help="the first of 6 free ports")
+
+
+if __name__ == "__main__":
+    table.main(__doc__, [*WORKS, "busy"], add_options, measure_all)

@@ -1,0 +1,184 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Measures one topicfs program beside another in one run, and prints Markdown. No figure should be
+more than 5 % worse. See README.md."""
+
+import argparse
+import pathlib
+import typing
+
+import contenders
+import table
+from cluster import leader_of
+from figures import cpu_per_gib, latency, mib_rate
+from figures_wait import ECHO
+from table import Bench, Contender, Result
+
+LINE_BYTES = 1024
+TOUCH_BYTES = 1 << 30
+
+
+def print_row(work: str, results: list[list[Result]], value: typing.Callable[[Result], float],
+              unit: table.Unit) -> None:
+    table.print_row(work, results, value, unit, 0.95 if unit.more_is_better else 1.05)
+
+
+def programs(bench: Bench) -> list[tuple[str, pathlib.Path, int]]:
+    """The name, the program and the first port of both sides."""
+    port = bench.arguments.port
+    return [("topicfs", bench.topicfs, port), ("beside", bench.arguments.beside, port + 10)]
+
+
+def single_nodes(bench: Bench) -> list[Contender]:
+    return [contenders.Topicfs(bench, *program) for program in programs(bench)]
+
+
+def make_lines(bench: Bench) -> pathlib.Path:
+    path = bench.folder / "lines"
+    with open(path, "wb") as file:
+        file.writelines(b"%0*d\n" % (LINE_BYTES - 1, number)
+                        for number in range(int(262144 * bench.scale)))
+    return path
+
+
+def shell(script: str, *words: object) -> float:
+    """Seconds that the script takes. The words are its $0, $1 and so on."""
+    return table.seconds_of("bash", "-e", "-o", "pipefail", "-c", script, *words)
+
+
+def read_whole(path: pathlib.Path, size: int) -> Result:
+    seconds = shell('[ "$(cat "$0" | wc -c)" = "$1" ]', path, size)
+    return {"bytes": size, "seconds": seconds}
+
+
+def measure_mount(bench: Bench) -> None:
+    sides, lines = single_nodes(bench), make_lines(bench)
+    size = lines.stat().st_size
+
+    def repeated(title: str, script: str, path: str, times: int) -> None:
+        """The script does its work on $0, $1 times."""
+        count = max(1, int(times * bench.scale))
+        results = bench.take_turns(
+            sides, lambda side: {"ms": shell(script, side.mount / path, count) / count * 1e3})
+        print_row(title, results, latency("ms"), table.MILLISECONDS)
+
+    def append(side: Contender, topic: str = "bulk") -> Result:
+        return {"bytes": size, "seconds": shell('cat "$0" >> "$1"', lines, side.file(topic))}
+
+    with table.stopped_afterwards(*sides):
+        for side in sides:
+            side.start(durability=None, mount=True)
+            for topic, partitions in (("echo", 1), ("bulk", 1), ("listed", 100)):
+                contenders.create_replicated(side, topic, partitions, 1, {})
+            side.create("lines")
+            append(side, "lines")
+        repeated("`echo >>`", ECHO, "echo/0", 1000)
+        print_row("`cat >>` of 1 KiB lines", bench.take_turns(sides, append, TOUCH_BYTES), mib_rate,
+                  table.MIB_PER_SECOND)
+        print_row("`cat`", bench.take_turns(sides, lambda side: read_whole(side.file("lines"), size)),
+                  mib_rate, table.MIB_PER_SECOND)
+        loop = 'for ((i = 0; i < $1; i++)); do %s "$0" > /dev/null; done'
+        repeated("`tail`", loop % "tail", "lines/0", 100)
+        repeated("`tail -n 100000`", loop % "tail -n 100000", "lines/0", 2)
+        repeated("`ls -l` of 100 partitions", loop % "ls -l", "listed", 50)
+
+
+def measure_remote(bench: Bench) -> None:
+    sides = [contenders.TopicfsCluster(bench, None, *program, mounts=True)
+             for program in programs(bench)]
+    lines, remote = make_lines(bench), {}
+    with table.stopped_afterwards(*sides):
+        for side in sides:
+            side.start()
+            contenders.Contender.create(side, "lines", 1, "--replicas", 1)
+            files = [mount / "lines/0" for mount in side.mounts]
+            contenders.wait_for("the topic on every node",
+                                lambda: all(file.exists() for file in files))
+            leader = leader_of(side, "lines")
+            shell('cat "$0" >> "$1"', lines, files[leader])
+            remote[side] = files[leader - 1]
+        results = bench.take_turns(sides, lambda side: read_whole(remote[side], lines.stat().st_size))
+    print_row("`cat` through a node without a replica", results, mib_rate, table.MIB_PER_SECOND)
+
+
+def produce(bench: Bench, side: Contender, topic: str, batch_bytes: int, requests: int) -> Result:
+    result: Result = side.drive(
+        "produce", "--topic", topic, "--partitions", 2, "--connections", 2, "--in-flight", 5,
+        "--acks", -1, "--batch-bytes", batch_bytes, "--requests", int(requests * bench.scale))
+    return result
+
+
+def fetch(bench: Bench, side: Contender, topic: str) -> Result:
+    result: Result = side.drive("fetch", "--topic", topic, "--partitions", 2, "--connections", 2,
+                                "--milliseconds", int(700 * bench.scale))
+    return result
+
+
+def measure_port(bench: Bench) -> None:
+    sides = single_nodes(bench)
+
+    def print_rows(title: str, results: list[list[Result]]) -> None:
+        print_row(f"{title}, `replicated`", results, mib_rate, table.MIB_PER_SECOND)
+        print_row("the same: the node's CPU", results, cpu_per_gib, table.CPU_PER_GIB)
+
+    with table.stopped_afterwards(*sides):
+        for side in sides:
+            side.start(durability="replicated")
+            for topic in ("large", "small"):
+                side.create(topic, 2)
+        print_rows("produce 64 KiB batches", bench.take_turns(
+            sides, lambda side: produce(bench, side, "large", 65536, 6000), TOUCH_BYTES))
+        print_rows("fetch 1 MiB", bench.take_turns(sides, lambda side: fetch(bench, side, "large")))
+        print_rows("produce one 1 KiB record a request", bench.take_turns(
+            sides, lambda side: produce(bench, side, "small", 1024, 50000), TOUCH_BYTES // 4))
+
+
+def measure_floor(bench: Bench) -> None:
+    """The other side is not the other program here, but bare_node."""
+    ours, bare = single_nodes(bench)[0], contenders.BareNode(bench, bench.arguments.port + 10)
+    with table.stopped_afterwards(ours, bare):
+        ours.start(durability=None)
+        for side in (ours, bare):
+            side.create("floor", 2)
+            bench.settle(TOUCH_BYTES)
+            produce(bench, side, "floor", 65536, 8000)
+        results = bench.take_turns([ours, bare], lambda side: fetch(bench, side, "floor"))
+    table.print_head("work", "topicfs", "a loop of sendfile", "ratio", "goal")
+    table.print_row("fetch 1 MiB: CPU", results, cpu_per_gib, table.CPU_PER_GIB, 1.15)
+    table.print_row("fetch 1 MiB: rate", results, mib_rate, table.MIB_PER_SECOND, None)
+
+
+def measure_start(bench: Bench) -> None:
+    def start(side: Contender) -> Result:
+        """The command returns when the port and the mount answer."""
+        try:
+            return {"ms": side.time_daemon(durability=None) * 1e3}
+        finally:
+            if side.pid:
+                side.stop_daemon()
+            side.clear()
+
+    print_row("start of an empty node", bench.take_turns(single_nodes(bench), start), latency("ms"),
+              table.MILLISECONDS)
+
+
+FIGURES = {"start": measure_start, "mount": measure_mount, "remote": measure_remote,
+           "port": measure_port, "floor": measure_floor}
+
+
+def measure_all(bench: Bench) -> None:
+    names = [name for name in FIGURES if name in bench.arguments.names]
+    if names != ["floor"]:
+        table.print_head("work", "topicfs", bench.arguments.beside.name, "ratio", "goal")
+    for name in names:
+        with bench.attempt(name):
+            FIGURES[name](bench)
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--beside", type=pathlib.Path, required=True, help="the other topicfs")
+    parser.set_defaults(rounds=5)
+
+
+if __name__ == "__main__":
+    table.main(__doc__, FIGURES, add_options, measure_all)
