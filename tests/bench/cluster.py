@@ -115,7 +115,7 @@ def figure_small(bench):
 
 # ---- another program keeps the disk busy ----
 
-def produce_while_busy(bench: Bench, contender: typing.Any, topic: str) -> dict[str, float]:
+def produce_while_busy(bench: typing.Any, contender: typing.Any, topic: str) -> dict[str, float]:
     """From the start of `dd` until its bytes are on the disk. The first error ends the load."""
     ballast = bench.folder / "ballast"
     words = contender.driver("produce", "--topic", topic, "--partitions", PARTITIONS, "--connections",
