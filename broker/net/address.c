@@ -149,6 +149,15 @@ static bool set_option(int descriptor, int level, int option, int value)
     return setsockopt(descriptor, level, option, &value, sizeof value) == 0;
 }
 
+/* Loopback has no congestion to control. Where BBR is the system's default, its pacing starts a
+ * timer for each packet, and that doubles the CPU time of a fetch. Reno does not pace, and every
+ * kernel has it. Accepted sockets inherit it. If the system refuses, its default stays. */
+static void avoid_pacing(int descriptor)
+{
+    static const char name[] = "reno";
+    (void)setsockopt(descriptor, IPPROTO_TCP, TCP_CONGESTION, name, sizeof name - 1);
+}
+
 /* NULL, or the call that refused, with errno set. */
 static const char *socket_prepare(int descriptor, const struct address *address,
                                   const struct address_listen_options *options)
@@ -156,6 +165,8 @@ static const char *socket_prepare(int descriptor, const struct address *address,
     (void)set_option(descriptor, SOL_SOCKET, SO_REUSEADDR, 1);
     (void)set_option(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1);
     (void)set_option(descriptor, IPPROTO_TCP, TCP_NODELAY, 1);
+    if (address_is_loopback(address))
+        avoid_pacing(descriptor);
     if (address->storage.ss_family == AF_INET6)
         (void)set_option(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, 0);
     if (options->send_buffer_bytes >= 0 &&

@@ -143,8 +143,9 @@ def main(description: str, names: typing.Iterable[str],
     bench.folder.mkdir(parents=True)
     memory_gib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / (1 << 30)
     file_system = output_of("findmnt", "-no", "FSTYPE", "-T", bench.folder).split()[-1]
-    print(f"{os.cpu_count()} cores, {memory_gib:.0f} GiB, Linux {platform.release()}, {file_system}; "
-          f"clients and brokers share the machine. Best of {bench.arguments.rounds}.")
+    congestion = pathlib.Path("/proc/sys/net/ipv4/tcp_congestion_control").read_text().strip()
+    print(f"{os.cpu_count()} cores, {memory_gib:.0f} GiB, Linux {platform.release()}, {file_system}, "
+          f"TCP {congestion}; clients and brokers share the machine. Best of {bench.arguments.rounds}.")
     try:
         measure(bench)
     finally:

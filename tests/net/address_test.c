@@ -3,7 +3,10 @@
 #include "net/address.h"
 
 #include <cmocka.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <string.h>
+#include <unistd.h>
 
 static struct address resolved(const char *host)
 {
@@ -49,11 +52,43 @@ static void a_mapped_address_is_the_ipv4_one(void **state)
     assert_string_equal(text, "fe80::1:2");
 }
 
+enum { CONGESTION_NAME_BYTES = 16 };
+
+/* Closes the socket. */
+static void congestion_control_of(int descriptor, char ret_name[CONGESTION_NAME_BYTES])
+{
+    socklen_t size = CONGESTION_NAME_BYTES;
+    assert_int_equal(getsockopt(descriptor, IPPROTO_TCP, TCP_CONGESTION, ret_name, &size), 0);
+    (void)close(descriptor);
+}
+
+static int listening(const char *host)
+{
+    struct address address;
+    struct address_listen_options options = {1, -1, -1};
+    int descriptor;
+    assert_int_equal(address_resolve(host, 0, &address, NULL), ERROR_NONE);
+    assert_int_equal(address_listen(&address, &options, &descriptor, NULL), ERROR_NONE);
+    return descriptor;
+}
+
+static void only_loopback_gets_another_congestion_control(void **state)
+{
+    (void)state;
+    char usual[CONGESTION_NAME_BYTES], name[CONGESTION_NAME_BYTES];
+    congestion_control_of(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), usual);
+    congestion_control_of(listening("127.0.0.1"), name);
+    assert_string_equal(name, "reno");
+    congestion_control_of(listening("0.0.0.0"), name);
+    assert_string_equal(name, usual);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(loopback_is_told_from_the_rest),
         cmocka_unit_test(a_mapped_address_is_the_ipv4_one),
+        cmocka_unit_test(only_loopback_gets_another_congestion_control),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
