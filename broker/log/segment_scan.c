@@ -90,16 +90,27 @@ enum error segment_read_batch(struct segment *segment, uint64_t position, size_t
 
 /* The batch an index entry leads to must be the one it was made for; if not, the index is damaged
  * and the way leads from the segment's start. */
-static bool entry_holds(struct segment *segment, struct offset_entry entry, uint64_t limit)
+static bool scan_from_entry(struct segment_scan *scan, struct segment *segment,
+                            struct offset_entry entry, uint64_t limit)
 {
+    int64_t base_offset = segment->place.base_offset;
     if (entry.position < 0 || (uint64_t)entry.position >= limit)
         return false;
-    struct segment_scan scan;
     struct batch_header header;
     uint64_t position;
-    segment_scan_init(&scan, segment, (uint64_t)entry.position, limit, segment->place.base_offset);
-    return segment_scan_next(&scan, &header, &position) == ERROR_NONE &&
-           batch_last_offset(&header) - segment->place.base_offset == entry.last_offset;
+    segment_scan_init(scan, segment, (uint64_t)entry.position, limit, base_offset);
+    if (segment_scan_next(scan, &header, &position) != ERROR_NONE)
+        return false;
+    /* Back to this batch. Its header stays in the window and is not read again. */
+    scan->position = position;
+    scan->offset_min = base_offset;
+    return batch_last_offset(&header) - base_offset == entry.last_offset;
+}
+
+static bool entry_holds(struct segment *segment, struct offset_entry entry, uint64_t limit)
+{
+    struct segment_scan scan;
+    return scan_from_entry(&scan, segment, entry, limit);
 }
 
 uint64_t segment_find_beginning(struct segment *segment, uint64_t position)
@@ -114,7 +125,8 @@ uint64_t segment_find_beginning(struct segment *segment, uint64_t position)
 enum error segment_find_offset(struct segment *segment, int64_t offset, uint64_t limit,
                                struct batch_header *ret_header, uint64_t *ret_position)
 {
-    uint64_t position = 0;
+    struct segment_scan scan;
+    bool is_indexed = false;
     int64_t relative = offset - segment->place.base_offset;
     if (relative > 0) {
         uint8_t bytes[OFFSET_ENTRY_BYTES];
@@ -123,11 +135,11 @@ enum error segment_find_offset(struct segment *segment, int64_t offset, uint64_t
                                               relative, bytes, &found);
         if (error != ERROR_NONE && error != ERROR_MALFORMED && error != ERROR_NOT_FOUND)
             return error;
-        if (error == ERROR_NONE && found && entry_holds(segment, offset_entry_read(bytes), limit))
-            position = (uint64_t)offset_entry_read(bytes).position;
+        is_indexed = error == ERROR_NONE && found &&
+                     scan_from_entry(&scan, segment, offset_entry_read(bytes), limit);
     }
-    struct segment_scan scan;
-    segment_scan_init(&scan, segment, position, limit, segment->place.base_offset);
+    if (!is_indexed)
+        segment_scan_init(&scan, segment, 0, limit, segment->place.base_offset);
     for (;;) {
         enum error error = segment_scan_next(&scan, ret_header, ret_position);
         if (error == ERROR_NOT_FOUND)

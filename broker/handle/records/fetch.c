@@ -276,6 +276,8 @@ void handle_fetch(struct request *request)
         answer_error(request, ERROR_CLUSTER_AUTHORIZATION_FAILED);
         return;
     }
+    int64_t allowed = config_node_number(request->broker->config, "fetch.max.bytes");
+    fetch->max_bytes = body->max_bytes < allowed ? body->max_bytes : allowed;
     fetch->request = request;
     request->handler_state = fetch;
     request->drop_response = fetch_drop;

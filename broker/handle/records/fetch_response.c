@@ -25,10 +25,7 @@ enum error fetch_check_last_epoch(struct fetch_part *part,
 
 int64_t fetch_max_bytes(const struct fetch *fetch)
 {
-    const struct fetch_request *body = fetch->request->body;
-    int64_t allowed = config_node_number(fetch->request->broker->config, "fetch.max.bytes");
-    return quotas_fetch_bytes(fetch->request,
-                              body->max_bytes < allowed ? body->max_bytes : allowed);
+    return quotas_fetch_bytes(fetch->request, fetch->max_bytes);
 }
 
 static void release_segment(void *holder)

@@ -31,6 +31,7 @@ struct fetch {
     uint32_t parts_capacity;
     struct timer timer;
     int64_t until_ms;
+    int64_t max_bytes; /* The request's, within fetch.max.bytes. */
     bool waiting;
     struct fetch_response_partition_data *answers; /* One a part. */
 };
