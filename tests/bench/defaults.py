@@ -23,11 +23,11 @@ from figures_wait import BUSY_GIB
 from table import Bench, Contender, Result
 
 BATCH_BYTES = 15 * 1024  # The records of 1 KiB that fit into a request of 16 KiB.
-RUN_MS = 3000
+RUN_MS = 2500
 WARM_SECONDS = 30
 CLIENT_RECORDS = 500000
 CLIENT_RECORD_BYTES = 1000
-TOUCH_BYTES = 3 << 30
+TOUCH_BYTES = 2 << 30
 
 
 @dataclasses.dataclass(frozen=True)
