@@ -24,6 +24,7 @@ enum {
     /* A half keeps this much of its memory: faulting it in again costs more than a blob's copy. */
     REUSED_BYTES = 2 * IDLE_BYTES,
     RESERVE_BYTES = 1 << 20, /* For drops, when values have taken all else. */
+    COUNTED_KINDS = 64,      /* Higher kinds share a count with a lower one. */
 };
 
 /* At the beginning of the memory. */
@@ -70,6 +71,8 @@ struct ledger {
     uint64_t end;
     uint64_t live_bytes;
     struct place *places;
+    /* Places by kind. A close drops every kind, and most have no value at all. */
+    uint32_t place_counts[COUNTED_KINDS];
     struct left *left;
     uint32_t life;
     bool is_settled;
@@ -85,13 +88,15 @@ static uint64_t entry_bytes(size_t size)
 static struct place *place_find(const struct ledger *ledger, struct ledger_key key)
 {
     struct place *found = NULL;
-    HASH_FIND(hh, ledger->places, &key, sizeof key, found);
+    if (ledger->place_counts[key.kind % COUNTED_KINDS] > 0)
+        HASH_FIND(hh, ledger->places, &key, sizeof key, found);
     return found;
 }
 
 static void place_drop(struct ledger *ledger, struct place *place)
 {
     ledger->live_bytes -= place->bytes;
+    ledger->place_counts[place->key.kind % COUNTED_KINDS]--;
     HASH_DEL(ledger->places, place);
     memory_free(place);
 }
@@ -194,10 +199,12 @@ static struct place *place_add(struct ledger *ledger, struct ledger_key key)
         return NULL;
     place->key = key;
     HASH_ADD(hh, ledger->places, key, sizeof place->key, place);
-    if (place->hh.tbl != NULL)
-        return place;
-    memory_free(place);
-    return NULL;
+    if (place->hh.tbl == NULL) {
+        memory_free(place);
+        return NULL;
+    }
+    ledger->place_counts[key.kind % COUNTED_KINDS]++;
+    return place;
 }
 
 static void write_value(struct ledger *ledger, struct ledger_key key, enum verb verb,
