@@ -30,6 +30,12 @@ static void bin_write(const struct record_place *place, const struct record *rec
     line->size += LENGTH_BYTES + value.size;
 }
 
+static uint64_t bin_written_size(const struct record_place *place, const struct record *record)
+{
+    (void)place;
+    return LENGTH_BYTES + record->value.size;
+}
+
 static enum error bin_read(struct slice line, struct record_input *input)
 {
     enum error error = record_input_begin(input, 0);
@@ -46,5 +52,6 @@ const struct record_format bin_format = {
     .extra_bytes = LENGTH_BYTES,
     .measure = bin_measure,
     .write = bin_write,
+    .written_size = bin_written_size,
     .read = bin_read,
 };

@@ -9,7 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { ROOM_BYTES_MIN = 1024, FIRST_PRINTABLE = 0x20 };
+enum { ROOM_BYTES_MIN = 1024 };
 
 enum error record_input_begin(struct record_input *input, size_t size)
 {
@@ -70,12 +70,48 @@ size_t plain_run(const uint8_t *at, size_t size, uint8_t quote)
         uint64_t word;
         memcpy(&word, at + run, sizeof word);
         uint64_t backslashes = word ^ ones * '\\', quotes = word ^ ones * quote;
-        uint64_t found = ((word - ones * FIRST_PRINTABLE) & ~word) |
+        uint64_t found = ((word - ones * CONTROL_CHARACTERS) & ~word) |
                          ((backslashes - ones) & ~backslashes) | ((quotes - ones) & ~quotes);
         if (found & signs)
             break;
     }
-    while (run < size && at[run] >= FIRST_PRINTABLE && at[run] != '\\' && at[run] != quote)
+    while (run < size && at[run] >= CONTROL_CHARACTERS && at[run] != '\\' && at[run] != quote)
         run++;
     return run;
+}
+
+static void escapes_add(const uint8_t *at, size_t size, uint8_t quote, const char *letters,
+                        struct escape_count *count)
+{
+    for (size_t i = 0; i < size; i++) {
+        count->lettered += at[i] == '\\' || at[i] == quote;
+        if (at[i] < CONTROL_CHARACTERS) {
+            count->lettered += letters[at[i]] != 0;
+            count->other += letters[at[i]] == 0;
+        }
+    }
+}
+
+/* Sixteen bytes at a time, with no branch for a quote: values are often JSON themselves. */
+struct escape_count escapes_count(struct slice bytes, uint8_t quote,
+                                  const char letters[CONTROL_CHARACTERS])
+{
+    static const uint64_t ones = UINT64_MAX / 255;
+    uint8_t block __attribute__((vector_size(16)));
+    uint64_t halves __attribute__((vector_size(16)));
+    struct escape_count count = {0};
+    size_t at = 0;
+    for (; bytes.size - at >= sizeof block; at += sizeof block) {
+        memcpy(&block, bytes.data + at, sizeof block);
+        halves = (__typeof__(halves))(block < CONTROL_CHARACTERS);
+        if ((halves[0] | halves[1]) != 0) {
+            escapes_add(bytes.data + at, sizeof block, quote, letters, &count);
+            continue;
+        }
+        halves = (__typeof__(halves))((block == '\\') | (block == quote)) & ones;
+        count.lettered += (halves[0] + halves[1]) * ones >> 56; /* The sum of the bytes. */
+    }
+    if (at < bytes.size)
+        escapes_add(bytes.data + at, bytes.size - at, quote, letters, &count);
+    return count;
 }

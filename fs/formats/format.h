@@ -37,6 +37,9 @@ struct record_format {
     bool has_raw_bytes;
     /* Adds the record, with its '\n' where it is a line. */
     void (*write)(const struct record_place *place, const struct record *record, struct text *line);
+    /* Optional: how many bytes `write` adds, found faster than by writing them. 0: only writing
+     * tells. tests/fs/format_test.c holds the two equal. */
+    uint64_t (*written_size)(const struct record_place *place, const struct record *record);
     /* The record of a line, which is without its '\n', or of the bytes that were measured. They
      * stay while the record is used. MALFORMED with a reason; OUT_OF_MEMORY. */
     enum error (*read)(struct slice line, struct record_input *input);
@@ -73,6 +76,16 @@ void record_input_done(struct record_input *input);
 /* How many bytes at the front stand for themselves: none is a control character, a backslash or
  * `quote`. */
 size_t plain_run(const uint8_t *at, size_t size, uint8_t quote);
+
+enum { CONTROL_CHARACTERS = 0x20 };
+
+/* The bytes at which plain_run would stop. */
+struct escape_count {
+    size_t lettered; /* Backslashes, quotes, and control characters that have a letter. */
+    size_t other;    /* Control characters whose letter is 0. */
+};
+struct escape_count escapes_count(struct slice bytes, uint8_t quote,
+                                  const char letters[CONTROL_CHARACTERS]);
 
 static inline bool format_is_stored(const struct record_format *format)
 {

@@ -10,20 +10,45 @@
 
 #include "base/base64.h"
 
-#include <stdio.h>
-
 enum {
-    PREFIX_BYTES = 400,     /* A topic's name has at most 249. */
     FIELD_BYTES_MAX = 1024, /* Names of fields, and where the record stands. */
     ESCAPE_BYTES = 6,       /* \u0000 */
-    CONTROL_CHARACTERS = 0x20,
 };
+
+static const char letters[CONTROL_CHARACTERS] = {
+    ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r',
+};
+
+/* The same code writes a line and counts its bytes, so that the two cannot disagree. */
+struct output {
+    struct text *line; /* NULL: only `size` is wanted. */
+    uint64_t size;
+};
+
+static inline void words_put(struct output *output, const char *words)
+{
+    size_t size = strlen(words);
+    if (output->line != NULL)
+        text_add_bytes(output->line, words, size);
+    else
+        output->size += size;
+}
+
+static void number_put(struct output *output, int64_t number)
+{
+    if (output->line != NULL) {
+        text_add_number(output->line, number);
+        return;
+    }
+    uint64_t rest = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
+    size_t size = number < 0;
+    for (; rest >= 10000; rest /= 10000)
+        size += 4;
+    output->size += size + 1 + (rest >= 10) + (rest >= 100) + (rest >= 1000);
+}
 
 static size_t escape_write(char *out, uint8_t byte)
 {
-    static const char letters[CONTROL_CHARACTERS] = {
-        ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r',
-    };
     char letter = byte < CONTROL_CHARACTERS ? letters[byte] : (char)byte;
     out[0] = '\\';
     if (letter != 0) {
@@ -36,96 +61,126 @@ static size_t escape_write(char *out, uint8_t byte)
     return ESCAPE_BYTES;
 }
 
-static void string_write(struct slice bytes, struct text *line)
+static void escaped_put(struct output *output, struct slice bytes)
 {
-    text_add_bytes(line, "\"", 1);
+    if (output->line == NULL) {
+        struct escape_count count = escapes_count(bytes, '"', letters);
+        output->size += bytes.size + count.lettered + count.other * (ESCAPE_BYTES - 1);
+        return;
+    }
     for (size_t at = 0; at < bytes.size;) {
         size_t run = plain_run(bytes.data + at, bytes.size - at, '"');
-        char *out = text_room(line, run + ESCAPE_BYTES);
+        char *out = text_room(output->line, run + ESCAPE_BYTES);
         if (out == NULL)
             return;
         memcpy(out, bytes.data + at, run);
         at += run;
         if (at < bytes.size)
             run += escape_write(out + run, bytes.data[at++]);
-        line->size += run;
+        output->line->size += run;
     }
-    text_add_bytes(line, "\"", 1);
 }
 
-static void base64_string_write(struct slice bytes, struct text *line)
+static void base64_put(struct output *output, struct slice bytes)
 {
     size_t size = BASE64_TEXT_BYTES(bytes.size) - 1;
-    char *out = text_room(line, size + 2);
+    if (output->line == NULL) {
+        output->size += size;
+        return;
+    }
+    char *out = text_room(output->line, size);
     if (out == NULL)
         return;
-    out[0] = '"';
-    (void)base64_encode(bytes, out + 1);
-    out[size + 1] = '"';
-    line->size += size + 2;
+    (void)base64_encode(bytes, out);
+    output->line->size += size;
 }
 
-static void field_write(const char *name, const char *name_base64, struct slice bytes,
-                        struct text *line)
+/* Ends the name of a field, and adds its value. */
+static void field_put(struct output *output, struct slice bytes)
 {
     if (slice_is_null(bytes)) {
-        text_add(line, ",\"%s\":null", name);
+        words_put(output, "\":null");
     } else if (text_is_utf8(bytes)) {
-        text_add(line, ",\"%s\":", name);
-        string_write(bytes, line);
+        words_put(output, "\":\"");
+        escaped_put(output, bytes);
+        words_put(output, "\"");
     } else {
-        text_add(line, ",\"%s\":", name_base64);
-        base64_string_write(bytes, line);
+        words_put(output, "_b64\":\"");
+        base64_put(output, bytes);
+        words_put(output, "\"");
     }
 }
 
-static void header_part_write(char separator, struct slice bytes, struct text *line)
+static void header_part_put(struct output *output, struct slice bytes)
 {
-    text_add_bytes(line, &separator, 1);
     if (slice_is_null(bytes)) {
-        text_add_bytes(line, "null", 4);
+        words_put(output, "null");
     } else if (text_is_utf8(bytes)) {
-        string_write(bytes, line);
+        words_put(output, "\"");
+        escaped_put(output, bytes);
+        words_put(output, "\"");
     } else {
-        text_add_bytes(line, "{\"b64\":", 7);
-        base64_string_write(bytes, line);
-        text_add_bytes(line, "}", 1);
+        words_put(output, "{\"b64\":\"");
+        base64_put(output, bytes);
+        words_put(output, "\"}");
     }
 }
 
-static void headers_write(const struct record *record, struct text *line)
+static void headers_put(struct output *output, const struct record *record)
 {
     struct slice rest = record->headers, key, value;
-    text_add(line, ",\"headers\":");
-    for (char separator = '['; record_header_next(&rest, &key, &value); separator = ',') {
-        header_part_write(separator, key, line);
-        header_part_write(',', value, line);
+    words_put(output, ",\"headers\":[");
+    for (bool is_first = true; record_header_next(&rest, &key, &value); is_first = false) {
+        if (!is_first)
+            words_put(output, ",");
+        header_part_put(output, key);
+        words_put(output, ",");
+        header_part_put(output, value);
     }
-    text_add_bytes(line, "]", 1);
+    words_put(output, "]");
+}
+
+static void record_put(struct output *output, const struct record_place *place,
+                       const struct record *record)
+{
+    words_put(output, "{\"topic\":\"");
+    words_put(output, place->topic);
+    words_put(output, "\",\"partition\":");
+    number_put(output, place->partition);
+    words_put(output, ",\"offset\":");
+    number_put(output, record->offset);
+    if (place->has_append_time)
+        words_put(output, ",\"tstype\":\"logappend\",\"ts\":");
+    else
+        words_put(output, ",\"tstype\":\"create\",\"ts\":");
+    number_put(output, record->timestamp);
+    if (record->header_count > 0)
+        headers_put(output, record);
+    words_put(output, ",\"key");
+    field_put(output, record->key);
+    words_put(output, ",\"payload");
+    field_put(output, record->value);
+    words_put(output, "}\n");
 }
 
 static void json_write(const struct record_place *place, const struct record *record,
                        struct text *line)
 {
-    char prefix[PREFIX_BYTES];
-    int size =
-        snprintf(prefix, sizeof prefix,
-                 "{\"topic\":\"%s\",\"partition\":%d,\"offset\":%lld,\"tstype\":\"%s\","
-                 "\"ts\":%lld",
-                 place->topic, place->partition, (long long)record->offset,
-                 place->has_append_time ? "logappend" : "create", (long long)record->timestamp);
-    text_add_bytes(line, prefix, (size_t)size);
-    if (record->header_count > 0)
-        headers_write(record, line);
-    field_write("key", "key_b64", record->key, line);
-    field_write("payload", "payload_b64", record->value, line);
-    text_add_bytes(line, "}\n", 2);
+    record_put(&(struct output){.line = line}, place, record);
+}
+
+static uint64_t json_written_size(const struct record_place *place, const struct record *record)
+{
+    struct output output = {0};
+    record_put(&output, place, record);
+    return output.size;
 }
 
 const struct record_format json_format = {
     .expansion = ESCAPE_BYTES,
     .extra_bytes = FIELD_BYTES_MAX,
     .write = json_write,
+    .written_size = json_written_size,
     .read = json_read,
     .is_decided = json_is_decided,
 };

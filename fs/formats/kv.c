@@ -9,7 +9,7 @@
 #include "base/typed_text.h"
 #include "fs/formats/format.h"
 
-enum { OCTAL_DIGITS = 3, HEXADECIMAL_DIGITS = 2, CONTROL_CHARACTERS = 0x20 };
+enum { OCTAL_DIGITS = 3, HEXADECIMAL_DIGITS = 2 };
 enum { EXTRA_BYTES = 8 }; /* A tab, and \N twice. */
 
 /* The letter behind the backslash; 0: the character stands for itself. */
@@ -72,6 +72,26 @@ static void kv_write(const struct record_place *place, const struct record *reco
     field_write(record->value, '\n', line);
     if (!line->failed)
         start_escape(line, begin);
+}
+
+static uint64_t field_size(struct slice field)
+{
+    return slice_is_null(field) ? 2 : field.size + escapes_count(field, '\\', letters).lettered;
+}
+
+/* False if the first two bytes of the line rule out that start_escape changes it. */
+static bool may_escape_start(const struct record *record)
+{
+    struct slice key = record->key, value = record->value;
+    if (key.size == 0)
+        return !slice_is_null(key) && value.size > 0 && value.data[0] == '\0';
+    return key.data[0] >= 0xef || key.data[0] == '\0' || (key.size > 1 && key.data[1] == '\0');
+}
+
+static uint64_t kv_written_size(const struct record_place *place, const struct record *record)
+{
+    (void)place;
+    return may_escape_start(record) ? 0 : field_size(record->key) + field_size(record->value) + 2;
 }
 
 /* ---- reading ---- */
@@ -191,6 +211,7 @@ const struct record_format kv_format = {
     .extra_bytes = EXTRA_BYTES,
     .has_raw_bytes = true,
     .write = kv_write,
+    .written_size = kv_written_size,
     .read = kv_read,
     .is_decided = kv_is_decided,
 };

@@ -515,7 +515,7 @@ void file_count_start(struct tree *tree, struct inode *inode, struct file_count 
     read->op.cancel = read_cancel;
     read->op.release = read_release;
     read->file = file;
-    read->position = TEXT_POSITION_MAX; /* All that is there is formatted, and dropped. */
+    read->position = TEXT_POSITION_MAX; /* All that is there is counted, and dropped. */
     read->block = block;
     read->size = 1;
     read->poll.fire = poll_due;

@@ -246,6 +246,20 @@ static size_t value_copy(struct text_reader *reader, uint8_t *out, size_t size)
     return copied;
 }
 
+/* Passes over a record whose line would be dropped whole, without writing that line. */
+static bool line_pass(struct text_reader *reader, const struct text_source *source,
+                      const struct record *record)
+{
+    bool drops = reader->measures || reader->output_position < reader->next_position;
+    if (!drops || source->format->written_size == NULL)
+        return false;
+    uint64_t size = source->format->written_size(&source->place, record);
+    if (size == 0 || (!reader->measures && size > reader->next_position - reader->output_position))
+        return false;
+    reader->output_position += size;
+    return true;
+}
+
 /* The record as its format has it, unless it lies before the place that was looked for. */
 static enum error line_begin(struct text_reader *reader, struct text_source *source,
                              const struct record *record)
@@ -257,8 +271,12 @@ static enum error line_begin(struct text_reader *reader, struct text_source *sou
     }
     reader->skip_bytes = 0;
     mark_leave(reader, source, record->offset);
-    reader->line.size = 0;
     source->place.has_append_time = reader->walk.has_append_timestamp;
+    if (line_pass(reader, source, record)) {
+        reader->text_position += text_bytes;
+        return ERROR_NONE;
+    }
+    reader->line.size = 0;
     source->format->write(&source->place, record, &reader->line);
     if (reader->line.failed) {
         reader->next_offset = record->offset;
@@ -320,6 +338,8 @@ static enum error batch_copy(struct text_reader *reader, struct text_source *sou
                 *ret_size = used;
                 if (error != ERROR_NONE)
                     return error;
+                if (!reader->newline_due)
+                    continue;
             }
         }
         used += source->format == NULL ? value_copy(reader, out + used, size - used)

@@ -14,7 +14,7 @@
  *
  * Partitions are searched by the text of values. A format's records are longer there than here, and
  * nobody knows by how much: marks (fs/kinds/records/marks.h) say which record a position is near,
- * and what lies between is formatted and dropped. */
+ * and what lies between is counted and dropped. */
 #ifndef FS_TEXT_READER_H
 #define FS_TEXT_READER_H
 
