@@ -51,6 +51,7 @@ fs_sources = files(
     'kinds/records/leader_stats.c',
     'kinds/records/line_record.c',
     'kinds/records/marks.c',
+    'kinds/records/marks_file.c',
     'kinds/records/notifier.c',
     'kinds/records/op_look.c',
     'kinds/records/partition_file.c',

@@ -173,6 +173,7 @@ TESTED_ELSEWHERE = {
     "fs/kinds/records/append_build.c": MOUNT,
     "fs/kinds/trash.c": MOUNT,
     "fs/kinds/records/append_settings.c": MOUNT,
+    "fs/kinds/records/marks_file.c": "tests/mount/counted_once.sh",
     "fs/kinds/records/line_record.c": "tests/mount/formats.sh",
     "fs/kinds/status/cluster_files.c": "tests/cluster/views.sh; tests/fs/ops_memory_test.c",
     "fs/kinds/status/config_files.c": MOUNT,

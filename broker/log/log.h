@@ -119,6 +119,11 @@ enum error log_damage_remember(struct log *log, const struct log_damage *damage)
 /* What log_open cut off as a torn tail. */
 uint64_t log_tail_cut_bytes(const struct log *log);
 struct uuid log_topic_id(const struct log *log);
+/* For small files that others keep in the log's directory. `ret_path` has FILE_PATH_BYTES. */
+struct storage *log_file_path(const struct log *log, const char *name, char *ret_path);
+/* A checksum that appends leave alone. It changes when records are removed or replaced, and when
+ * the log is opened again. */
+uint32_t log_generation(const struct log *log);
 void log_configure(struct log *log, const struct log_config *config);
 
 /* ---- appending (leader and follower) ---- */

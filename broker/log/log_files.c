@@ -246,6 +246,12 @@ void log_listing_done(struct log_listing *listing)
     *listing = (struct log_listing){0};
 }
 
+struct storage *log_file_path(const struct log *log, const char *name, char *ret_path)
+{
+    file_path_in(log->directory, name, ret_path);
+    return log->storage;
+}
+
 /* ---- partition.metadata ---- */
 
 /* "version: 0\ntopic_id: <22 characters>" (Kafka: PartitionMetadataFile). */

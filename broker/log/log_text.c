@@ -3,6 +3,7 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
+#include "base/crc32c.h"
 #include "base/memory.h"
 #include "record/walk.h"
 
@@ -19,6 +20,12 @@ uint64_t log_text_end(const struct log *log)
 uint32_t log_text_moves(const struct log *log)
 {
     return log->text_moves;
+}
+
+uint32_t log_generation(const struct log *log)
+{
+    const int64_t changes[] = {log->opened_ns, log->start_offset, log->cuts, log->text_moves};
+    return crc32c(0, changes, sizeof changes);
 }
 
 enum error log_point_text(struct log_point *point)

@@ -17,6 +17,7 @@ import figures_groups
 import figures_reads
 import figures_tls
 import figures_transactions
+import figures_views
 import figures_wait
 import figures_watch
 
@@ -29,6 +30,7 @@ FIGURES = {**figures.FIGURES, "hold": figures_wait.figure_hold, "busy": figures_
            "connections-tls": figures_connections.figure_connections_tls, "watch": figures_watch.figure_watch,
            "groups": figures_groups.figure_groups,
            "head": figures_reads.figure_head, "aborted": figures_reads.figure_aborted,
+           "size": figures_views.figure_size,
            "transactions": figures_transactions.figure_transactions,
            "tx": figures_transactions.figure_tx,
            "before": figures_transactions.figure_before}

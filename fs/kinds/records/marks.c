@@ -2,6 +2,7 @@
 /* A bounded number of marks, evenly apart. */
 #include "fs/kinds/records/marks.h"
 
+#include "base/assertion.h"
 #include "base/memory.h"
 
 #include <string.h>
@@ -38,6 +39,7 @@ static void clear(struct marks *marks)
 {
     marks->count = 0;
     marks->reach = 0;
+    marks->origin = 0;
     marks->start_offset = -1;
     marks->last_is_near = false;
     marks->apart = MARKS_APART_MIN;
@@ -150,6 +152,7 @@ void marks_restart(struct marks *marks, uint64_t base, const struct mark *mark)
         return;
     (void)pthread_mutex_lock(&marks->lock);
     begin_at(marks, base);
+    marks->origin = 0;
     while (marks->count > 0 && marks->each[marks->count - 1].position >= mark->position)
         marks->count--;
     put_last(marks, mark);
@@ -172,4 +175,72 @@ void marks_find(struct marks *marks, uint64_t base, uint64_t position, struct ma
     if (low > 0)
         *ret_mark = marks->each[low - 1];
     (void)pthread_mutex_unlock(&marks->lock);
+}
+
+void marks_set_origin(struct marks *marks, uint64_t base, uint64_t origin, uint64_t text_bytes)
+{
+    if (marks == NULL)
+        return;
+    (void)pthread_mutex_lock(&marks->lock);
+    begin_at(marks, base);
+    if (marks->origin == 0 && marks->count == 0 && marks->reach == 0) {
+        marks->origin = origin;
+        marks->wants_load = text_bytes >= MARKS_SAVED_TEXT_MIN;
+        marks->saved_text = 0;
+    }
+    (void)pthread_mutex_unlock(&marks->lock);
+}
+
+uint64_t marks_load_begin(struct marks *marks, uint64_t base)
+{
+    uint64_t origin = 0;
+    if (marks == NULL)
+        return origin;
+    (void)pthread_mutex_lock(&marks->lock);
+    if (marks->base == base && marks->wants_load) {
+        origin = marks->origin;
+        marks->wants_load = false;
+    }
+    (void)pthread_mutex_unlock(&marks->lock);
+    return origin;
+}
+
+void marks_load_end(struct marks *marks, uint64_t base, uint64_t origin, const struct mark *saved,
+                    uint32_t count)
+{
+    ASSERT(count > 0 && count <= MARKS_MAX);
+    const struct mark *last = &saved[count - 1];
+    (void)pthread_mutex_lock(&marks->lock);
+    if (marks->base == base && marks->origin == origin && last->position > last_position(marks)) {
+        memcpy(marks->each, saved, count * sizeof *saved);
+        marks->count = count;
+        marks->last_is_near = true;
+        marks->saved_text = last->text - base;
+        while (marks->apart < last->position / MARKS_MAX)
+            marks->apart *= 2;
+    }
+    (void)pthread_mutex_unlock(&marks->lock);
+}
+
+struct mark *marks_save_begin(struct marks *marks, uint64_t base, uint64_t *ret_origin,
+                              uint32_t *ret_count)
+{
+    /* A growing file is saved again when it has grown by this part, not at each stat(2). */
+    enum { GROWTH_PART = 64 };
+    struct mark *copy = NULL;
+    if (marks == NULL)
+        return copy;
+    (void)pthread_mutex_lock(&marks->lock);
+    bool is_usable = marks->base == base && marks->origin != 0 && marks->count > 0;
+    uint64_t text = is_usable ? marks->each[marks->count - 1].text - base : 0;
+    if (text >= marks->saved_text + marks->saved_text / GROWTH_PART + MARKS_SAVED_TEXT_MIN)
+        copy = memory_allocate_array(marks->count, sizeof *copy);
+    if (copy != NULL) {
+        memcpy(copy, marks->each, marks->count * sizeof *copy);
+        marks->saved_text = text;
+        *ret_origin = marks->origin;
+        *ret_count = marks->count;
+    }
+    (void)pthread_mutex_unlock(&marks->lock);
+    return copy;
 }

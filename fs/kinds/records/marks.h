@@ -31,6 +31,9 @@ struct marks {
     uint64_t reach; /* No reader has gone further. */
     int64_t start_offset; /* Positions began anew here: counts from earlier marks are void. */
     bool last_is_near;    /* To the one before it: the next mark replaces it. */
+    uint64_t origin;      /* See marks_set_origin. 0: not set. */
+    bool wants_load;      /* The marks file was not looked at yet. */
+    uint64_t saved_text;  /* How much text of values that file covers. */
     uint32_t count;
     struct mark each[MARKS_MAX]; /* By position. */
 };
@@ -62,5 +65,25 @@ void marks_restart(struct marks *marks, uint64_t base, const struct mark *mark);
 
 /* The last one not behind `position`; *ret_mark stays as it is when there is none. */
 void marks_find(struct marks *marks, uint64_t base, uint64_t position, struct mark *ret_mark);
+
+/* ---- for fs/kinds/records/marks_file.c ---- */
+
+/* Less text of values is counted again in a few milliseconds. */
+enum { MARKS_SAVED_TEXT_MIN = 4 << 20 };
+
+/* Notes which state of the log the marks are counted in; `origin` is not 0. Only marks that are
+ * still empty take one, and only those with an origin are loaded or saved. */
+void marks_set_origin(struct marks *marks, uint64_t base, uint64_t origin, uint64_t text_bytes);
+
+/* The origin, once, if saved marks should be looked for; otherwise 0. */
+uint64_t marks_load_begin(struct marks *marks, uint64_t base);
+/* Takes `count` saved marks, unless those in memory reach further or have another origin. */
+void marks_load_end(struct marks *marks, uint64_t base, uint64_t origin, const struct mark *saved,
+                    uint32_t count);
+
+/* A copy for the caller to save and free, if the marks have grown enough since the last one.
+ * Otherwise, and without memory, NULL. */
+struct mark *marks_save_begin(struct marks *marks, uint64_t base, uint64_t *ret_origin,
+                              uint32_t *ret_count);
 
 #endif

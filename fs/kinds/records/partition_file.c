@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "fs/formats/selector.h"
+#include "fs/kinds/records/marks_file.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/text_position.h"
 #include "fs/tree/kept.h"
@@ -340,6 +341,7 @@ enum error partition_file_open(struct tree *tree, struct open_file *file)
     if (error != ERROR_NONE)
         return error;
     partition_file_of(file)->text_base = records_of(inode)->text_base;
+    marks_file_open(tree, inode);
     if (inode->class->is_selection) {
         partition_file_of(file)->text_base = records_of(inode)->view_from.text;
         partition_file_of(file)->first_offset = records_of(inode)->view_from.offset;

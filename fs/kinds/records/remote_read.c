@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "client/request.h"
 #include "fs/kinds/records/file_count.h"
+#include "fs/kinds/records/marks_file.h"
 #include "fs/kinds/records/rewrite.h"
 #include "fs/kinds/records/text_position.h"
 #include "fs/tree/kept.h"
@@ -80,10 +81,15 @@ static void walk_run(struct work *work)
 {
     struct read_op *read = container_of(work, struct read_op, work);
     size_t got = 0;
+    bool counts = read->position == TEXT_POSITION_MAX && !read->from.is_elsewhere;
+    if (counts)
+        marks_file_load(&read->from);
     read->error = partition_source_read(&read->from, read->file, read->position + read->used,
                                         read->block + read->used, read->size - read->used, &got);
     if (read->error == ERROR_NONE)
         read->used += got;
+    if (counts && read->error == ERROR_NONE && !read->from.source.paused && !read->from.starved)
+        marks_file_save(&read->from);
 }
 
 /* What was sent held no text (control batches, emptied ones): more is asked for. */
