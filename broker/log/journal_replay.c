@@ -18,8 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define JOURNAL_ADVICE                                                                             \
-    "put the right file back, or set version=1 in meta.properties to accept the loss"
+#define JOURNAL_ADVICE "see FILES in topicfs(1)"
 
 enum { TARGETS_OPEN_MAX = 128 };
 
@@ -75,9 +74,12 @@ static enum error file_load(struct replay *replay, uint32_t index)
         error = storage_read(file, 0, replay->bytes, JOURNAL_FILE_BYTES_MAX, &replay->size);
     storage_close(file);
     replay->loaded = index;
+    if (error == ERROR_NONE && replay->size == 0)
+        error = ERROR_NOT_FOUND;
     if (error == ERROR_NOT_FOUND || error == ERROR_STORAGE)
         return failure_at(replay->failure, error,
-                          "%s may hold acknowledged records: " JOURNAL_ADVICE, name);
+                          "%s is %s and may hold acknowledged records: " JOURNAL_ADVICE, name,
+                          error == ERROR_NOT_FOUND ? "missing" : "unreadable");
     return error == ERROR_NONE ? error : failure_at(replay->failure, error, "read %s", name);
 }
 

@@ -121,7 +121,7 @@ static void a_rotten_file_header_costs_no_record(void **state)
 static void a_shortened_file_is_damage(void **state)
 {
     struct crashed *c = *state;
-    for (uint64_t size = 0; size < LAST_RECORD_AT + 100; size += 1030) {
+    for (uint64_t size = 1; size < LAST_RECORD_AT + 100; size += 1030) {
         crash_again(c);
         file_resize(c->disk.storage, SECOND_JOURNAL_FILE, size);
         assert_in_range(replay(c), CRASH_END - 2, CRASH_END - 1);
@@ -152,9 +152,12 @@ static void a_missing_file_stops_the_start_until_the_loss_is_accepted(void **sta
     struct crashed *c = *state;
     char *text;
     size_t size;
+    file_resize(c->disk.storage, SECOND_JOURNAL_FILE, 0);
+    expect_refusal(c, ERROR_NOT_FOUND, SECOND_JOURNAL_FILE " is missing");
     assert_int_equal(storage_remove(c->disk.storage, SECOND_JOURNAL_FILE), ERROR_NONE);
-    expect_refusal(c, ERROR_NOT_FOUND, SECOND_JOURNAL_FILE " may hold acknowledged records");
-    expect_refusal(c, ERROR_NOT_FOUND, "set version=1 in meta.properties");
+    expect_refusal(c, ERROR_NOT_FOUND,
+                   SECOND_JOURNAL_FILE " is missing and may hold acknowledged records");
+    expect_refusal(c, ERROR_NOT_FOUND, "see FILES in topicfs(1)");
     assert_int_equal(storage_read_whole(c->disk.storage, PROPERTIES_NAME, 1000, &text, &size),
                      ERROR_NONE);
     strstr(text, "version=4")[strlen("version=")] = '1';
