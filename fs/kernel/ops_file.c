@@ -36,7 +36,7 @@ static void open_info(struct node_op *op, struct fuse_file_info *ret_info)
     *ret_info = (struct fuse_file_info){
         .flags = op->flags,
         .direct_io = 1,
-        .noflush = !op->file->is_writable || op->file->ops->flush == NULL,
+        .noflush = !op->file->is_writable || op->file->ops->flush == NULL || op->file->skips_flush,
         .fh = op->file->kernel_number,
     };
     op->file->text = op->text;
@@ -231,7 +231,7 @@ static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_in
 {
     struct tree *tree = tree_of(request);
     struct open_file *file = file_of(tree, info);
-    if (!file->is_writable || file->ops->flush == NULL)
+    if (!file->is_writable || file->ops->flush == NULL || file->skips_flush)
         (void)fuse_reply_err(request, 0);
     else if (!ops_file_forbidden(request, number, file, NULL, NEED_WRITE))
         file->ops->flush(tree, request, file);

@@ -24,6 +24,7 @@ struct open_file {
     /* The generation of the access rules by which he may read and write it; 0: not looked at. */
     atomic_uint_fast64_t may_read, may_write;
     bool is_writable;
+    bool skips_flush;          /* Set at open: close(2) does not wait for file_ops.flush. */
     bool keeps_positions;      /* It is read, or written where its user says. */
     bool is_rendered;          /* `text` is what reading gives. */
     pid_t opener;              /* The thread whose open(2) it was. */

@@ -42,6 +42,12 @@ head -c -1 orders/.bin/0 > "$TEST_DIR/cut"
 check_error 'one that is cut short is no record' 'Bad message' dd if="$TEST_DIR/cut" of=any/.bin/0 oflag=append conv=notrunc,fsync status=none
 is_refused() { last_error | grep -q 'any/.bin/0.EBADMSG.record 5: it is cut short after 14 bytes'; }
 check 'which close tells, too' is_refused
+mkdir short
+check_error 'so cp of it fails' 'Bad message' cp "$TEST_DIR/cut" short/.bin/0
+head -c -1 orders/.raw/0 > "$TEST_DIR/cut.raw"
+check_error 'and cat of a batch that is cut short' 'Bad message' bash -c 'exec cat "$0" >> short/.raw/0' "$TEST_DIR/cut.raw"
+check 'but not a command that writes a piece of one' bash -ec \
+    '{ head -c 20 orders/.raw/0; tail -c +21 orders/.raw/0; } >> short/.raw/0'
 check_error 'a length beyond max.message.bytes is refused' 'Message too long' bash -c 'echo "some text" >> any/.bin/0'
 check 'a file is one record' cp "$TEST_DIR/bytes" any/.blob/0
 check_same 'of the same bytes' "$TEST_DIR/bytes" <(tail -c +5 any/.bin/0@-1)

@@ -312,6 +312,7 @@ const struct file_ops all_file_ops = {
     .read = all_read,
     .write = append_write,
     .fsync = append_sync,
+    .flush = appender_flush,
     .release = appender_release,
     .save = all_save,
     .resume = all_resume,

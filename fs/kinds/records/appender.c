@@ -55,9 +55,23 @@ bool appender_refuses(struct node_op *op, const struct inode *inode)
 struct open_file *appender_open(struct node_op *op, struct inode *inode)
 {
     struct open_file *file = appender_refuses(op, inode) ? NULL : open_file_begin(op, inode);
-    if (file != NULL)
-        appender_of(file)->settings = append_settings_of(op->op.tree, inode);
+    if (file == NULL)
+        return NULL;
+    appender_of(file)->settings = append_settings_of(op->op.tree, inode);
+    file->skips_flush = has_lines(inode); /* An unended line is a record. */
     return file;
+}
+
+void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    bool is_cut_short = !has_lines(file->inode) && appender_has_tail(appender_of(file));
+    pid_t closer = request_thread(tree, request);
+    if (is_cut_short) {
+        enum close_kind kind = writer_close_kind(closer, file->opener, file->inode->number);
+        is_cut_short = kind == CLOSE_LAST ||
+                       (kind == CLOSE_UNKNOWN && !writer_is_other_process(closer, file->opener));
+    }
+    (void)reply_error(tree, request, is_cut_short ? ERROR_MALFORMED : ERROR_NONE);
 }
 
 bool appender_set_written(struct appender *appender, int32_t partition)

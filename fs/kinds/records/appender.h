@@ -113,4 +113,8 @@ void appender_save_failure(struct tree *tree, struct open_file *file, uint64_t r
 bool appender_repeats_failure(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                               const char *verb);
 
+/* For file_ops.flush: the last close(2) fails when a record that states its length is cut short, so
+ * that `cp` of half a backup fails. The release adds the line to `.errors`. */
+void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file);
+
 #endif

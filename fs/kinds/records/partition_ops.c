@@ -343,6 +343,7 @@ const struct file_ops partition_file_ops = {
     .read = file_read,
     .write = file_write,
     .fsync = append_sync,
+    .flush = appender_flush,
     .release = appender_release,
     .save = file_save,
     .resume = file_resume,
