@@ -17,7 +17,7 @@ build_packages=(gcc libc6-dev meson ninja-build pkgconf python3 fuse3 libfuse3-d
 package_packages=(build-essential debhelper go-md2man)
 # Tests start these by themselves: they are installed without being started, now or at boot.
 service_packages=(logrotate logtail nginx postgresql prometheus rsyslog)
-test_packages=(attr bc bsdutils bubblewrap busybox ca-certificates ccache chromium clang clang-tidy-19 curl e2fsprogs git
+test_packages=(attr bc bsdutils bubblewrap busybox ca-certificates ccache chromium clang clang-tidy-19 curl e2fsprogs xfsprogs git
     inotify-tools iproute2 jq less lintian libcmocka-dev libfaketime llvm lsof make mold mypy nftables patch procps
     pyflakes3 python3-venv rsync rust-coreutils shellcheck strace tar util-linux vde-switch vde-wirefilter vim zsh zstd
     "${service_packages[@]}")

@@ -1,13 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-# Disks of the nodes' own, as ext4 on loop devices. Source it after harness.sh and cluster.sh.
+# Disks of the nodes' own, on loop devices. Source it after harness.sh and cluster.sh.
+. "$source_root/tests/crash/disk.sh"
 
-# disks_make SIZE: one for the data of each node. Skips the test where loop devices cannot be had.
+# disks_make SIZE [KIND...]: one for the data of each node; ext4 unless a kind is given.
+# Skips the test where loop devices cannot be had.
 disks_make() {
-    local number
+    local number kinds=("$@")
     needs mkfs.ext4 losetup
     for number in "${NODES[@]}"; do
-        truncate -s "$1" "$TEST_DIR/$number/disk.img"
-        mkfs.ext4 -q -F -m 0 -E lazy_itable_init=0,lazy_journal_init=0 "$TEST_DIR/$number/disk.img"
+        format_image "$TEST_DIR/$number/disk.img" "$1" "${kinds[number]:-ext4}"
         disk_mount "$number" || skip_all "$TEST_NAME: no loop device"
     done
 }
@@ -16,7 +17,7 @@ disks_make() {
 disk_mount() {
     local status
     disk_devices[$1]=$(losetup --find --show "$TEST_DIR/$1/disk.img") || return
-    mount "${disk_devices[$1]}" "$TEST_DIR/$1/data"
+    mount_device "${disk_devices[$1]}" "$TEST_DIR/$1/data"
     status=$?
     losetup --detach "${disk_devices[$1]}"
     return $status

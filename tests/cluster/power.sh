@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The power of one node and of all at once is cut, CUTS times, on ext4s that forget what was not flushed: nothing is lost.
+# The power of one node and of all at once is cut, CUTS times, on disks that forget what was not flushed: nothing is lost.
+# The nodes have ext4, ext4 without its journal, and XFS where there is one.
 : "${CUTS:=6}"
 limit_seconds=$((120 + CUTS * 20))
 . "$(dirname "$0")/../harness.sh"
@@ -19,7 +20,9 @@ cut_power() {
 clients_build
 cc -std=gnu11 -Wall -Wextra -Werror -o "$TEST_DIR/power_cut" "$crash_dir/power_cut.c" || fail 'power_cut builds'
 cluster_open 3
-disks_make 512M
+third=ext4
+! has_xfs || third=xfs
+disks_make 512M ext4 ext4_unjournaled $third
 echo lost > "$TEST_DIR/1/data/lost"
 "$TEST_DIR/power_cut" "$TEST_DIR/1/data" || skip_all "$TEST_NAME: this ext4 cannot be shut down"
 disk_unmount 1 && disk_mount 1
@@ -44,6 +47,10 @@ for ((cut = 0; cut < CUTS; cut++)); do
     survived=$((cut + 1))
 done
 check_equal 'the cluster came back after every cut' "$CUTS" "$survived"
+for number in "${NODES[@]}"; do
+    check "node $number replayed records from its journal" grep -q 'event=journal_replayed.* entries=[1-9]' "$TEST_DIR/$number/node.log"
+    check_not 'and found no damage' grep -E 'event=journal_(damaged|gap|failed)' "$TEST_DIR/$number/node.log"
+done
 clients_work 100 'at last'
 clients_end
 for number in "${NODES[@]}"; do member_stop "$number"; done

@@ -109,7 +109,8 @@ for clean in yes no; do
     stop_node
 done
 restore
-start_node "${settings[@]}"
+# Without a journal, whose replay would repair the byte.
+start_node "${settings[@]}" topicfs.journal.bytes=0
 seq -f 'written before the kill %g' 1 2000 | tee -a "$TEST_DIR/sent" | dd bs=2000 of="$MOUNT/orders/0" \
     oflag=append conv=notrunc iflag=fullblock status=none
 kill_node

@@ -1,13 +1,41 @@
 # SPDX-License-Identifier: Apache-2.0
 # A disk of the test's own, mounted where the node keeps its data. Source it after harness.sh.
 
-# make_disk SIZE: an ext4 of that size at $TEST_DIR/data. Skips the test where loop devices cannot be had.
+has_xfs() {
+    command -v mkfs.xfs > /dev/null && { grep -qw xfs /proc/filesystems || modprobe -qn xfs 2> /dev/null; }
+}
+
+# format_image FILE SIZE ext4|ext4_unjournaled|xfs
+format_image() {
+    local ext4=(mkfs.ext4 -q -F -m 0 -E 'lazy_itable_init=0,lazy_journal_init=0')
+    truncate -s "$2" "$1"
+    case $3 in
+    ext4) "${ext4[@]}" "$1" ;;
+    ext4_unjournaled) "${ext4[@]}" -O ^has_journal "$1" ;;
+    xfs) mkfs.xfs -q -f "$1" ;;
+    esac
+}
+
+# mount_device DEVICE DIRECTORY
+mount_device() {
+    if [ "$(head -c 4 "$1" | tr -d '\0')" = XFSB ]; then
+        mount -o nouuid "$1" "$2" # The last mount of this UUID may live on: see mount_disk.
+        return
+    fi
+    # Without a journal ext4 is repaired first, as at boot. Status 1 means that it was.
+    if [[ $(dumpe2fs -h "$1" 2> /dev/null) != *has_journal* ]]; then
+        e2fsck -fy "$1" >> "$TEST_DIR/fsck.log" 2>&1
+        [ $? -le 1 ] || return 1
+    fi
+    mount "$1" "$2"
+}
+
+# make_disk SIZE [KIND]: a file system of that size at $TEST_DIR/data. Skips the test where loop devices cannot be had.
 make_disk() {
     [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for a disk of its own"
     needs mkfs.ext4 losetup
     mkdir -p "$TEST_DIR/data"
-    truncate -s "$1" "$TEST_DIR/disk.img"
-    mkfs.ext4 -q -F -m 0 -E lazy_itable_init=0,lazy_journal_init=0 "$TEST_DIR/disk.img"
+    format_image "$TEST_DIR/disk.img" "$1" "${2:-ext4}"
     mount_disk 2> "$TEST_DIR/mount.log" || skip_all "$TEST_NAME: no loop device: $(cat "$TEST_DIR/mount.log")"
 }
 
@@ -16,7 +44,7 @@ make_disk() {
 mount_disk() {
     local device status
     device=$(losetup --find --show "$TEST_DIR/disk.img") || return
-    mount "$device" "$TEST_DIR/data"
+    mount_device "$device" "$TEST_DIR/data"
     status=$?
     losetup --detach "$device"
     return $status

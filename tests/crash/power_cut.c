@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Cuts the power of a mounted ext4: power_cut DIRECTORY. What was not flushed to the device is
- * lost, its journal's memory included; everything on it fails with EIO until it is mounted again.
+/* Cuts the power of a mounted ext4 or XFS: power_cut DIRECTORY. What was not flushed to the device
+ * is lost, its journal's memory included; everything on it fails with EIO until it is mounted
+ * again.
  */
 #include <fcntl.h>
 #include <linux/types.h>
@@ -9,7 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-/* fs/ext4/ext4.h: EXT4_IOC_SHUTDOWN, EXT4_GOING_FLAGS_NOLOGFLUSH. */
+/* fs/ext4/ext4.h: EXT4_IOC_SHUTDOWN, EXT4_GOING_FLAGS_NOLOGFLUSH. XFS has the same numbers. */
 #define EXT4_SHUTDOWN _IOR('X', 125, __u32)
 enum { NO_LOG_FLUSH = 2 };
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Power cuts under producers, CUTS times, on an ext4 that forgets what was not flushed: nothing acknowledged is lost.
-: "${CUTS:=8}"
+# Power cuts under producers, CUTS times, on a disk that forgets what was not flushed: nothing acknowledged is lost.
+# power_cut_xfs.sh and power_cut_unjournaled.sh run it on other file systems, with a journal that turns often.
+: "${CUTS:=8}" "${file_system:=ext4}" "${journal_bytes:=268435456}"
 limit_seconds=$((90 + CUTS * 10))
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/producers.sh"
@@ -9,19 +10,20 @@ limit_seconds=$((90 + CUTS * 10))
 
 build_producers
 cc -std=gnu11 -Wall -Wextra -Werror -o "$TEST_DIR/power_cut" "$crash_dir/power_cut.c" || fail 'power_cut builds'
-make_disk 512M
+[ "$file_system" != xfs ] || has_xfs || skip_all "$TEST_NAME: there is no XFS"
+make_disk $((512 + 4 * CUTS))M "$file_system"
 
 # The cut is a cut: what was flushed is there after it, what was not is gone.
 echo kept > "$TEST_DIR/data/kept"
 sync "$TEST_DIR/data/kept"
 echo lost > "$TEST_DIR/data/lost"
-"$TEST_DIR/power_cut" "$TEST_DIR/data" || skip_all "$TEST_NAME: this ext4 cannot be shut down"
+"$TEST_DIR/power_cut" "$TEST_DIR/data" || skip_all "$TEST_NAME: this $file_system cannot be shut down"
 unmount_disk && mount_disk
 check_equal 'a power cut keeps what was flushed' kept "$(cat "$TEST_DIR/data/kept")"
 check_not 'and loses what was not' test -s "$TEST_DIR/data/lost"
 rm -f "$TEST_DIR/data/kept" "$TEST_DIR/data/lost"
 
-settings=(num.partitions=3 log.segment.bytes=1048576)
+settings=(num.partitions=3 log.segment.bytes=1048576 "topicfs.journal.bytes=$journal_bytes")
 start_node "${settings[@]}"
 mkdir "$MOUNT/port" "$MOUNT/files"
 start_port_producer port 3 p1 idempotent
@@ -46,6 +48,9 @@ for ((cut = 1; cut <= CUTS; cut++)); do
     survived=$cut
 done
 check_equal 'the node came back after every cut' "$CUTS" "$survived"
+replays=$(grep -c 'event=journal_replayed.* entries=[1-9]' "$NODE_LOG")
+check "records were replayed from the journal ($replays times)" [ "$replays" -gt 0 ]
+check_not 'which was never damaged' grep -E 'event=journal_(damaged|gap|failed)' "$NODE_LOG"
 stop_producers
 check_topic port 3
 check_topic files 2

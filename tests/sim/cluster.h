@@ -98,6 +98,12 @@ struct cluster_faults {
 /* Seeds from CLUSTER_DISASTER_SEEDS on add one of these to the other faults. */
 enum cluster_disaster { DISASTER_NONE, DISASTER_OLD_DISK, DISASTER_MAJORITY, DISASTER_RACK };
 
+/* The replica that has just cut its log (cluster_moments.c). */
+struct cluster_truncated {
+    struct cluster_node *node; /* NULL: none has. */
+    int32_t partition;
+};
+
 /* Of cluster_moments.c: slots. */
 struct cluster_moment {
     bool under_way, crashed;
@@ -165,6 +171,7 @@ struct cluster {
     enum cluster_disaster disaster;
     struct cluster_old_disk old_disk;
     struct cluster_moment moment;
+    struct cluster_truncated truncated;
     struct cluster_health health;
     struct cluster_racks racks;
     struct cluster_majority majority;

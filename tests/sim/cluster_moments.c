@@ -4,18 +4,73 @@
  * is unfenced; then the proposal comes, of a registration that is gone (KIP-903).
  *
  *   leader --ISR_CHANGE--> | cut |     replica: power cut, start, serves
- *          '------------- again ----------------------------------------> controller */
+ *          '------------- again ----------------------------------------> controller
+ *
+ * And in seeds with a journal: a replica is killed just after a truncation. A kill loses no byte,
+ * so the replay must leave its segments as they are. */
 #include "sim/cluster.h"
 
+#include "sim/node.h"
+#include "sim/simulated_file.h"
+
+#include <stdio.h>
 #include <string.h>
 
 /* Less than the session of the leader, that is cut off. */
 enum { MOMENT_MS = 2400 };
 
+struct segments_hash {
+    struct simulated_storage *disk;
+    char directory[sizeof "t-2147483647"];
+    uint64_t hash;
+};
+
+static void segment_hash(void *context, const struct storage_entry *entry)
+{
+    struct segments_hash *all = context;
+    char path[LOG_DIRECTORY_NAME_BYTES];
+    const char *suffix = strrchr(entry->name, '.');
+    uint64_t size;
+    if (suffix == NULL || strcmp(suffix, ".log") != 0)
+        return;
+    (void)snprintf(path, sizeof path, "%s/%s", all->directory, entry->name);
+    const uint8_t *bytes = simulated_storage_contents(all->disk, path, &size);
+    all->hash ^= simulated_hash(0, bytes, size);
+}
+
+static uint64_t segments_hash(const struct cluster_node *node, int32_t partition)
+{
+    struct segments_hash all = {.disk = node->disk};
+    (void)snprintf(all.directory, sizeof all.directory, "t-%d", (int)partition);
+    /* A directory that is gone has no segments. */
+    (void)OUTSIDE(
+        storage_list(simulated_storage_seam(node->disk), all.directory, segment_hash, &all));
+    return all.hash;
+}
+
+static void kill_truncated(struct cluster *cluster)
+{
+    struct cluster_node *node = cluster->truncated.node;
+    int32_t partition = cluster->truncated.partition;
+    cluster->truncated.node = NULL;
+    /* A replay repairs rot, and what a failed sync has lost. */
+    if (node == NULL || !cluster->faults.kills || cluster->faults.rot || node->disk_failed ||
+        !cluster_node_is_up(node) || !cluster_can_crash(node))
+        return;
+    cluster_node_crash(node, false);
+    uint64_t before = segments_hash(node, partition);
+    cluster_node_start(node);
+    if (segments_hash(node, partition) != before)
+        cluster_fail(cluster, "t-%d: the replay on node %u has undone a truncation", (int)partition,
+                     node->number);
+}
+
 void cluster_moment_reported(struct cluster_node *node, const char *event, int32_t partition)
 {
     struct cluster *cluster = node->cluster;
     struct cluster_moment *moment = &cluster->moment;
+    if (strcmp(event, "truncated") == 0 && seed_has_journal(cluster->seed))
+        cluster->truncated = (struct cluster_truncated){node, partition};
     if (!cluster->faults.moments || moment->under_way || strcmp(event, "isr_proposed") != 0 ||
         !random_chance(&cluster->random, 1, 3))
         return;
@@ -35,6 +90,7 @@ void cluster_moment_reported(struct cluster_node *node, const char *event, int32
 void cluster_moment_act(struct cluster *cluster)
 {
     struct cluster_moment *moment = &cluster->moment;
+    kill_truncated(cluster);
     if (!moment->under_way)
         return;
     struct cluster_node *outsider = &cluster->nodes[moment->outsider];

@@ -288,12 +288,17 @@ static void note_batches(void *context, const char *path, const uint8_t *bytes, 
 static void note_disks(struct cluster *cluster, struct batches *batches, bool live_only,
                        uint32_t stale)
 {
+    int32_t controller = cluster_controller(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         bool removed = cluster->nodes[i].removed;
+        /* A node that was removed may not have been told yet. */
+        bool is_unknown =
+            controller >= 0 && catalog_node_find(cluster->nodes[controller].catalog,
+                                                 cluster->nodes[i].founding.node_id) == NULL;
         bool any_set_aside = batches->any_set_aside;
         if (!live_only || (!removed && i != cluster->old_disk.slot && (stale >> i & 1) == 0))
             walk_disk(cluster->nodes[i].disk, note_batches, batches);
-        if (removed) /* Health tells only of the cluster's own nodes. */
+        if (removed || is_unknown) /* Health tells only of the cluster's own nodes. */
             batches->any_set_aside = any_set_aside;
     }
 }

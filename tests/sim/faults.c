@@ -189,6 +189,18 @@ static void learn_what_was_lost(struct world *world)
     }
 }
 
+/* The power goes again when the journal has just been replayed. */
+static void cut_after_replay(struct world *world)
+{
+    struct log_directory *directory;
+    if (log_directory_open(simulated_storage_seam(world->node.disk),
+                           simulated_executor_seam(world->node.events), &directory,
+                           NULL) == ERROR_NONE)
+        log_directory_close(directory);
+    journal_expect_sound();
+    simulated_storage_crash(world->node.disk, &world->random);
+}
+
 static void start(struct world *world)
 {
     enum error error = node_start(&world->node);
@@ -227,6 +239,9 @@ void faults_restart(struct world *world, enum fault_stop stop)
     simulated_storage_fail_end(world->node.disk);
     world->sync_failed = false;
     world->armed_sync = false;
+    if (stop == FAULT_POWER_CUT && seed_has_journal(world->seed) &&
+        random_chance(&world->random, 1, 3))
+        cut_after_replay(world);
     lose_index(world);
     model_restarted(world->model);
     start(world);

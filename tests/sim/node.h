@@ -53,10 +53,15 @@ struct node {
 
 enum { NODE_ID = 1 };
 
-/* The setting topicfs.journal.bytes: odd seeds have a journal, so small that it turns often. */
+static inline bool seed_has_journal(uint64_t seed)
+{
+    return seed % 2 == 1;
+}
+
+/* The setting topicfs.journal.bytes: so small that the ring turns often. */
 static inline const char *journal_bytes_of_seed(uint64_t seed)
 {
-    return seed % 2 == 1 ? "131072" : "0";
+    return seed_has_journal(seed) ? "131072" : "0";
 }
 
 /* After a data directory was opened. No simulated fault damages a journal, so a report of damage

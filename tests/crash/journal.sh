@@ -1,0 +1,80 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The journal of a killed node: it restores the newest records, a bad one is named, and the last release keeps out.
+. "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/refusal.sh"
+# The last release without a journal.
+# shellcheck disable=SC2034 # released.sh reads it.
+[ -n "${TOPICFS_OLD:-}" ] || release=922f401
+. "$(dirname "$0")/../released.sh"
+
+data=$TEST_DIR/data
+segment=$data/orders-0/00000000000000000000.log
+
+append() {
+    echo "record $(wc -l < "$TEST_DIR/sent")" | tee -a "$TEST_DIR/sent" >> "$MOUNT/orders/0"
+}
+
+has_journal() {
+    append && grep -qx topicfs.journal.files=2 "$data/meta.properties"
+}
+
+# Leaves the directory $1 of a killed node, whose last ten records are in the journal and not in their segment.
+crash_into() {
+    local size
+    rm -rf "$data"
+    : > "$TEST_DIR/sent"
+    start_node
+    mkdir "$MOUNT/orders"
+    check 'a node that is written to makes a journal' wait_for 20 has_journal
+    append && append
+    size=$(stat -c %s "$segment")
+    for _ in {1..10}; do append; done
+    kill_node
+    truncate -s "$size" "$segment"
+    mv "$data" "$TEST_DIR/$1"
+}
+
+restore() {
+    rm -rf "$data"
+    cp -a "$TEST_DIR/killed" "$data"
+    : > "$NODE_LOG"
+}
+
+crash_into other
+crash_into killed
+
+restore
+TOPICFS=$TOPICFS_OLD check 'the older program refuses a directory that needs its journal' refuses_to_start meta.properties
+start_node
+check_same 'the replay restores the records' "$TEST_DIR/sent" "$MOUNT/orders/0"
+check 'and says so' grep -q 'event=journal_replayed entries=[1-9]' "$NODE_LOG"
+check 'the node makes a new journal' wait_for 20 has_journal
+append
+stop_node
+check_not 'a clean stop removes it' compgen -G "$data/topicfs.journal.*"
+TOPICFS=$TOPICFS_OLD start_node
+check_same 'and the older program has all records' "$TEST_DIR/sent" "$MOUNT/orders/0"
+stop_node
+
+restore
+rm "$data/topicfs.journal.0"
+check 'a missing file is refused by name' refuses_to_start 'topicfs.journal.0 may hold acknowledged records'
+cp "$TEST_DIR/other/topicfs.journal.0" "$data"
+check "so is another node's" refuses_to_start 'topicfs.journal.0 is from another node'
+check 'with the way out' grep -q 'set version=1 in meta.properties to accept the loss' "$TEST_DIR/refusal"
+sed -i s/version=4/version=1/ "$data/meta.properties"
+start_node
+check 'which lets the node start' append_line "$MOUNT/orders/0" more
+stop_node
+
+restore
+# Each record takes one block, and the last ten are missing from the segment.
+records=$(grep -ao orders-0 "$data/topicfs.journal.0" | wc -l)
+dd if=/dev/zero of="$data/topicfs.journal.0" bs=4096 seek=$((records - 3)) count=1 conv=notrunc status=none
+start_node
+check 'a record that has rotted is reported' grep -q 'level=error event=journal_damaged' "$NODE_LOG"
+check 'with the segment that it belongs to' grep -q 'event=journal_gap .*file=orders-0/' "$NODE_LOG"
+check 'the journal is kept' compgen -G "$data/set-aside/journal-*.0"
+stop_node
+finish
