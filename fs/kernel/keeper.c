@@ -26,7 +26,9 @@ enum {
     KEEPER_VERSION = 1,
     ANSWER_WAIT_SECONDS = 2,
     LAST_ANSWERS_MS = 20,
-    LAST_ANSWERS_MAX = 10000,
+    /* Well below ANSWER_WAIT_SECONDS. A node that gives up waiting mounts anew, and the unmount
+     * after the last answers would take its mount away. */
+    LAST_ANSWERS_MAX_MS = 500,
     WAITING_FIRST = 64,
     SIGNALS_LOOK_MS = 200,
     ASKED_BYTES_MAX = 256 << 20, /* Of the requests that are stored for the next node. */
@@ -255,7 +257,8 @@ static void waiting_end(const struct waiting *waiting, int device, uint8_t *buff
     struct pollfd asked = {.fd = device, .events = POLLIN};
     for (size_t i = 0; i < waiting->count; i++)
         device_answer_error(device, waiting->each[i].mark.answer_to, waiting->each[i].error);
-    for (int i = 0; i < LAST_ANSWERS_MAX && poll(&asked, 1, LAST_ANSWERS_MS) == 1; i++) {
+    int64_t end_ms = now_ms() + LAST_ANSWERS_MAX_MS;
+    while (now_ms() < end_ms && poll(&asked, 1, LAST_ANSWERS_MS) == 1) {
         ssize_t got = read(device, buffer, DEVICE_REQUEST_BYTES_MAX);
         if (got <= 0)
             return; /* Unmounted. */
