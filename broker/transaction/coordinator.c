@@ -28,6 +28,7 @@ struct transaction *transaction_make(struct transaction_coordinator *coordinator
     }
     transaction->coordinator = coordinator;
     list_init(&transaction->waiting);
+    list_init(&transaction->prepared_link);
     transaction->shard = state_log_partition_of(id, coordinator->shards.count);
     transaction->record = (struct transaction_record){.producer_id = -1, .producer_epoch = -1};
     return transaction;
@@ -45,6 +46,7 @@ void transaction_drop(struct transaction *transaction)
 {
     struct transaction_coordinator *coordinator = transaction->coordinator;
     HASH_DELETE(hh, coordinator->transactions, transaction);
+    list_remove(&transaction->prepared_link);
     executor_timer_stop(coordinator->options.executor, &transaction->retry_timer);
     transaction_refuse_waiting(transaction, ERROR_NOT_COORDINATOR);
     transaction->resigned = true;
@@ -58,6 +60,9 @@ void transaction_install(struct transaction *transaction, const struct transacti
     if (transaction->record.partitions != next->partitions)
         memory_free(transaction->record.partitions);
     transaction->record = *next;
+    list_remove(&transaction->prepared_link);
+    if (transaction_is_prepared(next) && !transaction->resigned)
+        list_push(&transaction->coordinator->prepared, &transaction->prepared_link);
 }
 
 bool transaction_is_busy(const struct transaction *transaction)
@@ -78,6 +83,7 @@ enum error transaction_coordinator_new(const struct transaction_coordinator_opti
     if (coordinator == NULL)
         return ERROR_OUT_OF_MEMORY;
     coordinator->options = *options;
+    list_init(&coordinator->prepared);
     transaction_shards_init(coordinator);
     coordinator->timeout_timer.fire = transaction_timeouts_due;
     coordinator->expiry_timer.fire = transaction_expiry_due;

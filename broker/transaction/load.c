@@ -19,9 +19,9 @@ static enum error apply(struct state_shards *shards, int32_t partition,
 static void loaded(struct state_shards *shards, int32_t partition)
 {
     struct transaction_coordinator *coordinator = coordinator_of(shards);
-    for (struct transaction *transaction = coordinator->transactions, *next; transaction != NULL;
-         transaction = next) {
-        next = transaction->hh.next;
+    list_for_each_safe(link, &coordinator->prepared)
+    {
+        struct transaction *transaction = container_of(link, struct transaction, prepared_link);
         if (transaction->shard == partition)
             transaction_go_on(transaction);
     }

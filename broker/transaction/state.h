@@ -73,6 +73,7 @@ struct transaction {
     UT_hash_handle hh;
     struct transaction_coordinator *coordinator;
     int32_t shard;
+    struct list prepared_link;        /* In coordinator->prepared while its record says so. */
     struct transaction_record record; /* As it is committed; producer_epoch -1: nothing yet. */
     bool writing;
     bool delivering;
@@ -93,6 +94,7 @@ static inline struct slice transaction_id_of(const struct transaction *transacti
 struct transaction_coordinator {
     struct transaction_coordinator_options options;
     struct transaction *transactions;
+    struct list prepared; /* The ids that wait for their markers. */
     struct state_shards shards;
     struct timer timeout_timer;
     struct timer expiry_timer;
