@@ -10,6 +10,7 @@
 
 enum {
     CHECK_WINDOW_BYTES = 64 << 10,
+    READ_AHEAD_BYTES = 16 << 10,
     CHECK_STREAM_BYTES = 1 << 20, /* Batches above this are summed before memory is taken. */
     SEARCH_COST_FACTOR = 16,      /* Bytes summed per byte searched, at most. */
     HOLE_SECTOR_BYTES = 512,
@@ -18,14 +19,16 @@ enum {
 
 void batch_check_init(struct batch_check *check)
 {
+    *check = (struct batch_check){0};
     codec_context_init(&check->codec);
-    check->bytes = NULL;
 }
 
 void batch_check_done(struct batch_check *check)
 {
     memory_free(check->bytes);
     check->bytes = NULL;
+    memory_free(check->window);
+    check->window = NULL;
     codec_context_done(&check->codec);
 }
 
@@ -100,6 +103,52 @@ static bool is_old_message(const uint8_t *at, size_t size)
     return value >= -1 && value_at + 4 + (value < 0 ? 0 : value) == (int64_t)message + 12;
 }
 
+/* The bytes from `position` on that are in the window. It is filled when it has no whole header. */
+static enum error window_at(struct batch_check *check, struct segment *segment, uint64_t position,
+                            uint64_t end, struct slice *ret_bytes)
+{
+    if (check->window == NULL)
+        check->window = memory_allocate_raw(READ_AHEAD_BYTES);
+    if (check->window == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    if (check->window_segment != segment || position < check->window_at ||
+        position + BATCH_HEADER_BYTES > check->window_at + check->window_size) {
+        size_t wanted = end - position < READ_AHEAD_BYTES ? end - position : READ_AHEAD_BYTES;
+        check->window_segment = NULL;
+        enum error error =
+            bytes_read(segment, position, check->window, wanted, &check->window_size);
+        if (error != ERROR_NONE)
+            return error;
+        check->window_segment = segment;
+        check->window_at = position;
+    }
+    size_t skipped = position - check->window_at;
+    *ret_bytes = slice_from(check->window + skipped, check->window_size - skipped);
+    return ERROR_NONE;
+}
+
+/* Copies the batch that begins with `start`, and reads what `start` lacks of it. */
+static enum error batch_copy(struct segment *segment, uint64_t position, struct slice start,
+                             size_t size, uint8_t **ret_bytes)
+{
+    uint8_t *bytes = memory_allocate_raw(size);
+    if (bytes == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    size_t copied = start.size < size ? start.size : size;
+    size_t got = 0;
+    memcpy(bytes, start.data, copied);
+    enum error error = ERROR_NONE;
+    if (copied < size)
+        error = bytes_read(segment, position + copied, bytes + copied, size - copied, &got);
+    if (error == ERROR_NONE && copied + got < size)
+        error = ERROR_CORRUPT_MESSAGE;
+    if (error == ERROR_NONE)
+        *ret_bytes = bytes;
+    else
+        memory_free(bytes);
+    return error;
+}
+
 enum error batch_check_at(struct batch_check *check, struct segment *segment, uint64_t position,
                           uint64_t end, bool *ret_valid)
 {
@@ -109,16 +158,15 @@ enum error batch_check_at(struct batch_check *check, struct segment *segment, ui
     enum error error = segment_wake(segment);
     if (error != ERROR_NONE)
         return error;
-    uint8_t start[BATCH_HEADER_BYTES];
-    size_t got;
-    size_t wanted = end - position < sizeof start ? (size_t)(end - position) : sizeof start;
-    error = bytes_read(segment, position, start, wanted, &got);
+    struct slice start;
+    error = window_at(check, segment, position, end, &start);
     if (error != ERROR_NONE)
         return error;
+    size_t got = start.size < BATCH_HEADER_BYTES ? start.size : BATCH_HEADER_BYTES;
     struct batch_header header;
-    error = batch_header_peek(start, got, &header);
+    error = batch_header_peek(start.data, got, &header);
     if (error == ERROR_UNSUPPORTED_FOR_MESSAGE_FORMAT && position == 0 &&
-        is_old_message(start, got))
+        is_old_message(start.data, got))
         return error;
     if (error != ERROR_NONE || header.size > end - position)
         return ERROR_NONE;
@@ -129,7 +177,7 @@ enum error batch_check_at(struct batch_check *check, struct segment *segment, ui
             return error;
     }
     uint8_t *bytes;
-    error = segment_read_batch(segment, position, header.size, &bytes, &header);
+    error = batch_copy(segment, position, start, header.size, &bytes);
     if (error == ERROR_NONE) {
         error = batch_validate_log(bytes, header.size, CODEC_DECOMPRESSED_BYTES_MAX, &check->codec,
                                    &check->facts);

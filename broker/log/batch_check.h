@@ -11,13 +11,19 @@ struct batch_check {
     struct codec_context codec;
     uint8_t *bytes;
     struct batch_facts facts;
+    /* Bytes read ahead, so that small batches cost no read of their own. */
+    const struct segment *window_segment;
+    uint8_t *window;
+    uint64_t window_at;
+    size_t window_size;
 };
 
 void batch_check_init(struct batch_check *check);
 void batch_check_done(struct batch_check *check);
 
 /* Whether a whole sound batch lies at `position` of a file that ends at `end`. An error is the
- * disk's or memory's, or UNSUPPORTED_FOR_MESSAGE_FORMAT for a message of Kafka before 0.11. */
+ * disk's or memory's, or UNSUPPORTED_FOR_MESSAGE_FORMAT for a message of Kafka before 0.11.
+ * The file must not change below `end` until batch_check_done. */
 enum error batch_check_at(struct batch_check *check, struct segment *segment, uint64_t position,
                           uint64_t end, bool *ret_valid);
 

@@ -191,6 +191,7 @@ struct log_sync {
     struct segment *segments[8]; /* Referenced; dirty .log files, oldest first. */
     uint32_t segment_count;
     uint32_t index_mask; /* Bit i: segments[i] was sealed, its index files go along. */
+    uint32_t empty_mask; /* Bit i: those files are empty, so they have no pages to write back. */
     bool directory;      /* A file was made or renamed since the last sync. */
     bool parent;         /* The log's directory was made, and partition.metadata in it. */
     bool epochs;         /* leader-epoch-checkpoint was written. */

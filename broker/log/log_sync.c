@@ -35,6 +35,8 @@ bool log_sync_begin(struct log *log, struct log_sync *sync)
         ASSERT(segment->file != NULL || !segment->unsynced);
         if (segment->indexes_unsynced)
             sync->index_mask |= 1u << sync->segment_count;
+        if (segment_index_is_empty(segment))
+            sync->empty_mask |= 1u << sync->segment_count;
         segment->unsynced = false;
         sync->segments[sync->segment_count++] = segment_ref(segment);
     }
@@ -139,7 +141,8 @@ static enum error segment_run(const struct log_sync *sync, uint32_t place, enum 
     /* A file that rests has nothing unsynced: the segment is here for its indexes. */
     if (segment->file != NULL)
         error = file_run(segment->file, step);
-    if ((sync->index_mask & 1u << place) == 0)
+    uint32_t mask = step == FILE_SYNC ? sync->index_mask : sync->index_mask & ~sync->empty_mask;
+    if ((mask & 1u << place) == 0)
         return error;
     for (int i = 0; error == ERROR_NONE && i < 3; i++)
         error = index_run(&segment->place, suffixes[i], step);

@@ -131,16 +131,16 @@ static enum error snapshot_parse(const uint8_t *bytes, size_t size,
     if ((size - SNAPSHOT_HEADER_BYTES) % SNAPSHOT_ENTRY_BYTES != 0 ||
         (size - SNAPSHOT_HEADER_BYTES) / SNAPSHOT_ENTRY_BYTES != count)
         return ERROR_MALFORMED;
-    for (uint32_t i = 0; i < count; i++) {
+    /* The entries are in the order of their hashes: in a table that grows they would cluster. */
+    enum error error = count == 0 ? ERROR_NONE : producer_state_reserve_new(ret_state, count);
+    for (uint32_t i = 0; error == ERROR_NONE && i < count; i++) {
         struct producer producer;
         if (!entry_read(bytes + SNAPSHOT_HEADER_BYTES + (size_t)i * SNAPSHOT_ENTRY_BYTES,
                         &producer))
             return ERROR_MALFORMED;
-        enum error error = producer_state_restore(ret_state, &producer);
-        if (error != ERROR_NONE)
-            return error;
+        error = producer_state_restore(ret_state, &producer);
     }
-    return ERROR_NONE;
+    return error;
 }
 
 enum error producer_state_load(struct producer_state *state, struct storage *storage,

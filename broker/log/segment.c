@@ -511,6 +511,12 @@ enum error segment_index_sync(struct segment *segment)
     return error;
 }
 
+bool segment_index_is_empty(const struct segment *segment)
+{
+    return sparse_index_is_empty(&segment->offsets) && sparse_index_is_empty(&segment->times) &&
+           sparse_index_is_empty(&segment->lines);
+}
+
 bool segment_index_unsynced(const struct segment *segment)
 {
     return segment->offsets.unsynced || segment->times.unsynced || segment->lines.unsynced;

@@ -157,6 +157,8 @@ enum error segment_index_sync(struct segment *segment);
 
 /* Whether one of the index files holds what was not synced. */
 bool segment_index_unsynced(const struct segment *segment);
+/* True when none of the three indexes has an entry. */
+bool segment_index_is_empty(const struct segment *segment);
 
 /* The newest timestamp of a sealed segment, from its time index, in two steps: the first in any
  * thread, the second inside the monitor. */

@@ -68,14 +68,17 @@ enum error sparse_index_create(struct sparse_index *index, const struct file_pla
     char path[FILE_PATH_BYTES];
     file_path(place, index->suffix, path);
     enum error error = storage_open(
-        place->storage, path,
-        STORAGE_WRITE | STORAGE_CREATE | STORAGE_TRUNCATE | STORAGE_ONE_OF_MANY, &index->file);
+        place->storage, path, STORAGE_WRITE | STORAGE_CREATE | STORAGE_ONE_OF_MANY, &index->file);
     if (error != ERROR_NONE)
         return error;
+    /* Truncating an empty file would dirty its inode, for every small log of a recovery. */
+    uint64_t size;
+    error = storage_size(index->file, &size);
+    if (error == ERROR_NONE && size > 0)
+        error = storage_truncate(index->file, 0);
     file_close(index, true);
-    index->loaded = true;
-    index->unsynced = true;
-    return ERROR_NONE;
+    index->loaded = index->unsynced = error == ERROR_NONE;
+    return error;
 }
 
 /* The size and last entry of the open file. */

@@ -50,6 +50,12 @@ enum error sparse_index_load(struct sparse_index *index, const struct file_place
 
 uint32_t sparse_index_count(const struct sparse_index *index);
 
+/* False while the index is not loaded. */
+static inline bool sparse_index_is_empty(const struct sparse_index *index)
+{
+    return index->loaded && sparse_index_count(index) == 0;
+}
+
 /* The last entry, pending or not; NULL when there is none. Loaded only. */
 const uint8_t *sparse_index_last(const struct sparse_index *index);
 

@@ -45,6 +45,39 @@ static void a_batch_is_found_behind_garbage(void **state)
     buffer_unref(batch);
 }
 
+/* Headers and records lie across the ends of what is read ahead. Only the rotten batch fails. */
+static void one_check_walks_many_batches(void **state)
+{
+    (void)state;
+    enum { BATCHES = 2000, ROTTEN = 1500, BYTES_MAX = 4 << 20 };
+    static size_t starts[BATCHES + 1];
+    uint8_t *bytes = malloc(BYTES_MAX);
+    for (int i = 0; i < BATCHES; i++) {
+        struct buffer *batch = fixture_batch(i, i % 500 == 7 ? 3000 : 1 + i % 5, CODEC_NONE);
+        starts[i + 1] = starts[i] + batch->size;
+        assert_true(starts[i + 1] <= BYTES_MAX);
+        memcpy(bytes + starts[i], batch->data, batch->size);
+        buffer_unref(batch);
+    }
+    bytes[starts[ROTTEN + 1] - 2] ^= 1;
+    struct simulated_storage *disk = simulated_storage_new(1);
+    struct segment *segment = segment_of(disk, bytes, starts[BATCHES]);
+    struct batch_check check;
+    batch_check_init(&check);
+    for (int i = 0; i < BATCHES; i++) {
+        bool valid;
+        assert_int_equal(batch_check_at(&check, segment, starts[i], starts[BATCHES], &valid),
+                         ERROR_NONE);
+        assert_int_equal(valid, i != ROTTEN);
+        if (valid)
+            assert_memory_equal(check.bytes, bytes + starts[i], starts[i + 1] - starts[i]);
+    }
+    batch_check_done(&check);
+    segment_unref(segment);
+    simulated_storage_free(disk);
+    free(bytes);
+}
+
 /* Zeros where a sector's piece of a write would be are a hole; others are not. */
 static void holes_are_told_by_sectors(void **state)
 {
@@ -149,6 +182,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_batch_is_found_behind_garbage),
+        cmocka_unit_test(one_check_walks_many_batches),
         cmocka_unit_test(holes_are_told_by_sectors),
         cmocka_unit_test(a_lost_start_of_a_base_offset_is_a_hole),
         cmocka_unit_test(a_zero_at_the_end_is_no_hole_where_it_belongs),
