@@ -13,11 +13,18 @@
 
 #include <stdio.h>
 
-/* At a time: thousands of logs must not stand between the pool and its syncs. */
-enum { OPENINGS_MAX = 3 };
+enum {
+    /* Works at a time: thousands of logs must not stand between the pool and its syncs. */
+    OPENINGS_MAX = 3,
+    /* A small log opens faster than a thread wakes, so in a recovery one work opens several. It
+     * takes one more for every BATCH_SHARE that wait: the last ones still spread over the pool. */
+    BATCH_SHARE = 16,
+    BATCH_MAX = 32,
+    BATCH_MS = 20, /* After that the rest wait again, so that large logs are scanned in parallel. */
+};
 
 struct opening {
-    struct list link;            /* In table->openings. */
+    struct list link;            /* In table->openings, or in another's batch. */
     struct partition *partition; /* Counted. */
     struct checkpoint_wait wait;
     struct directory_move move;
@@ -25,6 +32,8 @@ struct opening {
     bool met_stranger; /* The directory was another topic's. */
     /* While `work` is under way the pool thread owns the rest. */
     struct work work;
+    struct list batch; /* The openings that this one's work runs after it. */
+    bool has_run;
     char directory[LOG_DIRECTORY_NAME_BYTES];
     struct log_open_options options;
     int64_t high_watermark;
@@ -112,9 +121,9 @@ static enum error refusal_of(const struct partition *partition)
 
 /* ---- on the pool ---- */
 
-static void opening_run(struct work *work)
+static void opening_run(struct opening *opening)
 {
-    struct opening *opening = container_of(work, struct opening, work);
+    opening->has_run = true;
     opening->reason = (struct failure){0};
     if (opening->error == ERROR_NONE)
         opening->error = log_open(&opening->options, &opening->log, &opening->reason);
@@ -130,13 +139,10 @@ static void opening_run(struct work *work)
 static void opening_prepare(struct opening *opening);
 static void openings_start(struct partition_table *table);
 
-static void opening_done(struct work *work)
+static void opening_done(struct opening *opening)
 {
-    struct opening *opening = container_of(work, struct opening, work);
     struct partition *partition = opening->partition;
-    struct partition_table *table = partition->table;
     enum error error = opening->error;
-    table->openings_running--;
     if (partition->deleted) {
         log_discard(opening->log);
         opening_end(opening, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
@@ -152,11 +158,44 @@ static void opening_done(struct work *work)
         go_offline(partition, error, &opening->reason, opening->directory);
         opening_end(opening, ERROR_STORAGE);
     }
+}
+
+static void batch_run(struct work *work)
+{
+    struct opening *first = container_of(work, struct opening, work);
+    struct executor *executor = first->options.executor;
+    int64_t until_ms = executor_monotonic_ms(executor) + BATCH_MS;
+    opening_run(first);
+    list_for_each(link, &first->batch)
+    {
+        if (executor_monotonic_ms(executor) > until_ms)
+            break;
+        opening_run(container_of(link, struct opening, link));
+    }
+}
+
+static void batch_done(struct work *work)
+{
+    struct opening *first = container_of(work, struct opening, work);
+    struct partition_table *table = first->partition->table;
+    struct list others;
+    list_move(&first->batch, &others);
+    table->openings_running--;
+    opening_done(first);
+    for (struct list *link; (link = list_take(&others)) != NULL;) {
+        struct opening *opening = container_of(link, struct opening, link);
+        if (opening->has_run)
+            opening_done(opening);
+        else
+            list_push(&table->openings, link);
+    }
     openings_start(table);
 }
 
-static void opening_submit(struct opening *opening)
+/* Takes the next one that waits, and fills in what the pool thread needs. */
+static struct opening *opening_take(struct partition_table *table)
 {
+    struct opening *opening = container_of(list_take(&table->openings), struct opening, link);
     struct partition *partition = opening->partition;
     const struct partition_table_options *options = &partition->table->options;
     const char *topic = partition->topic->directory;
@@ -181,20 +220,31 @@ static void opening_submit(struct opening *opening)
     /* A scan may take long on a sound disk; making a log does not. */
     if (!partition_has_log(partition))
         partition->queue.begun_ms = executor_monotonic_ms(options->executor);
+    opening->has_run = false;
     opening->error = refusal_of(partition);
     if (opening->error == ERROR_NONE)
         opening->error = log_directory_note_present(options->directory, topic, partition->index);
     if (storage_files_scarce(options->storage))
         upkeep_files_close(partition);
-    opening->work = (struct work){.run = opening_run, .done = opening_done};
-    partition->table->openings_running++;
-    executor_work(options->executor, &opening->work);
+    return opening;
+}
+
+static void batch_submit(struct partition_table *table)
+{
+    uint32_t size = table->is_recovering ? table->openings_begun / BATCH_SHARE : 1;
+    struct opening *first = opening_take(table);
+    list_init(&first->batch);
+    for (uint32_t i = 1; i < size && i < BATCH_MAX && !list_empty(&table->openings); i++)
+        list_push(&first->batch, &opening_take(table)->link);
+    first->work = (struct work){.run = batch_run, .done = batch_done};
+    table->openings_running++;
+    executor_work(table->options.executor, &first->work);
 }
 
 static void openings_start(struct partition_table *table)
 {
     while (table->openings_running < OPENINGS_MAX && !list_empty(&table->openings))
-        opening_submit(container_of(list_take(&table->openings), struct opening, link));
+        batch_submit(table);
 }
 
 /* ---- before ---- */

@@ -126,6 +126,7 @@ bool partition_table_recover_on(struct partition_table *table)
 {
     if (table->openings_begun > 0 || table->writer.is_due || table->writer.is_running)
         return false;
+    table->is_recovering = false;
     /* What was read again need not be read a third time, should the node go down once more. */
     executor_timer_start(table->options.executor, &table->checkpoint_timer,
                          RECOVERED_CHECKPOINT_MS);
@@ -142,6 +143,7 @@ bool partition_table_recover(struct partition_table *table)
      * for one whose log is lost. */
     if (log_directory_owes(table->options.directory))
         checkpoint_ask(table);
+    table->is_recovering = true;
     partition_table_each(table, open_one, NULL);
     return partition_table_recover_on(table);
 }

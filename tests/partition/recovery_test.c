@@ -139,6 +139,57 @@ static void many_logs_are_opened_in_turns(void **state)
     fixture_run(f);
 }
 
+static struct {
+    struct partition_fixture *fixture;
+    const struct storage_ops *ops;
+    int listings;
+} slow;
+
+/* Opening a log lists its directory once. */
+static enum error list_slowly(struct storage *storage, const char *path,
+                              void (*each)(void *context, const struct storage_entry *entry),
+                              void *context)
+{
+    slow.listings++;
+    simulated_executor_clock(slow.fixture->events)->now_ns += 50000000; /* 50 ms. */
+    return slow.ops->list(storage, path, each, context);
+}
+
+/* One work does not scan several large logs in a row. Those it hands back are opened, once. */
+static void slow_logs_are_opened_by_a_work_each(void **state)
+{
+    enum { MANY = 100 };
+    struct partition_fixture *f = *state;
+    for (int32_t i = 0; i < MANY; i++)
+        (void)fixture_append_one(f, fixture_assign(f, "orders", 1, i));
+    fixture_close(f, false);
+    fixture_open(f);
+    struct partition *partitions[MANY];
+    for (int32_t i = 0; i < MANY; i++)
+        partitions[i] = fixture_assign(f, "orders", 1, i);
+    struct storage *storage = simulated_storage_seam(f->disk);
+    slow.fixture = f;
+    slow.ops = storage->ops;
+    struct storage_ops ops = *storage->ops;
+    ops.list = list_slowly;
+    storage->ops = &ops;
+
+    int most = 0;
+    for (bool done = partition_table_recover(f->table); !done;) {
+        int before = slow.listings;
+        (void)simulated_executor_step(f->events);
+        most = slow.listings - before > most ? slow.listings - before : most;
+        done = partition_table_recover_on(f->table);
+    }
+    storage->ops = slow.ops;
+
+    assert_int_equal(most, 1);
+    assert_int_equal(slow.listings, MANY);
+    fixture_run(f);
+    for (int32_t i = 0; i < MANY; i++)
+        assert_int_equal(fixture_high_watermark(partitions[i]), 1);
+}
+
 static void files_fail(struct partition_fixture *f, const char *path_part)
 {
     struct simulated_fault fault = {.operations = SIMULATED_CHANGE,
@@ -238,6 +289,7 @@ int main(void)
         TEST(a_power_cut_keeps_what_was_acknowledged),
         TEST(one_bad_partition_does_not_stop_the_rest),
         TEST(many_logs_are_opened_in_turns),
+        TEST(slow_logs_are_opened_by_a_work_each),
         TEST(a_new_log_does_not_begin_below_its_predecessors_offsets),
         TEST(an_empty_topic_does_not_get_its_predecessors_offsets),
         TEST(a_foreign_directory_is_set_aside_with_its_offsets),
