@@ -15,6 +15,7 @@ import figures
 import figures_connections
 import figures_groups
 import figures_reads
+import figures_restart
 import figures_tls
 import figures_transactions
 import figures_views
@@ -28,6 +29,7 @@ FIGURES = {**figures.FIGURES, "hold": figures_wait.figure_hold, "busy": figures_
            "tls-port": figures_tls.figure_tls_port, "rules": figures_tls.figure_rules,
            "connections": figures_connections.figure_connections,
            "connections-tls": figures_connections.figure_connections_tls, "watch": figures_watch.figure_watch,
+           "restart": figures_restart.figure_restart,
            "groups": figures_groups.figure_groups,
            "head": figures_reads.figure_head, "aborted": figures_reads.figure_aborted,
            "size": figures_views.figure_size,
