@@ -45,7 +45,9 @@ seq 100 >> "$(mount_of 1)/orders/0"
 # A follower returns to a running cluster.
 leader=$(settled controller)
 old=$((leader % 3 + 1))
-stale=$((old % 3 + 1))
+# A partition whose only replica is on an old disk stays offline.
+[ "$old" != "$(settled leader_of single 0)" ] || old=$((old % 3 + 1))
+stale=$((6 - leader - old))
 disk_copy "$old"
 member_start "$old"
 mkdir "$(mount_of "$leader")/later"
