@@ -35,7 +35,7 @@ struct producer_queue {
     uint32_t batch_count;  /* Batches whose `done` has not returned. */
     uint32_t failed_count; /* Those of them that have failed. */
     uint64_t next_order;
-    int32_t leader_epoch;        /* Of the batches in flight. */
+    int32_t leader_epoch;        /* The epoch of the batches in flight. */
     struct client_sequence next; /* Without a producer id, the next batch begins an epoch. */
     /* A batch of this epoch is stored. Until then a leader accepts any sequence number, so only one
      * batch is in flight. */

@@ -83,7 +83,7 @@ struct client_request {
      * a local Fetch lie in files (wire/records.h); other slices may point into `frame`. */
     void *response;
     struct buffer *frame;      /* Not counted; may be NULL. */
-    struct client_route route; /* Of the last look-up. */
+    struct client_route route; /* The result of the last look-up. */
 
     struct client_attempt attempt;
 };

@@ -350,7 +350,7 @@ enum error log_view_of_offset(struct log *log, enum log_view view, int64_t offse
  * and the same in each attempt. Markers, aborted records and missing offsets do not count. Reads
  * the headers of these records' batches. */
 struct log_last {
-    int64_t offset; /* Of the first of them; the log start if there are too few. */
+    int64_t offset; /* The first record; the log start if there are too few. */
     int64_t count;
 };
 enum error log_view_last(struct log *log, enum log_view view, int64_t end, int64_t count,

@@ -37,8 +37,7 @@ struct picture_partition {
     int64_t size_bytes;
     int64_t replica_lag; /* Records that the last of its replicas is behind; -1: this node does not
                             lead, or has not heard of one. */
-    const struct picture_offset
-        *foremost; /* Of the offsets that lag here, the closest to the end. */
+    const struct picture_offset *foremost; /* The lagging offset that is closest to the end. */
 };
 
 struct picture_offset {

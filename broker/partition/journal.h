@@ -25,7 +25,7 @@ struct journal_ring {
     uint32_t file_bytes; /* 0: the journal is turned off. */
     uint32_t files_max;
     uint32_t files_wanted;
-    uint64_t position; /* Of the next record in the last live file. */
+    uint64_t position; /* The next record goes here in the last live file. */
     struct journal_mark mark;
     int64_t flushed_ms;    /* Monotonic: when the last flush was asked for. */
     int64_t grow_after_ms; /* Monotonic: the last file could not be made. */
@@ -58,7 +58,7 @@ struct journal {
 struct partition_journal {
     struct list link;
     struct journal_entry entry;
-    bool is_member;                 /* Of the record that is being written. */
+    bool is_member;                 /* It is in the record that is being written. */
     bool writes_ticket;             /* The sync in place that is under way does. */
     struct journal_file *pin;       /* NULL: no entry since the last sync in place began. */
     struct journal_file *flush_pin; /* The pin that the sync in place releases if it succeeds. */

@@ -52,7 +52,7 @@ void partition_synced(struct partition *partition)
 {
     partition_tell(partition, PARTITION_NEWS_SYNCED);
     partition_commit(partition);
-    /* What one sync did not cover: what was appended meanwhile may be the last for long. */
+    /* Records appended during the sync need one of their own: no later append may ask. */
     if (partition->table->closing)
         (void)partition_sync(partition);
     else

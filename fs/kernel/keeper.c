@@ -31,7 +31,7 @@ enum {
     LAST_ANSWERS_MAX_MS = 500,
     WAITING_FIRST = 64,
     SIGNALS_LOOK_MS = 200,
-    ASKED_BYTES_MAX = 256 << 20, /* Of the requests that are stored for the next node. */
+    ASKED_BYTES_MAX = 256 << 20, /* Bounds the requests stored for the next node. */
 };
 
 struct question {

@@ -31,7 +31,7 @@ struct keeper {
     int listener;      /* -1: nobody can ask. */
     int device;        /* Opened; the keeper's, like the next two. */
     int ledger;
-    int asked; /* What the kernel will not tell the next node again; -1: nothing. */
+    int asked; /* The requests that the kernel will not send again; -1: none. */
     int64_t keep_ms;
     bool asks_again; /* The kernel can. */
     bool unmounts;   /* When nobody comes: the node has ended by itself. */

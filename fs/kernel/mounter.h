@@ -43,7 +43,7 @@ enum error mounter_new(struct mounter **ret_mounter, struct failure *failure);
 struct mount_files {
     int device; /* Without anybody who has it open the mount is dead. */
     int ledger; /* Of the node before, when it has left its mount to this one; else -1. */
-    int asked;  /* What has happened since, if the kernel will not tell it again; else -1. */
+    int asked;  /* The requests since then, if the kernel will not send them again; else -1. */
 };
 
 /* Waits until it is mounted. A mount that this process has left is given back to it.

@@ -7,7 +7,7 @@
 #include "fs/kinds/status/status.h"
 #include "fs/kinds/view.h"
 
-/* What is listed is what a copy of the directory holds, and can be put back: `.info` cannot. */
+/* A copy holds every listed file, so only files that can be put back are listed: not `.info`. */
 static const struct fixed_entry entries[] = {
     {".config", &topic_config_class, false},
     {".info", &topic_info_class, true},

@@ -41,7 +41,7 @@ enum inode_scope {
 /* What a kind of inode can do. Operations that are NULL are refused with EPERM; every other one
  * completes its op exactly once, at once or later (fs/tree/op.h). */
 struct inode_class {
-    const char *name; /* Of the kind; part of the inode number. */
+    const char *name; /* The kind's name; part of the inode number. */
     mode_t mode;      /* Type and permission bits. */
     enum inode_scope scope;
     const struct file_ops *file;        /* Every file has one; NULL for directories. */
@@ -50,7 +50,7 @@ struct inode_class {
     bool is_selection; /* Shows only the records at a place: P@SEL. */
     bool follows;      /* Reading waits for the next record where others read the end. */
     const struct record_format *format; /* How records are shown; NULL: their values. */
-    enum value_kind value_kind;         /* Of small files: how the written text is read. */
+    enum value_kind value_kind;         /* How the text written to a small file is read. */
     size_t value_bytes_max;             /* 0: VALUE_TEXT_BYTES_MAX. */
     bool needs_controller;              /* A stored value changes the cluster's metadata. */
     /* False once what it stands for is gone. NULL: as alive as its parent. */

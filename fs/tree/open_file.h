@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What one open(2) or opendir(2) holds between its operations. */
+/* The state of one open(2) or opendir(2) between its operations. */
 #ifndef FS_OPEN_FILE_H
 #define FS_OPEN_FILE_H
 
@@ -20,7 +20,7 @@ struct open_file {
     void *state;                /* Private to `ops`. */
     uint64_t kernel_number;     /* By which the kernel names it. */
     struct file_owner *owner;
-    struct principal *caller; /* Who opened it: see fs/tree/guard.h. */
+    struct principal *caller; /* The user that opened it: see fs/tree/guard.h. */
     /* The generation of the access rules by which he may read and write it; 0: not looked at. */
     atomic_uint_fast64_t may_read, may_write;
     bool is_writable;

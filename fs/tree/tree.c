@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What all families of files share: life of the tree, attributes, fixed entries. */
+/* The code that all kinds of files share: the tree's life, attributes, fixed entries. */
 #include "fs/tree/tree.h"
 
 #include "base/assertion.h"
@@ -120,7 +120,7 @@ void inode_stat(struct tree *tree, struct inode *inode, struct stat *ret_stat)
     stat_set_time(ret_stat, topic != NULL ? topic->created_ms : modified_ms);
     if (inode_ops_of(inode)->stat != NULL)
         inode_ops_of(inode)->stat(tree, inode, ret_stat);
-    ret_stat->st_ino = inode->number; /* Of a partition it is known once its size is. */
+    ret_stat->st_ino = inode->number; /* A partition's is known with its size. */
     if (inode->class->size != NULL)
         ret_stat->st_size = (off_t)inode->class->size(tree, inode);
 }

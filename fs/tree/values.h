@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What lies in the ledger: for kept.c, which writes it, and resume.c, which reads it.
+/* The ledger's entries: for kept.c, which writes it, and resume.c, which reads it.
  *
  * The program that reads may be newer or older than the one that wrote. So each struct begins with
  * its size, new fields come at its end only, where 0 has to mean "not known", and no kind is ever
@@ -19,18 +19,18 @@ enum kept_kind {
     KEPT_ANCHOR, /* struct kept_anchor. */
     /* By that of an open file: */
     KEPT_FILE,    /* struct kept_file, the name of its caller behind it. */
-    KEPT_TEXT,    /* What reading a small file gives. */
+    KEPT_TEXT,    /* The content of a small file. */
     KEPT_WRITE,   /* struct kept_write: its last write(2); bits of partitions behind it. */
     KEPT_LINE,    /* The line that it has left unended. */
     KEPT_VALUE,   /* struct kept_value, what was written to a small file behind it. */
-    KEPT_KEY,     /* Of a blob's record. */
+    KEPT_KEY,     /* The key of a blob's record. */
     KEPT_POLL,    /* The kernel's handle, 8 bytes. */
-    KEPT_RANGE,   /* Of `all`: struct range (fs/kinds/all/range.h). */
+    KEPT_RANGE,   /* For `all`: struct range (fs/kinds/all/range.h). */
     KEPT_WORK,    /* struct kept_work, the member's id behind it. */
     KEPT_TX,      /* struct kept_tx, the names of its group and topic behind it. */
     KEPT_MARK,    /* struct mark: where a reader of a format is. */
-    KEPT_OFFSETS, /* Of a queue file: struct kept_offset, several. */
-    KEPT_CURSOR,  /* Of `all`: struct kept_cursor, a struct range behind it or nothing. */
+    KEPT_OFFSETS, /* For a queue file: struct kept_offset, several. */
+    KEPT_CURSOR,  /* For `all`: struct kept_cursor, a struct range behind it or nothing. */
     KEPT_LOCK,    /* One byte: LOCK_SH or LOCK_EX. */
     KEPT_ACK,     /* struct kept_ack. */
     KEPT_FILE_KINDS_END,
@@ -52,7 +52,7 @@ struct kept_inode {
     uint32_t size;
     uint32_t generation;
     uint64_t parent;
-    uint64_t number; /* What stat(2) says. */
+    uint64_t number; /* The inode number that stat(2) reports. */
     uint8_t topic_id[16];
     uint64_t text_base;
     uint8_t is_based;
@@ -95,7 +95,7 @@ struct kept_write {
     uint64_t line_count;
     int64_t restored_to;
     uint64_t blob_begin;
-    uint8_t is_refusing; /* What follows of a line. */
+    uint8_t is_refusing; /* The rest of the line is refused. */
     uint64_t failed_request;
     int32_t failure; /* These two are errno values. */
     int32_t tail_failure;
@@ -147,7 +147,7 @@ struct kept_cursor {
 
 struct kept_work {
     uint32_t size;
-    int32_t partition; /* Of the record under way; -1: there is none. */
+    int32_t partition; /* The partition of the record under way; -1: none. */
     int64_t offset;
     uint64_t begin;     /* Where in the file it begins, */
     uint64_t given;     /* and how much of its line was read. */
@@ -188,9 +188,9 @@ enum kept_tx_outcome {
 
 struct kept_tx {
     uint32_t size;
-    uint32_t group_bytes; /* Of its reader; 0: it has none. */
+    uint32_t group_bytes; /* The length of its reader's group; 0: none. */
     uint8_t is_begun;
-    uint32_t number;   /* Of its transactional id. */
+    uint32_t number;   /* The number in its transactional id. */
     uint64_t request;  /* Its last write(2) or fsync(2), */
     uint64_t accepted; /* the bytes that it took, */
     uint32_t outcome;  /* and its enum kept_tx_outcome. */
@@ -209,7 +209,7 @@ struct kept_value {
     uint8_t is_refused;
     int64_t begin;
     uint64_t request;     /* The last write(2), or the close or fsync that took the value. */
-    uint64_t size_before; /* Of the text before that write. */
+    uint64_t size_before; /* The size of the text before that write. */
     int32_t result;       /* The errno of that close or fsync. */
     uint8_t is_taken;     /* `request` is a close or an fsync. */
     uint8_t is_resolved;  /* See value_resolve. For older programs `is_refused` is set too. */

@@ -61,7 +61,7 @@ struct all_count {
     struct node_op *op;
     struct all_stream *stream;
     struct range *range;
-    uint64_t size;      /* Of what was counted before. */
+    uint64_t size;      /* The bytes that were counted before. */
     bool is_for_reader; /* It counts on from read_range. */
 };
 

@@ -40,7 +40,7 @@ struct merge {
     bool skips_offsets;        /* Offsets without a record count too. */
     struct client_record *job; /* Begun; NULL: none. */
     uint32_t job_source;
-    size_t given; /* Of its line. */
+    size_t given; /* The bytes of its line that were read. */
 };
 
 /* All partitions wait for their first job, which has at least the offset `next` of its source.

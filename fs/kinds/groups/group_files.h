@@ -17,7 +17,7 @@ extern const struct inode_class group_lag_class;   /* fs/kinds/groups/group_lag.
 /* The group that an inode inside its directory belongs to. */
 struct slice group_id_of(const struct inode *inode);
 
-/* What is left of the mount's timeo, which counts from the op's first request. */
+/* The rest of the mount's timeo, which counts from the op's first request. */
 int64_t group_time_left_ms(struct node_op *op);
 
 /* Sends the op's request, whose target is a group. Retriable errors never reach `answered`: when

@@ -13,7 +13,7 @@
 
 #include <pthread.h>
 
-/* What a partition's topic wants of a batch, as last seen. */
+/* The topic's rules for a batch, as last seen. */
 struct append_settings {
     int32_t batch_bytes_max; /* max.message.bytes. */
     size_t line_bytes_max;   /* The longest value that fits a batch of that size alone. */

@@ -18,7 +18,7 @@ struct partition_file {
      * that does not look (vim). */
     atomic_bool rewrites;
     struct polled *polled; /* See poll.h. NULL: it was not polled. */
-    int32_t ask_bytes;     /* What is asked of a leader elsewhere; grows while reading goes on. */
+    int32_t ask_bytes;     /* The fetch size for a remote leader; grows while reading goes on. */
 
     /* Around the reader; the monitor may be entered while it is held. */
     pthread_mutex_t reading;
@@ -26,7 +26,7 @@ struct partition_file {
     struct text_cache cache;
     struct codec_context decoders;
     uint64_t text_base;   /* The text position of position 0. */
-    int64_t first_offset; /* Of a view: where it begins, else -1, */
+    int64_t first_offset; /* The start of a view, else -1, */
     int64_t limit_offset; /* and where it ends; INT64_MAX: with the partition. */
 };
 

@@ -42,11 +42,11 @@ struct read_op {
     enum error error;
     struct partition_source from;
     struct remote_look look;
-    struct timer poll; /* Of a followed partition elsewhere. */
+    struct timer poll; /* Polls a remote partition that is being followed. */
     struct client_request request;
     int64_t shift;     /* In the epoch that was asked. */
     uint64_t asked;    /* The text position that was. */
-    int32_t max_bytes; /* Of that request. */
+    int32_t max_bytes; /* The limit in that request. */
     struct work work;
     struct log_lookup lookup; /* For the log of a replica here. */
     struct rewrite *rewrite;  /* Owned: compared with what was read. NULL: read(2). */

@@ -31,7 +31,7 @@ static void replica_leave(struct tree *tree, struct inode *inode)
         partition_unref(known->replica);
         known->replica = NULL;
         if (inode->open_files > 0)
-            known->epoch = -1; /* What a leader said is older than the replica. */
+            known->epoch = -1; /* A leader's answer is older than the replica. */
     }
     if (records_of(inode)->based && (known == NULL || inode->open_files > 0))
         (void)remote_seed(tree, &inode->topic_id, inode->index, records_of(inode)->anchor_offset,

@@ -41,7 +41,7 @@ struct text_reader {
     struct text_anchor anchor; /* and among the records. */
     bool located;              /* The window and what follows belong to text_position. */
     struct batch_window window;
-    uint64_t skip_bytes; /* Of text before text_position, still to be dropped. */
+    uint64_t skip_bytes; /* The text before text_position that is still to be dropped. */
     bool walking;
     struct record_walk walk;
     int64_t batch_end;   /* The offset behind the batch that is walked. */

@@ -22,7 +22,7 @@ struct finder {
     struct step_topics topics;
     struct tree *tree;
     const struct principal *caller;
-    char name[TOPIC_NAME_BYTES_MAX + 1]; /* Of the last one: most lines are for the same. */
+    char name[TOPIC_NAME_BYTES_MAX + 1]; /* The last topic: most lines name the same. */
     struct step_topic last;
 };
 

@@ -43,7 +43,7 @@ struct tx {
     bool is_closing;
     bool is_used;            /* Something may have been sent with its transactional id. */
     bool has_late_line;      /* Its last line is carried out after the last close(2). */
-    struct tx_result last;   /* Of the last write that ended, or is committing. */
+    struct tx_result last;   /* The last write that ended, or is committing. */
     uint64_t file;           /* As the kernel names it; 0: nothing of it is handed over. */
     uint64_t former_request; /* `last.request` of the previous program. Any thread. */
     bool has_old_past;       /* The previous program recorded no results. Any thread. */

@@ -21,7 +21,7 @@ struct ack_op {
     struct op op;
     size_t size;
     struct list waits; /* struct ack_wait: one for each partition that is being committed. */
-    enum error error;  /* Of the first line that failed. */
+    enum error error;  /* The error of the first line that failed. */
     char reason[ACK_REASON_BYTES];
     bool is_reading; /* More lines may add waits. */
 };
