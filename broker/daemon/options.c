@@ -12,7 +12,15 @@
 /* A command line that makes no sense; argp finds it by name. */
 error_t argp_err_exit_status = 2;
 
-enum { KEY_OVERRIDE = 256, KEY_NO_MOUNT, KEY_HELP, KEY_VERSION, KEY_DIAGNOSE, KEY_CONFIRM };
+enum {
+    KEY_OVERRIDE = 256,
+    KEY_NO_MOUNT,
+    KEY_CONTAINER,
+    KEY_HELP,
+    KEY_VERSION,
+    KEY_DIAGNOSE,
+    KEY_CONFIRM
+};
 
 static const struct argp_option rows[] = {
     {"foreground", 'f', NULL, 0, "Stay in the foreground and report to standard error", 0},
@@ -20,6 +28,7 @@ static const struct argp_option rows[] = {
     {"override", KEY_OVERRIDE, "KEY=VALUE", 0, "Set one configuration key, over the file's", 0},
     {"options", 'o', "OPTION[,OPTION]", 0, "Options of the mount", 0},
     {"no-mount", KEY_NO_MOUNT, NULL, 0, "Serve the Kafka port only", 0},
+    {"container", KEY_CONTAINER, NULL, 0, "Run as the main process of a container; implies -f", 0},
     {"diagnose", KEY_DIAGNOSE, "FILE", 0,
      "Write what a bug report needs into FILE, a tar archive, and start nothing", 0},
     {"confirm", KEY_CONFIRM, "CODE", 0, "With recover: carry out the plan that printed CODE", 0},
@@ -96,6 +105,9 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
         return append(&options->overrides, &options->override_count, argument) ? 0 : ENOMEM;
     case KEY_NO_MOUNT:
         options->no_mount = true;
+        return 0;
+    case KEY_CONTAINER:
+        options->container = options->foreground = true;
         return 0;
     case KEY_DIAGNOSE:
         options->diagnosis_file = argument;

@@ -11,6 +11,7 @@
 struct options {
     bool foreground;            /* -f */
     bool no_mount;              /* --no-mount */
+    bool container;             /* --container */
     bool help_config;           /* --help=config */
     bool recovers;              /* The first word is "recover". */
     const char *confirmation;   /* --confirm; NULL: none. */

@@ -372,7 +372,7 @@ static void choose_limits(struct settings *settings)
 enum error settings_load(const struct options *options, struct settings *ret_settings,
                          struct failure *failure)
 {
-    struct settings settings = {0};
+    struct settings settings = {.container = options->container};
     enum error error = config_set_new(&settings.config);
     if (error == ERROR_NONE)
         error = load_config(options, settings.config, failure);

@@ -28,6 +28,7 @@ struct settings {
     struct endpoint *advertised; /* As many as listeners, in their order. */
     uint32_t listener_count;
     uint32_t node_listener; /* inter.broker.listener.name: where other nodes reach this one. */
+    bool container;         /* --container: the node runs in the image. */
     bool insecure;
     bool kept_to_machine; /* A listener without a host is on loopback only. */
     struct net_limits limits;
