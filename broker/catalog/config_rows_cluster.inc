@@ -3,6 +3,9 @@
 NODE_NUMBER(INT, "node.id", "1", 0, INT32_MAX - 1, FIXED, "This node's number in the cluster."),
 NODE_NUMBER(INT, "broker.id", "-1", -1, INT32_MAX - 1, FIXED,
             "The older name of node.id, used when that is not set."),
+NODE_TEXT(STRING, "cluster.id", NULL, NULL, FIXED,
+          "The id that a new cluster takes; not set: a random one. A data directory of another "
+          "cluster is refused."),
 NODE_TEXT(STRING, "broker.rack", NULL, NULL, FIXED,
           "Where the node stands; replicas and voters are spread over racks."),
 NODE_TEXT(STRING, "replica.selector.class", NULL,
