@@ -106,6 +106,7 @@ TESTED_ELSEWHERE = {
     "replicate/recovery/description.c": RECOVERY_STEPS,
     "replicate/recovery/survey.c": RECOVERY_STEPS,
     "broker/daemon/quorum_description.c": PROCESS,
+    "broker/daemon/node_mount.c": "a process: tests/node/no_mount.sh",
     "broker/daemon/node_start.c": PROCESS,
     "broker/daemon/node_stop.c": PROCESS,
     "broker/daemon/notify.c": PROCESS,

@@ -22,6 +22,7 @@ daemon_sources = files(
     'node.c',
     'node_cluster.c',
     'node_minority.c',
+    'node_mount.c',
     'node_start.c',
     'node_stop.c',
     'notify.c',

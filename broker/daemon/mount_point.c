@@ -4,6 +4,7 @@
 
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mount_point.h"
+#include "fs/kernel/mounter.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -61,14 +62,36 @@ static bool has_run(const struct settings *settings)
     return stat(path, &status) == 0;
 }
 
+static enum error data_check_outside(const struct settings *settings, struct failure *failure)
+{
+    char mount[PATH_MAX];
+    char data[PATH_MAX];
+    resolve(settings->mount_point, mount);
+    resolve(settings->data_directory, data);
+    if (!is_inside(data, mount))
+        return ERROR_NONE;
+    return failure_because(failure, ERROR_INVALID_CONFIG,
+                           "the data directory %s is inside the mount point %s", data, mount);
+}
+
+bool mount_point_lacks_device(const struct settings *settings)
+{
+    return settings->container && mounter_device_refusal() == ENOENT;
+}
+
 enum error mount_point_check(const struct settings *settings, struct failure *failure)
 {
     const char *path = settings->mount_point;
-    if (path == NULL)
+    if (path == NULL || mount_point_lacks_device(settings))
         return ERROR_NONE;
     struct stat status;
     if (keeper_look(path))
         return ERROR_NONE; /* It was checked before, and nobody answers there now. */
+    if (settings->container) {
+        /* A volume at /mnt hides the image's directory. If this fails, the mount reports it. */
+        (void)mkdir(path, 0755);
+        return data_check_outside(settings, failure);
+    }
     if (stat(path, &status) != 0) {
         if (mount_point_is_dead(errno))
             return ERROR_NONE;
@@ -78,13 +101,9 @@ enum error mount_point_check(const struct settings *settings, struct failure *fa
     if (!S_ISDIR(status.st_mode))
         return failure_because(failure, ERROR_INVALID_CONFIG, "mount point %s: not a directory",
                                path);
-    char mount[PATH_MAX];
-    char data[PATH_MAX];
-    resolve(path, mount);
-    resolve(settings->data_directory, data);
-    if (is_inside(data, mount))
-        return failure_because(failure, ERROR_INVALID_CONFIG,
-                               "the data directory %s is inside the mount point %s", data, mount);
+    enum error error = data_check_outside(settings, failure);
+    if (error != ERROR_NONE)
+        return error;
     int refused;
     /* A dead mount, of which the kernel still remembered the attributes. */
     if (is_empty(path, &refused) || mount_point_is_dead(refused))

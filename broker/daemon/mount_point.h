@@ -8,7 +8,11 @@
 /* INVALID_CONFIG: it is missing, no directory, or the data would be inside it; for a new node also
  * when it is not empty. A node that ran before serves its port in any case, and mounts once the
  * directory is empty. A mount left behind by a killed node (ENOTCONN) passes: fs detaches it.
- * Nothing without a mount point. */
+ * Nothing without a mount point. In a container a missing directory is made, and only data inside
+ * it is refused. */
 enum error mount_point_check(const struct settings *settings, struct failure *failure);
+
+/* Whether the node runs in a container that was given no /dev/fuse. It does not try to mount. */
+bool mount_point_lacks_device(const struct settings *settings);
 
 #endif

@@ -163,11 +163,7 @@ int node_run(const struct options *options, const struct settings *settings,
     if (error == ERROR_NONE)
         error = background_redirect(background, settings->report_file, &node->failure);
     if (error == ERROR_NONE)
-        error = inspector_start(settings->mount_point != NULL, &node->failure);
-    if (error == ERROR_NONE && settings->mount_point != NULL)
-        error = mounter_new(&node->mounter, &node->failure);
-    if (error == ERROR_NONE && settings->mount_point != NULL)
-        error = notifier_new(settings->mount_point, &node->notifier, &node->failure);
+        error = node_mount_prepare(node);
     if (error == ERROR_NONE)
         error = confine(settings, &node->failure);
     if (error == ERROR_NONE)

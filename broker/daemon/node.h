@@ -32,6 +32,8 @@
 #include "net/listener.h"
 #include "replicate/engine/engine.h"
 
+enum { NO_MOUNT_BYTES = 512 };
+
 enum node_state { NODE_STARTING, NODE_RUNNING, NODE_STOPPING, NODE_STOPPED };
 
 /* See node_minority.c. */
@@ -97,8 +99,9 @@ struct node {
     bool reserve_timer_opened;
     struct service_status service_status;
     struct dead_rules dead_rules;
-    uv_timer_t mount_timer; /* While the mount point is not empty: tries again. */
+    uv_timer_t mount_timer; /* Retries a mount that failed. */
     bool mount_timer_opened;
+    char no_mount[NO_MOUNT_BYTES]; /* The text of broker.no_mount. */
     bool pid_file_written;
     bool gives_way;     /* To the next program, which gets the mount. */
     bool restarts;      /* It is stopping, to start again in this process. */
@@ -134,6 +137,14 @@ void node_restart(struct node *node);
 
 /* After the loop: frees whatever node_start made. */
 void node_done(struct node *node);
+
+/* ---- node_mount.c ---- */
+
+/* Starts the helper processes of the mount. Call it before the node gives up its rights. */
+enum error node_mount_prepare(struct node *node);
+
+/* Mounts, or reports why the node serves without a mount. An error ends the start. */
+enum error node_mount(struct node *node);
 
 /* ---- node_minority.c ---- */
 

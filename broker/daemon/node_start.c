@@ -22,7 +22,6 @@
 enum {
     /* Checking less than this costs less than the way to the pool and back, and is soon over. */
     FETCH_EARLY_BYTES_MAX = 256 << 10,
-    MOUNT_RETRY_MS = 1000,
 };
 
 /* ---- the port ---- */
@@ -283,72 +282,6 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
     report((enum report_level)level, event, subject, "%s", detail);
 }
 
-static void stop_asked(struct control_call *call)
-{
-    node_stop(container_of(call, struct node, stop_asked));
-}
-
-/* On a thread of the mount, once: umount(8). */
-static void mount_ended(void *context)
-{
-    struct node *node = context;
-    node->stop_asked.run = stop_asked;
-    control_post(&node->control, &node->stop_asked);
-}
-
-static enum error mount_begin(struct node *node, struct failure *failure)
-{
-    const struct settings *settings = node->settings;
-    if (settings->mount_point == NULL || node->mount != NULL)
-        return ERROR_NONE;
-    struct mount_settings mount = {
-        .path = settings->mount_point,
-        .mounter = node->mounter,
-        .notifier = node->notifier,
-        .data_directory = settings->data_directory,
-        .earlier_data = settings->earlier_data,
-        .keep_ms = config_node_number(settings->config, "topicfs.mount.keep.ms"),
-        .options = settings->mount_options,
-        .threads = settings->mount_threads,
-        .monitor = node->control.monitor,
-        .broker = &node->core.broker,
-        .ended = mount_ended,
-        .context = node,
-    };
-    node->mount_is_left = false;
-    return mount_open(&mount, &node->mount, failure);
-}
-
-static void mount_due(uv_timer_t *timer)
-{
-    struct node *node = timer->data;
-    if (node->state != NODE_RUNNING || mount_begin(node, NULL) != ERROR_NONE)
-        return;
-    (void)uv_timer_stop(timer);
-    report(REPORT_NOTICE, "mounted", "", "path=%s", node->settings->mount_point);
-}
-
-/* A program that went on writing its log while the node was down has made files in the mount point.
- * That is no reason to keep Kafka's clients waiting. */
-static void mount_put_off(struct node *node, const struct failure *failure)
-{
-    const char *path = node->settings->mount_point;
-    char line[REPORT_LINE_BYTES];
-    (void)snprintf(line, sizeof line,
-                   "not mounted yet: %s; the port serves; mv %s %s.aside && mkdir %s",
-                   failure->where, path, path, path);
-    report(REPORT_ERROR, "not_mounted", "",
-           "reason=\"%s\" lost=nothing do=\"mv %s %s.aside && mkdir %s; it is mounted once the "
-           "directory is empty; -o nonempty mounts over it\"",
-           failure->where, path, path, path);
-    if (node->background->descriptor >= 0)
-        background_note(node->background, line);
-    node->mount_timer_opened = uv_timer_init(&node->control.loop, &node->mount_timer) == 0;
-    node->mount_timer.data = node;
-    if (node->mount_timer_opened)
-        (void)uv_timer_start(&node->mount_timer, mount_due, MOUNT_RETRY_MS, MOUNT_RETRY_MS);
-}
-
 static void reserve_run(struct work *work)
 {
     reserve_keep(container_of(work, struct node, reserve_work)->settings->data_directory);
@@ -387,12 +320,8 @@ static void serve(struct node *node)
         node_start_failed(node, error, "serve the port");
         return;
     }
-    struct failure failure = {0};
-    error = mount_begin(node, &failure);
-    if (error == ERROR_NOT_EMPTY) {
-        mount_put_off(node, &failure);
-    } else if (error != ERROR_NONE) {
-        node->failure = failure;
+    error = node_mount(node);
+    if (error != ERROR_NONE) {
         node_start_failed(node, error, "mount");
         return;
     }

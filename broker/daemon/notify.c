@@ -10,6 +10,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+bool notify_is_service(void)
+{
+    return getenv("NOTIFY_SOCKET") != NULL;
+}
+
 void notify_service_manager(const char *state)
 {
     const char *path = getenv("NOTIFY_SOCKET");

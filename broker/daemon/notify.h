@@ -3,6 +3,11 @@
 #ifndef BROKER_DAEMON_NOTIFY_H
 #define BROKER_DAEMON_NOTIFY_H
 
+#include <stdbool.h>
+
+/* Whether systemd started this process as a service. */
+bool notify_is_service(void);
+
 /* `state` is "READY=1", "STOPPING=1". Nothing without $NOTIFY_SOCKET or when nobody listens. */
 void notify_service_manager(const char *state);
 

@@ -31,7 +31,7 @@ static void tell(uv_timer_t *timer)
 {
     const struct service_status *status = timer->data;
     struct broker *broker = status->broker;
-    char state[200], unwell[80];
+    char state[800], unwell[80], no_mount[600] = "";
     uint32_t offline = 0, under_replicated = 0;
     monitor_enter(status->monitor);
     bool stopping = broker->stopping;
@@ -39,21 +39,23 @@ static void tell(uv_timer_t *timer)
     uint32_t partitions = catalog_partition_count(broker->catalog);
     if (!stopping && broker->cluster_view != NULL)
         cluster_view_partitions(broker->cluster_view, &offline, &under_replicated);
+    if (broker->no_mount != NULL)
+        (void)snprintf(no_mount, sizeof no_mount, "; %s", broker->no_mount);
     monitor_leave(status->monitor);
     if (stopping)
         return;
     (void)snprintf(unwell, sizeof unwell, "%u without a leader, %u under-replicated", offline,
                    under_replicated);
-    (void)snprintf(state, sizeof state, "WATCHDOG=1\nSTATUS=%u node%s, %u partition%s, %s", nodes,
+    (void)snprintf(state, sizeof state, "WATCHDOG=1\nSTATUS=%u node%s, %u partition%s, %s%s", nodes,
                    plural(nodes), partitions, plural(partitions),
-                   offline + under_replicated == 0 ? "all in sync" : unwell);
+                   offline + under_replicated == 0 ? "all in sync" : unwell, no_mount);
     notify_service_manager(state);
 }
 
 void service_status_begin(struct service_status *status, uv_loop_t *loop, struct monitor *monitor,
                           struct broker *broker)
 {
-    if (getenv("NOTIFY_SOCKET") == NULL || uv_timer_init(loop, &status->timer) != 0)
+    if (!notify_is_service() || uv_timer_init(loop, &status->timer) != 0)
         return;
     status->opened = true;
     status->monitor = monitor;

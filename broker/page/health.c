@@ -164,6 +164,8 @@ static void add_own_health(struct text *text, struct broker *broker, uint32_t pa
                  "writes refused: this node started without a majority, and only serves reads; "
                  "start the other nodes, or, if they are gone for good, run topicfs recover "
                  "(man topicfs-cluster)\n");
+    if (broker->no_mount != NULL && broker->no_mount_is_fault)
+        text_add(text, "%s\n", broker->no_mount);
     add_stall(text, broker);
     add_shortages(text, broker);
     partition_table_each(broker->partitions, look_at_partition, &own);

@@ -482,7 +482,9 @@ static enum error take_lags(struct picture *picture, struct monitor *monitor, st
 static enum error take_health(struct picture *picture, struct broker *broker)
 {
     health_write(&picture->health, broker, HEALTH_LINES);
-    return ERROR_NONE;
+    if (broker->no_mount != NULL && !broker->no_mount_is_fault)
+        text_add(&picture->notes, "%s\n", broker->no_mount);
+    return picture->notes.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
 enum error picture_take(struct monitor *monitor, struct broker *broker, bool whole,
@@ -525,6 +527,7 @@ void picture_done(struct picture *picture)
     memory_free(picture->topics);
     memory_free(picture->partitions);
     text_done(&picture->health);
+    text_done(&picture->notes);
     text_done(&picture->events);
     arena_done(&picture->arena);
     *picture = (struct picture){.node_count = 0};

@@ -76,7 +76,8 @@ struct picture {
     uint64_t disk_total_bytes, disk_free_bytes; /* 0: not known. */
     int64_t taken_ms;                           /* Wall clock. */
     struct text health;                         /* See health.h. */
-    struct text events;                         /* The last ones, a line each, newest first. */
+    struct text notes;  /* Lines shown with the health that are no faults. */
+    struct text events; /* The last ones, a line each, newest first. */
     struct picture_node *nodes;
     uint32_t node_count;
     struct picture_topic *topics; /* By name. */

@@ -71,6 +71,7 @@ static void add_health(struct text *text, const struct picture *picture)
     uuid_to_text(&picture->cluster_id, cluster);
     text_add(text, "<h1>topicfs</h1>\n<pre id=\"health\" class=\"%s\">", is_ok ? "ok" : "wrong");
     add_lines(text, &picture->health);
+    add_lines(text, &picture->notes);
     text_add(text, "</pre>\n<p>Node %d of cluster %s, version %s. Controller: ", picture->node_id,
              cluster, TOPICFS_VERSION);
     if (picture->controller_id < 0)

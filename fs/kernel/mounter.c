@@ -6,9 +6,11 @@
 #include "fs/kernel/fuse.h"
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mount_point.h"
+#include "fs/process/capabilities.h"
 #include "fs/process/companion.h"
 #include "fs/process/parcel.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
@@ -29,7 +31,39 @@ struct message {
     struct mount_keeping keeping;
 };
 
+int mounter_device_refusal(void)
+{
+    int device = open("/dev/fuse", O_RDWR | O_CLOEXEC);
+    if (device < 0)
+        return errno;
+    (void)close(device);
+    return 0;
+}
+
 /* ---- in the process that mounts ---- */
+
+/* The failure names the cause in one line, so libfuse's own lines are left out. */
+static void log_drop(enum fuse_log_level level, const char *format, va_list arguments)
+{
+    (void)level;
+    (void)format;
+    (void)arguments;
+}
+
+static enum error mount_refused(const char *path, bool allow_other, struct failure *failure)
+{
+    int refusal = mounter_device_refusal();
+    const char *cause = "the system forbids it: see dmesg for AppArmor or SELinux";
+    if (refusal == ENOENT || refusal == ENODEV)
+        cause = "/dev/fuse is missing, or the fuse module is not loaded";
+    else if (refusal != 0)
+        cause = "/dev/fuse cannot be opened by this user";
+    else if (!capabilities_have(CAPABILITY(CAP_SYS_ADMIN)))
+        cause = allow_other ? "it needs CAP_SYS_ADMIN, or fusermount3 and user_allow_other in "
+                              "/etc/fuse.conf"
+                            : "it needs CAP_SYS_ADMIN, or fusermount3 and the right to write there";
+    return failure_because(failure, ERROR_NOT_PERMITTED, "cannot mount %s: %s", path, cause);
+}
 
 static enum error mount_at(const char *path, const struct message *message, int *ret_device,
                            struct failure *failure)
@@ -48,13 +82,7 @@ static enum error mount_at(const char *path, const struct message *message, int 
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "make a FUSE session");
     enum error error = ERROR_NONE;
     if (fuse_session_mount(session, path) != 0) {
-        const char *advice =
-            access("/dev/fuse", F_OK) != 0          ? "/dev/fuse is missing: load the fuse module"
-            : access("/dev/fuse", R_OK | W_OK) != 0 ? "/dev/fuse cannot be opened by this user"
-            : message->mount.allow_other && geteuid() != 0
-                ? "allow_other needs user_allow_other in /etc/fuse.conf"
-                : "see the message above";
-        error = failure_at(failure, ERROR_NOT_PERMITTED, "mount %s (%s)", path, advice);
+        error = mount_refused(path, message->mount.allow_other, failure);
     } else {
         *ret_device = dup(fuse_session_fd(session));
         if (*ret_device < 0)
@@ -177,6 +205,7 @@ static void mounter_run(int socket, const void *context)
     int files[PARCEL_FILES_MAX];
     struct duty duty = {.keeper = {.listener = -1, .device = -1, .ledger = -1, .asked = -1}};
     (void)context;
+    fuse_set_log_func(log_drop);
     while (order_wait(&duty, socket) && parcel_receive(socket, &message, sizeof message, files)) {
         struct failure failure = {0};
         enum error error = carry_out(&duty, &message, files[0], &failure);

@@ -36,6 +36,9 @@ struct mount_keeping {
     gid_t gid;
 };
 
+/* Returns 0 if this process can open /dev/fuse, else the errno. */
+int mounter_device_refusal(void);
+
 /* Before any thread is started. */
 enum error mounter_new(struct mounter **ret_mounter, struct failure *failure);
 
