@@ -20,6 +20,7 @@ service_packages=(logrotate logtail nginx postgresql prometheus rsyslog)
 test_packages=(attr bc bsdutils bubblewrap busybox ca-certificates ccache chromium clang clang-tidy-19 curl e2fsprogs xfsprogs git
     inotify-tools iproute2 jq less lintian libcmocka-dev libfaketime llvm lsof make mold mypy nftables patch procps
     pyflakes3 python3-venv rsync rust-coreutils shellcheck strace tar util-linux vde-switch vde-wirefilter vim zsh zstd
+    aardvark-dns catatonit debootstrap dnsmasq-base iptables netavark podman qemu-user runc
     "${service_packages[@]}")
 
 refuse() {

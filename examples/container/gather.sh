@@ -1,0 +1,79 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Gathers the programs of a build and all that they need: gather.sh BUILD DIRECTORY [PROGRAM...]
+#   DIRECTORY/bin          the programs of the meson build directory BUILD, curl, and each PROGRAM of this system
+#   DIRECTORY/lib          their shared libraries and the loader
+#   DIRECTORY/share/doc    the licence and the version of each Debian package that a file came from
+# The image (root.sh) and the archive (pack.sh) both start from this. Nothing gathered is run, so BUILD may be
+# for another processor.
+set -euo pipefail
+umask 022
+
+refuse() {
+    echo "gather.sh: $*" >&2
+    exit 1
+}
+
+copy_own_programs() {
+    local program
+    for program in "$build"/broker/daemon/topicfs*; do
+        [[ ! -f $program || ! -x $program ]] || "$triplet-strip" -o "$directory/bin/${program##*/}" "$program"
+    done
+}
+
+# Copies file $1 of this system into the folder $2.
+copy_system_file() {
+    [ -e "$1" ] || refuse "$1 is missing: run examples/install_packages.sh image"
+    install -m 755 "$1" "$directory/$2/"
+    copied+=("*/${1#/usr/}") # Debian 12 lists some of them without /usr.
+}
+
+# Copies the libraries that these files name, and those that the libraries name.
+copy_libraries_of() {
+    local name new=()
+    for name in $(readelf -d "$@" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p' | sort -u); do
+        [ ! -e "$directory/lib/$name" ] || continue
+        copy_system_file "/usr/lib/$triplet/$name" lib
+        new+=("$directory/lib/$name")
+    done
+    [ ${#new[@]} -eq 0 ] || copy_libraries_of "${new[@]}"
+}
+
+copy_licences() {
+    local packages package
+    mapfile -t packages < <(dpkg-query -S "${copied[@]}" | sed '/^diversion /d; s/: .*//' | sort -u)
+    [ ${#packages[@]} -gt 0 ] || refuse "dpkg knows none of the copied files"
+    for package in "${packages[@]%%:*}"; do
+        # Small systems delete /usr/share/doc.
+        [ -e "/usr/share/doc/$package/copyright" ] || refuse "the licence of $package is missing: reinstall the package"
+        install -D -m 644 "/usr/share/doc/$package/copyright" "$directory/share/doc/$package/copyright"
+    done
+    install -D -m 644 "$(dirname "$0")/../debian/copyright" "$directory/share/doc/topicfs/copyright"
+    cp -R /usr/share/common-licenses "$directory/share/"
+    # shellcheck disable=SC2016 # The fields of dpkg-query.
+    dpkg-query -W -f '${Package} ${Version}, from the Debian source package ${source:Package} ${source:Version}\n' \
+        "${packages[@]}" > "$directory/share/doc/packages"
+}
+
+[ $# -ge 2 ] || refuse "usage: gather.sh BUILD DIRECTORY [PROGRAM...]"
+build=$1 directory=$2
+shift 2
+copied=()
+export LC_ALL=C
+[ -x "$build/broker/daemon/topicfs" ] || refuse "$build has no broker/daemon/topicfs: build it first"
+case $(readelf -h "$build/broker/daemon/topicfs") in
+*X86-64*) triplet=x86_64-linux-gnu ;;
+*AArch64*) triplet=aarch64-linux-gnu ;;
+*) refuse "$build is neither for x86-64 nor for arm64" ;;
+esac
+
+mkdir -p "$directory"/{bin,lib}
+copy_own_programs
+for program in curl "$@"; do copy_system_file "/usr/bin/$program" bin; done
+# The C library loads these by name: the unwinder, the module for "compat" in nsswitch.conf, and parts of itself that
+# the host's own NSS modules ask for. Those parts must be of the same version as the rest.
+for library in libgcc_s.so.1 libnss_compat.so.2 libpthread.so.0 libdl.so.2 librt.so.1 libresolv.so.2 libutil.so.1; do
+    copy_system_file "/usr/lib/$triplet/$library" lib
+done
+copy_libraries_of "$directory"/{bin,lib}/*
+copy_licences

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The image has the programs, the user and the writable directories that scripts for Kafka's images expect.
+. "$(dirname "$0")/engine.sh"
+
+make_image
+start_container kafka -p 9092:9092 --read-only --user 4711:4711 --cap-drop ALL "$IMAGE" topicfs -f --no-mount \
+    --override log.dirs=/var/lib/kafka/data --override topicfs.insecure=true \
+    --override listeners=PLAINTEXT://:9092 --override advertised.listeners=PLAINTEXT://127.0.0.1:9092
+check 'a node starts under any uid with a read-only root' wait_for 10 log_has kafka event=node_started
+BOOTSTRAP=127.0.0.1:9092
+produce orders 0 <<< first
+check_equal 'a record passes through the published port' first "$(consume orders 0)"
+check_equal 'the default user is not root, and finds another container by name' 1000:0 \
+    "$(podman run --rm "$IMAGE" bash -c 'nc kafka 9092 < /dev/null && sleep 0.1 && echo "$(id -u):$(id -g)"')"
+check 'any uid writes the directories for data and scripts' podman run --rm --user 4711:4711 "$IMAGE" sh -c \
+    'touch /var/lib/kafka/data/a /bitnami/kafka/a /tmp/a /mnt/kafka/a /etc/confluent/docker/a a && ! touch /usr/bin/a 2> /dev/null'
+check 'curl and wget run, and the certificates and licences are there' podman exec kafka sh -c \
+    'curl --version > /dev/null && command -v wget > /dev/null && grep -q CERTIFICATE /usr/lib/ssl/cert.pem &&
+     test -s /usr/share/doc/libc6/copyright && grep -q "^busybox " /usr/share/doc/packages'
+start_docker_api
+check "Docker's API lists the container" \
+    grep -q '"/kafka"' <(curl -s --unix-socket /run/docker.sock http://localhost/containers/json)
+stop_container kafka
+finish
