@@ -33,6 +33,7 @@ zstd = dependency('libzstd')
 lz4 = dependency('liblz4')
 snappy = meson.get_compiler('c').find_library('snappy', has_headers: 'snappy-c.h')
 uv = dependency('libuv')
+libevent = dependency('libevent', include_type: 'system')
 threads = dependency('threads')
 openssl = dependency('openssl', version: '>=3.0')
 pcre2 = dependency('libpcre2-8')
@@ -49,7 +50,7 @@ endif
 
 # Each room is a static library that may use only the rooms named in its dependencies; its unit tests
 # link just those, so an upward call does not link.
-rooms = ['base', 'record', 'wire', 'log', 'partition', 'catalog', 'group', 'transaction', 'secure', 'handle', 'client', 'net', 'page']
+rooms = ['base', 'record', 'wire', 'log', 'partition', 'catalog', 'group', 'transaction', 'secure', 'handle', 'client', 'net', 'http', 'page']
 foreach room : rooms
     if import('fs').exists('broker' / room / 'meson.build')
         subdir('broker' / room)

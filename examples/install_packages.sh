@@ -13,7 +13,7 @@ go_minimum=1.21
 
 build_packages=(gcc libc6-dev meson ninja-build pkgconf python3 fuse3 libfuse3-dev libuv1-dev
     libraft-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev libjansson-dev libpcre2-dev libseccomp-dev
-    librdkafka-dev uthash-dev libisal-dev kcat procps)
+    libevent-dev librdkafka-dev uthash-dev libisal-dev kcat procps)
 package_packages=(build-essential debhelper go-md2man)
 # Tests start these by themselves: they are installed without being started, now or at boot.
 service_packages=(logrotate logtail nginx postgresql prometheus rsyslog)

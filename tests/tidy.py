@@ -43,16 +43,17 @@ MAY_INCLUDE = {
     "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "handle"},
     # Each loop owns the codec contexts its connections decompress with.
     "net": {"base", "record", "wire", "secure", "handle"},
+    "http": {"base"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle"},
     # Looks at everything below it and changes nothing. Leaders elsewhere are asked in wire's structs.
-    "page": {"base", "wire", "partition", "catalog", "group", "handle", "client"},
+    "page": {"base", "wire", "partition", "catalog", "group", "handle", "client", "http"},
     # A file operation is the handler call a request would be, with the request's own structs; reads of
     # committed bytes go to the log without a loop.
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
            "page"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
-               "secure", "handle", "client", "net", "replicate", "fs", "page"},
+               "secure", "handle", "client", "net", "replicate", "fs", "http", "page"},
 }
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.

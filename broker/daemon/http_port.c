@@ -4,15 +4,16 @@
 
 #include "base/report.h"
 #include "catalog/config.h"
-#include "daemon/endpoint.h"
+#include "daemon/settings.h"
+#include "http/server.h"
 #include "net/address.h"
-#include "page/server.h"
+#include "page/routes.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
-enum { BACKLOG = 16 };
+enum { BACKLOG = 64 };
 
 static const char key[] = "topicfs.http.listener";
 
@@ -62,33 +63,70 @@ static void report_refusal(const struct config_set *config, enum error error,
         failure->where, key);
 }
 
-struct page_server *http_port_open(const struct config_set *config, struct monitor *monitor,
-                                   struct broker *broker)
+static enum error serve(struct http_port *port, struct failure *failure)
 {
     const struct address_listen_options socket_options = {BACKLOG, -1, -1};
-    struct page_server_options options = {.monitor = monitor, .broker = broker, .listener = -1};
-    struct page_server *server = NULL;
-    struct failure failure = {0};
-    struct endpoint endpoint;
+    struct http_server_options options = {.services = {{.table = &page_routes}},
+                                          .service_count = 1};
+    struct endpoint *endpoint = &port->endpoint;
     struct address address;
     bool is_wanted;
-    enum error error = address_configured(config, &endpoint, &is_wanted, &failure);
-    if (!is_wanted)
-        return NULL;
+    enum error error = address_configured(port->settings->config, endpoint, &is_wanted, failure);
+    if (error != ERROR_NONE || !is_wanted)
+        return error;
+    error = address_resolve(endpoint->host, endpoint->port, &address, failure);
     if (error == ERROR_NONE)
-        error = address_resolve(endpoint.host, endpoint.port, &address, &failure);
-    if (error == ERROR_NONE)
-        error = address_listen(&address, &socket_options, &options.listener, &failure);
-    if (error == ERROR_NONE) {
-        uint16_t port = port_bound(options.listener);
-        options.is_local = address_is_loopback(&address);
-        error = page_server_open(&options, &server);
-        if (error == ERROR_NONE)
-            report(REPORT_INFO, "http_started", "", "host=\"%s\" port=%u", endpoint.host, port);
-        else
-            (void)failure_at(&failure, error, "serve HTTP");
-    }
+        error = address_listen(&address, &socket_options, &options.listener, failure);
     if (error != ERROR_NONE)
-        report_refusal(config, error, &failure);
-    return server;
+        return error;
+    endpoint->port = port_bound(options.listener);
+    error = http_server_open(&options, &port->server);
+    return error == ERROR_NONE ? error : failure_at(failure, error, "serve HTTP");
+}
+
+/* Silent, because a start that is refused says one line only. */
+void http_port_open(struct http_port *port, const struct settings *settings)
+{
+    struct failure failure = {0};
+    port->settings = settings;
+    (void)serve(port, &failure);
+}
+
+void http_port_announce(struct http_port *port)
+{
+    struct failure failure = {0};
+    enum error error = port->server == NULL ? serve(port, &failure) : ERROR_NONE;
+    if (error != ERROR_NONE && !port->refusal_is_reported)
+        report_refusal(port->settings->config, error, &failure);
+    if (port->server != NULL && !port->start_is_reported)
+        report(REPORT_INFO, "http_started", "", "host=\"%s\" port=%u", port->endpoint.host,
+               port->endpoint.port);
+    port->refusal_is_reported = error != ERROR_NONE;
+    port->start_is_reported = port->server != NULL;
+}
+
+void http_port_show_pages(struct http_port *port, struct monitor *monitor, struct broker *broker)
+{
+    http_port_announce(port);
+    if (port->server == NULL)
+        return;
+    if (page_site_open(monitor, broker, &port->site) != ERROR_NONE)
+        report(REPORT_WARNING, "http_port_refused", "",
+               "reason=\"out of memory\" lost=\"metrics and status page of this node\" "
+               "do=\"restart the node with more memory\"");
+    http_server_set_context(port->server, &page_routes, port->site);
+}
+
+void http_port_hide_pages(struct http_port *port)
+{
+    if (port->server != NULL)
+        http_server_set_context(port->server, &page_routes, NULL);
+    page_site_close(port->site);
+    port->site = NULL;
+}
+
+void http_port_close(struct http_port *port)
+{
+    http_server_close(port->server);
+    port->server = NULL;
 }

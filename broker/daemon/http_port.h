@@ -5,17 +5,34 @@
 #define BROKER_DAEMON_HTTP_PORT_H
 
 #include "base/error.h"
+#include "daemon/endpoint.h"
 
 struct broker;
 struct config_set;
 struct monitor;
-struct page_server;
+struct settings;
+
+/* It belongs to the process, and stays open when the node starts again in it. */
+struct http_port {
+    const struct settings *settings;
+    struct endpoint endpoint;
+    struct http_server *server; /* NULL: there is no port. */
+    struct page_site *site;     /* NULL: the node is not running. */
+    bool start_is_reported;
+    bool refusal_is_reported;
+};
 
 /* INVALID_CONFIG: it is no HOST:PORT. */
 enum error http_port_check(const struct config_set *config, struct failure *failure);
 
-/* NULL: there is none. */
-struct page_server *http_port_open(const struct config_set *config, struct monitor *monitor,
-                                   struct broker *broker);
+void http_port_open(struct http_port *port, const struct settings *settings);
+void http_port_close(struct http_port *port);
+
+/* Reports once where the port is. If it could not be opened, tries again and reports why not. */
+void http_port_announce(struct http_port *port);
+
+/* Metrics and pages answer 503 outside of these two calls. */
+void http_port_show_pages(struct http_port *port, struct monitor *monitor, struct broker *broker);
+void http_port_hide_pages(struct http_port *port);
 
 #endif

@@ -118,6 +118,7 @@ static void node_reset(struct node *node)
     *node = (struct node){.settings = node->settings,
                           .background = node->background,
                           .data = node->data,
+                          .http = node->http,
                           .mounter = node->mounter,
                           .notifier = node->notifier,
                           .pid_file_written = node->pid_file_written,
@@ -133,6 +134,7 @@ static void process_end(struct node *node)
         report(REPORT_WARNING, "not_unmounted", "",
                "reason=\"%s\" lost=nothing do=\"fusermount3 -uz %s\"", failure.where,
                node->settings->mount_point);
+    http_port_close(&node->http);
     inspector_stop();
     notifier_free(node->notifier);
     mounter_free(node->mounter, node->gives_way);
@@ -166,8 +168,10 @@ int node_run(const struct options *options, const struct settings *settings,
         error = node_mount_prepare(node);
     if (error == ERROR_NONE)
         error = confine(settings, &node->failure);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
+        http_port_open(&node->http, settings);
         error = run_once(node);
+    }
     while (error == ERROR_NONE && node->restarts) {
         node_reset(node);
         error = run_once(node);

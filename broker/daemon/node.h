@@ -22,6 +22,7 @@
 #include "daemon/core.h"
 #include "daemon/data.h"
 #include "daemon/dead_rules.h"
+#include "daemon/http_port.h"
 #include "daemon/node_cluster.h"
 #include "daemon/service_status.h"
 #include "daemon/settings.h"
@@ -73,8 +74,8 @@ struct node {
     struct mounter *mounter;   /* NULL: nothing is mounted. */
     struct notifier *notifier; /* NULL: without -o inotify=on. */
     struct mount *mount;
-    struct page_server *page_server; /* NULL: none. */
-    enum error core_error;           /* What the core's start came to, and at which step. */
+    struct http_port http;
+    enum error core_error; /* What the core's start came to, and at which step. */
     const char *core_step;
 
     struct control_call cluster_found;

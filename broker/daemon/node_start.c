@@ -9,7 +9,6 @@
 #include "base/report.h"
 #include "base/report_output.h"
 #include "daemon/access_settings.h"
-#include "daemon/http_port.h"
 #include "daemon/notify.h"
 #include "daemon/reserve.h"
 #include "handle/security/access.h"
@@ -327,8 +326,7 @@ static void serve(struct node *node)
     }
     node->state = NODE_RUNNING;
     reserve_begin(node);
-    node->page_server =
-        http_port_open(node->settings->config, node->control.monitor, &node->core.broker);
+    http_port_show_pages(&node->http, node->control.monitor, &node->core.broker);
     int64_t took_ns = executor_monotonic_ns(node->core.broker.executor) - node->started_ns;
     report(REPORT_INFO, "node_started", "",
            "node=%d port=%u data=%s mount=%s partitions=%u clean=%s took_ms=%lld",

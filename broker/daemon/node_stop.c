@@ -11,7 +11,6 @@
 #include "base/report_output.h"
 #include "daemon/notify.h"
 #include "handle/records/fetch_session.h"
-#include "page/server.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -314,7 +313,7 @@ static void clean_mark_keep(struct node *node)
 void node_done(struct node *node)
 {
     clean_mark_keep(node);
-    page_server_close(node->page_server); /* Since broker.stopping it only says that. */
+    http_port_hide_pages(&node->http); /* Since broker.stopping they only say that. */
     net_free(node->net);
     certificates_done(&node->certificates);
     token_keys_close(&node->token_keys);

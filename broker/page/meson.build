@@ -1,6 +1,5 @@
 page_library = static_library('page', files(
     'health.c',
-    'http.c',
     'metrics.c',
     'names.c',
     'picture.c',
@@ -8,11 +7,11 @@ page_library = static_library('page', files(
     'rack_loss.c',
     'rates.c',
     'remote.c',
+    'routes.c',
     'series.c',
-    'server.c',
     'status_page.c',
     'token_change.c',
 ),
-    include_directories: root_include, dependencies: [client_dep, threads])
+    include_directories: root_include, dependencies: [client_dep, http_dep, threads])
 page_dep = declare_dependency(link_with: page_library, include_directories: root_include,
-    dependencies: [client_dep, threads])
+    dependencies: [client_dep, http_dep, threads])

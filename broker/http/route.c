@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Targets are decoded here, because libevent's parser of queries cuts values at NUL and refuses a
+ * name without a value. */
+#include "http/route.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <strings.h>
+
+enum { HOST_BYTES = 256 };
+
+static int hex_value(char digit)
+{
+    return digit <= '9' ? digit - '0' : (digit | 0x20) - 'a' + 10;
+}
+
+/* A percent sign without two digits stays as it is. */
+static struct slice decode(char *text, bool plus_is_blank)
+{
+    size_t size = 0;
+    for (const char *next = text; *next != '\0'; next++) {
+        if (*next == '%' && isxdigit((uint8_t)next[1]) && isxdigit((uint8_t)next[2])) {
+            text[size++] = (char)(hex_value(next[1]) * 16 + hex_value(next[2]));
+            next += 2;
+        } else {
+            text[size++] = plus_is_blank && *next == '+' ? ' ' : *next;
+        }
+    }
+    return slice_from(text, size);
+}
+
+void http_request_read_target(struct http_request *request, char *target)
+{
+    request->path = decode(strsep(&target, "?"), false);
+    request->parameter_count = 0;
+    while (target != NULL && request->parameter_count < HTTP_PARAMETERS_MAX) {
+        char *value = strsep(&target, "&");
+        char *name = strsep(&value, "=");
+        if (*name != '\0')
+            request->parameters[request->parameter_count++] = (struct http_parameter){
+                decode(name, true), value == NULL ? SLICE_EMPTY : decode(value, true)};
+    }
+}
+
+struct slice http_request_parameter(const struct http_request *request, const char *name)
+{
+    for (size_t i = 0; i < request->parameter_count; i++) {
+        if (slice_equals_text(request->parameters[i].name, name))
+            return request->parameters[i].value;
+    }
+    return SLICE_NULL;
+}
+
+void http_response_refuse(struct http_response *response, int status, const char *line)
+{
+    text_done(&response->body);
+    *response = (struct http_response){.status = status, .type = HTTP_TYPE_PLAIN};
+    text_add(&response->body, "%s\n", line);
+}
+
+const struct http_route *http_table_find(const struct http_table *table,
+                                         struct http_request *request)
+{
+    struct slice path = request->path;
+    for (size_t i = 0; i < table->count; i++) {
+        const struct http_route *route = &table->routes[i];
+        size_t size = strlen(route->path);
+        if (route->method == request->method &&
+            (route->is_prefix ? path.size >= size : path.size == size) &&
+            memcmp(path.data, route->path, size) == 0) {
+            request->rest = slice_from(path.data + size, path.size - size);
+            return route;
+        }
+    }
+    return NULL;
+}
+
+bool http_host_is_local(struct slice host)
+{
+    char text[HOST_BYTES];
+    struct in6_addr address;
+    if (slice_is_null(host))
+        return true; /* Every browser sends the header. */
+    if (host.size >= sizeof text || memchr(host.data, '\0', host.size) != NULL)
+        return false;
+    memcpy(text, host.data, host.size);
+    text[host.size] = '\0';
+    char *name = text[0] == '[' ? text + 1 : text;
+    name[strcspn(name, name == text ? ":" : "]")] = '\0';
+    return strcasecmp(name, "localhost") == 0 || inet_pton(AF_INET, name, &address) == 1 ||
+           inet_pton(AF_INET6, name, &address) == 1;
+}

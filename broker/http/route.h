@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A table of routes, and the request and the response that a handler sees. */
+#ifndef BROKER_HTTP_ROUTE_H
+#define BROKER_HTTP_ROUTE_H
+
+#include "base/text.h"
+
+#define HTTP_TYPE_PLAIN "text/plain; charset=utf-8"
+#define HTTP_TYPE_HTML "text/html; charset=utf-8"
+
+enum { HTTP_PARAMETERS_MAX = 16 }; /* Further ones are ignored. */
+
+/* HEAD is GET without the response's body. */
+enum http_method { HTTP_METHOD_GET, HTTP_METHOD_POST, HTTP_METHOD_OTHER };
+
+struct http_parameter {
+    struct slice name;
+    struct slice value;
+};
+
+/* Decoded slices may hold any byte, also NUL, and do not end in one. */
+struct http_request {
+    enum http_method method;
+    struct slice path; /* Percent-decoded, without the query. */
+    struct slice rest; /* The part of the path behind the route's prefix. */
+    struct http_parameter parameters[HTTP_PARAMETERS_MAX];
+    size_t parameter_count;
+    struct slice body;
+};
+
+/* A handler gets it as 200, plain text, empty. A body that has failed is answered with 503. */
+struct http_response {
+    int status;
+    const char *type; /* A constant. */
+    struct text body;
+};
+
+struct http_route {
+    const char *path;
+    void (*handle)(void *context, const struct http_request *request,
+                   struct http_response *response);
+    enum http_method method;
+    bool is_prefix; /* Every path that begins with `path` matches. */
+    /* Runs on the event thread, so it must not wait for anything, the monitor included. All other
+     * handlers run on the worker thread, one at a time. */
+    bool is_quick;
+};
+
+struct http_table {
+    const struct http_route *routes;
+    size_t count;
+};
+
+/* Fills path and parameters from a request line's target, which it decodes in place. */
+void http_request_read_target(struct http_request *request, char *target);
+
+/* The decoded value of the first query parameter with this name; null: there is none. */
+struct slice http_request_parameter(const struct http_request *request, const char *name);
+
+/* Replaces the response by one line of plain text. */
+void http_response_refuse(struct http_response *response, int status, const char *line);
+
+/* The first route that matches; it sets request->rest. NULL: none. */
+const struct http_route *http_table_find(const struct http_table *table,
+                                         struct http_request *request);
+
+/* Whether `host`, the value of a Host header, is localhost, an address or null. A web page from
+ * elsewhere can have its own name lead to 127.0.0.1 and then read what is served there, but the
+ * browser still sends that name. Addresses and localhost cannot be redirected. */
+bool http_host_is_local(struct slice host);
+
+#endif

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs handlers: quick ones on the caller's thread, the others on one thread of its own. One thread
+ * is enough, and many requests then cost the node no more than one at a time. */
+#ifndef BROKER_HTTP_WORKER_H
+#define BROKER_HTTP_WORKER_H
+
+#include "base/list.h"
+#include "http/server.h"
+
+#include <pthread.h>
+
+struct http_connection;
+
+/* One request and its response. It has copies of everything, because the client may leave. */
+struct http_call {
+    struct list link;
+    struct http_connection *connection; /* NULL: closed. The worker never looks at it. */
+    size_t service;
+    const struct http_route *route;
+    bool is_queued;
+    struct http_request request;
+    struct http_response response;
+    char bytes[]; /* The target, a NUL and the body. */
+};
+
+struct http_worker {
+    pthread_t thread;
+    bool has_thread;
+    int wake;              /* An eventfd: a call is done. */
+    pthread_mutex_t mutex; /* Guards everything below, and is held around quick handlers. */
+    pthread_cond_t changed;
+    void *contexts[HTTP_SERVICES_MAX];
+    void *context_in_use; /* By the handler on the thread. */
+    struct list queue;
+    size_t queued;
+    struct list done;
+    bool stops;
+};
+
+/* Starts a thread that gets no signals. */
+bool http_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *),
+                       void *argument);
+
+/* False: no thread. http_worker_close is needed either way. */
+bool http_worker_open(struct http_worker *worker, int wake);
+void http_worker_close(struct http_worker *worker);
+
+void http_worker_set_context(struct http_worker *worker, size_t service, void *context);
+
+/* True: the response is there. False: the worker has the call until http_worker_take_done. */
+bool http_worker_run(struct http_worker *worker, struct http_call *call);
+
+/* NULL: none. */
+struct http_call *http_worker_take_done(struct http_worker *worker);
+
+/* Frees the call if its handler has not begun. Otherwise http_worker_take_done returns it. */
+void http_worker_cancel(struct http_worker *worker, struct http_call *call);
+
+void http_call_free(struct http_call *call);
+
+#endif

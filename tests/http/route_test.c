@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decoding of targets, the choice of a route, and which hosts are this machine. */
+#include "http/route.h"
+
+#include <cmocka.h>
+
+static void a_target_is_decoded(void **state)
+{
+    (void)state;
+    char target[] = "/a+b%2Fc%3f%zz%4?sort=lag&&n%61me=x+y%00%26=z&flag&sort=size&=1";
+    struct http_request request = {0};
+    http_request_read_target(&request, target);
+    assert_true(slice_equals_text(request.path, "/a+b/c?%zz%4"));
+    assert_int_equal(request.parameter_count, 4);
+    assert_true(slice_equals_text(http_request_parameter(&request, "sort"), "lag"));
+    assert_true(slice_equals(http_request_parameter(&request, "name"), slice_from("x y\0&=z", 7)));
+    assert_true(slice_equals_text(http_request_parameter(&request, "flag"), ""));
+    assert_true(slice_is_null(http_request_parameter(&request, "other")));
+}
+
+static void parameters_beyond_the_limit_are_ignored(void **state)
+{
+    (void)state;
+    char target[] = "/?a&b&c&d&e&f&g&h&i&j&k&l&m&n&o&p&q";
+    struct http_request request = {0};
+    http_request_read_target(&request, target);
+    assert_false(slice_is_null(http_request_parameter(&request, "p")));
+    assert_true(slice_is_null(http_request_parameter(&request, "q")));
+}
+
+static void routes_match_by_method_and_path(void **state)
+{
+    (void)state;
+    static const struct http_route routes[] = {
+        {.path = "/"},
+        {.path = "/topics/", .is_prefix = true},
+        {.path = "/", .method = HTTP_METHOD_POST},
+    };
+    const struct http_table table = {routes, 3};
+    struct http_request request = {.path = slice_of("/")};
+    assert_ptr_equal(http_table_find(&table, &request), &routes[0]);
+    request.method = HTTP_METHOD_POST;
+    assert_ptr_equal(http_table_find(&table, &request), &routes[2]);
+    request = (struct http_request){.path = slice_of("/topics/a/b")};
+    assert_ptr_equal(http_table_find(&table, &request), &routes[1]);
+    assert_true(slice_equals_text(request.rest, "a/b"));
+    request.path = slice_of("/topics");
+    assert_null(http_table_find(&table, &request));
+}
+
+static void only_addresses_and_localhost_are_local(void **state)
+{
+    (void)state;
+    static const char *const local[] = {"localhost",      "LocalHost:9644", "127.0.0.1",
+                                        "127.0.0.1:9644", "[::1]",          "[::1]:9644"};
+    static const char *const others[] = {"",           "evil.example",    "127.0.0.1.evil.example",
+                                         "localhost.", "evil.example:80", "[evil.example]"};
+    for (size_t i = 0; i < sizeof local / sizeof *local; i++)
+        assert_true(http_host_is_local(slice_of(local[i])));
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        assert_false(http_host_is_local(slice_of(others[i])));
+    assert_true(http_host_is_local(SLICE_NULL));
+    assert_false(http_host_is_local(slice_from("127.0.0.1\0.evil", 15)));
+    char longer[300];
+    memset(longer, 'a', sizeof longer);
+    assert_false(http_host_is_local(slice_from(longer, sizeof longer)));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_target_is_decoded),
+        cmocka_unit_test(parameters_beyond_the_limit_are_ignored),
+        cmocka_unit_test(routes_match_by_method_and_path),
+        cmocka_unit_test(only_addresses_and_localhost_are_local),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
