@@ -23,6 +23,7 @@ QUOTAS = "through the requests: tests/handle/quotas_test.c"
 FOREIGN = "reads a cluster through a Kafka client: tests/mount/foreign.sh, tests/clients/mirror.sh"
 SCHEMAS = "works on a topic: tests/mount/schemas.sh, tests/cluster/schemas.sh"
 LOGIN = "one test is the client of both: tests/handle/login_test.c"
+ENVIRONMENT = "parts of one translation: tests/daemon/environment_test.c"
 RECOVERY = "needs a cluster that lost its majority: tests/cluster/recovery.sh, tests/readme/disaster_majority.sh"
 RECOVERY_STEPS = "one test goes from the old log to the new: tests/replicate/recovery_test.c"
 TESTED_ELSEWHERE = {
@@ -87,6 +88,8 @@ TESTED_ELSEWHERE = {
     "broker/daemon/core_disk.c": PROCESS,
     "broker/handle/cluster/cluster_nodes.c": "part of the view: tests/handle/cluster_view_test.c",
     "broker/daemon/core_start.c": PROCESS,
+    "broker/daemon/environment_security.c": ENVIRONMENT,
+    "broker/daemon/environment_steps.c": ENVIRONMENT,
     "broker/daemon/data.c": PROCESS,
     "broker/daemon/archive.c": "tar itself reads it: tests/node/diagnose.sh",
     "broker/daemon/dead_rules.c": "needs the rules of an earlier release: tests/mount/rules.sh",

@@ -136,10 +136,29 @@ static bool founds_denying(const struct node *node)
            !access_is_configured(node->settings->config);
 }
 
+/* In a container a listener is open by default, so its operator may not have chosen that. */
+static bool report_open_listener(const struct node *node)
+{
+    const struct settings *settings = node->settings;
+    for (uint32_t i = 0; settings->container && settings->insecure && i < settings->listener_count;
+         i++) {
+        if (net_is_loopback(node->net, i) ||
+            settings_know_clients(settings, &settings->listeners[i]))
+            continue;
+        report(REPORT_WARNING, "listener_open", "",
+               "listener=%s reason=\"clients of other hosts need no login\" lost=nothing do=\"to "
+               "secure it, give it SASL_SSL in KAFKA_LISTENER_SECURITY_PROTOCOL_MAP and set "
+               "KAFKA_AUTHORIZER_CLASS_NAME: see CONTAINERS in topicfs(1)\"",
+               settings->listeners[i].name);
+        return true;
+    }
+    return false;
+}
+
 /* One line for an operator who has not chosen. */
 static void report_access(const struct node *node)
 {
-    if (access_is_configured(node->settings->config))
+    if (report_open_listener(node) || access_is_configured(node->settings->config))
         return;
     if (node->core.broker.access != NULL)
         report(REPORT_NOTICE, "access_denied_by_default", "",
@@ -150,7 +169,9 @@ static void report_access(const struct node *node)
                "reason=\"clients of other machines may do everything\" lost=nothing do=\"%sset "
                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer on "
                "every node and write rules to .acls: man topicfs\"",
-               node->settings->insecure ? "replace topicfs.insecure by a SASL_SSL listener, " : "");
+               node->settings->insecure && !node->settings->container
+                   ? "replace topicfs.insecure by a SASL_SSL listener, "
+                   : "");
 }
 
 int32_t node_advertised_port(const struct node *node)
@@ -350,6 +371,8 @@ static void serve(struct node *node)
     dead_rules_watch(&node->dead_rules, &node->core.broker);
     monitor_leave(node->control.monitor);
     notify_service_manager("READY=1");
+    if (node->settings->container)
+        notify_container_ready(node->core.broker.node_id);
     service_status_begin(&node->service_status, &node->control.loop, node->control.monitor,
                          &node->core.broker);
     background_ready(node->background);

@@ -2,6 +2,8 @@
 /* One datagram. */
 #include "daemon/notify.h"
 
+#include "base/report.h"
+
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,4 +42,12 @@ void notify_refusal(const char *line)
     (void)fprintf(stderr, "topicfs: %s\n", line);
     (void)snprintf(state, sizeof state, "STATUS=%s", line);
     notify_service_manager(state);
+}
+
+void notify_container_ready(int node_id)
+{
+    report(REPORT_INFO, "container_ready", "",
+           "as_kafka=\"Transitioning from RECOVERY to RUNNING; [KafkaServer id=%d] started; Kafka "
+           "Server started\"",
+           node_id);
 }

@@ -15,4 +15,7 @@ void notify_service_manager(const char *state);
  * shows, which leaves out what a service wrote before it was started again. */
 void notify_refusal(const char *line);
 
+/* Reports the words that Testcontainers and scripts wait for in the log of a Kafka container. */
+void notify_container_ready(int node_id);
+
 #endif

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* A command line that makes no sense; argp finds it by name. */
 error_t argp_err_exit_status = 2;
@@ -28,7 +29,8 @@ static const struct argp_option rows[] = {
     {"override", KEY_OVERRIDE, "KEY=VALUE", 0, "Set one configuration key, over the file's", 0},
     {"options", 'o', "OPTION[,OPTION]", 0, "Options of the mount", 0},
     {"no-mount", KEY_NO_MOUNT, NULL, 0, "Serve the Kafka port only", 0},
-    {"container", KEY_CONTAINER, NULL, 0, "Run as the main process of a container; implies -f", 0},
+    {"container", KEY_CONTAINER, NULL, 0,
+     "Run in a container: read KAFKA_ variables, stay in the foreground, mount at /mnt/kafka", 0},
     {"diagnose", KEY_DIAGNOSE, "FILE", 0,
      "Write what a bug report needs into FILE, a tar archive, and start nothing", 0},
     {"confirm", KEY_CONFIRM, "CODE", 0, "With recover: carry out the plan that printed CODE", 0},
@@ -59,6 +61,17 @@ static bool append(char ***list, size_t *count, char *value)
     longer[(*count)++] = value;
     *list = longer;
     return true;
+}
+
+/* In the image, recover and --diagnose need the node's settings, with or without the flag. */
+static void complete_for_container(struct options *options)
+{
+    if ((options->recovers || options->diagnosis_file != NULL) &&
+        access("/etc/topicfs/container", F_OK) == 0)
+        options->container = true;
+    if (options->container && options->mount_point == NULL && !options->no_mount &&
+        !options->recovers)
+        options->mount_point = "/mnt/kafka";
 }
 
 static void check_target(const struct options *options, struct argp_state *state)
@@ -121,6 +134,8 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
         printf("topicfs %s\n", TOPICFS_VERSION);
         exit(EXIT_SUCCESS);
     case ARGP_KEY_ARG:
+        options->recovers |=
+            options->container && state->arg_num == 0 && strcmp(argument, "recover") == 0;
         if (options->recovers) {
             if (state->arg_num > 0)
                 argp_error(state, "recover takes no mount point");
@@ -131,6 +146,7 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
         options->mount_point = argument;
         return 0;
     case ARGP_KEY_END:
+        complete_for_container(options);
         check_target(options, state);
         return 0;
     default:
@@ -141,7 +157,7 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
 enum error options_parse(int argc, char **argv, struct options *ret_options)
 {
     static const struct argp parser = {
-        rows, option_parse, "MOUNTPOINT\n--no-mount", documentation, NULL, NULL, NULL};
+        rows, option_parse, "MOUNTPOINT\n--no-mount\n--container", documentation, NULL, NULL, NULL};
     struct options options = {.recovers = argc > 1 && strcmp(argv[1], "recover") == 0};
     if (argp_parse(&parser, argc, argv, ARGP_NO_HELP, NULL, &options) != 0) {
         options_done(&options);

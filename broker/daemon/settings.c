@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "daemon/data_origin.h"
+#include "daemon/environment.h"
 #include "daemon/settings_file.h"
 #include "fs/kernel/mount.h"
 #include "net/address.h"
@@ -108,11 +109,17 @@ static enum error put(const struct loading *loading, const char *key, const char
     return error;
 }
 
+enum error settings_put_key(struct config_set *config, const char *key, const char *value,
+                            struct failure *failure)
+{
+    const struct loading loading = {.config = config, .failure = failure};
+    return put(&loading, key, value);
+}
+
 static enum error put_property(void *context, const char *key, const char *value,
                                struct failure *failure)
 {
-    const struct loading loading = {.config = context, .failure = failure};
-    return put(&loading, key, value);
+    return settings_put_key(context, key, value, failure);
 }
 
 static enum error load_override(const struct loading *loading, const char *text)
@@ -133,11 +140,19 @@ static enum error load_config(const struct options *options, struct config_set *
                               struct failure *failure)
 {
     struct loading loading = {.config = config, .failure = failure};
+    const struct environment environment = environment_of_process();
+    const char *file = options->config_file;
+    if (file == NULL && options->container)
+        file = environment_config_file(&environment);
     enum error error = ERROR_NONE;
-    if (options->config_file != NULL)
-        error = settings_file_load(options->config_file, put_property, config, failure);
+    if (file != NULL)
+        error = settings_file_load(file, put_property, config, failure);
+    if (error == ERROR_NONE && options->container)
+        error = environment_apply(&environment, config, failure);
     for (size_t i = 0; error == ERROR_NONE && i < options->override_count; i++)
         error = load_override(&loading, options->overrides[i]);
+    if (error == ERROR_NONE && options->container)
+        error = environment_complete(&environment, config, failure);
     if (error != ERROR_NONE)
         return error;
     char reason[CONFIG_REASON_BYTES];

@@ -41,6 +41,10 @@ enum error settings_load(const struct options *options, struct settings *ret_set
                          struct failure *failure);
 void settings_done(struct settings *settings);
 
+/* Checks one key as a line of server.properties is checked, and sets it. */
+enum error settings_put_key(struct config_set *config, const char *key, const char *value,
+                            struct failure *failure);
+
 /* Overwrites the secret values of --override in the command line, which every user of the machine
  * can read. Call it after settings_load. */
 void settings_hide_secrets(const struct options *options);

@@ -7,7 +7,15 @@
 
 enum { NAME_BYTES_MAX = 1024 };
 
-enum token_kind { TOKEN_END, TOKEN_WORD, TOKEN_EQUALS, TOKEN_SEMICOLON, TOKEN_BAD };
+enum token_kind {
+    TOKEN_END,
+    TOKEN_WORD,
+    TOKEN_EQUALS,
+    TOKEN_SEMICOLON,
+    TOKEN_OPEN,
+    TOKEN_CLOSE,
+    TOKEN_BAD
+};
 
 struct token {
     enum token_kind kind;
@@ -19,6 +27,7 @@ struct token {
 struct parser {
     const char *at;
     bool is_loose;
+    bool is_file;             /* Braces are tokens. */
     const char *wanted;       /* The name of an option, or NULL. */
     struct token value;       /* Its last value; TOKEN_END while there is none. */
     uint32_t options;         /* How many were complete. */
@@ -100,7 +109,7 @@ static bool is_of_word(const struct parser *parser, const char *at)
 {
     if (*at == '/')
         return parser->is_loose && at[1] != '/' && at[1] != '*';
-    return (unsigned char)*at > ' ' && strchr("=;\"'", *at) == NULL;
+    return (unsigned char)*at > ' ' && strchr(parser->is_file ? "=;\"'{}" : "=;\"'", *at) == NULL;
 }
 
 static void skip_space_and_comments(struct parser *parser)
@@ -133,6 +142,10 @@ static struct token token_take(struct parser *parser)
         parser->at++;
         return (struct token){.kind = *begin == '=' ? TOKEN_EQUALS : TOKEN_SEMICOLON,
                               .begin = begin};
+    }
+    if (parser->is_file && (*begin == '{' || *begin == '}')) {
+        parser->at++;
+        return (struct token){.kind = *begin == '{' ? TOKEN_OPEN : TOKEN_CLOSE, .begin = begin};
     }
     while (is_of_word(parser, parser->at))
         parser->at++;
@@ -244,4 +257,43 @@ enum error jaas_option(const char *jaas, const char *name, char *ret_value, size
     if (parser.value.kind != TOKEN_WORD)
         return ERROR_NOT_FOUND;
     return word_copy(&parser.value, ret_value, size) ? ERROR_NONE : ERROR_TOO_LARGE;
+}
+
+/* ---- a file of sections ---- */
+
+static struct slice word_slice(const struct token *word)
+{
+    return slice_from(word->begin, (size_t)(word->end - word->begin));
+}
+
+static bool skip_to_semicolon(struct parser *parser)
+{
+    enum token_kind kind = TOKEN_WORD;
+    while (kind == TOKEN_WORD || kind == TOKEN_EQUALS)
+        kind = token_take(parser).kind;
+    return kind == TOKEN_SEMICOLON;
+}
+
+bool jaas_file_each(const char *text,
+                    void (*each)(void *context, struct slice section, struct slice module,
+                                 struct slice entry),
+                    void *context, uint32_t *ret_line)
+{
+    struct parser parser = {.at = text, .is_file = true};
+    struct token section = token_take(&parser);
+    while (section.kind == TOKEN_WORD && token_take(&parser).kind == TOKEN_OPEN) {
+        struct token module = token_take(&parser);
+        while (module.kind == TOKEN_WORD && !module.is_quoted && skip_to_semicolon(&parser)) {
+            each(context, word_slice(&section), word_slice(&module),
+                 slice_from(module.begin, (size_t)(parser.at - module.begin)));
+            module = token_take(&parser);
+        }
+        if (module.kind != TOKEN_CLOSE || token_take(&parser).kind != TOKEN_SEMICOLON)
+            break;
+        section = token_take(&parser);
+    }
+    *ret_line = 1;
+    for (const char *at = text; at < parser.at; at++)
+        *ret_line += *at == '\n';
+    return section.kind == TOKEN_END;
 }

@@ -10,6 +10,7 @@
 #define BROKER_SECURE_JAAS_H
 
 #include "base/error.h"
+#include "base/slice.h"
 
 #include <stddef.h>
 
@@ -28,5 +29,13 @@ enum jaas_form jaas_check(const char *jaas, struct failure *failure);
 /* Copies the option's value, with a NUL behind it. NOT_FOUND; TOO_LARGE: it does not fit;
  * INVALID_CONFIG: the text is JAAS_INVALID, and so has no options at all. */
 enum error jaas_option(const char *jaas, const char *name, char *ret_value, size_t size);
+
+/* Calls `each` for every login module of a JAAS file, `Section { module required a="b"; };`.
+ * `entry` reaches from the module's name to its semicolon, and is not checked. False: the file has
+ * another form, which shows in line `*ret_line`. */
+bool jaas_file_each(const char *text,
+                    void (*each)(void *context, struct slice section, struct slice module,
+                                 struct slice entry),
+                    void *context, uint32_t *ret_line);
 
 #endif
