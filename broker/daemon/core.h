@@ -73,6 +73,7 @@ struct core_disk {
     struct quorum_change transfer;
     struct work listing; /* Of the directory set-aside. */
     bool is_listing;
+    bool has_listed;
     bool listed_any; /* Its result. */
 };
 

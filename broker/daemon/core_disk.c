@@ -117,6 +117,7 @@ static void listing_done(struct work *work)
 {
     struct core *core = container_of(work, struct core, disk.listing);
     core->disk.is_listing = false;
+    core->disk.has_listed = true;
     core->broker.has_set_aside = core->disk.listed_any;
 }
 
@@ -177,7 +178,8 @@ static void look(struct timer *timer)
     executor_timer_start(core->options.executor, timer, alone ? LOOK_ALONE_MS : LOOK_MS);
     shortage_look(core->broker.shortages, executor_monotonic_ms(core->options.executor),
                   executor_wall_clock_ms(core->options.executor));
-    if (!alone)
+    /* A node that is alone sets data aside only while it starts. */
+    if (!alone || !disk->has_listed || core->broker.has_set_aside)
         list_set_aside(core);
     if (storage_space(core->options.storage, &space) != ERROR_NONE)
         return;

@@ -366,9 +366,10 @@ static void register_node(struct core *core, bool clean)
         .clean = clean,
     };
     if (options->caller != NULL && catalog_level(options->catalog) >= CATALOG_LEVEL_RECOVERY)
-        command.node.stored_epoch = core->conflict.is_found
-                                        ? CATALOG_STORED_SET_ASIDE
-                                        : log_directory_registration(options->directory);
+        command.node.stored_epoch =
+            core->conflict.is_found || log_directory_is_incomplete(options->directory)
+                ? CATALOG_STORED_SET_ASIDE
+                : log_directory_registration(options->directory);
     (void)snprintf(command.node.host, sizeof command.node.host, "%s", options->host);
     (void)snprintf(command.node.rack, sizeof command.node.rack, "%s",
                    options->rack == NULL ? "" : options->rack);

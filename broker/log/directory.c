@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/report.h"
 #include "log/checkpoint_table.h"
 #include "log/properties.h"
 
@@ -11,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define INCOMPLETE_NAME "topicfs.incomplete"
 #define REGISTRATION_NAME "topicfs.registration"
 #define CLEAN_NAME ".kafka_cleanshutdown"
 
@@ -31,7 +33,8 @@ struct log_directory {
     struct checkpoint_table present;      /* A row for each partition directory. */
     const struct log_checkpoint *writing; /* NULL: none is under way. */
     int64_t registration;
-    bool has_journal; /* meta.properties may name one. */
+    bool has_journal;   /* meta.properties may name one. */
+    bool is_incomplete; /* INCOMPLETE_NAME exists. */
     bool has_deleted;
     bool was_clean;
 };
@@ -54,6 +57,23 @@ static enum error journal_end(struct log_directory *directory)
     return error == ERROR_NONE ? journal_files_remove(directory->storage) : error;
 }
 
+/* The file outlasts the journal, and any crash before the cluster has been told. */
+static enum error incomplete_load(struct log_directory *directory, bool has_lost_records)
+{
+    struct storage_file *file = NULL;
+    enum error error = has_lost_records
+                           ? storage_write_whole(directory->storage, INCOMPLETE_NAME, "", 0)
+                           : storage_open(directory->storage, INCOMPLETE_NAME, STORAGE_READ, &file);
+    storage_close(file);
+    directory->is_incomplete = error == ERROR_NONE;
+    return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+}
+
+bool log_directory_is_incomplete(const struct log_directory *directory)
+{
+    return directory->is_incomplete;
+}
+
 static enum error identity_load(struct log_directory *directory, struct failure *failure)
 {
     struct properties found;
@@ -64,10 +84,21 @@ static enum error identity_load(struct log_directory *directory, struct failure 
         return failure_at(failure, error, "%s", PROPERTIES_NAME);
     directory->identity = found.identity;
     directory->has_journal = found.journal.id != 0;
+    bool has_lost_records = found.is_journal_given_up;
     if (directory->has_journal)
-        error = journal_replay(directory->storage, &found.journal, failure);
+        error = journal_replay(directory->storage, &found.journal, &has_lost_records, failure);
     if (error != ERROR_NONE)
         return error;
+    /* Only a node of a cluster has a registration, and anybody to tell. */
+    error = incomplete_load(directory, has_lost_records && directory->registration >= 0);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "%s", INCOMPLETE_NAME);
+    if (found.is_journal_given_up) {
+        report(REPORT_WARNING, "journal_given_up", "",
+               "lost=\"the newest records of some partitions may be missing on this node\" "
+               "do=\"nothing: other replicas restore the records\"");
+        directory->has_journal = true;
+    }
     /* Files without a name in meta.properties are left from a crash while a journal began or ended.
      */
     error =
@@ -122,12 +153,16 @@ enum error log_registration_store(struct storage *storage, int64_t epoch)
     char text[REGISTRATION_BYTES_MAX];
     ASSERT(epoch > 0);
     int size = snprintf(text, sizeof text, "%" PRId64 "\n", epoch);
+    enum error error = storage_remove(storage, INCOMPLETE_NAME);
+    if (error != ERROR_NONE && error != ERROR_NOT_FOUND)
+        return error;
     return storage_write_whole(storage, REGISTRATION_NAME, text, (size_t)size);
 }
 
 void log_directory_note_registration(struct log_directory *directory, int64_t epoch)
 {
     directory->registration = epoch;
+    directory->is_incomplete = false;
 }
 
 /* ---- opening ---- */
@@ -153,7 +188,10 @@ static enum error present_load(struct log_directory *directory);
 
 static enum error directory_load(struct log_directory *directory, struct failure *failure)
 {
-    enum error error = identity_load(directory, failure);
+    enum error error = registration_load(directory);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "%s", REGISTRATION_NAME);
+    error = identity_load(directory, failure);
     if (error != ERROR_NONE)
         return error;
     for (int kind = 0; kind < CHECKPOINT_KINDS; kind++) {
@@ -164,9 +202,6 @@ static enum error directory_load(struct log_directory *directory, struct failure
             error != ERROR_TOO_LARGE)
             return failure_at(failure, error, "%s", checkpoint_names[kind]);
     }
-    error = registration_load(directory);
-    if (error != ERROR_NONE)
-        return failure_at(failure, error, "%s", REGISTRATION_NAME);
     error = present_load(directory);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "list the partitions");

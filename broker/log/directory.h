@@ -35,6 +35,10 @@ void log_directory_expect_journal(struct log_directory *directory);
 /* The last stop was clean (.kafka_cleanshutdown was there). */
 bool log_directory_was_clean(const struct log_directory *directory);
 
+/* Records that were acknowledged may be missing, because the journal was damaged or given up. It
+ * stays so until the next registration is stored. */
+bool log_directory_is_incomplete(const struct log_directory *directory);
+
 /* The node's registration (its index in the metadata log) that the directory held when it was
  * opened, or that was noted since. -1: none. 0: the file cannot be understood. */
 int64_t log_directory_registration(const struct log_directory *directory);

@@ -91,9 +91,9 @@ enum error journal_directory_leave(struct storage *storage, const char *director
 /* ---- after a crash ---- */
 
 /* Writes all entries to their segments and syncs these. A journal that is damaged is replayed as
- * far as it can be, reported, and copied to set-aside/. NOT_FOUND: a file is missing. MALFORMED: a
- * file is another journal's. */
+ * far as it can be, reported, and copied to set-aside/; *ret_is_damaged says so. NOT_FOUND: a file
+ * is missing. MALFORMED: a file is another journal's. */
 enum error journal_replay(struct storage *storage, const struct journal_mark *mark,
-                          struct failure *failure);
+                          bool *ret_is_damaged, struct failure *failure);
 
 #endif

@@ -364,7 +364,7 @@ static enum error journal_set_aside(struct replay *replay)
 }
 
 enum error journal_replay(struct storage *storage, const struct journal_mark *mark,
-                          struct failure *failure)
+                          bool *ret_is_damaged, struct failure *failure)
 {
     struct replay replay = {.storage = storage,
                             .mark = mark,
@@ -389,6 +389,7 @@ enum error journal_replay(struct storage *storage, const struct journal_mark *ma
         report(REPORT_INFO, "journal_replayed", "",
                "entries=%" PRIu64 " skipped=%" PRIu64 " segments=%u", replay.entry_count,
                replay.void_count, HASH_COUNT(replay.targets));
+    *ret_is_damaged = replay.faults > 0;
     struct target *target = replay.targets;
     HASH_CLEAR(hh, replay.targets);
     for (struct target *next; target != NULL; target = next) {

@@ -71,6 +71,7 @@ static enum error properties_parse(char *text, size_t size, struct properties *r
     /* Kafka before 3.7 had no directory.id. */
     if (!sound || (seen & 7) != 7)
         return ERROR_MALFORMED;
+    found.is_journal_given_up = found.version == PROPERTIES_VERSION && found.journal.id != 0;
     if (found.version == PROPERTIES_VERSION)
         found.journal.id = 0;
     else if (found.journal.id == 0 || found.journal.file_count == 0)

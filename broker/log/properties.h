@@ -11,6 +11,7 @@ struct properties {
     int version;
     struct log_identity identity;
     struct journal_mark journal;
+    bool is_journal_given_up; /* The operator has changed the version, to start without it. */
 };
 
 /* NOT_FOUND, MALFORMED. */

@@ -66,6 +66,7 @@ check 'with the way out' grep -q 'see FILES in topicfs(1)' "$TEST_DIR/refusal"
 sed -i s/version=4/version=1/ "$data/meta.properties"
 start_node
 check 'which lets the node start' append_line "$MOUNT/orders/0" more
+check 'with a warning' grep -q 'level=warning event=journal_given_up' "$NODE_LOG"
 stop_node
 
 restore
@@ -76,5 +77,8 @@ start_node
 check 'a record that has rotted is reported' grep -q 'level=error event=journal_damaged' "$NODE_LOG"
 check 'with the segment that it belongs to' grep -q 'event=journal_gap .*file=orders-0/' "$NODE_LOG"
 check 'the journal is kept' compgen -G "$data/set-aside/journal-*.0"
+check 'and .health says so' wait_for 20 grep -q '^set aside: .* a damaged journal' "$MOUNT/.health"
+rm -r "$data/set-aside"
+check 'until the copy is removed' wait_for 20 grep -qx ok "$MOUNT/.health"
 stop_node
 finish
