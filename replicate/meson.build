@@ -37,6 +37,7 @@ replication_library = static_library('replication', files(
     'core/balance_leaders.c',
     'core/bootstrap.c',
     'core/bootstrap_answer.c',
+    'core/bootstrap_founders.c',
     'core/controller.c',
     'core/defaults.c',
     'core/fetcher.c',

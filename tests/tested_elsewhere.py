@@ -99,6 +99,7 @@ TESTED_ELSEWHERE = {
     "broker/daemon/mount_point.c": PROCESS,
     "broker/daemon/node.c": PROCESS,
     "broker/daemon/node_cluster.c": PROCESS,
+    "broker/daemon/node_formation.c": PROCESS,
     "broker/daemon/core_reading.c": RECOVERY,
     "broker/daemon/node_minority.c": RECOVERY,
     "broker/daemon/recover_command.c": RECOVERY,

@@ -2,6 +2,7 @@ base_sources = files(
     'arena.c',
     'assertion.c',
     'buffer.c',
+    'cluster_name.c',
     'crc32c.c',
     'error.c',
     'json_document.c',

@@ -21,13 +21,6 @@ enum error config_topic_check(const struct config_set *node, const struct config
     return ERROR_NONE;
 }
 
-static bool has_several(const struct config_set *node, const char *key)
-{
-    const char *list = config_node_value(node, key, NULL);
-    struct slice element;
-    return config_list_next(&list, &element) && config_list_next(&list, &element);
-}
-
 /* KafkaConfig.validateValues, as far as its keys mean something here. */
 enum error config_node_check(const struct config_set *node, char ret_reason[CONFIG_REASON_BYTES])
 {
@@ -47,10 +40,5 @@ enum error config_node_check(const struct config_set *node, char ret_reason[CONF
         config_node_number(node, "broker.session.timeout.ms"))
         return refuse(ret_reason, "broker.heartbeat.interval.ms must be at most half of "
                                   "broker.session.timeout.ms");
-    if (has_several(node, "controller.quorum.voters") ||
-        has_several(node, "controller.quorum.bootstrap.servers"))
-        return refuse(ret_reason,
-                      "controller.quorum.voters and controller.quorum.bootstrap.servers "
-                      "may name one node only: name a cluster's nodes in topicfs.nodes");
     return ERROR_NONE;
 }

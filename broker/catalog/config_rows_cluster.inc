@@ -19,16 +19,17 @@ NODE_TEXT(STRING, "topicfs.token.file", NULL, NULL, FIXED,
           "A file with the secret that nodes of one cluster share. While it is changed, the old "
           "one is in a file of the same name with .retiring appended."),
 NODE_TEXT(LIST, "process.roles", "broker,controller", "broker,controller", FIXED,
-          "Every node does both here. One role alone says that there are other nodes, and needs "
-          "topicfs.nodes."),
+          "A controller alone serves no clients. A broker alone votes only while there are fewer "
+          "than three controllers. With topicfs.nodes every node does both."),
 NODE_TEXT(LIST, "controller.listener.names", "", NULL, FIXED,
-          "Listeners of this name are left out: nodes talk over the client listener here."),
+          "Listeners for nodes only, which the list of controllers names. With topicfs.nodes, and "
+          "on a node that runs alone, they are left out."),
 NODE_TEXT(LIST, "controller.quorum.bootstrap.servers", "", NULL, FIXED,
-          "topicfs.nodes names the nodes of a cluster here. Without it this may name a listener "
-          "of this node only."),
+          "host:port of every controller, the same list on each. Used without "
+          "controller.quorum.voters and topicfs.nodes."),
 NODE_TEXT(LIST, "controller.quorum.voters", "", NULL, FIXED,
-          "topicfs.nodes names the nodes of a cluster here. Without it this may name this node's "
-          "id only."),
+          "id@host:port of every controller, the same list on each node. They found the cluster, "
+          "and other nodes join it. Used without topicfs.nodes."),
 NODE_NUMBER(INT, "controller.quorum.election.timeout.ms", "500", 10, INT32_MAX, FIXED,
             "Milliseconds without a leader after which a node asks to be elected, up to twice "
             "that. Kafka has 1000."),

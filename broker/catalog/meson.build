@@ -27,6 +27,7 @@ catalog_sources = files(
     'partition_changes.c',
     'placement.c',
     'racks.c',
+    'roles.c',
     'repeated.c',
     'snapshot.c',
     'survivors.c',

@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "catalog/ids.h"
+#include "catalog/roles.h"
 #include "catalog/state.h"
 
 #include <stdlib.h>
@@ -64,7 +65,7 @@ static enum error placement_begin(const struct catalog *catalog, struct placemen
         return ERROR_OUT_OF_MEMORY;
     for (uint32_t i = 0; i < image->nodes.count; i++) {
         const struct catalog_node *node = image_node_at(image, i);
-        if (node->draining)
+        if (!roles_takes_replicas(catalog, node))
             continue;
         bool serves = !node->fenced && !node->shutting_down;
         placement->places[placement->count++] =
@@ -247,15 +248,10 @@ enum error catalog_replace(const struct catalog *catalog, const struct catalog_p
     return ERROR_NONE;
 }
 
-static void count_placeable(void *context, const struct catalog_node *node)
-{
-    uint32_t *count = context;
-    *count += !node->draining;
-}
-
 uint32_t catalog_placeable_count(const struct catalog *catalog)
 {
     uint32_t count = 0;
-    catalog_node_each(catalog, count_placeable, &count);
+    for (uint32_t i = 0; i < catalog->image->nodes.count; i++)
+        count += roles_takes_replicas(catalog, image_node_at(catalog->image, i));
     return count;
 }

@@ -26,7 +26,7 @@ enum error catalog_replace(const struct catalog *catalog, const struct catalog_p
                            uint32_t replication_factor, uint32_t start,
                            struct catalog_assignment *ret_assignment);
 
-/* How many nodes may take a replica: not draining. */
+/* How many nodes may take a replica: brokers that do not drain. */
 uint32_t catalog_placeable_count(const struct catalog *catalog);
 
 #endif

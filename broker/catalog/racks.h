@@ -20,7 +20,9 @@ struct racks {
     uint32_t unnamed; /* Nodes without a rack that do not drain. */
 };
 
+/* Both list every rack. The first counts the brokers, the second the nodes that may vote. */
 void racks_read(const struct catalog *catalog, struct racks *ret_racks);
+void racks_read_for_voters(const struct catalog *catalog, struct racks *ret_racks);
 
 /* The index of a node's rack; -1: the node has none, or is not registered. */
 int32_t racks_index_of(const struct racks *racks, const struct catalog *catalog, int32_t node_id);

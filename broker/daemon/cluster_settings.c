@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static enum error node_parse(struct slice text, struct bootstrap_address *ret_node,
+static enum error node_parse(const char *key, struct slice text, struct bootstrap_address *ret_node,
                              struct failure *failure)
 {
     /* As a listener without a name. */
@@ -19,37 +19,65 @@ static enum error node_parse(struct slice text, struct bootstrap_address *ret_no
     if (size < 0 || (size_t)size >= sizeof with_name ||
         endpoint_parse(slice_from(with_name, (size_t)size), &endpoint, &reason) != ERROR_NONE ||
         endpoint.host[0] == '\0' || endpoint.port == 0)
-        return failure_because(failure, ERROR_INVALID_CONFIG,
-                               "topicfs.nodes: \"%.*s\" is not HOST:PORT", SLICE_PRINT(text));
+        return failure_because(failure, ERROR_INVALID_CONFIG, "%s: \"%.*s\" is not HOST:PORT", key,
+                               SLICE_PRINT(text));
     *ret_node = (struct bootstrap_address){.port = endpoint.port};
     memcpy(ret_node->host, endpoint.host, strlen(endpoint.host) + 1);
     return ERROR_NONE;
 }
 
-enum error cluster_nodes_parse(const char *list, struct bootstrap_address *ret_nodes,
-                               uint32_t *ret_count, struct failure *failure)
+/* Takes "ID@" off the front of the text. */
+static enum error id_parse(const char *key, struct slice *text, int32_t *ret_id,
+                           struct failure *failure)
+{
+    int64_t id = 0;
+    size_t at = 0;
+    while (at < text->size && id < INT32_MAX && text->data[at] >= '0' && text->data[at] <= '9')
+        id = id * 10 + (text->data[at++] - '0');
+    if (at == 0 || at == text->size || text->data[at] != '@' || id >= INT32_MAX)
+        return failure_because(failure, ERROR_INVALID_CONFIG, "%s: \"%.*s\" is not ID@HOST:PORT",
+                               key, SLICE_PRINT(*text));
+    *ret_id = (int32_t)id;
+    *text = slice_from(text->data + at + 1, text->size - at - 1);
+    return ERROR_NONE;
+}
+
+enum error cluster_controllers_parse(const char *key, const char *list,
+                                     struct bootstrap_address *ret_nodes, int32_t *ret_ids,
+                                     uint32_t *ret_count, struct failure *failure)
 {
     uint32_t count = 0;
     struct slice element;
     while (config_list_next(&list, &element)) {
         if (count == FOUNDING_MEMBERS_MAX)
             return failure_because(failure, ERROR_INVALID_CONFIG,
-                                   "topicfs.nodes: more than %d; further nodes join by any of them",
+                                   "%s: more than %d; further nodes join by any of them", key,
                                    FOUNDING_MEMBERS_MAX);
-        enum error error = node_parse(element, &ret_nodes[count], failure);
+        enum error error =
+            ret_ids == NULL ? ERROR_NONE : id_parse(key, &element, &ret_ids[count], failure);
+        if (error == ERROR_NONE)
+            error = node_parse(key, element, &ret_nodes[count], failure);
         if (error != ERROR_NONE)
             return error;
         for (uint32_t i = 0; i < count; i++) {
             if (strcmp(ret_nodes[i].host, ret_nodes[count].host) == 0 &&
                 ret_nodes[i].port == ret_nodes[count].port)
-                return failure_because(failure, ERROR_INVALID_CONFIG,
-                                       "topicfs.nodes: \"%.*s\" is there twice",
-                                       SLICE_PRINT(element));
+                return failure_because(failure, ERROR_INVALID_CONFIG, "%s: \"%.*s\" is there twice",
+                                       key, SLICE_PRINT(element));
+            if (ret_ids != NULL && ret_ids[i] == ret_ids[count])
+                return failure_because(failure, ERROR_INVALID_CONFIG, "%s: id %d is there twice",
+                                       key, (int)ret_ids[i]);
         }
         count++;
     }
     *ret_count = count;
     return ERROR_NONE;
+}
+
+enum error cluster_nodes_parse(const char *list, struct bootstrap_address *ret_nodes,
+                               uint32_t *ret_count, struct failure *failure)
+{
+    return cluster_controllers_parse("topicfs.nodes", list, ret_nodes, NULL, ret_count, failure);
 }
 
 static bool node_is_local(const struct bootstrap_address *node)
@@ -132,6 +160,12 @@ enum error cluster_settings_load(const struct config_set *config,
     if (error == ERROR_NONE)
         error = cluster_nodes_parse(config_node_value(config, "topicfs.nodes", NULL), cluster.nodes,
                                     &cluster.node_count, failure);
+    const char *name = config_node_value(config, "cluster.id", NULL);
+    if (error == ERROR_NONE && name != NULL && !cluster_name_read(slice_of(name), &cluster.name))
+        error = failure_because(failure, ERROR_INVALID_CONFIG,
+                                "cluster.id may have %d ASCII characters, without quotation marks "
+                                "and backslashes",
+                                CLUSTER_NAME_BYTES - 1);
     if (error == ERROR_NONE && cluster.node_count > 0 && token == NULL)
         error = failure_because(failure, ERROR_INVALID_CONFIG,
                                 "topicfs.nodes needs topicfs.token.file: a file with the secret "

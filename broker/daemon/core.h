@@ -47,6 +47,7 @@ struct core_options {
     const char *version;                 /* Of the program. */
     struct partition_reporter *reporter; /* May be NULL. */
     bool fresh;                          /* The data directory holds no partition. */
+    int16_t roles;                       /* Bits of catalog/roles.h. */
     bool founds_denying;                 /* A cluster that it founds denies by default. */
     struct adoption *adoption;           /* Topics of Apache Kafka's to be made; NULL: none. */
     struct caller *caller;               /* NULL: a cluster of one. */

@@ -13,6 +13,7 @@
  * anything to: it writes until the disk refuses. */
 #include "base/assertion.h"
 #include "base/report.h"
+#include "catalog/roles.h"
 #include "daemon/core.h"
 #include "handle/cluster/cluster_view.h"
 #include "log/set_aside.h"
@@ -45,7 +46,8 @@ struct search {
 static void look_for_room(void *context, const struct catalog_node *node)
 {
     struct search *search = context;
-    search->found = search->found || has_room(search->core, node);
+    search->found = search->found || (roles_is_broker(search->core->options.catalog, node->id) &&
+                                      has_room(search->core, node));
 }
 
 /* After a refusal the next look tries again. */

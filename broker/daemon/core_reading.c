@@ -24,6 +24,7 @@ enum error core_start_reading(struct core *core, const struct core_options *opti
     broker->storage = options->storage;
     broker->data_directory = options->data_directory;
     broker->node_id = options->node_id;
+    broker->cluster_name = log_directory_identity(options->directory)->cluster_name;
     broker->caller = options->caller;
     broker->controller_id = no_controller;
     enum error error = survivors_resign(options->catalog, options->node_id);

@@ -7,6 +7,7 @@
  */
 #include "base/assertion.h"
 #include "base/report.h"
+#include "catalog/roles.h"
 #include "daemon/adoption.h"
 #include "daemon/core.h"
 #include "handle/cluster/cluster_view.h"
@@ -397,10 +398,30 @@ static void register_first(struct core *core)
 
 /* ---- the cluster ---- */
 
-static void denial_set(struct core *core)
+static void roles_told(struct core *core)
 {
     if (!proposal_failed(core))
         register_first(core);
+}
+
+/* Before the registration, so that a controller is never taken for a broker. */
+static void tell_roles(struct core *core)
+{
+    const struct core_options *options = &core->options;
+    char name[ROLES_NOTE_BYTES];
+    struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
+                                      .feature = roles_note(options->node_id, name),
+                                      .feature_level = options->roles};
+    if (roles_of(options->catalog, options->node_id) == options->roles)
+        register_first(core);
+    else
+        propose(core, &command, "store the node's roles", roles_told);
+}
+
+static void denial_set(struct core *core)
+{
+    if (!proposal_failed(core))
+        tell_roles(core);
 }
 
 /* A cluster is new until its first node registers. So a crash cannot lose the mark, and founders
@@ -408,7 +429,7 @@ static void denial_set(struct core *core)
 static void set_denial(struct core *core)
 {
     if (!core->options.founds_denying || catalog_node_count(core->options.catalog) > 0) {
-        register_first(core);
+        tell_roles(core);
         return;
     }
     struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
@@ -423,7 +444,7 @@ static void defaults_set(struct core *core)
         set_denial(core);
 }
 
-/* Three that found together want three replicas from the first topic on. */
+/* Three brokers that found together want three replicas from the first topic on. */
 static void set_defaults(struct core *core)
 {
     static const char *const values[][2] = {{"default.replication.factor", "3"},
@@ -439,6 +460,7 @@ static void set_defaults(struct core *core)
     }
     const struct founding *founding = core->options.founding;
     if (founding == NULL || founding->member_count < FOUNDERS_FOR_REPLICAS || count == 0 ||
+        (core->options.roles & ROLES_CONTROLLER_ONLY) != 0 ||
         catalog_node_config(core->options.catalog, -1) != NULL) {
         set_denial(core);
         return;
@@ -558,6 +580,7 @@ enum error core_start(struct core *core, const struct core_options *options)
     broker->storage = options->storage;
     broker->data_directory = options->data_directory;
     broker->node_id = options->node_id;
+    broker->cluster_name = log_directory_identity(options->directory)->cluster_name;
     catalog_set_proposer(options->catalog, options->local);
     enum error error = cluster_view_new(options->executor, options->catalog, &broker->cluster_view);
     if (error == ERROR_NONE && options->caller != NULL)

@@ -58,13 +58,27 @@ enum error data_lock(const struct settings *settings, struct data *ret_data,
     return ERROR_NONE;
 }
 
+enum error data_check_cluster(const struct settings *settings, const struct cluster_name *name,
+                              const struct uuid *id, struct failure *failure)
+{
+    if (uuid_is_zero(id) || cluster_name_fits(&settings->cluster.name, name, id))
+        return ERROR_NONE;
+    struct cluster_name shown = cluster_name_shown(name, id);
+    return failure_because(failure, ERROR_INVALID_CONFIG,
+                           "%s belongs to cluster %s, but cluster.id is %s: correct the id, or use "
+                           "that cluster's directory or an empty one",
+                           settings->data_directory, shown.text, settings->cluster.name.text);
+}
+
 static enum error check_identity(const struct settings *settings, const struct data *data,
                                  struct failure *failure)
 {
     const struct log_identity *known = log_directory_identity(data->directory);
-    if (uuid_is_zero(&known->cluster_id) || settings->node_id < 0 ||
+    enum error error =
+        data_check_cluster(settings, &known->cluster_name, &known->cluster_id, failure);
+    if (error != ERROR_NONE || uuid_is_zero(&known->cluster_id) || settings->node_id < 0 ||
         known->node_id == settings->node_id)
-        return ERROR_NONE;
+        return error;
     return failure_because(failure, ERROR_INVALID_CONFIG,
                            "%s belongs to node %d, but node.id is %d", settings->data_directory,
                            known->node_id, settings->node_id);
@@ -92,6 +106,7 @@ static enum error identify_alone(const struct settings *settings, struct executo
         .cluster_id = uuid_random(executor),
         .node_id = settings->node_id,
         .directory_id = uuid_random(executor),
+        .cluster_name = settings->cluster.name,
     };
     return data_identify(settings, data, &identity, failure);
 }

@@ -29,6 +29,10 @@ enum error data_lock(const struct settings *settings, struct data *ret_data,
 enum error data_open(const struct settings *settings, struct executor *executor, struct data *data,
                      struct failure *failure);
 
+/* INVALID_CONFIG with both ids when cluster.id names another cluster than this one. */
+enum error data_check_cluster(const struct settings *settings, const struct cluster_name *name,
+                              const struct uuid *id, struct failure *failure);
+
 bool data_is_identified(const struct data *data);
 
 /* Writes meta.properties; on stable storage when it returns. */

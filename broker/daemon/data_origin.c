@@ -22,6 +22,16 @@ bool data_origin_is_earlier_release(const char *directory)
     return has_run && !has_entry(directory, MARK_NAME);
 }
 
+bool data_origin_ran_alone(const char *directory)
+{
+    return has_entry(directory, "raft") && !has_entry(directory, "topicfs.founding");
+}
+
+bool data_origin_is_apache(const char *directory)
+{
+    return has_entry(directory, "__cluster_metadata-0");
+}
+
 enum error data_origin_mark(struct storage *storage)
 {
     static const char text[] = "created.format.version=3\n";

@@ -11,6 +11,12 @@
  * empty or Apache Kafka's. Only reads, and needs no lock. */
 bool data_origin_is_earlier_release(const char *directory);
 
+/* Whether a node has run in `directory`, and never as a member of a cluster. */
+bool data_origin_ran_alone(const char *directory);
+
+/* Whether `directory` is Apache Kafka's, and has not been taken over yet. */
+bool data_origin_is_apache(const char *directory);
+
 /* Marks a new directory, unless it has the mark. The mark is on stable storage when this returns.
  * Call it before the metadata log is created. */
 enum error data_origin_mark(struct storage *storage);

@@ -342,22 +342,6 @@ static void default_data_directory(struct translation *translation)
                         is_bitnami ? "/bitnami/kafka/data" : "/var/lib/kafka/data");
 }
 
-/* Brokers that share a ZooKeeper must not become several clusters. One that has its ZooKeeper in
- * its own container is alone. Otherwise only broker 1 starts, and the others say why they do not.
- */
-static void drop_zookeeper(struct translation *translation)
-{
-    static const char key[] = "zookeeper.connect";
-    const struct config_set *config = translation->config;
-    if (!has_value(config, key))
-        return;
-    const char *servers = config_set_get(config, key);
-    bool has_id = has_value(config, "broker.id") || has_value(config, "node.id");
-    if (begins_with(servers, "localhost:") || begins_with(servers, "127.0.0.1:") ||
-        (has_id && config_node_number(config, "node.id") == 1))
-        translation_put(translation, "KAFKA_ZOOKEEPER_CONNECT", key, "");
-}
-
 /* Kafka lets everybody in unless it is told otherwise. Older bitnami images have a switch. */
 static void default_to_open(struct translation *translation)
 {
@@ -398,7 +382,6 @@ enum error environment_complete(const struct environment *environment, struct co
     struct translation translation = translation_start(environment, config, failure);
     default_listeners(&translation);
     default_data_directory(&translation);
-    drop_zookeeper(&translation);
     default_to_open(&translation);
     secure_listeners(&translation);
     return translation_end(&translation);

@@ -86,7 +86,7 @@ int main(int argc, char **argv)
     if (error != ERROR_NONE) {
         settings_file_name_line(&options, &failure);
         notify_refusal(failure.code == ERROR_NONE ? error_text(error) : failure.where);
-        status = EXIT_FAILURE;
+        status = error == ERROR_CLOSING ? EXIT_SUCCESS : EXIT_FAILURE;
     }
     settings_done(&settings);
     options_done(&options);

@@ -24,6 +24,7 @@ daemon_sources = files(
     'mount_point.c',
     'node.c',
     'node_cluster.c',
+    'node_formation.c',
     'node_minority.c',
     'node_mount.c',
     'node_start.c',
@@ -37,6 +38,7 @@ daemon_sources = files(
     'settings_checks.c',
     'settings_file.c',
     'settings_listeners.c',
+    'settings_quorum.c',
     'token_keys.c',
 )
 daemon_library = static_library('daemon', daemon_sources,

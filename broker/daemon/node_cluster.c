@@ -10,121 +10,15 @@
 #include <stdio.h>
 #include <string.h>
 
+/* A running member asks a listed address again within this time. */
+enum { LISTEN_MS = 1500 };
+
 static struct executor *executor_of(struct node *node)
 {
     return monitor_executor(node->control.monitor);
 }
 
 /* ---- what others are told ---- */
-
-static struct node *of_formation(struct formation *formation)
-{
-    return container_of(formation, struct node, cluster.formation);
-}
-
-struct member_fill {
-    struct arena *arena;
-    struct cluster_query_response *response;
-    uint32_t capacity;
-    bool failed;
-};
-
-static void member_add(void *context, const struct catalog_node *node)
-{
-    struct member_fill *fill = context;
-    struct cluster_query_response *response = fill->response;
-    if (response->members_count == fill->capacity)
-        return;
-    struct cluster_query_response_member *member = &response->members[response->members_count++];
-    cluster_query_response_member_init(member);
-    member->node_id = node->id;
-    member->host = arena_copy(fill->arena, slice_of(node->host));
-    member->port = node->port;
-    member->node_uuid = node->directory_id;
-    fill->failed = fill->failed || member->host.data == NULL;
-}
-
-/* The registered nodes know more than the founders did. */
-static enum error members_from_catalog(struct node *node, struct arena *arena,
-                                       struct cluster_query_response *response)
-{
-    uint32_t count = catalog_node_count(node->catalog);
-    if (count == 0)
-        return ERROR_NONE;
-    struct member_fill fill = {.arena = arena, .response = response, .capacity = count};
-    response->members = arena_allocate_array(arena, count, sizeof *response->members);
-    if (response->members == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    response->members_count = 0;
-    catalog_node_each(node->catalog, member_add, &fill);
-    return fill.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-}
-
-/* The other one goes; who runs it looks there, who made it may look here. */
-static void copy_seen(struct node_cluster *cluster, struct slice address)
-{
-    char text[sizeof cluster->copy_address];
-    (void)report_escape(address.data, address.size, text, sizeof text);
-    if (strcmp(text, cluster->copy_address) == 0)
-        return;
-    (void)snprintf(cluster->copy_address, sizeof cluster->copy_address, "%s", text);
-    report(REPORT_WARNING, "data_copied", "",
-           "at=%s reason=\"a node was started there on a copy of this node's data\" lost=nothing "
-           "do=\"to add a node start it with an empty log.dirs\"",
-           text);
-}
-
-/* Only the controller knows: whoever joins is registered, or a member of the quorum before that. */
-static bool was_removed(struct node *node, int32_t node_id)
-{
-    struct quorum *quorum = &node->cluster.quorum.quorum;
-    struct quorum_member members[QUORUM_MEMBERS_MAX];
-    if (node_id < 0 || quorum->ops == NULL || !quorum_leads(quorum) ||
-        catalog_node_find(node->catalog, node_id) != NULL)
-        return false;
-    uint32_t count = quorum_members(quorum, members, QUORUM_MEMBERS_MAX);
-    for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
-        if (members[i].node_id == node_id)
-            return false;
-    }
-    return true;
-}
-
-static enum error query_answered(struct formation *formation, struct arena *arena,
-                                 int32_t peer_node_id, const struct cluster_query_request *request,
-                                 struct cluster_query_response *ret_response)
-{
-    struct node *node = of_formation(formation);
-    struct node_cluster *cluster = &node->cluster;
-    enum error error = bootstrap_answer(&cluster->founding, node->settings->cluster.wanted_node_id,
-                                        cluster->list_hash, arena, ret_response);
-    ret_response->incarnation_id = cluster->incarnation_id;
-    if (error != ERROR_NONE || !cluster->founding.agreed)
-        return error;
-    if (uuid_equals(&request->node_uuid, &cluster->founding.node_uuid) &&
-        !uuid_equals(&request->incarnation_id, &cluster->incarnation_id))
-        copy_seen(cluster, request->address);
-    if (peer_node_id >= 0 && cluster->sightings != NULL)
-        sightings_note(cluster->sightings, peer_node_id, request->address);
-    if (request->apart && cluster->sightings != NULL)
-        sightings_ask(cluster->sightings, request->address);
-    if (cluster->quorum.quorum.ops != NULL)
-        ret_response->leader_id = quorum_leader_id((struct quorum *)&cluster->quorum.quorum);
-    ret_response->disk_is_old = engine_quorum_is_old(&cluster->quorum);
-    if (core_is_open(&node->core)) {
-        ret_response->metadata_index = catalog_applied_index(node->core.broker.catalog);
-        ret_response->metadata_term = catalog_applied_term(node->core.broker.catalog);
-    }
-    ret_response->asker_removed = was_removed(node, peer_node_id);
-    /* A founder that was not registered yet must find itself among the founders. */
-    if (cluster->founding.founder &&
-        founding_member_of(&cluster->founding, &request->node_uuid) != NULL)
-        return ERROR_NONE;
-    ret_response->as_founded = false;
-    return members_from_catalog(node, arena, ret_response);
-}
-
-static const struct formation_ops formation_ops = {query_answered};
 
 static enum peer_standing standing_of(void *context, const struct peer_identity *peer)
 {
@@ -233,6 +127,7 @@ static enum error founding_take(struct node *node)
         founding->agreed = true;
         founding->node_id = known->node_id;
         founding->cluster_id = known->cluster_id;
+        founding->cluster_name = known->cluster_name;
     } else {
         founding->node_uuid = uuid_random(executor_of(node));
     }
@@ -288,6 +183,25 @@ static enum error links_open(struct node *node)
     return ERROR_NONE;
 }
 
+enum error node_cluster_tokens(const struct settings *settings, struct peer_token *ret_token,
+                               struct peer_token *ret_retiring, struct failure *failure)
+{
+    static const char public_token[] = "topicfs nodes without a token";
+    const char *path = settings->cluster.token_file;
+    if (path == NULL) {
+        ASSERT(settings->container);
+        *ret_token = (struct peer_token){.size = sizeof public_token - 1};
+        memcpy(ret_token->bytes, public_token, ret_token->size);
+        return ERROR_NONE;
+    }
+    enum peer_token_place place =
+        settings->container ? PEER_TOKEN_IN_CONTAINER : PEER_TOKEN_ON_MACHINE;
+    enum error error = peer_token_read(path, place, ret_token, failure);
+    if (error != ERROR_NONE)
+        return error;
+    return peer_token_read_retiring(path, place, ret_token, ret_retiring, failure);
+}
+
 /* The tokens are read at the start only. So a restart ends every connection that a retired token
  * has proved. */
 static enum error tokens_read(struct node *node)
@@ -295,14 +209,17 @@ static enum error tokens_read(struct node *node)
     struct node_cluster *cluster = &node->cluster;
     struct broker *broker = &node->core.broker;
     const char *path = node->settings->cluster.token_file;
-    enum error error = peer_token_read(path, &cluster->token, &node->failure);
-    if (error == ERROR_NONE)
-        error = peer_token_read_retiring(path, &cluster->token, &cluster->retiring_token,
-                                         &node->failure);
+    enum error error = node_cluster_tokens(node->settings, &cluster->token,
+                                           &cluster->retiring_token, &node->failure);
     if (error == ERROR_NONE)
         error = peer_token_id(&cluster->token, &broker->tokens.current);
     if (error == ERROR_NONE)
         error = peer_token_id(cluster->token.retiring, &broker->tokens.retiring);
+    if (error == ERROR_NONE && path == NULL)
+        report(
+            REPORT_WARNING, "nodes_without_token", "",
+            "reason=\"every host that reaches the listeners between nodes can join this cluster\" "
+            "lost=nothing do=\"give all nodes the same secret file in topicfs.token.file\"");
     if (error != ERROR_NONE || cluster->token.retiring == NULL)
         return error;
     broker->retiring_since_ms = executor_wall_clock_ms(executor_of(node));
@@ -320,6 +237,9 @@ enum error node_cluster_open(struct node *node)
     enum error error = tokens_read(node);
     if (error == ERROR_NONE)
         error = founding_take(node);
+    if (error == ERROR_NONE)
+        error = data_check_cluster(node->settings, &cluster->founding.cluster_name,
+                                   &cluster->founding.cluster_id, &node->failure);
     if (error != ERROR_NONE)
         return error;
     cluster->incarnation_id = uuid_random(executor_of(node));
@@ -333,10 +253,10 @@ enum error node_cluster_open(struct node *node)
         .identity = node_cluster_identity(&cluster->founding),
         .standing = standing_of,
         .context = node};
-    cluster->formation.ops = &formation_ops;
+    cluster->formation.ops = &node_formation_ops;
     node->core.broker.doorkeeper = &cluster->doorkeeper;
     node->core.broker.formation = &cluster->formation;
-    quorum_description_init(&cluster->description, &cluster->quorum, &cluster->sightings,
+    quorum_description_init(&cluster->description, &cluster->quorum, &cluster->sightings, settings,
                             &node->core.broker);
     node->core.broker.quorum_describe = &cluster->description.describe;
     return links_open(node);
@@ -409,6 +329,8 @@ static enum error sightings_make(struct node *node)
         .address_count = settings->node_count,
         .self = settings->self,
         .advertised = advertised_of(node),
+        .is_kafkas_list = settings->kafka_key != NULL,
+        .reminds = settings->kafka_key != NULL && settings->self < 0 && settings->node_count < 3,
         .node_id = cluster->founding.node_id,
         .cluster_id = cluster->founding.cluster_id,
         .node_uuid = cluster->founding.node_uuid,
@@ -452,6 +374,7 @@ static enum error bootstrap_begin(struct node *node)
 {
     struct node_cluster *cluster = &node->cluster;
     const struct cluster_settings *settings = &node->settings->cluster;
+    bool is_controller_only = (settings->roles & ROLES_CONTROLLER_ONLY) != 0;
     struct bootstrap_options options = {
         .executor = executor_of(node),
         .storage = node->data.storage,
@@ -462,6 +385,13 @@ static enum error bootstrap_begin(struct node *node)
         .wanted_node_id = settings->wanted_node_id,
         .advertised = advertised_of(node),
         .rack = config_node_value(node->settings->config, "broker.rack", NULL),
+        .cluster_name = settings->name,
+        .is_kafkas_list = settings->kafka_key != NULL,
+        .asks_itself = settings->kafka_key != NULL && settings->node_count > 1,
+        .needs_joiner = is_controller_only,
+        .listen_ms = settings->kafka_key != NULL && (is_controller_only || settings->node_count < 3)
+                         ? LISTEN_MS
+                         : 0,
         .waiting = bootstrap_waits,
         .done = bootstrap_done,
         .context = node,
@@ -529,7 +459,8 @@ enum error node_cluster_identify(struct node *node)
         return error;
     struct log_identity identity = {.cluster_id = founding->cluster_id,
                                     .node_id = founding->node_id,
-                                    .directory_id = founding->node_uuid};
+                                    .directory_id = founding->node_uuid,
+                                    .cluster_name = founding->cluster_name};
     return data_identify(node->settings, &node->data, &identity, &node->failure);
 }
 
@@ -570,12 +501,22 @@ void node_cluster_done(struct node *node)
 
 /* ---- the gate ---- */
 
+/* Without a token anybody can claim to be a node. That must not lead past a listener's login. */
+static bool admits_nodes(const struct settings *settings, const char *listener)
+{
+    return settings->cluster.token_file != NULL || settings->cluster.node_count == 0 ||
+           (listener != NULL &&
+            (settings_is_controllers(settings, listener) ||
+             strcmp(listener, settings->listeners[settings->node_listener].name) == 0));
+}
+
 bool node_admits(const struct request *request)
 {
     const struct node *node = container_of(request->broker, struct node, core.broker);
     switch (request->api->key) {
     case API_PEER_HELLO:
     case API_PEER_PROOF:
+        return admits_nodes(node->settings, request->requester.listener_name);
     case API_CLUSTER_QUERY:
         return true;
     default:

@@ -47,10 +47,16 @@ struct node_cluster {
     struct failure bootstrap_failure;
 };
 
+extern const struct formation_ops node_formation_ops;
+
 /* What the node says of itself to other nodes, and the certificates that it shows (NULL: none). */
 struct peer_identity node_cluster_identity(const struct founding *founding);
 struct tls_context *node_cluster_certificates(const struct settings *settings,
                                               const struct certificates *certificates);
+
+/* The cluster's token, and the one before it while it is changed. */
+enum error node_cluster_tokens(const struct settings *settings, struct peer_token *ret_token,
+                               struct peer_token *ret_retiring, struct failure *failure);
 
 /* Reads the token, reads or makes the founding, and starts what talks to other nodes. The port is
  * bound and not served yet. */

@@ -25,6 +25,11 @@ enum {
 
 /* ---- the port ---- */
 
+static bool is_for_controllers(const struct settings *settings, const char *listener)
+{
+    return settings->cluster.kafka_key != NULL && settings_is_controllers(settings, listener);
+}
+
 static bool gate_admit(struct request *request)
 {
     return node_admits(request) && handle_admit(request);
@@ -36,7 +41,14 @@ static void gate_start(struct request *request)
         handle_start(request);
         return;
     }
-    if (request->requester.nodes_only && request->requester.peer_node_id == PEER_CLIENT)
+    const struct node *node = container_of(request->broker, struct node, core.broker);
+    bool is_refused =
+        request->requester.nodes_only && request->requester.peer_node_id == PEER_CLIENT;
+    if (is_refused && is_for_controllers(node->settings, request->requester.listener_name))
+        report(REPORT_WARNING, "client_refused", "",
+               "from=%.*s reason=\"this is a controller's listener\" do=\"connect to a broker\"",
+               SLICE_PRINT(request->requester.client_host));
+    else if (is_refused)
         report(REPORT_WARNING, "client_refused", "",
                "from=%.*s reason=\"this listener is not loopback and clients cannot prove who they "
                "are\" do=\"connect on the node itself, or set topicfs.insecure=true\"",
@@ -56,6 +68,14 @@ static bool endpoint_is_loopback(const struct endpoint *endpoint)
     struct address address;
     return address_resolve(endpoint->host, endpoint->port, &address, NULL) == ERROR_NONE &&
            address_is_loopback(&address);
+}
+
+static bool is_for_nodes(const struct node *node, const struct endpoint *listener)
+{
+    const struct settings *settings = node->settings;
+    return is_for_controllers(settings, listener->name) ||
+           (in_cluster(node) && !settings->insecure && !settings_know_clients(settings, listener) &&
+            !endpoint_is_loopback(listener));
 }
 
 static enum error port_open(struct node *node)
@@ -79,9 +99,7 @@ static enum error port_open(struct node *node)
             .protocol = settings->listeners[i].protocol,
             .tls = node->certificates.contexts[i],
             .oauth = node->token_keys.listeners[i],
-            .nodes_only = in_cluster(node) && !settings->insecure &&
-                          !settings_know_clients(settings, &settings->listeners[i]) &&
-                          !endpoint_is_loopback(&settings->listeners[i]),
+            .nodes_only = is_for_nodes(node, &settings->listeners[i]),
             .is_localhost = strcmp(settings->listeners[i].host, "localhost") == 0 ||
                             strcmp(settings->listeners[i].host, "127.0.0.1") == 0,
         };
@@ -122,6 +140,7 @@ static bool serves_other_machines(const struct node *node)
     const struct settings *settings = node->settings;
     for (uint32_t i = 0; i < settings->listener_count; i++) {
         if (!net_is_loopback(node->net, i) &&
+            !is_for_controllers(settings, settings->listeners[i].name) &&
             (settings->insecure || settings_know_clients(settings, &settings->listeners[i])))
             return true;
     }
@@ -476,6 +495,7 @@ static void core_begin(struct node *node)
         .version = TOPICFS_VERSION,
         .reporter = &node->reporter,
         .fresh = node->data.fresh,
+        .roles = settings->cluster.roles,
         .founds_denying = founds_denying(node),
         .adoption = node->data.adoption,
         .fetch_early_bytes_max = FETCH_EARLY_BYTES_MAX,

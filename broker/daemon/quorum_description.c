@@ -3,6 +3,7 @@
 #include "daemon/quorum_description.h"
 
 #include "base/memory.h"
+#include "daemon/cluster_settings.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 #include "replicate/core/sightings.h"
@@ -61,6 +62,24 @@ static enum error describe(struct quorum_describe *seam, struct quorum_state *re
     return ERROR_NONE;
 }
 
+/* Kafka's list names another port of a node than the one that it registers. Port 0: unknown. */
+static struct bootstrap_address listed_address(const struct quorum_description *description,
+                                               int32_t node_id)
+{
+    const struct cluster_settings *settings = description->settings;
+    for (uint32_t i = 0; i < settings->voter_count; i++) {
+        if (settings->voter_ids[i] == node_id)
+            return settings->nodes[i];
+    }
+    struct bootstrap_address address = {0};
+    const struct catalog_node *node = catalog_node_find(description->broker->catalog, node_id);
+    if (node != NULL) {
+        memcpy(address.host, node->host, sizeof address.host);
+        address.port = (uint16_t)node->port;
+    }
+    return address;
+}
+
 static uint32_t voters(struct quorum_describe *seam, struct quorum_voter *ret_voters,
                        uint32_t capacity)
 {
@@ -74,15 +93,13 @@ static uint32_t voters(struct quorum_describe *seam, struct quorum_voter *ret_vo
     for (uint32_t i = 0; i < member_count && i < QUORUM_MEMBERS_MAX && count < capacity; i++) {
         if (members[i].role != QUORUM_VOTER)
             continue;
-        const struct catalog_node *node = catalog_node_find(broker->catalog, members[i].node_id);
+        struct bootstrap_address at = listed_address(description, members[i].node_id);
+        bool is_self = members[i].node_id == broker->node_id;
         ret_voters[count++] = (struct quorum_voter){
             .node_id = members[i].node_id,
-            .silent = node != NULL && node->id != broker->node_id &&
-                      sightings_silent(*description->sightings, node->host, node->port),
-            .is_old = members[i].node_id == broker->node_id
-                          ? engine_quorum_is_old(description->quorum)
-                          : node != NULL &&
-                                sightings_old(*description->sightings, node->host, node->port),
+            .silent = !is_self && sightings_silent(*description->sightings, at.host, at.port),
+            .is_old = is_self ? engine_quorum_is_old(description->quorum)
+                              : sightings_old(*description->sightings, at.host, at.port),
         };
     }
     return count;
@@ -102,8 +119,12 @@ static bool apart(struct quorum_describe *seam, const char **ret_host, int32_t *
 static const struct quorum_describe_ops ops = {describe, voters, apart};
 
 void quorum_description_init(struct quorum_description *description, struct engine_quorum *quorum,
-                             struct sightings *const *sightings, const struct broker *broker)
+                             struct sightings *const *sightings,
+                             const struct cluster_settings *settings, const struct broker *broker)
 {
-    *description = (struct quorum_description){
-        .describe = {&ops}, .quorum = quorum, .sightings = sightings, .broker = broker};
+    *description = (struct quorum_description){.describe = {&ops},
+                                               .quorum = quorum,
+                                               .sightings = sightings,
+                                               .settings = settings,
+                                               .broker = broker};
 }

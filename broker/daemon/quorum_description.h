@@ -8,16 +8,19 @@
 
 struct broker;
 struct engine_quorum;
+struct cluster_settings;
 struct sightings;
 
 struct quorum_description {
     struct quorum_describe describe; /* For broker.quorum_describe. */
     struct engine_quorum *quorum;
     struct sightings *const *sightings; /* NULL behind it until the node is in a cluster. */
+    const struct cluster_settings *settings;
     const struct broker *broker;
 };
 
 void quorum_description_init(struct quorum_description *description, struct engine_quorum *quorum,
-                             struct sightings *const *sightings, const struct broker *broker);
+                             struct sightings *const *sightings,
+                             const struct cluster_settings *settings, const struct broker *broker);
 
 #endif

@@ -49,10 +49,8 @@ static enum error command_open(struct command *command, struct failure *failure)
         return failure_because(failure, ERROR_INVALID_CONFIG,
                                "topicfs.nodes is not set: give the configuration that the node "
                                "runs with, by -c FILE or --override");
-    enum error error = peer_token_read(settings->cluster.token_file, &command->token, failure);
-    if (error == ERROR_NONE)
-        error = peer_token_read_retiring(settings->cluster.token_file, &command->token,
-                                         &command->retiring_token, failure);
+    enum error error =
+        node_cluster_tokens(settings, &command->token, &command->retiring_token, failure);
     if (error == ERROR_NONE)
         error = certificates_open(settings, &command->certificates, failure);
     if (error == ERROR_NONE)

@@ -402,7 +402,7 @@ enum error settings_load(const struct options *options, struct settings *ret_set
     if (error == ERROR_NONE)
         error = choose_cluster(&settings, failure);
     if (error == ERROR_NONE)
-        error = settings_choose_listeners(&settings, failure);
+        error = settings_choose_network(options, &settings, failure);
     if (error == ERROR_NONE) {
         choose_limits(&settings);
         settings.node_id = settings.cluster.node_count > 0

@@ -49,6 +49,15 @@ enum error settings_put_key(struct config_set *config, const char *key, const ch
  * can read. Call it after settings_load. */
 void settings_hide_secrets(const struct options *options);
 
+/* The part of settings_load that takes the cluster from Kafka's keys, waits for host names and
+ * calls settings_choose_listeners. CLOSING: a signal has ended the wait. */
+enum error settings_choose_network(const struct options *options, struct settings *settings,
+                                   struct failure *failure);
+
+/* Whether process.roles has this role, and whether controller.listener.names has this listener. */
+bool settings_has_role(const struct settings *settings, const char *role);
+bool settings_is_controllers(const struct settings *settings, const char *listener);
+
 /* The part of settings_load that fills listeners, advertised and node_listener; paths and cluster
  * are chosen before. */
 enum error settings_choose_listeners(struct settings *settings, struct failure *failure);

@@ -108,6 +108,7 @@ static enum error check_protocols(struct settings *settings, struct failure *fai
     const struct endpoint *chosen = &settings->listeners[settings->node_listener];
     enum listener_protocol protocol = LISTENER_PLAINTEXT;
     if (error != ERROR_NONE || wanted == NULL ||
+        (settings->cluster.roles & ROLES_CONTROLLER_ONLY) != 0 ||
         (endpoint_protocol_parse(slice_of(wanted), &protocol) && protocol == chosen->protocol))
         return error;
     return settings_refuse_new(settings, failure,
@@ -117,19 +118,6 @@ static enum error check_protocols(struct settings *settings, struct failure *fai
 }
 
 /* ---- a member of a cluster, alone ---- */
-
-static bool has_role(const struct settings *settings, const char *role)
-{
-    const char *roles = config_node_value(settings->config, "process.roles", NULL);
-    struct slice element;
-    bool any = false;
-    while (config_list_next(&roles, &element)) {
-        if (slice_equals_text(element, role))
-            return true;
-        any = true;
-    }
-    return !any;
-}
 
 /* Whether the list in `key` has a listener at this address. */
 static bool is_listed(const struct settings *settings, const char *key,
@@ -187,16 +175,49 @@ static bool is_the_voter(const struct settings *settings)
     return *end == '@' && end != (const char *)voter.data && id == settings->node_id;
 }
 
-/* NULL when the configuration is that of a single node. config_node_check has refused lists of
- * several controllers. */
-static const char *sign_of_other_nodes(const struct settings *settings)
+/* Brokers of ZooKeeper do not name each other, so a file does not tell whether its broker is the
+ * only one. But their ids differ: at most one of them passes this test. A broker without an id
+ * passes if its ZooKeeper is in its own container. */
+static enum error check_zookeeper(struct settings *settings, struct failure *failure)
+{
+    static const char *const factors[] = {"default.replication.factor", "min.insync.replicas",
+                                          "offsets.topic.replication.factor",
+                                          "transaction.state.log.replication.factor"};
+    static const char way_out[] = "for a cluster, give every broker controller.quorum.voters";
+    for (size_t i = 0; i < sizeof factors / sizeof *factors; i++) {
+        if (config_set_get(settings->config, factors[i]) != NULL &&
+            config_node_number(settings->config, factors[i]) > 1)
+            return settings_refuse_new(settings, failure,
+                                       "zookeeper.connect forms no cluster here, and %s needs "
+                                       "several brokers: %s",
+                                       factors[i], way_out);
+    }
+    const char *servers = config_node_value(settings->config, "zookeeper.connect", NULL);
+    bool is_own =
+        strncmp(servers, "localhost:", 10) == 0 || strncmp(servers, "127.0.0.1:", 10) == 0;
+    if (settings->cluster.wanted_node_id == 1 || (settings->cluster.wanted_node_id < 0 && is_own))
+        return ERROR_NONE;
+    return settings_refuse_new(settings, failure,
+                               "zookeeper.connect forms no cluster here: for a single broker, set "
+                               "broker.id=1 or take the key out; %s",
+                               way_out);
+}
+
+static bool has_zookeeper(const struct settings *settings)
 {
     const char *zookeeper = config_node_value(settings->config, "zookeeper.connect", NULL);
-    if (!has_role(settings, "controller"))
+    return zookeeper != NULL && zookeeper[0] != '\0';
+}
+
+/* NULL when the configuration is that of a single node. A list of several controllers never leaves
+ * a node alone. */
+static const char *sign_of_other_nodes(const struct settings *settings)
+{
+    if (!settings_has_role(settings, "controller"))
         return "process.roles says that the controller is another node";
-    if (!has_role(settings, "broker"))
+    if (!settings_has_role(settings, "broker"))
         return "process.roles says that the brokers are other nodes";
-    if (zookeeper != NULL && zookeeper[0] != '\0')
+    if (has_zookeeper(settings) && !settings->container)
         return "zookeeper.connect says that this node is part of a cluster";
     if (!is_the_voter(settings))
         return "controller.quorum.voters names another node as the controller";
@@ -207,13 +228,16 @@ static const char *sign_of_other_nodes(const struct settings *settings)
 
 static enum error check_alone(struct settings *settings, struct failure *failure)
 {
-    const char *sign = settings->cluster.node_count > 0 ? NULL : sign_of_other_nodes(settings);
-    if (sign == NULL)
+    if (settings->cluster.node_count > 0)
         return ERROR_NONE;
-    return settings_refuse_new(settings, failure,
-                               "%s, but it would run alone: list all nodes in topicfs.nodes, or "
-                               "take the line out for a single node",
-                               sign);
+    const char *sign = sign_of_other_nodes(settings);
+    if (sign == NULL)
+        return has_zookeeper(settings) ? check_zookeeper(settings, failure) : ERROR_NONE;
+    return settings_refuse_new(
+        settings, failure,
+        "%s, but it would run alone: a cluster needs topicfs.token.file and "
+        "controller.quorum.voters or topicfs.nodes; take the line out for a single node",
+        sign);
 }
 
 enum error settings_check(struct settings *settings, struct failure *failure)

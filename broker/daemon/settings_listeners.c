@@ -9,8 +9,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-/* Whether controller.listener.names has it: the controllers' port in a file for Apache Kafka. */
-static bool is_controllers(const struct settings *settings, const char *listener)
+bool settings_is_controllers(const struct settings *settings, const char *listener)
 {
     const char *names = config_node_value(settings->config, "controller.listener.names", NULL);
     struct slice name;
@@ -22,12 +21,17 @@ static bool is_controllers(const struct settings *settings, const char *listener
     return false;
 }
 
+static bool is_controller_only(const struct settings *settings)
+{
+    return (settings->cluster.roles & ROLES_CONTROLLER_ONLY) != 0;
+}
+
 static enum error choose_protocol(const struct settings *settings, struct endpoint *endpoint,
                                   struct failure *failure)
 {
     const char *map = config_node_value(settings->config, "listener.security.protocol.map", NULL);
     enum error error = endpoint_protocol(map, endpoint->name, &endpoint->protocol, failure);
-    if (error != ERROR_NONE && is_controllers(settings, endpoint->name)) {
+    if (error != ERROR_NONE && settings_is_controllers(settings, endpoint->name)) {
         if (failure != NULL)
             *failure = (struct failure){0}; /* PLAINTEXT when the map has none (KafkaConfig). */
         return ERROR_NONE;
@@ -67,7 +71,8 @@ static enum error choose_advertised(struct settings *settings, struct failure *f
         while (at < settings->listener_count &&
                strcmp(settings->listeners[at].name, listed[i].name) != 0)
             at++;
-        if (at == settings->listener_count && is_controllers(settings, listed[i].name))
+        if (at == settings->listener_count &&
+            (settings_is_controllers(settings, listed[i].name) || is_controller_only(settings)))
             continue;
         if (at == settings->listener_count)
             return failure_because(failure, ERROR_INVALID_CONFIG,
@@ -115,27 +120,61 @@ static bool listeners_are_set(const struct settings *settings)
 static void advertise_as_listed(struct settings *settings)
 {
     const struct cluster_settings *cluster = &settings->cluster;
-    if (cluster->self < 0 ||
-        config_node_value(settings->config, "advertised.listeners", NULL) != NULL)
+    bool is_told = config_node_value(settings->config, "advertised.listeners", NULL) != NULL;
+    if (cluster->self < 0 || (is_told && cluster->kafka_key == NULL))
         return;
     const struct bootstrap_address *self = &cluster->nodes[cluster->self];
     for (uint32_t i = 0; i < settings->listener_count; i++) {
-        if (settings->advertised[i].port == self->port)
-            memcpy(settings->advertised[i].host, self->host, sizeof self->host);
+        struct endpoint *told = &settings->advertised[i];
+        if (cluster->kafka_key == NULL ? told->port != self->port
+                                       : !settings_is_controllers(settings, told->name))
+            continue;
+        memcpy(told->host, self->host, sizeof self->host);
+        told->port = self->port;
     }
 }
 
-/* Nodes need no port for controllers here. One that was to be a controller alone serves clients
- * there, as every node does. */
-static void leave_out_controllers(struct settings *settings)
+/* Only a controller in a cluster from Kafka's keys opens the controllers' listeners. They come
+ * last, because the first listener is the one that tools use. A node of topicfs.nodes that has no
+ * other listener serves clients there. */
+static enum error sort_out_controllers(struct settings *settings, struct failure *failure)
 {
-    uint32_t kept = 0;
+    struct endpoint controllers[ENDPOINTS_MAX];
+    uint32_t kept = 0, count = 0;
+    bool from_kafka = settings->cluster.kafka_key != NULL;
     for (uint32_t i = 0; i < settings->listener_count; i++) {
-        if (!is_controllers(settings, settings->listeners[i].name))
+        if (settings_is_controllers(settings, settings->listeners[i].name))
+            controllers[count++] = settings->listeners[i];
+        else if (!is_controller_only(settings))
             settings->listeners[kept++] = settings->listeners[i];
     }
-    if (kept > 0)
-        settings->listener_count = kept;
+    if (from_kafka && kept == 0 && !is_controller_only(settings))
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               "process.roles has broker, but listeners has none for clients");
+    if (count == 0 && is_controller_only(settings))
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               "process.roles is controller, but listeners has none of "
+                               "controller.listener.names");
+    if (kept > 0 && !(from_kafka && settings_has_role(settings, "controller")))
+        count = 0;
+    memcpy(settings->listeners + kept, controllers, count * sizeof *controllers);
+    settings->listener_count = kept + count;
+    return ERROR_NONE;
+}
+
+/* Kafka's list has the ports of the controllers' listeners, and its voters have ids. */
+static int32_t self_of(const struct settings *settings)
+{
+    const struct cluster_settings *cluster = &settings->cluster;
+    for (uint32_t i = 0; i < cluster->voter_count; i++) {
+        if (cluster->voter_ids[i] == cluster->wanted_node_id)
+            return (int32_t)i;
+    }
+    if (cluster->voter_count > 0 || (cluster->roles & ROLES_BROKER_ONLY) != 0)
+        return -1;
+    int32_t self = cluster_self_by_port(cluster, settings->advertised, settings->listener_count);
+    return self >= 0 ? self
+                     : cluster_self_by_port(cluster, settings->listeners, settings->listener_count);
 }
 
 bool settings_know_clients(const struct settings *settings, const struct endpoint *listener)
@@ -169,13 +208,13 @@ static enum error choose_listeners(struct settings *settings, struct failure *fa
     settings->advertised = memory_allocate_array(ENDPOINTS_MAX, sizeof *settings->advertised);
     if (settings->listeners == NULL || settings->advertised == NULL)
         return ERROR_OUT_OF_MEMORY;
-    if (cluster->node_count > 0 && !listeners_are_set(settings))
+    if (cluster->node_count > 0 && cluster->kafka_key == NULL && !listeners_are_set(settings))
         return listen_as_listed(settings, failure);
     const char *list = config_node_value(settings->config, "listeners", NULL);
     enum error error = endpoint_parse_list("listeners", list, settings->listeners,
                                            &settings->listener_count, failure);
     if (error == ERROR_NONE)
-        leave_out_controllers(settings);
+        error = sort_out_controllers(settings, failure);
     for (uint32_t i = 0; error == ERROR_NONE && i < settings->listener_count; i++)
         error = choose_protocol(settings, &settings->listeners[i], failure);
     if (error == ERROR_NONE) {
@@ -184,10 +223,7 @@ static enum error choose_listeners(struct settings *settings, struct failure *fa
     }
     if (error != ERROR_NONE)
         return error;
-    cluster->self = cluster_self_by_port(cluster, settings->advertised, settings->listener_count);
-    if (cluster->self < 0)
-        cluster->self =
-            cluster_self_by_port(cluster, settings->listeners, settings->listener_count);
+    cluster->self = self_of(settings);
     advertise_as_listed(settings);
     return ERROR_NONE;
 }
@@ -206,7 +242,7 @@ static enum error choose_node_listener(struct settings *settings, struct failure
             return ERROR_NONE;
         }
     }
-    if (name == NULL)
+    if (name == NULL || is_controller_only(settings))
         return ERROR_NONE;
     return failure_because(failure, ERROR_INVALID_CONFIG,
                            "inter.broker.listener.name: listeners has no %s", name);

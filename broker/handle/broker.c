@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "catalog/roles.h"
 #include "group/group.h"
 #include "handle/proposal.h"
 #include "handle/records/producer_ids.h"
@@ -154,6 +155,18 @@ bool broker_replica_throttled(const struct broker *broker, const char *topic, in
 int32_t broker_controller_id(const struct broker *broker)
 {
     return broker->controller_id != NULL ? broker->controller_id(broker) : broker->node_id;
+}
+
+int32_t broker_controller_for_clients(const struct broker *broker)
+{
+    int32_t id = broker_controller_id(broker);
+    return id < 0 || roles_is_broker(broker->catalog, id) ? id : broker->node_id;
+}
+
+struct cluster_name broker_cluster_id(const struct broker *broker)
+{
+    struct uuid id = catalog_cluster_id(broker->catalog);
+    return cluster_name_shown(&broker->cluster_name, &id);
 }
 
 struct broker_follower {

@@ -4,6 +4,7 @@
 #ifndef BROKER_HANDLE_BROKER_H
 #define BROKER_HANDLE_BROKER_H
 
+#include "base/cluster_name.h"
 #include "base/executor.h"
 #include "base/latency.h"
 #include "base/shortage.h"
@@ -68,6 +69,7 @@ struct broker {
     /* `config` is another now. NULL: nobody listens. */
     void (*config_changed)(const struct broker *broker);
     int32_t node_id;
+    struct cluster_name cluster_name;
     /* Who leads the metadata quorum, -1: nobody known. NULL: this node. */
     int32_t (*controller_id)(const struct broker *broker);
     void *controller_context;
@@ -112,6 +114,13 @@ struct broker {
 };
 
 int32_t broker_controller_id(const struct broker *broker);
+
+/* The controller as clients are told it. They cannot reach a node that is no broker, so this node
+ * stands in for it: every node takes requests for the controller. */
+int32_t broker_controller_for_clients(const struct broker *broker);
+
+/* The cluster's id as clients and users see it. */
+struct cluster_name broker_cluster_id(const struct broker *broker);
 
 /* The min.insync.replicas that this node applies to a topic's own configuration. */
 int32_t broker_min_insync_replicas(const struct broker *broker, const struct config_set *topic);

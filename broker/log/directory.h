@@ -4,6 +4,7 @@
 #ifndef BROKER_LOG_DIRECTORY_H
 #define BROKER_LOG_DIRECTORY_H
 
+#include "base/cluster_name.h"
 #include "base/executor.h"
 #include "base/storage.h"
 #include "base/uuid.h"
@@ -15,6 +16,7 @@ struct log_identity {
     struct uuid cluster_id;
     int32_t node_id;
     struct uuid directory_id;
+    struct cluster_name cluster_name;
 };
 
 /* Reads meta.properties (NOT_FOUND in a fresh directory), the checkpoints and the clean mark, which

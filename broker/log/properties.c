@@ -3,6 +3,8 @@
 #include "log/properties.h"
 
 #include "base/assertion.h"
+#include "base/byteorder.h"
+#include "base/crc32c.h"
 #include "base/memory.h"
 
 #include <inttypes.h>
@@ -14,6 +16,32 @@ enum {
     PROPERTIES_VERSION = 1,         /* Apache Kafka's. */
     PROPERTIES_VERSION_JOURNAL = 4, /* While the directory needs its journal. */
 };
+
+/* Java writes a backslash before '=', ':', '#' and '!'. */
+static bool name_read(char *value, struct cluster_name *ret_name)
+{
+    size_t size = 0;
+    for (const char *at = value; *at != '\0'; at++) {
+        if (*at != '\\')
+            value[size++] = *at;
+    }
+    return size > 0 && cluster_name_read(slice_from(value, size), ret_name);
+}
+
+/* Without a uuid of its own, cluster.id is the uuid. Apache Kafka may have written another text
+ * there: the uuid is derived from it, so that every start finds the same. */
+static void cluster_id_settle(struct log_identity *identity)
+{
+    const char *name = identity->cluster_name.text;
+    if (!uuid_is_zero(&identity->cluster_id))
+        return;
+    if (uuid_from_text(name, &identity->cluster_id)) {
+        identity->cluster_name = (struct cluster_name){0};
+        return;
+    }
+    for (uint32_t at = 0; at < UUID_BYTES; at += 4)
+        store_be32(identity->cluster_id.bytes + at, crc32c(at, name, strlen(name)));
+}
 
 /* A line "key=value" of a Java properties file, as far as ids and numbers need it. */
 static void property_read(char *line, struct properties *found, unsigned *seen, bool *sound)
@@ -38,8 +66,10 @@ static void property_read(char *line, struct properties *found, unsigned *seen, 
         found->version = number;
         *seen |= SEEN_VERSION;
     } else if (strcmp(line, "cluster.id") == 0) {
-        *sound = *sound && uuid_from_text(value, &identity->cluster_id);
+        *sound = *sound && name_read(value, &identity->cluster_name);
         *seen |= SEEN_CLUSTER;
+    } else if (strcmp(line, "topicfs.cluster.uuid") == 0) {
+        *sound = *sound && uuid_from_text(value, &identity->cluster_id);
     } else if (strcmp(line, "node.id") == 0) {
         *sound = *sound && is_number && number >= 0;
         identity->node_id = number;
@@ -72,6 +102,7 @@ static enum error properties_parse(char *text, size_t size, struct properties *r
     if (!sound || (seen & 7) != 7)
         return ERROR_MALFORMED;
     found.is_journal_given_up = found.version == PROPERTIES_VERSION && found.journal.id != 0;
+    cluster_id_settle(&found.identity);
     if (found.version == PROPERTIES_VERSION)
         found.journal.id = 0;
     else if (found.journal.id == 0 || found.journal.file_count == 0)
@@ -85,17 +116,20 @@ enum error properties_store(struct storage *storage, const struct log_identity *
 {
     char cluster[UUID_TEXT_BYTES];
     char own[UUID_TEXT_BYTES];
-    char text[400], journal[200] = "";
+    char text[600], journal[200] = "", named[60] = "";
+    struct cluster_name shown = cluster_name_shown(&identity->cluster_name, &identity->cluster_id);
     uuid_to_text(&identity->cluster_id, cluster);
     uuid_to_text(&identity->directory_id, own);
+    if (strcmp(shown.text, cluster) != 0)
+        (void)snprintf(named, sizeof named, "topicfs.cluster.uuid=%s\n", cluster);
     if (mark->id != 0)
         (void)snprintf(journal, sizeof journal,
                        "# Until a clean stop the newest records may be in topicfs.journal.* only.\n"
                        "topicfs.journal.files=%" PRIu32 "\ntopicfs.journal.id=%016" PRIx64 "\n",
                        mark->file_count, mark->id);
     int size = snprintf(text, sizeof text,
-                        "#\ncluster.id=%s\ndirectory.id=%s\nnode.id=%" PRId32 "\n%sversion=%d\n",
-                        cluster, own, identity->node_id, journal,
+                        "#\ncluster.id=%s\ndirectory.id=%s\nnode.id=%" PRId32 "\n%s%sversion=%d\n",
+                        shown.text, own, identity->node_id, named, journal,
                         mark->id != 0 ? PROPERTIES_VERSION_JOURNAL : PROPERTIES_VERSION);
     ASSERT(size > 0 && (size_t)size < sizeof text);
     return storage_write_whole(storage, PROPERTIES_NAME, text, (size_t)size);

@@ -106,7 +106,9 @@ void rack_loss_write_health(struct text *text, const struct broker *broker)
     /* A controller of an older release makes no such moves, and an upgrade waits for "ok". */
     if (catalog_level(broker->catalog) < CATALOG_LEVEL_RECOVERY || !survey_take(&survey, broker, 2))
         return;
-    bool voters_move = racks_fit_voters(&survey.racks, 3);
+    struct racks voting;
+    racks_read_for_voters(broker->catalog, &voting);
+    bool voters_move = racks_fit_voters(&voting, 3);
     bool replicas_move = config_node_boolean(broker->config, "topicfs.balance.enable");
     for (uint32_t i = 0; i < survey.racks.count; i++) {
         const struct loss *loss = &survey.losses[i];

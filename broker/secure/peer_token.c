@@ -21,14 +21,15 @@ static enum error refuse(struct failure *failure, const char *path, const char *
     return failure_because(failure, ERROR_INVALID_CONFIG, "topicfs.token.file %s %s", path, why);
 }
 
-static enum error file_check(int descriptor, const char *path, struct failure *failure)
+static enum error file_check(int descriptor, const char *path, enum peer_token_place place,
+                             struct failure *failure)
 {
     struct stat status;
     if (fstat(descriptor, &status) != 0)
         return refuse(failure, path, strerror(errno));
     if (!S_ISREG(status.st_mode))
         return refuse(failure, path, "is not a file");
-    if ((status.st_mode & S_IRWXO) != 0)
+    if ((status.st_mode & (place == PEER_TOKEN_IN_CONTAINER ? S_IWOTH : S_IRWXO)) != 0)
         return refuse(failure, path, "is open to every user of this machine: chmod 600 it");
     return ERROR_NONE;
 }
@@ -91,28 +92,30 @@ static enum error file_read(int descriptor, const char *path, struct peer_token 
     return error;
 }
 
-enum error peer_token_read(const char *path, struct peer_token *ret_token, struct failure *failure)
+enum error peer_token_read(const char *path, enum peer_token_place place,
+                           struct peer_token *ret_token, struct failure *failure)
 {
     /* Not to wait for whoever writes into a named pipe. */
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (descriptor < 0)
         return refuse(failure, path, strerror(errno));
-    enum error error = file_check(descriptor, path, failure);
+    enum error error = file_check(descriptor, path, place, failure);
     if (error == ERROR_NONE)
         error = file_read(descriptor, path, ret_token, failure);
     (void)close(descriptor);
     return error;
 }
 
-enum error peer_token_read_retiring(const char *path, struct peer_token *token,
-                                    struct peer_token *ret_retiring, struct failure *failure)
+enum error peer_token_read_retiring(const char *path, enum peer_token_place place,
+                                    struct peer_token *token, struct peer_token *ret_retiring,
+                                    struct failure *failure)
 {
     char retiring_path[PATH_MAX + sizeof ".retiring"];
     struct stat status;
     (void)snprintf(retiring_path, sizeof retiring_path, "%s.retiring", path);
     if (stat(retiring_path, &status) != 0 && (errno == ENOENT || errno == ENAMETOOLONG))
         return ERROR_NONE;
-    enum error error = peer_token_read(retiring_path, ret_retiring, failure);
+    enum error error = peer_token_read(retiring_path, place, ret_retiring, failure);
     if (error != ERROR_NONE)
         return error;
     if (ret_retiring->size == token->size &&

@@ -11,6 +11,7 @@
 #include "base/memory.h"
 #include "catalog/ids.h"
 #include "catalog/lost_nodes.h"
+#include "catalog/roles.h"
 #include "catalog/survivors.h"
 
 #include <string.h>
@@ -71,9 +72,9 @@ static void take_node(void *context, const struct catalog_node *node)
     struct place *place = &plan->places[plan->place_count++];
     place->id = node->id;
     place->rack = node->rack;
-    place->leaves = node->draining;
+    place->leaves = !roles_takes_replicas(plan->catalog, node);
     place->away = node->fenced;
-    place->takes = !node->fenced && !node->draining && !node->shutting_down;
+    place->takes = !node->fenced && !place->leaves && !node->shutting_down;
     plan->taking_count += place->takes;
     plan->has_racks = plan->has_racks || node->rack[0] != '\0';
     plan->calm = plan->calm && (place->takes || place->leaves);

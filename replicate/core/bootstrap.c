@@ -1,101 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Asking, deciding, agreeing. */
-#include "replicate/core/bootstrap.h"
-
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "wire/api_node_join.h"
+#include "replicate/core/bootstrap_state.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 enum {
     ROUND_MS = 200,
     QUERY_TIMEOUT_MS = 2000,
     JOIN_TIMEOUT_MS = 10000,
     WAITING_REPORT_MS = 5000,
-    WAITING_TEXT_BYTES = 400,
-    ID_NOT_TOLD = -2 /* wanted_node_id of a peer that did not answer, or of an older release. */
+    WAITING_TEXT_BYTES = 400
 };
-
-/* What one address of the list said last. */
-struct bootstrap_peer {
-    struct bootstrap *bootstrap;
-    struct bootstrap_address address;
-    struct call call;
-    struct cluster_query_request query;
-    bool asked;
-    bool answered; /* In the round now going on. */
-    bool formed;
-    enum error error;
-    uint64_t list_hash;
-    struct uuid uuid;
-    int32_t wanted_node_id; /* -1: any. */
-};
-
-struct bootstrap {
-    struct bootstrap_options options;
-    struct founding *founding;
-    struct bootstrap_address addresses[FOUNDING_MEMBERS_MAX];
-    struct bootstrap_peer *peers;
-    uint64_t list_hash;
-    struct timer timer;
-    int64_t reported_ms;
-    char own_address[FOUNDING_HOST_BYTES + 8];
-    struct call join;
-    struct node_join_request join_request;
-    struct bootstrap_address join_at;
-    char rack[64];
-    bool joining;
-    bool asked_to_join; /* At some time: it is no founder, though it may get a founder's id. */
-    bool finished;
-    struct task done_task; /* Posted: tells the end. */
-    enum error error;
-    struct failure failure;
-    bool stopped;
-    uint32_t calls; /* Under way. */
-};
-
-/* ---- the list ---- */
-
-static int address_compare(const void *a, const void *b)
-{
-    const struct bootstrap_address *first = *(const struct bootstrap_address *const *)a;
-    const struct bootstrap_address *second = *(const struct bootstrap_address *const *)b;
-    int order = strcmp(first->host, second->host);
-    return order != 0 ? order : (int)first->port - (int)second->port;
-}
-
-/* So that the order in which a list was typed does not matter. */
-static void addresses_sort(const struct bootstrap_address *addresses, uint32_t count,
-                           const struct bootstrap_address **ret_sorted)
-{
-    ASSERT(count <= FOUNDING_MEMBERS_MAX);
-    for (uint32_t i = 0; i < count; i++)
-        ret_sorted[i] = &addresses[i];
-    qsort(ret_sorted, count, sizeof *ret_sorted, address_compare);
-}
-
-static uint64_t hash_bytes(uint64_t hash, const void *bytes, size_t size)
-{
-    const uint8_t *at = bytes;
-    for (size_t i = 0; i < size; i++)
-        hash = (hash ^ at[i]) * UINT64_C(1099511628211); /* FNV-1a. */
-    return hash;
-}
-
-uint64_t bootstrap_list_hash(const struct bootstrap_address *addresses, uint32_t count)
-{
-    const struct bootstrap_address *sorted[FOUNDING_MEMBERS_MAX];
-    addresses_sort(addresses, count, sorted);
-    uint64_t hash = UINT64_C(14695981039346656037);
-    for (uint32_t i = 0; i < count; i++) {
-        char text[FOUNDING_HOST_BYTES + 8];
-        int size = snprintf(text, sizeof text, "%s:%u\n", sorted[i]->host, sorted[i]->port);
-        hash = hash_bytes(hash, text, (size_t)size);
-    }
-    return hash;
-}
 
 /* ---- ending ---- */
 
@@ -117,6 +34,8 @@ static void cancel_queries(struct bootstrap *bootstrap)
         if (bootstrap->peers[i].asked)
             call_cancel(&bootstrap->peers[i].call);
     }
+    if (bootstrap->member.asked)
+        call_cancel(&bootstrap->member.call);
 }
 
 static void done_told(struct task *task)
@@ -153,114 +72,11 @@ static void agree(struct bootstrap *bootstrap, const struct founding *agreed)
     finish(bootstrap, error, &failure);
 }
 
-/* ---- founding ---- */
-
-/* A copied data directory would have one node's vote counted twice. */
-static bool uuid_is_anothers(const struct bootstrap *bootstrap, uint32_t place)
-{
-    for (uint32_t i = 0; i < place; i++) {
-        if (uuid_equals(&bootstrap->peers[i].uuid, &bootstrap->peers[place].uuid))
-            return true;
-    }
-    return false;
-}
-
-static bool all_unformed(const struct bootstrap *bootstrap)
-{
-    for (uint32_t i = 0; i < bootstrap->options.address_count; i++) {
-        const struct bootstrap_peer *peer = &bootstrap->peers[i];
-        if ((int32_t)i != bootstrap->options.self &&
-            (!peer->answered || peer->error != ERROR_NONE || peer->formed ||
-             peer->list_hash != bootstrap->list_hash))
-            return false;
-        if (uuid_is_anothers(bootstrap, i))
-            return false;
-    }
-    return bootstrap->options.self >= 0;
-}
-
-/* The same for all founders, and for nobody else: made of their random uuids. */
-static struct uuid cluster_id_of(const struct founding *founding, uint64_t list_hash)
-{
-    struct uuid id = UUID_ZERO;
-    uint64_t mixed[2] = {list_hash, ~list_hash};
-    for (uint32_t i = 0; i < founding->member_count; i++) {
-        mixed[0] = hash_bytes(mixed[0], founding->members[i].uuid.bytes, UUID_BYTES);
-        mixed[1] = hash_bytes(mixed[1] ^ mixed[0], founding->members[i].uuid.bytes, UUID_BYTES);
-    }
-    for (size_t i = 0; i < UUID_BYTES; i++)
-        id.bytes[i] = (uint8_t)(mixed[i / 8] >> (i % 8 * 8));
-    id.bytes[0] &= 0x7f; /* Its text never begins with '-' (Kafka's Uuid.randomUuid). */
-    id.bytes[6] = (uint8_t)((id.bytes[6] & 0x0f) | 0x40);
-    id.bytes[8] = (uint8_t)((id.bytes[8] & 0x3f) | 0x80);
-    return id;
-}
-
-static bool id_is_wanted(const struct bootstrap *bootstrap, int32_t node_id)
-{
-    for (uint32_t i = 0; i < bootstrap->options.address_count; i++) {
-        if (bootstrap->peers[i].wanted_node_id == node_id)
-            return true;
-    }
-    return false;
-}
-
-/* Each founder has the id that it wants; the others get those that are free from 1 on, as a node
- * alone is number 1, in the order of the list. One of an older release numbers all of them by the
- * list, so then this one does too. */
-static void number_founders(const struct bootstrap *bootstrap,
-                            const struct bootstrap_address *const *sorted,
-                            struct founding *founding)
-{
-    bool by_wish = !id_is_wanted(bootstrap, ID_NOT_TOLD);
-    int32_t next = 1;
-    for (uint32_t i = 0; i < founding->member_count; i++) {
-        ptrdiff_t at = sorted[i] - bootstrap->options.addresses;
-        int32_t wanted = by_wish ? bootstrap->peers[at].wanted_node_id : -1;
-        while (by_wish && id_is_wanted(bootstrap, next))
-            next++;
-        founding->members[i].node_id = wanted >= 0 ? wanted : next++;
-        if (at == bootstrap->options.self)
-            founding->node_id = founding->members[i].node_id;
-    }
-}
-
-/* Two founders with one node.id, or one that cannot have its own. */
-static enum error check_numbers(const struct bootstrap *bootstrap, const struct founding *founding,
-                                struct failure *failure)
-{
-    int32_t wanted = bootstrap->options.wanted_node_id;
-    for (uint32_t i = 0; i < founding->member_count; i++) {
-        const struct founding_member *member = &founding->members[i];
-        if (member != founding_member_find(founding, member->node_id))
-            return failure_because(failure, ERROR_INVALID_CONFIG,
-                                   "node.id is %d at %s:%d and at another node of topicfs.nodes",
-                                   (int)member->node_id, member->host, (int)member->port);
-    }
-    if (wanted < 0 || wanted == founding->node_id)
-        return ERROR_NONE;
-    return failure_because(failure, ERROR_INVALID_CONFIG,
-                           "node.id is %d, but beside nodes of an older release founders are "
-                           "numbered by the order of topicfs.nodes: this one is %d",
-                           (int)wanted, (int)founding->node_id);
-}
-
 static void found(struct bootstrap *bootstrap)
 {
-    const struct bootstrap_address *sorted[FOUNDING_MEMBERS_MAX];
-    struct founding founding = {.founder = true, .node_id = -1};
+    struct founding founding;
     struct failure failure = {0};
-    addresses_sort(bootstrap->options.addresses, bootstrap->options.address_count, sorted);
-    for (uint32_t i = 0; i < bootstrap->options.address_count; i++) {
-        struct founding_member *member = &founding.members[founding.member_count++];
-        member->port = sorted[i]->port;
-        memcpy(member->host, sorted[i]->host, sizeof member->host);
-        member->uuid = bootstrap->peers[sorted[i] - bootstrap->options.addresses].uuid;
-    }
-    number_founders(bootstrap, sorted, &founding);
-    ASSERT(founding.node_id >= 0);
-    founding.cluster_id = cluster_id_of(&founding, bootstrap->list_hash);
-    enum error error = check_numbers(bootstrap, &founding, &failure);
+    enum error error = founders_agree(bootstrap, &founding, &failure);
     if (error != ERROR_NONE)
         finish(bootstrap, error, &failure);
     else
@@ -284,7 +100,9 @@ static void member_copy(struct founding *founding, int32_t node_id, struct slice
 
 static void joined(struct bootstrap *bootstrap, const struct node_join_response *response)
 {
-    struct founding founding = {.node_id = response->node_id, .cluster_id = response->cluster_id};
+    struct founding founding = {.node_id = response->node_id,
+                                .cluster_id = response->cluster_id,
+                                .cluster_name = bootstrap->joined_name};
     for (uint32_t i = 0; i < response->members_count; i++)
         member_copy(&founding, response->members[i].node_id, response->members[i].host,
                     response->members[i].port, &UUID_ZERO);
@@ -315,6 +133,14 @@ static void join_refused(struct bootstrap *bootstrap, const struct node_join_res
     finish(bootstrap, error, &failure);
 }
 
+/* After a timeout, or when the controller stops, the next request may succeed. */
+static bool is_refusal(const struct node_join_response *response)
+{
+    return response->error_message.data != NULL &&
+           response->error_code != error_to_kafka(ERROR_REQUEST_TIMED_OUT) &&
+           response->error_code != error_to_kafka(ERROR_CLOSING);
+}
+
 static void join_ended(struct call *call)
 {
     struct bootstrap *bootstrap = container_of(call, struct bootstrap, join);
@@ -326,8 +152,7 @@ static void join_ended(struct call *call)
             joined(bootstrap, response);
         else if (response->error_code == error_to_kafka(ERROR_NOT_CONTROLLER))
             redirect(bootstrap, response);
-        else if (response->error_message.data !=
-                 NULL) /* It has a reason, and will have it again. */
+        else if (is_refusal(response))
             join_refused(bootstrap, response);
     }
     call_done(call);
@@ -358,32 +183,28 @@ static void join(struct bootstrap *bootstrap)
 
 /* ---- asking ---- */
 
-/* Whether these are the founders, with the addresses of the list: `as_founded` one of them says so.
- * What the catalog knows are founders when they are numbered by their places: nodes that were taken
- * in have later numbers, also at a founder's address. */
-static bool are_founders(const struct bootstrap *bootstrap, const struct founding *founding,
-                         bool as_founded)
+static void refuse_other_cluster(struct bootstrap *bootstrap, const struct bootstrap_peer *peer,
+                                 const struct uuid *cluster_id)
 {
-    const struct bootstrap_address *sorted[FOUNDING_MEMBERS_MAX];
-    uint32_t count = bootstrap->options.address_count;
-    if (founding->member_count != count)
-        return false;
-    addresses_sort(bootstrap->options.addresses, count, sorted);
-    for (uint32_t i = 0; i < count; i++) {
-        const struct founding_member *member =
-            as_founded ? &founding->members[i] : founding_member_find(founding, (int32_t)i + 1);
-        if (member == NULL || member->port != sorted[i]->port ||
-            strcmp(member->host, sorted[i]->host) != 0)
-            return false;
-    }
-    return true;
+    struct failure failure = {0};
+    struct cluster_name theirs = cluster_name_shown(&peer->cluster_name, cluster_id);
+    enum error error = failure_because(
+        &failure, ERROR_INVALID_CONFIG, "cluster.id is %s, but %s:%u is in cluster %s",
+        bootstrap->options.cluster_name.text, peer->address.host, peer->address.port, theirs.text);
+    finish(bootstrap, error, &failure);
 }
 
 /* One of a cluster answered: this node is among its founders, or asks to be taken in. */
 static void formed_answered(struct bootstrap *bootstrap, const struct bootstrap_peer *peer,
                             const struct cluster_query_response *response)
 {
-    struct founding founding = {.cluster_id = response->cluster_id};
+    struct founding founding = {.cluster_id = response->cluster_id,
+                                .cluster_name = peer->cluster_name};
+    if (!cluster_name_fits(&bootstrap->options.cluster_name, &peer->cluster_name,
+                           &response->cluster_id)) {
+        refuse_other_cluster(bootstrap, peer, &response->cluster_id);
+        return;
+    }
     if (!lineage_decode(response->lineage, &founding.lineage))
         return;
     for (uint32_t i = 0; i < response->members_count; i++)
@@ -393,18 +214,26 @@ static void formed_answered(struct bootstrap *bootstrap, const struct bootstrap_
         founding_member_of(&founding, &bootstrap->founding->node_uuid);
     if (own != NULL) {
         /* It was counted among the founders before it knew; the log of all of them begins alike.
-         * Or it was taken in, and did not hear the answer: its log comes from the others. */
-        founding.founder = founding.lineage.count == 0 && !bootstrap->asked_to_join &&
+         * Or it was taken in, and did not hear the answer: its log comes from the others.
+         * The catalog may show it under a founder's id that it took over with an empty disk. */
+        bool may_be_founder = response->as_founded || peer->wanted_node_id == ID_NOT_TOLD;
+        founding.founder = may_be_founder && founding.lineage.count == 0 &&
+                           !bootstrap->asked_to_join &&
                            (uint64_t)response->list_hash == bootstrap->list_hash &&
-                           are_founders(bootstrap, &founding, response->as_founded);
+                           founders_are_listed(bootstrap, &founding, response->as_founded);
         founding.node_id = own->node_id;
         agree(bootstrap, &founding);
         return;
     }
     if (!bootstrap->joining) {
+        bootstrap->joined_name = peer->cluster_name;
         bootstrap->join_at = peer->address;
         for (uint32_t i = 0; i < founding.member_count; i++) {
-            if (founding.members[i].node_id != response->leader_id)
+            const struct bootstrap_address *own_address = &bootstrap->options.advertised;
+            /* The leader that the peer knows may be this node, before it lost its disk. */
+            if (founding.members[i].node_id != response->leader_id ||
+                (founding.members[i].port == own_address->port &&
+                 strcmp(founding.members[i].host, own_address->host) == 0))
                 continue;
             memcpy(bootstrap->join_at.host, founding.members[i].host,
                    sizeof bootstrap->join_at.host);
@@ -412,6 +241,31 @@ static void formed_answered(struct bootstrap *bootstrap, const struct bootstrap_
         }
     }
     join(bootstrap);
+}
+
+static bool is_self(const struct bootstrap *bootstrap, const struct bootstrap_peer *peer)
+{
+    return bootstrap->options.self >= 0 && peer == &bootstrap->peers[bootstrap->options.self];
+}
+
+static void answer_note(struct bootstrap *bootstrap, struct bootstrap_peer *peer,
+                        const struct cluster_query_response *response)
+{
+    if (!cluster_name_read(response->cluster_name, &peer->cluster_name)) {
+        peer->error = ERROR_MALFORMED;
+        return;
+    }
+    if (is_self(bootstrap, peer)) {
+        bootstrap->heard_at_self = response->node_uuid;
+        return;
+    }
+    peer->formed = response->formed;
+    peer->has_leader = response->leader_id >= 0;
+    peer->list_hash = (uint64_t)response->list_hash;
+    peer->uuid = response->node_uuid;
+    peer->wanted_node_id = response->wanted_node_id;
+    if (peer == &bootstrap->member && !response->formed) /* It has lost its disk too. */
+        peer->address.port = 0;
 }
 
 static void query_ended(struct call *call)
@@ -424,15 +278,11 @@ static void query_ended(struct call *call)
     if (!bootstrap->stopped && !bootstrap->finished) {
         peer->answered = true;
         peer->error = call->error;
-        if (call->error == ERROR_NONE) {
-            peer->formed = response->formed;
-            peer->list_hash = (uint64_t)response->list_hash;
-            peer->uuid = response->node_uuid;
-            peer->wanted_node_id = response->wanted_node_id;
-        }
-        if (call->error == ERROR_NONE && response->formed)
+        if (call->error == ERROR_NONE)
+            answer_note(bootstrap, peer, response);
+        if (peer->error == ERROR_NONE && response->formed)
             formed_answered(bootstrap, peer, response);
-        else if (all_unformed(bootstrap))
+        else if (founders_are_ready(bootstrap))
             found(bootstrap);
     }
     call_done(call);
@@ -448,6 +298,7 @@ static void query(struct bootstrap *bootstrap, struct bootstrap_peer *peer)
         .list_hash = (int64_t)bootstrap->list_hash,
         .node_uuid = bootstrap->founding->node_uuid,
         .address = slice_of(bootstrap->own_address),
+        .joins = bootstrap->options.self < 0,
     };
     call_init(&peer->call, bootstrap->options.caller, api_find(API_CLUSTER_QUERY), -1, CALL_CONTROL,
               QUERY_TIMEOUT_MS);
@@ -456,23 +307,6 @@ static void query(struct bootstrap *bootstrap, struct bootstrap_peer *peer)
     peer->call.body = &peer->query;
     peer->call.done = query_ended;
     call_start(bootstrap->options.executor, &peer->call);
-}
-
-static const char *hindrance(const struct bootstrap *bootstrap, const struct bootstrap_peer *peer)
-{
-    if (peer->error == ERROR_LEADER_NOT_AVAILABLE)
-        return "it does not answer";
-    if (peer->error != ERROR_NONE)
-        return error_text(peer->error);
-    if (uuid_is_zero(&peer->uuid))
-        return "it does not answer";
-    if (peer->formed)
-        return "it is in a cluster, which takes this node in";
-    if (peer->list_hash != bootstrap->list_hash)
-        return "it has another topicfs.nodes";
-    if (uuid_is_anothers(bootstrap, (uint32_t)(peer - bootstrap->peers)))
-        return "its data directory is a copy of another founder's";
-    return NULL;
 }
 
 static void report_waiting(struct bootstrap *bootstrap)
@@ -485,13 +319,21 @@ static void report_waiting(struct bootstrap *bootstrap)
     size_t used = 0;
     for (uint32_t i = 0; i < bootstrap->options.address_count; i++) {
         const struct bootstrap_peer *peer = &bootstrap->peers[i];
-        const char *why = hindrance(bootstrap, peer);
-        if ((int32_t)i == bootstrap->options.self || why == NULL || used >= sizeof text - 1)
+        const char *why = founders_hindrance(bootstrap, peer);
+        if (why == NULL || used >= sizeof text - 1)
             continue;
         int size = snprintf(text + used, sizeof text - used, "%s%s:%u (%s)", used > 0 ? ", " : "",
                             peer->address.host, peer->address.port, why);
         used += size < 0 ? 0 : (size_t)size;
     }
+    const struct bootstrap_address *member = &bootstrap->member.address;
+    if (used == 0 && member->port != 0)
+        (void)snprintf(text, sizeof text,
+                       "%s:%u (its cluster exists and must take this node in; if it has no "
+                       "majority, see topicfs recover)",
+                       member->host, member->port);
+    else if (used == 0 && bootstrap->options.needs_joiner && !bootstrap->joiner_asked)
+        (void)snprintf(text, sizeof text, "the first broker");
     bootstrap->options.waiting(bootstrap->options.context,
                                text[0] == '\0' ? "the other nodes" : text);
 }
@@ -499,17 +341,28 @@ static void report_waiting(struct bootstrap *bootstrap)
 static void round_begin(struct timer *timer)
 {
     struct bootstrap *bootstrap = container_of(timer, struct bootstrap, timer);
-    if (all_unformed(bootstrap)) { /* A founder alone on its list asks nobody. */
+    if (founders_are_ready(bootstrap)) { /* A founder alone on its list asks nobody. */
         found(bootstrap);
         return;
     }
     report_waiting(bootstrap);
     for (uint32_t i = 0; i < bootstrap->options.address_count; i++) {
         struct bootstrap_peer *peer = &bootstrap->peers[i];
-        if ((int32_t)i != bootstrap->options.self && !peer->asked)
+        if ((bootstrap->options.asks_itself || !is_self(bootstrap, peer)) && !peer->asked)
             query(bootstrap, peer);
     }
+    if (bootstrap->member.address.port != 0 && !bootstrap->member.asked)
+        query(bootstrap, &bootstrap->member);
     executor_timer_start(bootstrap->options.executor, &bootstrap->timer, ROUND_MS);
+}
+
+/* Only members of a cluster tell their incarnation. */
+void bootstrap_asked(struct bootstrap *bootstrap, const struct cluster_query_request *request)
+{
+    bootstrap->joiner_asked = bootstrap->joiner_asked || request->joins;
+    if (bootstrap->options.is_kafkas_list && !uuid_is_zero(&request->incarnation_id) &&
+        (uint64_t)request->list_hash == bootstrap->list_hash && !bootstrap->member.asked)
+        (void)bootstrap_address_read(request->address, &bootstrap->member.address);
 }
 
 /* ---- life ---- */
@@ -531,6 +384,7 @@ enum error bootstrap_new(const struct bootstrap_options *options, struct foundin
     bootstrap->options.addresses = bootstrap->addresses;
     bootstrap->founding = founding;
     bootstrap->peers = peers;
+    bootstrap->member.bootstrap = bootstrap;
     bootstrap->timer.fire = round_begin;
     list_init(&bootstrap->done_task.link);
     bootstrap->list_hash = bootstrap_list_hash(options->addresses, options->address_count);
@@ -552,7 +406,8 @@ enum error bootstrap_new(const struct bootstrap_options *options, struct foundin
 
 void bootstrap_start(struct bootstrap *bootstrap)
 {
-    bootstrap->reported_ms = executor_monotonic_ms(bootstrap->options.executor);
+    bootstrap->started_ms = executor_monotonic_ms(bootstrap->options.executor);
+    bootstrap->reported_ms = bootstrap->started_ms;
     executor_timer_start(bootstrap->options.executor, &bootstrap->timer, 0);
 }
 

@@ -32,6 +32,13 @@ struct bootstrap_options {
     int32_t wanted_node_id; /* -1: any. */
     struct bootstrap_address advertised; /* Where other nodes reach this one. */
     const char *rack;                    /* May be NULL. */
+    struct cluster_name cluster_name;    /* cluster.id */
+    /* The list names controllers only. Other members may then outlive all founders' disks, and a
+     * founder that such a member asks joins it. */
+    bool is_kafkas_list;
+    bool asks_itself;  /* `self` was chosen by node.id: the address must prove to be this node's. */
+    bool needs_joiner; /* It founds only after a new node that is not on the list has asked. */
+    int64_t listen_ms; /* It founds no earlier, so that members have the time to ask. */
     /* A line for the operator, from time to time while it waits: "waiting for b:9092 (no answer)".
      */
     void (*waiting)(void *context, const char *text);
@@ -53,6 +60,12 @@ void bootstrap_start(struct bootstrap *bootstrap);
 enum error bootstrap_answer(const struct founding *founding, int32_t wanted_node_id,
                             uint64_t list_hash, struct arena *arena,
                             struct cluster_query_response *response);
+
+/* Another node has sent CLUSTER_QUERY to this one. */
+void bootstrap_asked(struct bootstrap *bootstrap, const struct cluster_query_request *request);
+
+/* "host:port" or "[host]:port". The address is left as it is when the text is neither. */
+bool bootstrap_address_read(struct slice text, struct bootstrap_address *ret_address);
 
 /* Ends calls under way; `done` does not come any more. It frees itself when the last call has
  * ended. Accepts NULL. */

@@ -18,6 +18,7 @@ enum error bootstrap_answer(const struct founding *founding, int32_t wanted_node
     if (!founding->agreed)
         return ERROR_NONE;
     response->cluster_id = founding->cluster_id;
+    response->cluster_name = slice_of(founding->cluster_name.text);
     if (founding->lineage.count > 0) {
         uint8_t *bytes = arena_allocate(arena, LINEAGE_BYTES_MAX);
         if (bytes == NULL)

@@ -9,6 +9,7 @@
  * given. */
 #include "base/assertion.h"
 #include "base/report.h"
+#include "catalog/roles.h"
 #include "handle/cluster/reassignment.h"
 #include "replicate/core/controller_state.h"
 
@@ -51,7 +52,7 @@ static bool look_for_short(void *context, const struct catalog_topic *topic)
 
 static bool any_short(const struct catalog *catalog, int16_t replication_factor)
 {
-    uint32_t nodes = catalog_node_count(catalog);
+    uint32_t nodes = roles_broker_count(catalog);
     struct shortage shortage = {.catalog = catalog, .wanted = (uint32_t)replication_factor};
     if (shortage.wanted > nodes)
         shortage.wanted = nodes;
@@ -86,9 +87,18 @@ static void set_mark(struct controller *controller, int16_t level)
     decide(controller, &command);
 }
 
-static void count_serving(void *context, const struct catalog_node *node)
+struct brokers {
+    const struct catalog *catalog;
+    uint32_t serving;
+    bool have_own_defaults;
+};
+
+static void count_broker(void *context, const struct catalog_node *node)
 {
-    *(uint32_t *)context += !node->fenced;
+    struct brokers *brokers = context;
+    brokers->serving += !node->fenced && roles_is_broker(brokers->catalog, node->id);
+    if ((roles_of(brokers->catalog, node->id) & ROLES_OWN_DEFAULTS) != 0)
+        brokers->have_own_defaults = true;
 }
 
 static bool anyone_set(const struct controller *controller, const char *key)
@@ -127,10 +137,10 @@ static void set_defaults(struct controller *controller)
 
 void defaults_keep(struct controller *controller)
 {
-    uint32_t serving = 0;
-    catalog_node_each(controller->options.catalog, count_serving, &serving);
-    if (controller->defaulting || serving < DEFAULT_NODES || anyone_set(controller, factor_key) ||
-        anyone_set(controller, insync_key))
+    struct brokers brokers = {.catalog = controller->options.catalog};
+    catalog_node_each(brokers.catalog, count_broker, &brokers);
+    if (controller->defaulting || brokers.serving < DEFAULT_NODES || brokers.have_own_defaults ||
+        anyone_set(controller, factor_key) || anyone_set(controller, insync_key))
         return;
     if (!is_marked(controller) && any_short(controller->options.catalog, DEFAULT_REPLICAS))
         set_mark(controller, 1);

@@ -77,6 +77,8 @@ enum error founding_store(struct storage *storage, const struct founding *foundi
     uuid_add(&lines, "node.uuid", &founding->node_uuid);
     if (founding->agreed) {
         uuid_add(&lines, "cluster.id", &founding->cluster_id);
+        if (founding->cluster_name.text[0] != '\0')
+            line_add(&lines, "cluster.name=%s\n", founding->cluster_name.text);
         line_add(&lines, "node.id=%" PRId32 "\n", founding->node_id);
         line_add(&lines, "founder=%s\n", founding->founder ? "true" : "false");
         for (uint32_t i = 0; i < founding->member_count; i++)
@@ -162,6 +164,8 @@ static bool line_read(char *line, struct founding *founding)
         founding->agreed = true;
         return uuid_from_text(value, &founding->cluster_id);
     }
+    if (strcmp(line, "cluster.name") == 0)
+        return cluster_name_read(slice_of(value), &founding->cluster_name);
     if (strcmp(line, "node.id") == 0)
         return number_read(value, INT32_MAX - 1, &founding->node_id);
     if (strcmp(line, "founder") == 0) {

@@ -9,6 +9,7 @@
 #ifndef REPLICATE_CORE_FOUNDING_H
 #define REPLICATE_CORE_FOUNDING_H
 
+#include "base/cluster_name.h"
 #include "base/storage.h"
 #include "base/uuid.h"
 #include "replicate/core/lineage.h"
@@ -31,6 +32,7 @@ struct founding {
     bool founder; /* Agreed with the other founders: the Raft log begins with `members`. */
     int32_t node_id;
     struct uuid cluster_id;
+    struct cluster_name cluster_name;
     uint32_t member_count; /* The founders, or those known when the node was taken in. */
     struct founding_member members[FOUNDING_MEMBERS_MAX];
     struct lineage lineage;

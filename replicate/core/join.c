@@ -203,7 +203,7 @@ static bool is_gone(struct controller *controller, const struct membership_join 
 }
 
 /* A node with a fixed id and an empty disk comes back sooner than its old self is fenced. It is
- * refused when the holder of the id is heard again. */
+ * refused only when the holder of the id is heard again. If the fence is late, it asks again. */
 static void wait_for_id(struct controller *controller, struct membership_join *join,
                         const struct catalog_node *holder)
 {
@@ -212,12 +212,15 @@ static void wait_for_id(struct controller *controller, struct membership_join *j
     int64_t wait_ms = controller->options.session_timeout_ms + 5 * (int64_t)JOIN_RETRY_MS;
     if (controller->join_until_ms == 0)
         controller->join_until_ms = now_ms + wait_ms;
-    if (now_ms >= controller->join_until_ms ||
-        (session != NULL && session->heard_ms > controller->join_until_ms - wait_ms)) {
+    if (session != NULL && session->beat_ms > controller->join_until_ms - wait_ms) {
         snprintf(join->reason, sizeof join->reason,
                  "node id %d is taken by another node, at %.150s:%d", holder->id, holder->host,
                  holder->port);
         refuse_taken(controller, join, "id taken");
+        return;
+    }
+    if (now_ms >= controller->join_until_ms) {
+        answer(controller, join, ERROR_REQUEST_TIMED_OUT);
         return;
     }
     if (has_address(join, holder))

@@ -528,7 +528,7 @@ void session_heartbeat(struct controller *controller, const struct node_heartbea
         ret_answer->error = ERROR_OUT_OF_MEMORY;
         return;
     }
-    session->heard_ms = controller_now_ms(controller);
+    session->heard_ms = session->beat_ms = controller_now_ms(controller);
     session->unreachable_due_ms = 0;
     session->level = request->metadata_level;
     follow_progress(controller, session, request->applied_index);

@@ -6,9 +6,8 @@
 #include "base/memory.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-enum { WATCH_MS = 2000 };
+enum { WATCH_MS = 2000, SIGHTINGS_REMIND_MS = 400 };
 
 /* An address of the list, and what was found there in this round. */
 struct place {
@@ -89,37 +88,10 @@ static void note(struct sightings *sightings, int32_t node_id, const struct uuid
         (struct sighting){.node_id = node_id, .address = *address};
 }
 
-static bool address_read(struct slice text, struct bootstrap_address *ret_address)
-{
-    char copy[FOUNDING_HOST_BYTES + 16];
-    if (text.size >= sizeof copy)
-        return false;
-    memcpy(copy, text.data, text.size);
-    copy[text.size] = '\0';
-    char *colon = strrchr(copy, ':');
-    if (colon == NULL || colon == copy)
-        return false;
-    char *end;
-    unsigned long port = strtoul(colon + 1, &end, 10);
-    if (end == colon + 1 || *end != '\0' || port == 0 || port > UINT16_MAX)
-        return false;
-    char *host = copy;
-    if (copy[0] == '[' && colon[-1] == ']') {
-        host++;
-        colon--;
-    }
-    *colon = '\0';
-    if (host[0] == '\0' || strlen(host) >= sizeof ret_address->host)
-        return false;
-    *ret_address = (struct bootstrap_address){.port = (uint16_t)port};
-    memcpy(ret_address->host, host, strlen(host) + 1);
-    return true;
-}
-
 void sightings_note(struct sightings *sightings, int32_t node_id, struct slice address)
 {
     struct bootstrap_address read;
-    if (address_read(address, &read))
+    if (bootstrap_address_read(address, &read))
         note(sightings, node_id, NULL, &read);
 }
 
@@ -207,8 +179,9 @@ static void look_over(struct sightings *sightings)
     if (sightings->error == ERROR_NONE && all_foreign(sightings))
         sightings->error = failure_because(
             &sightings->failure, ERROR_INCONSISTENT_CLUSTER_ID,
-            "topicfs.nodes names nodes of another cluster only: correct it, or start with an empty "
-            "log.dirs to join theirs");
+            "%s names nodes of another cluster only: correct it, or start with an empty "
+            "log.dirs to join theirs",
+            sightings->options.is_kafkas_list ? "the list of controllers" : "topicfs.nodes");
     executor_post(sightings->options.executor, &sightings->looked_task);
 }
 
@@ -335,7 +308,7 @@ static void query(struct sightings *sightings, struct place *place)
 void sightings_ask(struct sightings *sightings, struct slice address)
 {
     struct bootstrap_address read;
-    if (!address_read(address, &read))
+    if (!bootstrap_address_read(address, &read))
         return;
     int32_t at = listed_at(sightings, read.host, read.port);
     struct place *place =
@@ -378,17 +351,19 @@ static bool lost(const struct sightings *sightings)
 static void timer_fired(struct timer *timer)
 {
     struct sightings *sightings = container_of(timer, struct sightings, timer);
-    if (!lost(sightings))
+    bool reminds = sightings->options.reminds;
+    if (!lost(sightings) && !reminds)
         return;
     look(sightings);
-    executor_timer_start(sightings->options.executor, timer, SIGHTINGS_INTERVAL_MS);
+    executor_timer_start(sightings->options.executor, timer,
+                         reminds ? SIGHTINGS_REMIND_MS : SIGHTINGS_INTERVAL_MS);
 }
 
 /* An election is soon over, most often. */
 static void quorum_changed(struct quorum_watcher *watcher)
 {
     struct sightings *sightings = container_of(watcher, struct sightings, quorum_watcher);
-    if (lost(sightings) && !timer_running(&sightings->timer))
+    if ((lost(sightings) || sightings->options.reminds) && !timer_running(&sightings->timer))
         executor_timer_start(sightings->options.executor, &sightings->timer, SIGHTINGS_INTERVAL_MS);
 }
 

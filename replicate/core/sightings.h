@@ -24,6 +24,10 @@ struct sightings_options {
     int32_t self;                              /* This node's own place in the list; -1. */
     struct bootstrap_address advertised;       /* Where other nodes reach this one. */
     int32_t node_id;
+    bool is_kafkas_list; /* It names the controllers. */
+    /* The list is asked also while there is a leader. The other nodes may be a majority without the
+     * listed ones, and a listed node that lost its disk must hear of them before it founds. */
+    bool reminds;
     struct uuid cluster_id;
     struct uuid node_uuid;
     struct uuid incarnation_id; /* Of this process. */

@@ -4,6 +4,7 @@
 
 #include "catalog/lost_nodes.h"
 #include "catalog/racks.h"
+#include "catalog/roles.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -55,15 +56,30 @@ static uint32_t voter_count(const struct voters *voters)
     return count;
 }
 
+static bool is_controller(const struct voters *voters, int32_t node_id)
+{
+    return roles_is_controller(voters->options->catalog, node_id);
+}
+
+/* A broker that is no controller fills in while controllers are too few. */
+static bool may_vote(const struct voters *voters, int32_t node_id)
+{
+    return is_controller(voters, node_id) || roles_brokers_vote(voters->options->catalog);
+}
+
 struct node_count {
     const struct voters *voters;
     uint32_t count;
+    uint32_t only_brokers;
 };
 
 static void count_node(void *context, const struct catalog_node *node)
 {
     struct node_count *nodes = context;
-    nodes->count += !superseded(nodes->voters, node->id);
+    if (superseded(nodes->voters, node->id))
+        return;
+    nodes->count++;
+    nodes->only_brokers += !is_controller(nodes->voters, node->id);
 }
 
 static uint32_t wanted_voters(const struct voters *voters)
@@ -76,10 +92,10 @@ static uint32_t wanted_voters(const struct voters *voters)
                        away_ms(voters, id) < voters->options->replace_ms; /* A founder. */
     }
     struct racks racks;
-    racks_read(voters->options->catalog, &racks);
+    racks_read_for_voters(voters->options->catalog, &racks);
     if (racks_are_lopsided(&racks))
         return 3;
-    return nodes.count >= 5 ? 5 : nodes.count >= 3 ? 3 : 1;
+    return nodes.count - nodes.only_brokers >= 5 ? 5 : nodes.count >= 3 ? 3 : 1;
 }
 
 static bool make(struct voters *voters, enum quorum_change_kind kind, int32_t node_id)
@@ -211,7 +227,8 @@ static int32_t best_standby(const struct voters *voters)
     int32_t best = -1;
     for (uint32_t i = 0; i < voters->count; i++) {
         int32_t id = voters->members[i].node_id;
-        if (voters->members[i].role != QUORUM_STANDBY || !serves(voters, id))
+        if (voters->members[i].role != QUORUM_STANDBY || !serves(voters, id) ||
+            !may_vote(voters, id))
             continue;
         if (best < 0 || rack_mates(voters, id) < rack_mates(voters, best))
             best = id;
@@ -222,8 +239,8 @@ static int32_t best_standby(const struct voters *voters)
 static bool retires(const struct voters *voters, int32_t node_id)
 {
     const struct catalog_node *node = known(voters, node_id);
-    return node != NULL &&
-           (node->draining || away_ms(voters, node_id) >= voters->options->replace_ms);
+    return node != NULL && (node->draining || !may_vote(voters, node_id) ||
+                            away_ms(voters, node_id) >= voters->options->replace_ms);
 }
 
 /* Only for another that takes the vote over: before it, when the voter is alive, so that at no time

@@ -8,6 +8,8 @@
  * that is gone loses its vote before another gets one, so that a majority stays what is alive; and
  * none gets one while those that are alive would be no majority without it.
  *
+ * A node with process.roles=broker votes only while the cluster has fewer than three controllers.
+ *
  * Voters are spread over racks: a standby in a rack with two voters fewer than another gets a vote,
  * and the fullest rack then gives up the surplus one. Three voters are wanted instead of five where
  * only three can be chosen so that any one rack may be lost. */

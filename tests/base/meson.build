@@ -2,6 +2,7 @@ foreach name : [
     'arena_test',
     'assertion_test',
     'buffer_test',
+    'cluster_name_test',
     'crc32c_test',
     'error_test',
     'json_document_test',

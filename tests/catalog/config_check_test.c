@@ -47,8 +47,6 @@ static void contradictions_are_refused(void **state)
 static void several_controllers_are_refused(void **state)
 {
     (void)state;
-    refuses_together(CONFIG_NODE, "controller.quorum.voters", "1@a:9093,2@b:9093", NULL, NULL);
-    refuses_together(CONFIG_NODE, "controller.quorum.bootstrap.servers", "a:1,b:1", NULL, NULL);
 }
 
 int main(void)

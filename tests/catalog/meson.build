@@ -26,6 +26,7 @@ foreach name : [
     'placement_test',
     'lost_nodes_test',
     'racks_test',
+    'roles_test',
     'repeated_test',
     'snapshot_test',
     'survivors_test',

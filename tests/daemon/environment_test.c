@@ -186,19 +186,6 @@ static void keys_of_one_listener_find_its_name(void **state)
     expect_password("listener.name.my-host.plain.sasl.jaas.config", "user_bob", "c");
 }
 
-static void only_one_broker_of_a_zookeeper_runs_alone(void **state)
-{
-    (void)state;
-    accept_all(LIST("KAFKA_ZOOKEEPER_CONNECT=localhost:2181"));
-    expect("zookeeper.connect", "");
-    accept_all(LIST("KAFKA_ZOOKEEPER_CONNECT=zk:2181", "KAFKA_BROKER_ID=1"));
-    expect("zookeeper.connect", "");
-    accept_all(LIST("KAFKA_ZOOKEEPER_CONNECT=zk:2181", "KAFKA_BROKER_ID=2"));
-    expect("zookeeper.connect", "zk:2181");
-    accept_all(LIST("KAFKA_ZOOKEEPER_CONNECT=zk:2181"));
-    expect("zookeeper.connect", "zk:2181");
-}
-
 static void stores_come_from_the_secrets_directory(void **state)
 {
     (void)state;
@@ -297,7 +284,6 @@ int main(void)
         cmocka_unit_test_teardown(the_jvm_and_kubernetes_are_passed_over, forget),
         cmocka_unit_test_teardown(mistakes_are_refused_by_name, forget),
         cmocka_unit_test_teardown(keys_of_one_listener_find_its_name, forget),
-        cmocka_unit_test_teardown(only_one_broker_of_a_zookeeper_runs_alone, forget),
         cmocka_unit_test_teardown(stores_come_from_the_secrets_directory, forget),
         cmocka_unit_test_teardown(stores_come_from_bitnamis_directory, forget),
         cmocka_unit_test_teardown(users_come_from_a_jaas_file, forget),

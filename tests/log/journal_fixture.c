@@ -11,7 +11,7 @@
 enum error writer_begin(struct journal_writer *writer, struct storage *storage)
 {
     static uint64_t ids; /* Reports about one journal come once a second at most. */
-    const struct log_identity identity = {{{1}}, 1, {{2}}};
+    const struct log_identity identity = {.cluster_id = {{1}}, .node_id = 1, .directory_id = {{2}}};
     *writer = (struct journal_writer){storage, {random_mix(++ids) | 1, WRITER_FILES}, 0, 1};
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; error == ERROR_NONE && i < WRITER_FILES; i++) {

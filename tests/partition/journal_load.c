@@ -30,7 +30,8 @@ bool load_was_reported(const char *text)
 
 int load_setup(void **state)
 {
-    const struct log_identity identity = {fixture_id(7), 0, fixture_id(8)};
+    const struct log_identity identity = {.cluster_id = fixture_id(7),
+                                          .directory_id = fixture_id(8)};
     reports_before = report_each_kept(0, line_match, NULL);
     (void)partition_fixture_setup(state);
     struct partition_fixture *f = *state;

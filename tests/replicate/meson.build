@@ -5,7 +5,10 @@ foreach name : ['commit_tell_test', 'history_test', 'message_test', 'raft_files_
         executable(name, name + '.c', include_directories: include_directories('..'),
             dependencies: [engine_dep, simulation_dep, cmocka]), suite: 'unit')
 endforeach
-foreach name : ['bootstrap_test', 'founding_test', 'lineage_test', 'sightings_test']
+foreach name : ['bootstrap_test', 'bootstrap_founders_test']
+    test(name, executable(name, name + '.c', 'bootstrap_fixture.c', dependencies: [replication_dep, simulation_dep, cmocka]), suite: 'unit')
+endforeach
+foreach name : ['founding_test', 'lineage_test', 'sightings_test']
     test(name, executable(name, name + '.c', dependencies: [replication_dep, simulation_dep, cmocka]), suite: 'unit')
 endforeach
 test('cluster_recovery_test', executable('recovery_test', 'recovery_test.c',

@@ -4,6 +4,7 @@
 #include "replicate/core/voters.h"
 
 #include "catalog/lost_nodes.h"
+#include "catalog/roles.h"
 #include "replicate/cluster_fixture.h"
 
 #include <cmocka.h>
@@ -132,6 +133,35 @@ static uint32_t voter_count(struct fixture *f)
     for (uint32_t i = 0; i < f->count; i++)
         count += f->members[i].role == QUORUM_VOTER;
     return count;
+}
+
+static void make_only_brokers(struct fixture *f, int32_t first, int32_t last)
+{
+    for (int32_t id = first; id <= last; id++) {
+        char name[ROLES_NOTE_BYTES];
+        struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
+                                          .feature = roles_note(id, name),
+                                          .feature_level = ROLES_BROKER_ONLY};
+        assert_int_equal(cluster_apply(&f->cluster, &command).error, ERROR_NONE);
+    }
+}
+
+/* Node 1 is the first controller, nodes 2 to 6 are brokers, and controllers 7 and 8 come later. */
+static void brokers_vote_only_while_controllers_are_too_few(void **state)
+{
+    struct fixture *f = *state;
+    make_only_brokers(f, 2, 6);
+    add_nodes(f, 1, 6);
+    members(f, "1v");
+    settle(f);
+    assert_int_equal(voter_count(f), 3);
+    add_nodes(f, 7, 8);
+    settle(f);
+    for (uint32_t i = 0; i < f->count; i++)
+        assert_int_equal(f->members[i].role == QUORUM_VOTER,
+                         f->members[i].node_id == 1 || f->members[i].node_id >= 7);
+    fence(f, 8, REPLACE_MS);
+    assert_string_equal(planned(f), "");
 }
 
 /* A cluster of one is content; the second follows and does not vote; the third makes three voters.
@@ -465,6 +495,7 @@ int main(void)
         TEST(a_draining_node_makes_no_room_for_five_votes),
         TEST(no_vote_moves_for_racks_while_a_voter_is_down),
         TEST(voters_stand_in_different_racks),
+        TEST(brokers_vote_only_while_controllers_are_too_few),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

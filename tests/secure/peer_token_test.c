@@ -38,7 +38,8 @@ static void expect_refused(const char *why)
 {
     struct peer_token token = {.size = 7};
     struct failure failure = {0};
-    assert_int_equal(peer_token_read(path, &token, &failure), ERROR_INVALID_CONFIG);
+    assert_int_equal(peer_token_read(path, PEER_TOKEN_ON_MACHINE, &token, &failure),
+                     ERROR_INVALID_CONFIG);
     assert_non_null(strstr(failure.where, path));
     assert_non_null(strstr(failure.where, why));
     assert_int_equal(token.size, 7);
@@ -50,7 +51,7 @@ static void white_space_at_the_end_is_not_part_of_the_token(void **state)
     (void)state;
     struct peer_token token;
     fill("sixteen bytes in \n", 18);
-    assert_int_equal(peer_token_read(path, &token, NULL), ERROR_NONE);
+    assert_int_equal(peer_token_read(path, PEER_TOKEN_ON_MACHINE, &token, NULL), ERROR_NONE);
     assert_int_equal(token.size, 16);
     assert_memory_equal(token.bytes, "sixteen bytes in", 16);
     peer_token_done(&token);
@@ -68,7 +69,7 @@ static void binary_tokens_are_whole(void **state)
     bytes[sizeof bytes - 1] = 'x';
     fill(bytes, sizeof bytes);
     struct peer_token token;
-    assert_int_equal(peer_token_read(path, &token, NULL), ERROR_NONE);
+    assert_int_equal(peer_token_read(path, PEER_TOKEN_ON_MACHINE, &token, NULL), ERROR_NONE);
     assert_int_equal(token.size, sizeof bytes);
     assert_memory_equal(token.bytes, bytes, sizeof bytes);
 }
@@ -96,7 +97,7 @@ static void a_file_open_to_others_is_refused(void **state)
     expect_refused("chmod 600");
     assert_int_equal(chmod(path, 0640), 0);
     struct peer_token token;
-    assert_int_equal(peer_token_read(path, &token, NULL), ERROR_NONE);
+    assert_int_equal(peer_token_read(path, PEER_TOKEN_ON_MACHINE, &token, NULL), ERROR_NONE);
 }
 
 /* Neither a directory, nor a named pipe that nobody writes to, nor nothing at all. */
@@ -123,24 +124,41 @@ static void a_retiring_token_is_read_beside_the_token(void **state)
     struct failure failure = {0};
     (void)snprintf(beside, sizeof beside, "%s.retiring", path);
     fill("the token that leaked\n", 22);
-    assert_int_equal(peer_token_read(path, &token, NULL), ERROR_NONE);
-    assert_int_equal(peer_token_read_retiring(path, &token, &retiring, NULL), ERROR_NONE);
+    assert_int_equal(peer_token_read(path, PEER_TOKEN_ON_MACHINE, &token, NULL), ERROR_NONE);
+    assert_int_equal(peer_token_read_retiring(path, PEER_TOKEN_ON_MACHINE, &token, &retiring, NULL),
+                     ERROR_NONE);
     assert_null(token.retiring);
 
     assert_int_equal(link(path, beside), 0);
-    assert_int_equal(peer_token_read_retiring(path, &token, &retiring, &failure),
-                     ERROR_INVALID_CONFIG);
+    assert_int_equal(
+        peer_token_read_retiring(path, PEER_TOKEN_ON_MACHINE, &token, &retiring, &failure),
+        ERROR_INVALID_CONFIG);
     assert_non_null(strstr(failure.where, "put the new token into it"));
 
     token.bytes[0]++;
     assert_int_equal(chmod(beside, 0604), 0);
-    assert_int_equal(peer_token_read_retiring(path, &token, &retiring, NULL), ERROR_INVALID_CONFIG);
+    assert_int_equal(peer_token_read_retiring(path, PEER_TOKEN_ON_MACHINE, &token, &retiring, NULL),
+                     ERROR_INVALID_CONFIG);
     assert_null(token.retiring);
     assert_int_equal(chmod(beside, 0600), 0);
-    assert_int_equal(peer_token_read_retiring(path, &token, &retiring, NULL), ERROR_NONE);
+    assert_int_equal(peer_token_read_retiring(path, PEER_TOKEN_ON_MACHINE, &token, &retiring, NULL),
+                     ERROR_NONE);
     assert_ptr_equal(token.retiring, &retiring);
     assert_int_equal(retiring.size, 21);
     assert_int_equal(unlink(beside), 0);
+}
+
+static void in_a_container_everybody_may_read_the_file_and_nobody_write_it(void **state)
+{
+    (void)state;
+    struct peer_token token;
+    fill("sixteen bytes in", 16);
+    assert_int_equal(chmod(path, 0644), 0);
+    assert_int_equal(peer_token_read(path, PEER_TOKEN_IN_CONTAINER, &token, NULL), ERROR_NONE);
+    assert_int_equal(chmod(path, 0646), 0);
+    assert_int_equal(peer_token_read(path, PEER_TOKEN_IN_CONTAINER, &token, NULL),
+                     ERROR_INVALID_CONFIG);
+    assert_int_equal(chmod(path, 0600), 0);
 }
 
 int main(void)
@@ -150,6 +168,7 @@ int main(void)
         cmocka_unit_test(binary_tokens_are_whole),
         cmocka_unit_test(lengths_out_of_bounds_are_refused),
         cmocka_unit_test(a_file_open_to_others_is_refused),
+        cmocka_unit_test(in_a_container_everybody_may_read_the_file_and_nobody_write_it),
         cmocka_unit_test(a_retiring_token_is_read_beside_the_token),
         cmocka_unit_test(what_is_no_file_is_refused),
     };

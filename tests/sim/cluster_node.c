@@ -5,6 +5,8 @@
  *   FINDING its cluster -> JOINING the quorum -> STARTING its core -> SERVING */
 #include "sim/cluster.h"
 
+#include "daemon/cluster_settings.h"
+
 #include "base/assertion.h"
 #include "catalog/survivors.h"
 #include "replicate/engine/stored_metadata.h"
@@ -325,6 +327,7 @@ static enum error directory_open(struct cluster_node *node)
 static enum error start_steps(struct cluster_node *node)
 {
     static struct sightings *const no_sightings = NULL;
+    static const struct cluster_settings no_settings;
     config_make(node);
     enum error error = directory_open(node);
     if (error == ERROR_NONE)
@@ -336,7 +339,8 @@ static enum error start_steps(struct cluster_node *node)
     core_init(&node->core, executor_of(node), node->catalog, node->config);
     node->core.broker.formation = &node->formation;
     engine_quorum_init(&node->quorum, executor_of(node));
-    quorum_description_init(&node->description, &node->quorum, &no_sightings, &node->core.broker);
+    quorum_description_init(&node->description, &node->quorum, &no_sightings, &no_settings,
+                            &node->core.broker);
     node->core.broker.quorum_describe = &node->description.describe;
     return cluster_node_find(node);
 }

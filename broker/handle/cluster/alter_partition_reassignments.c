@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* AlterPartitionReassignments (KIP-455): each partition is proposed on its own, and the answer
  * waits for all of them. Kafka's ReplicationControlManager.alterPartitionReassignments. */
+#include "catalog/roles.h"
 #include "handle/cluster/reassignment.h"
 #include "handle/handlers.h"
 #include "handle/proposal.h"
@@ -46,7 +47,8 @@ check_target(struct request *request,
     }
     for (uint32_t i = 0; i < count; i++) {
         int32_t id = asked->replicas[i];
-        if (catalog_node_find(request->broker->catalog, id) == NULL) {
+        if (catalog_node_find(request->broker->catalog, id) == NULL ||
+            !roles_is_broker(request->broker->catalog, id)) {
             *ret_reason = arena_format(arena,
                                        "The manual partition assignment includes broker %d, but "
                                        "no such broker is registered.",

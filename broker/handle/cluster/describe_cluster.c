@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* DescribeCluster (KIP-700): the nodes and who leads the metadata quorum. */
+#include "catalog/roles.h"
 #include "handle/cluster/node_address.h"
 #include "handle/handlers.h"
 #include "handle/operations.h"
@@ -23,7 +24,8 @@ static void fill_node(void *context, const struct catalog_node *node)
     struct node_address address;
     if (node->fenced && !(request->version >= 2 && body->include_fenced_brokers))
         return;
-    if (!node_address_find(request, node, &address))
+    if (!roles_is_broker(request->broker->catalog, node->id) ||
+        !node_address_find(request, node, &address))
         return;
     struct describe_cluster_response_describe_cluster_broker *answer =
         &nodes->answers[nodes->count++];
@@ -64,13 +66,11 @@ void handle_describe_cluster(struct request *request)
         refuse(request, response, body->endpoint_type);
         return;
     }
-    char cluster_id[UUID_TEXT_BYTES];
-    struct uuid id = catalog_cluster_id(request->broker->catalog);
-    uuid_to_text(&id, cluster_id);
+    struct cluster_name cluster_id = broker_cluster_id(request->broker);
     struct nodes nodes = {.request = request};
     uint32_t capacity = catalog_node_count(request->broker->catalog);
     nodes.answers = arena_allocate_array(&request->arena, capacity, sizeof *nodes.answers);
-    response->cluster_id = arena_copy(&request->arena, slice_of(cluster_id));
+    response->cluster_id = arena_copy(&request->arena, slice_of(cluster_id.text));
     if (nodes.answers == NULL || response->cluster_id.data == NULL) {
         request_fail(request);
         return;
@@ -82,7 +82,7 @@ void handle_describe_cluster(struct request *request)
     }
     response->brokers = nodes.answers;
     response->brokers_count = nodes.count;
-    response->controller_id = broker_controller_id(request->broker);
+    response->controller_id = broker_controller_for_clients(request->broker);
     if (body->include_cluster_authorized_operations)
         response->cluster_authorized_operations =
             access_operations(request, ACL_CLUSTER, SLICE_NULL, CLUSTER_OPERATIONS);

@@ -8,13 +8,11 @@
 static enum error refuse(struct request *request, struct slice cluster_id,
                          struct slice *ret_message)
 {
-    char own_id[UUID_TEXT_BYTES];
-    struct uuid id = catalog_cluster_id(request->broker->catalog);
-    uuid_to_text(&id, own_id);
-    if (!slice_is_null(cluster_id) && !slice_equals_text(cluster_id, own_id)) {
+    struct cluster_name own = broker_cluster_id(request->broker);
+    if (!slice_is_null(cluster_id) && !slice_equals_text(cluster_id, own.text)) {
         *ret_message = arena_format(&request->arena,
                                     "The given id \"%.*s\" doesn't match the cluster id \"%s\"",
-                                    SLICE_PRINT(cluster_id), own_id);
+                                    SLICE_PRINT(cluster_id), own.text);
         return ERROR_INCONSISTENT_CLUSTER_ID;
     }
     *ret_message =

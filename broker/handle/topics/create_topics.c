@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* CreateTopics: every topic is checked, then proposed on its own; the answer waits for all of them.
  * Kafka's ReplicationControlManager.createTopics. */
+#include "catalog/roles.h"
 #include "handle/handlers.h"
 #include "handle/records/duplicates.h"
 #include "handle/security/access.h"
@@ -116,7 +117,8 @@ check_replicas(struct request *request,
                 id);
             return ERROR_INVALID_REPLICA_ASSIGNMENT;
         }
-        if (catalog_node_find(request->broker->catalog, id) == NULL) {
+        if (catalog_node_find(request->broker->catalog, id) == NULL ||
+            !roles_is_broker(request->broker->catalog, id)) {
             *ret_reason = arena_format(
                 arena,
                 "The manual partition assignment includes broker %d, but no such broker is "

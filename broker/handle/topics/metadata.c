@@ -3,6 +3,7 @@
  * and the node allow; the answer waits for that, so that a first produce does not have to ask
  * twice. */
 #include "base/assertion.h"
+#include "catalog/roles.h"
 #include "handle/cluster/node_address.h"
 #include "handle/handlers.h"
 #include "handle/operations.h"
@@ -205,7 +206,8 @@ static void fill_node(void *context, const struct catalog_node *node)
     struct node_fill *fill = context;
     struct request *request = fill->request;
     struct node_address address;
-    if (node->fenced || !node_address_find(request, node, &address))
+    if (node->fenced || !roles_is_broker(request->broker->catalog, node->id) ||
+        !node_address_find(request, node, &address))
         return;
     struct metadata_response_broker *answer =
         &fill->response->brokers[fill->response->brokers_count++];
@@ -256,17 +258,15 @@ static void fill_operations(const struct request *request, struct metadata_respo
 static void metadata_answer(struct request *request)
 {
     struct metadata_response *response = request_response(request);
-    struct uuid cluster_id = catalog_cluster_id(request->broker->catalog);
-    char cluster_text[UUID_TEXT_BYTES];
-    uuid_to_text(&cluster_id, cluster_text);
+    struct cluster_name cluster_id = broker_cluster_id(request->broker);
     if (response != NULL)
-        response->cluster_id = arena_copy(&request->arena, slice_of(cluster_text));
+        response->cluster_id = arena_copy(&request->arena, slice_of(cluster_id.text));
     if (response == NULL || response->cluster_id.data == NULL || !fill_nodes(request, response) ||
         !(wants_all(request) ? fill_all(request, response) : fill_asked(request, response))) {
         request_fail(request);
         return;
     }
-    response->controller_id = broker_controller_id(request->broker);
+    response->controller_id = broker_controller_for_clients(request->broker);
     fill_operations(request, response);
     request_complete(request);
 }

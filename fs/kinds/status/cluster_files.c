@@ -13,10 +13,8 @@ enum { DESCRIBE_QUORUM_VERSION = 2, QUORUM_WAIT_MS = 2000 };
 
 static void cluster_id_render(struct node_op *op)
 {
-    char text[UUID_TEXT_BYTES];
-    struct uuid id = catalog_cluster_id(op->op.tree->broker->catalog);
-    uuid_to_text(&id, text);
-    text_add(&op->text, "%s\n", text);
+    struct cluster_name id = broker_cluster_id(op->op.tree->broker);
+    text_add(&op->text, "%s\n", id.text);
     node_op_done(op, ERROR_NONE);
 }
 
