@@ -7,6 +7,9 @@ LISTENER_TEXT(LIST, "sasl.enabled.mechanisms", SASL_PASSWORDS, SASL_PASSWORDS ",
 LISTENER_SECRET("plain.sasl.jaas.config",
                 "Users of PLAIN besides those of the cluster, written "
                 "PlainLoginModule required user_NAME=\"password\"; as in Apache Kafka."),
+LISTENER_SECRET("topicfs.scram.credentials",
+                "Users of SCRAM and PLAIN besides those of the cluster. --container makes it of "
+                "KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS."),
 LISTENER_SECRET("oauthbearer.sasl.jaas.config",
                 "Its options ssl.truststore.location and ssl.truststore.password say who vouches "
                 "for the provider of OAUTHBEARER's keys; without them the system's authorities."),

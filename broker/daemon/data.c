@@ -13,6 +13,20 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+/* Says why by errno, and the way out where the node may not write. */
+static enum error refuse_path(const char *key, const char *path, enum error error,
+                              struct failure *failure)
+{
+    const char *why = strerror(errno);
+    if (errno == EACCES)
+        return failure_because(failure, error,
+                               "%s%s: %s: let user %u write there, or run the node as the owner",
+                               key, path, why, geteuid());
+    return failure_because(failure, error, "%s%s: %s%s", key, path, why,
+                           errno == EROFS ? ": mount a writable volume there, or change log.dirs"
+                                          : "");
+}
+
 /* ".lock" is Kafka's name: its broker and ours keep out of each other's directories. Kafka locks by
  * fcntl(2), so both kinds are taken. Both belong to the open file: NFS turns flock(2) into a lock
  * of the other kind, which would conflict with one that belongs to the process. */
@@ -24,7 +38,7 @@ static enum error lock_file(const char *directory, int *ret_lock, struct failure
         return failure_because(failure, ERROR_INVALID_CONFIG, "log.dirs is too long a path");
     int lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (lock < 0)
-        return failure_because(failure, error_from_errno(errno), "%s: %s", path, strerror(errno));
+        return refuse_path("", path, error_from_errno(errno), failure);
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
     if (flock(lock, LOCK_EX | LOCK_NB) != 0 || fcntl(lock, F_OFD_SETLK, &whole) != 0) {
         int refused = errno;
@@ -45,8 +59,7 @@ enum error data_lock(const struct settings *settings, struct data *ret_data,
     struct data data = {.lock = -1};
     enum error error = storage_directory_open(settings->data_directory, &data.storage);
     if (error != ERROR_NONE)
-        return failure_because(failure, error, "log.dirs=%s: %s", settings->data_directory,
-                               strerror(errno));
+        return refuse_path("log.dirs=", settings->data_directory, error, failure);
     error = lock_file(settings->data_directory, &data.lock, failure);
     if (error == ERROR_NONE)
         (void)reserve_lend(settings->data_directory);

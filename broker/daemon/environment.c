@@ -318,7 +318,7 @@ static void derive_listeners(struct translation *translation, const char *advert
     translation_put(translation, name, "listeners", list);
 }
 
-/* A node of topicfs.nodes takes its listener from that list. */
+/* Without advertised listeners and voters, settings_listeners.c chooses. */
 static void default_listeners(struct translation *translation)
 {
     const struct config_set *config = translation->config;
@@ -327,7 +327,9 @@ static void default_listeners(struct translation *translation)
         return;
     if (advertised != NULL)
         derive_listeners(translation, advertised);
-    else if (!has_value(config, "topicfs.nodes"))
+    else if ((has_value(config, "controller.quorum.voters") ||
+              has_value(config, "controller.quorum.bootstrap.servers")) &&
+             !has_value(config, "topicfs.nodes"))
         translation_put(translation, "KAFKA_LISTENERS", "listeners", "PLAINTEXT://:9092");
 }
 

@@ -3,6 +3,7 @@
  * is named in a warning. */
 #include "base/text.h"
 #include "daemon/environment_internal.h"
+#include "secure/credential.h"
 #include "secure/jaas.h"
 
 #include <strings.h>
@@ -187,19 +188,11 @@ static bool word_next(const char **list, struct slice *ret_word)
     return ret_word->size > 0;
 }
 
-static void add_quoted(struct text *text, const char *before, struct slice word)
-{
-    text_add(text, "%s", before);
-    for (size_t i = 0; i < word.size; i++)
-        text_add(text, "%s%c", word.data[i] == '"' || word.data[i] == '\\' ? "\\" : "",
-                 word.data[i]);
-    text_add(text, "\"");
-}
-
 /* That image's default password is public, so nobody gets it here. */
 static void use_client_users(struct translation *translation, bool has_sasl)
 {
-    static const char name[] = "KAFKA_CLIENT_USERS", key[] = "plain.sasl.jaas.config";
+    enum { USERS_MAX = 100 }; /* Each costs milliseconds of the start. */
+    static const char name[] = "KAFKA_CLIENT_USERS", key[] = "topicfs.scram.credentials";
     const char *users = translation_variable(translation, name);
     const char *passwords = translation_variable(translation, "KAFKA_CLIENT_PASSWORDS");
     if (users == NULL && passwords == NULL)
@@ -210,20 +203,20 @@ static void use_client_users(struct translation *translation, bool has_sasl)
     }
     users = users == NULL ? "user" : users;
     passwords = passwords == NULL ? "" : passwords;
-    struct text jaas = {0};
+    struct text list = {0};
     struct slice user, password;
-    text_add(&jaas, "PlainLoginModule required");
-    while (word_next(&users, &user) && word_next(&passwords, &password)) {
-        add_quoted(&jaas, " \"user_", user);
-        add_quoted(&jaas, "=\"", password);
+    for (int count = 0; word_next(&users, &user) && word_next(&passwords, &password); count++) {
+        if (count == USERS_MAX || user.size > USER_NAME_BYTES_MAX)
+            translation_refuse(translation, name, "it may name %d users of up to %d bytes each",
+                               USERS_MAX, USER_NAME_BYTES_MAX);
+        if (translation->error == ERROR_NONE)
+            translation->error = credential_list_add(&list, user, password);
     }
-    text_add(&jaas, ";");
     if (user.size > 0 || word_next(&passwords, &password))
         translation_refuse(translation, name,
                            "KAFKA_CLIENT_PASSWORDS must have one password for each user");
-    translation_put(translation, name, key,
-                    translation_text(translation, jaas.failed ? SLICE_NULL : slice_of(jaas.bytes)));
-    text_done(&jaas);
+    translation_put(translation, name, key, list.bytes);
+    text_done(&list);
 }
 
 /* ---- all ---- */

@@ -100,6 +100,7 @@ static enum error port_open(struct node *node)
             .tls = node->certificates.contexts[i],
             .oauth = node->token_keys.listeners[i],
             .nodes_only = is_for_nodes(node, &settings->listeners[i]),
+            .tells_neighbours = settings->tells_neighbours,
             .is_localhost = strcmp(settings->listeners[i].host, "localhost") == 0 ||
                             strcmp(settings->listeners[i].host, "127.0.0.1") == 0,
         };

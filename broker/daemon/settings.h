@@ -30,7 +30,8 @@ struct settings {
     uint32_t node_listener; /* inter.broker.listener.name: where other nodes reach this one. */
     bool container;         /* --container: the node runs in the image. */
     bool insecure;
-    bool kept_to_machine; /* A listener without a host is on loopback only. */
+    bool kept_to_machine;  /* A listener without a host is on loopback only. */
+    bool tells_neighbours; /* See net_listener_options. */
     struct net_limits limits;
     char tolerated[SETTINGS_TOLERATED_MAX][SETTINGS_REASON_BYTES]; /* settings_refuse_new. */
     uint32_t tolerated_count;

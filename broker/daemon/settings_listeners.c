@@ -201,6 +201,19 @@ static void keep_to_machine(struct settings *settings)
     }
 }
 
+/* A single container without settings serves its host through the published port 9092, and other
+ * containers at its own address. */
+static enum error listen_for_container(struct settings *settings, struct failure *failure)
+{
+    settings->listeners[settings->listener_count++] =
+        (struct endpoint){.name = "PLAINTEXT", .port = 9092};
+    keep_to_machine(settings);
+    settings->advertised[0] =
+        (struct endpoint){.name = "PLAINTEXT", .host = "localhost", .port = 9092};
+    settings->tells_neighbours = true;
+    return choose_protocol(settings, &settings->listeners[0], failure);
+}
+
 static enum error choose_listeners(struct settings *settings, struct failure *failure)
 {
     struct cluster_settings *cluster = &settings->cluster;
@@ -210,6 +223,8 @@ static enum error choose_listeners(struct settings *settings, struct failure *fa
         return ERROR_OUT_OF_MEMORY;
     if (cluster->node_count > 0 && cluster->kafka_key == NULL && !listeners_are_set(settings))
         return listen_as_listed(settings, failure);
+    if (settings->container && cluster->node_count == 0 && !listeners_are_set(settings))
+        return listen_for_container(settings, failure);
     const char *list = config_node_value(settings->config, "listeners", NULL);
     enum error error = endpoint_parse_list("listeners", list, settings->listeners,
                                            &settings->listener_count, failure);

@@ -8,6 +8,7 @@
 #include "base/shortage.h"
 #include "handle/security/quotas.h"
 #include "net/connection.h"
+#include "net/neighbour.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -67,6 +68,7 @@ enum error listener_open(struct net *net, struct net_listener *listener,
     listener->tls = options->tls;
     listener->oauth = options->oauth;
     listener->nodes_only = options->nodes_only;
+    listener->tells_neighbours = options->tells_neighbours;
     listener->advertised_port = options->advertised_port;
     if (listener->advertised_port == 0)
         listener->advertised_port = address_port(&listener->address);
@@ -210,6 +212,8 @@ static void deal_out(struct net *net, struct accepted *accepted)
         accepted->on_trial = true;
     if (clients >= NET_CLIENTS_FEW)
         bound_unsent(accepted);
+    if (accepted->listener->tells_neighbours)
+        neighbour_local_host(accepted->descriptor, &accepted->peer, accepted->local_host);
     struct io_loop *loop = &net->loops[net->next_loop];
     net->next_loop = (net->next_loop + 1) % net->loop_count;
     if (loop->index == 0)

@@ -213,8 +213,10 @@ enum error address_listen(const struct address *address,
     const char *refused = socket_prepare(descriptor, address, options);
     if (refused != NULL) {
         enum error error = error_of_socket(errno);
-        error = failure_because(failure, error, "%s %s port %u: %s", refused, text,
-                                address_port(address), strerror(errno));
+        error = failure_because(
+            failure, error, "%s %s port %u: %s%s", refused, text, address_port(address),
+            strerror(errno),
+            errno == EADDRINUSE ? ": stop the program that has it, or choose another port" : "");
         (void)close(descriptor);
         return error;
     }

@@ -525,6 +525,7 @@ void connection_open(struct io_loop *loop, struct accepted *accepted)
     address_key(&accepted->peer, connection->peer_key);
     connection->client_host[0] = '/';
     address_text(&accepted->peer, connection->client_host + 1);
+    memcpy(connection->local_host, accepted->local_host, sizeof connection->local_host);
     list_init(&connection->link);
     list_init(&connection->flush);
     list_init(&connection->trial);

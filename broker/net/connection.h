@@ -43,10 +43,11 @@ struct connection {
     bool counted_by_ip;
     bool over_rate; /* Came faster than the rates allow: it has to be a node. */
     char client_host[ADDRESS_TEXT_BYTES + 1]; /* "/127.0.0.1", as Kafka prints it. */
-    struct peer_door *door;                   /* From the first PeerHello on; owned. */
-    int64_t door_ms;                          /* When that came. */
-    bool retries_for_long;                    /* It has sent ApiVersions, and is not sarama. */
-    uint32_t requests_max;                    /* Under way at a time. */
+    char local_host[ADDRESS_TEXT_BYTES]; /* Advertised instead of the listener's, unless empty. */
+    struct peer_door *door;              /* From the first PeerHello on; owned. */
+    int64_t door_ms;                     /* When that came. */
+    bool retries_for_long;               /* It has sent ApiVersions, and is not sarama. */
+    uint32_t requests_max;               /* Under way at a time. */
     struct login *login;  /* Of listeners with SASL; owned. NULL: nobody asks who it is. */
     bool login_under_way; /* A message of SASL is being answered: nothing is read meanwhile. */
     int64_t login_ms;     /* Since when it has been expected to say who it is. */

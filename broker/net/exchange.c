@@ -123,7 +123,8 @@ static void requester_fill(struct connection *connection, const struct frame_req
         /* To the rules a user of a mount is where the mount is. */
         .client_host = slice_of(asks_for_user ? "/" ACCESS_LOCAL_HOST : connection->client_host),
         .listener_name = connection->listener->name,
-        .listener_host = connection->listener->advertised_host,
+        .listener_host = connection->local_host[0] != '\0' ? connection->local_host
+                                                           : connection->listener->advertised_host,
         .listener_port = connection->listener->advertised_port,
         .connection_id = connection->id,
         .nodes_only = connection->listener->nodes_only || connection->is_node,

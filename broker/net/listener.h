@@ -53,6 +53,7 @@ struct net_listener_options {
     struct oauth *oauth;     /* Checks tokens; NULL: none are taken. Outlives the port. */
     bool nodes_only;         /* Requesters are told so: see requester.nodes_only. */
     bool is_localhost;       /* On one address of localhost it also takes the other, if free. */
+    bool tells_neighbours;   /* A neighbour container is told the address that it connected to. */
 };
 
 /* All bounds; the names are the configuration keys. */

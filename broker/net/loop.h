@@ -52,6 +52,7 @@ struct net_listener {
     struct tls_context *tls; /* NULL: what comes here is in clear. */
     struct oauth *oauth;     /* NULL: no tokens are taken here. */
     bool nodes_only;
+    bool tells_neighbours;
     /* On the other address of localhost: the one that its clients count as coming from, so that
      * ACLs and limits hold for both. Else NULL. */
     const struct address *stands_for;
@@ -63,9 +64,10 @@ struct accepted {
     int descriptor;
     struct net_listener *listener;
     struct address peer;
-    bool counted_by_ip; /* In net.peers. */
-    bool on_trial;      /* Beyond a limit: it may stay if it is a node, or room is made. */
-    bool over_rate;     /* On trial, and no room will be made. */
+    char local_host[ADDRESS_TEXT_BYTES]; /* For a neighbour container; otherwise empty. */
+    bool counted_by_ip;                  /* In net.peers. */
+    bool on_trial;  /* Beyond a limit: it may stay if it is a node, or room is made. */
+    bool over_rate; /* On trial, and no room will be made. */
 };
 
 struct io_loop {

@@ -8,6 +8,7 @@ net_library = static_library('net', files(
     'listener.c',
     'loop.c',
     'mute.c',
+    'neighbour.c',
     'outbox.c',
     'peers.c',
     'stream.c',

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/base64.h"
+#include "base/typed_text.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
@@ -241,4 +242,32 @@ bool credential_parse(enum sasl_mechanism mechanism, struct slice text,
            base64_decode(salt, to->salt, sizeof to->salt, &to->salt_size) &&
            key_parse(mechanism, stored_key, to->stored_key) &&
            key_parse(mechanism, server_key, to->server_key);
+}
+
+enum error credential_list_add(struct text *list, struct slice user, struct slice password)
+{
+    static const enum sasl_mechanism scrams[] = {SASL_SCRAM_SHA_256, SASL_SCRAM_SHA_512};
+    for (size_t i = 0; i < sizeof scrams / sizeof scrams[0]; i++) {
+        struct credential credential;
+        char text[CREDENTIAL_TEXT_BYTES];
+        enum error error = credential_make(scrams[i], password, &credential);
+        if (error != ERROR_NONE)
+            return error;
+        credential_format(&credential, text);
+        text_add(list, "%s %.*s %s\n", sasl_mechanism_name(scrams[i]), SLICE_PRINT(user), text);
+    }
+    return list->failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+bool credential_list_find(const char *list, enum sasl_mechanism mechanism, struct slice user,
+                          struct credential *ret_credential)
+{
+    struct typed_text reader = typed_text_start(slice_of(list == NULL ? "" : list), TYPED_SETTINGS);
+    struct slice line, found = SLICE_NULL;
+    while (typed_text_next(&reader, &line)) {
+        if (slice_equals_text(typed_word(&line), sasl_mechanism_name(mechanism)) &&
+            slice_equals(typed_word(&line), user))
+            found = line;
+    }
+    return !slice_is_null(found) && credential_parse(mechanism, found, ret_credential);
 }

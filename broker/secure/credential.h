@@ -82,6 +82,15 @@ void credential_format(const struct credential *credential, char ret_text[CREDEN
 bool credential_parse(enum sasl_mechanism mechanism, struct slice text,
                       struct credential *ret_credential);
 
+/* The value of topicfs.scram.credentials has a line "MECHANISM USER CREDENTIAL" for each user and
+ * mechanism. This adds the lines of a user whose name has no blank. OUT_OF_MEMORY. */
+struct text;
+enum error credential_list_add(struct text *list, struct slice user, struct slice password);
+
+/* Reads the whole list, so that the time does not tell who is in it. `list` may be NULL. */
+bool credential_list_find(const char *list, enum sasl_mechanism mechanism, struct slice user,
+                          struct credential *ret_credential);
+
 /* Fills `size` bytes with random letters and digits. OUT_OF_MEMORY: the system has none to give. */
 enum error random_letters(uint8_t *ret_letters, size_t size);
 

@@ -3,6 +3,7 @@
 #include "daemon/environment.h"
 
 #include "base/memory.h"
+#include "secure/credential.h"
 #include "secure/jaas.h"
 
 #include <cmocka.h>
@@ -100,7 +101,7 @@ static void no_variable_gives_the_defaults_of_the_image(void **state)
 {
     (void)state;
     accept_all(LIST("PATH=/bin"));
-    expect("listeners", "PLAINTEXT://:9092");
+    expect("listeners", NULL);
     expect("log.dirs", "/var/lib/kafka/data");
     expect("topicfs.insecure", "true");
     expect("topicfs.http.listener", "0.0.0.0:9644");
@@ -238,10 +239,15 @@ static void users_come_from_bitnamis_lists(void **state)
 {
     (void)state;
     accept_all(LIST(SASL, "KAFKA_CLIENT_USERS=ann;bob", "KAFKA_CLIENT_PASSWORDS=a\"\\,b"));
-    expect_password("plain.sasl.jaas.config", "user_ann", "a\"\\");
-    expect_password("plain.sasl.jaas.config", "user_bob", "b");
+    const char *list = config_set_get(config, "topicfs.scram.credentials");
+    struct credential found;
+    assert_true(credential_list_find(list, SASL_SCRAM_SHA_256, slice_of("ann"), &found));
+    assert_int_equal(credential_check(&found, slice_of("a\"\\")), ERROR_NONE);
+    assert_true(credential_list_find(list, SASL_SCRAM_SHA_512, slice_of("bob"), &found));
+    assert_int_equal(credential_check(&found, slice_of("b")), ERROR_NONE);
+    assert_false(credential_list_find(list, SASL_SCRAM_SHA_512, slice_of("bo"), &found));
     accept_all(LIST(SASL));
-    expect("plain.sasl.jaas.config", NULL);
+    expect("topicfs.scram.credentials", NULL);
 }
 
 /* The warning settings_without_effect names every key that has no row. */

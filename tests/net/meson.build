@@ -4,6 +4,6 @@ foreach name : ['accept_test', 'budget_test', 'connection_test', 'frames_test', 
 endforeach
 test('stream_test', executable('stream_test', 'stream_test.c', 'node.c', dependencies: [net_dep, authority_dep, cmocka, threads]),
     suite: 'unit', timeout: 120)
-foreach name : ['address_test', 'peers_test']
+foreach name : ['address_test', 'neighbour_test', 'peers_test']
     test(name, executable(name, name + '.c', dependencies: [net_dep, cmocka]), suite: 'unit')
 endforeach

@@ -153,6 +153,11 @@ enum error login_credential(struct request *request, enum sasl_mechanism mechani
     if (text != NULL && credential_parse(mechanism, slice_of(text), &known)) {
         *ret_credential = known;
         watch(request->broker, request->login, user);
+    } else if (credential_list_find(config_listener_value(request->broker->config,
+                                                          request->requester.listener_name,
+                                                          "topicfs.scram.credentials"),
+                                    mechanism, user, &known)) {
+        *ret_credential = known;
     }
     secret_wipe(&known, sizeof known);
     return error;
