@@ -8,8 +8,8 @@ set -euo pipefail
 
 # Everything older can lose a committed entry of the metadata log.
 raft_minimum=0.22.1
-# The Go client needs a newer compiler than Debian 12's own.
-go_minimum=1.21
+# The Go clients need a newer compiler than Debian 12's own.
+go_minimum=1.23
 
 build_packages=(gcc libc6-dev meson ninja-build pkgconf python3 fuse3 libfuse3-dev libuv1-dev
     libraft-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev libjansson-dev libpcre2-dev libseccomp-dev
@@ -20,7 +20,7 @@ service_packages=(logrotate logtail nginx postgresql prometheus rsyslog)
 test_packages=(attr bc bsdutils bubblewrap busybox ca-certificates ccache chromium clang clang-tidy-19 curl e2fsprogs xfsprogs git
     inotify-tools iproute2 jq less lintian libcmocka-dev libfaketime llvm lsof make mold mypy nftables patch procps
     pyflakes3 python3-venv rsync rust-coreutils shellcheck strace tar util-linux vde-switch vde-wirefilter vim zsh zstd
-    aardvark-dns catatonit debootstrap dnsmasq-base iptables netavark podman qemu-user runc
+    aardvark-dns catatonit debootstrap dnsmasq-base docker-compose iptables netavark podman qemu-user runc
     "${service_packages[@]}")
 
 refuse() {

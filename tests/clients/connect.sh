@@ -11,9 +11,8 @@
 mount=no
 suite_dir=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 PREFIX=$(basename "$0" .sh)-$$-$((SRANDOM % 32768))
-# What package managers bring stays here from run to run, named by the manifest it was made from.
-CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/topicfs-tests
-mkdir -p "$CACHE"
+# shellcheck source=cache.sh
+. "$suite_dir/cache.sh"
 
 connect() {
     if [ -n "${TOPICFS_PEER:-}" ]; then
@@ -97,30 +96,6 @@ disconnect_cluster() {
 disconnect() {
     [ -z "$NODE_PID" ] || stop_node
     finish
-}
-
-# Prints the directory in the cache for manifest files $2..., of the client called $1.
-cache_for() {
-    local name=$1
-    shift
-    echo "$CACHE/$name-$(cat "$@" | sha256sum | cut -c 1-16)"
-}
-
-# Prepares directory $1 once, by the command after it, which is given the directory. Where the package manager
-# cannot be reached the test is skipped: that is no fault of the broker.
-prepare() {
-    local dir=$1
-    shift
-    (
-        flock 9
-        if [ ! -e "$dir/.complete" ]; then
-            rm -rf "$dir"
-            mkdir -p "$dir" && "$@" "$dir" > "$TEST_DIR/prepare.log" 2>&1 && touch "$dir/.complete"
-        fi
-    ) 9> "$dir.lock" && return
-    tail -n 5 "$TEST_DIR/prepare.log"
-    echo # Maven's last words end without a newline, and what stands behind them is not counted.
-    skip_all "$TEST_NAME: its packages could not be fetched"
 }
 
 # Runs the program of the suite; it prints its own checks.
