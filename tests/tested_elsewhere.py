@@ -26,7 +26,17 @@ LOGIN = "one test is the client of both: tests/handle/login_test.c"
 ENVIRONMENT = "parts of one translation: tests/daemon/environment_test.c"
 RECOVERY = "needs a cluster that lost its majority: tests/cluster/recovery.sh, tests/readme/disaster_majority.sh"
 RECOVERY_STEPS = "one test goes from the old log to the new: tests/replicate/recovery_test.c"
+TOOLS = "commands that talk to a node: tests/kafka/tools.sh, tests/node/tools.sh"
 TESTED_ELSEWHERE = {
+    "broker/tools/admin.c": TOOLS,
+    "broker/tools/cluster.c": TOOLS,
+    "broker/tools/connection.c": TOOLS,
+    "broker/tools/login.c": TOOLS,
+    "broker/tools/main.c": TOOLS,
+    "broker/tools/properties.c": TOOLS,
+    "broker/tools/tool.c": TOOLS,
+    "broker/tools/topic_description.c": TOOLS,
+    "broker/tools/topics.c": TOOLS,
     "broker/handle/topics/restore_topic.c": "beside the trash itself: tests/handle/trash_test.c",
     "broker/handle/security/access_rows.c": "its table: tests/handle/access_test.c",
     "broker/handle/security/alter_client_quotas.c": QUOTAS,

@@ -52,6 +52,8 @@ MAY_INCLUDE = {
     # committed bytes go to the log without a loop.
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
            "page"},
+    # A program of its own: a client of any Kafka cluster.
+    "tools": {"base", "wire", "secure"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "secure", "handle", "client", "net", "replicate", "fs", "http", "page"},
 }

@@ -54,3 +54,7 @@ endif
 # Beside it, because `topicfs mount` starts it: the mount of a cluster that is not topicfs.
 executable('topicfs-mount', foreign_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
     dependencies: [fs_dep, rdkafka])
+
+# Only this name is installed. The names of Kafka's commands are links that the container's image adds.
+executable('topicfs-tools', tools_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
+    dependencies: [secure_dep, wire_dep, pcre2, rdkafka])

@@ -34,6 +34,17 @@ printf '%s\n' 'passwd: files' 'group: files' 'hosts: files dns' > etc/nsswitch.c
 # The modes do not depend on the umask of the checkout.
 [ ! -d "$here/files" ] || tar -C "$here/files" --mode=go-w,a+rX -c . | tar -x --no-same-owner --keep-directory-symlink
 
+# Kafka's commands, with and without .sh, where the images of Confluent, Apache and Bitnami have them.
+mkdir -p opt/kafka/bin opt/bitnami/kafka/bin
+for name in cub kafka-{broker-api-versions,cluster,get-offsets} \
+    kafka-{metadata-quorum,storage,topics}; do
+    program=topicfs-tools
+    [ "$name" != kafka-storage ] || program=$name
+    for link in {usr,opt/kafka,opt/bitnami/kafka}/bin/"$name"{,.sh}; do
+        [ -e "$link" ] || ln -sr "usr/bin/$program" "$link"
+    done
+done
+
 # The image runs under any uid. Testcontainers also changes the scripts in /etc/confluent/docker.
 writable=(var/lib/kafka/data bitnami/kafka mnt/kafka etc/confluent/docker home/appuser)
 mkdir -p "${writable[@]}"

@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Requests to a cluster. They are retried until default.api.timeout.ms has passed without an
+ * answer, so a command waits for a broker that is still starting. */
+#ifndef BROKER_TOOLS_ADMIN_H
+#define BROKER_TOOLS_ADMIN_H
+
+#include "tools/connection.h"
+#include "wire/api_describe_configs.h"
+#include "wire/api_metadata.h"
+
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
+enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_ALL_BROKERS = 3, SOURCE_DEFAULT = 5 };
+
+struct admin {
+    struct tool *tool;
+    struct security security;
+    char **brokers;
+    uint32_t broker_count, attempt;
+    int64_t timeout_ms, request_timeout_ms;
+    int64_t retry_deadline_ms; /* 0: admin_retries has not begun to count. */
+    struct connection bootstrap, other;
+};
+
+/* Reads --bootstrap-server and --command-config. Connects at the first request. */
+void admin_open(struct admin *admin, struct tool *tool);
+void admin_close(struct admin *admin);
+
+/* Sends to `address`, or with NULL to a bootstrap broker. Never returns NULL. */
+void *admin_call(struct admin *admin, const char *address, enum api_key key, const void *request);
+
+/* One attempt. NULL: it failed, and `*ret_problem` says where and why. */
+void *admin_try(struct admin *admin, const char *address, enum api_key key, const void *request,
+                const char **ret_problem);
+
+/* The element of an array in the response to a request for one item. */
+#define ADMIN_ONLY(admin, array) ((__typeof__(array))admin_only(admin, array, array##_count))
+void *admin_only(const struct admin *admin, void *array, uint32_t count);
+
+/* True after a pause, if the error code is retriable and there is time left. */
+bool admin_retries(struct admin *admin, int16_t code);
+void admin_pause(void);
+
+/* The brokers, sorted by id, and with `with_topics` all topics, sorted by name. */
+struct metadata_response *admin_metadata(struct admin *admin, bool with_topics);
+
+/* HOST:PORT of a broker; NULL if the metadata does not list it. */
+const char *admin_address(struct admin *admin, const struct metadata_response *metadata,
+                          int32_t id);
+const char *admin_join_address(struct admin *admin, struct slice host, int32_t port);
+
+/* The settings of a topic or a broker, sorted by name. The caller checks the error code. */
+const struct describe_configs_response_describe_configs_result *
+admin_configs(struct admin *admin, const char *address, int8_t type, struct slice name);
+
+/* The offset at a time of ListOffsets; -1 if there is none, or no such partition or leader. */
+int64_t admin_offset(struct admin *admin, const struct metadata_response *metadata,
+                     struct slice topic, int32_t partition, int64_t time);
+
+#endif

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One blocking connection to a broker, with TLS and a login, for one request at a time. */
+#ifndef BROKER_TOOLS_CONNECTION_H
+#define BROKER_TOOLS_CONNECTION_H
+
+#include "tools/properties.h"
+#include "wire/api.h"
+#include "wire/api_api_versions.h"
+
+#include <openssl/ssl.h>
+
+struct connection {
+    /* Set by the caller. */
+    struct tool *tool;
+    const struct security *security;
+    const char *client_id;
+    const char *address; /* HOST:PORT. */
+    int64_t deadline_ms; /* For every wait, by tool_now_ms. */
+
+    bool is_open;
+    int descriptor;
+    SSL *tls;
+    int32_t correlation_id;
+    const struct api_versions_response *versions;
+    const char *problem; /* The reason of the last failure. */
+};
+
+/* False: a later attempt may succeed. A refused certificate or login ends the process. */
+bool connection_open(struct connection *connection);
+void connection_close(struct connection *connection);
+
+/* The newest version that both sides have; -1 if there is none. */
+int16_t connection_version(const struct connection *connection, enum api_key key);
+
+/* The decoded response, in the tool's arena. NULL: the connection has failed and is closed. */
+void *connection_call(struct connection *connection, enum api_key key, const void *request);
+
+/* For connection_open: the SASL exchange. False as there. */
+bool connection_login(struct connection *connection);
+
+#endif

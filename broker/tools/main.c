@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* topicfs-tools: Apache Kafka's commands without Java. It acts by the name that it is called by. */
+#include "tools/commands.h"
+
+#include <errno.h>
+#include <signal.h>
+
+#define ADMIN "bootstrap-server= command-config= "
+
+enum { ARENA_BYTES_MAX = 1 << 30 };
+
+static const struct command {
+    const char *name;
+    void (*run_admin)(struct admin *admin);
+    void (*run)(struct tool *tool);
+    bool takes_words;
+    const char *options;
+} commands[] = {
+    {"cub", cub_run, NULL, true,
+     "bootstrap-server|bootstrap_broker_list|b= command-config|config|c="},
+    {"kafka-broker-api-versions", api_versions_run, NULL, false, ADMIN},
+    {"kafka-cluster", cluster_run, NULL, true, "bootstrap-server|b= command-config|config|c="},
+    {"kafka-get-offsets", get_offsets_run, NULL, false,
+     "bootstrap-server|broker-list= command-config= topic= partitions= time= "
+     "exclude-internal-topics"},
+    {"kafka-metadata-quorum", quorum_run, NULL, true, ADMIN "status"},
+    {"kafka-topics", topics_run, NULL, false,
+     ADMIN "list create describe alter delete topic= partitions= replication-factor= "
+           "replica-assignment= config= if-exists if-not-exists exclude-internal "
+           "topics-with-overrides under-replicated-partitions unavailable-partitions "
+           "under-min-isr-partitions at-min-isr-partitions"},
+};
+
+enum { COMMAND_COUNT = sizeof commands / sizeof commands[0] };
+
+static const struct command *command_find(const char *path)
+{
+    const char *name = basename(path);
+    for (size_t i = 0; i < COMMAND_COUNT; i++) {
+        size_t size = strlen(commands[i].name);
+        if (strncmp(name, commands[i].name, size) == 0 &&
+            (name[size] == '\0' || strcmp(name + size, ".sh") == 0))
+            return &commands[i];
+    }
+    return NULL;
+}
+
+static void command_run(const struct command *command, struct tool *tool)
+{
+    struct admin admin;
+    uint32_t position = 0;
+    /* Kafka's tools go on after a stray word, so working scripts have them. */
+    for (const char *word; !command->takes_words && (word = tool_next(tool, NULL, &position));)
+        tool_warn(tool, "the word '%s' belongs to no option and has no effect", word);
+    if (command->run != NULL) {
+        command->run(tool);
+        return;
+    }
+    admin_open(&admin, tool);
+    command->run_admin(&admin);
+    admin_close(&admin);
+}
+
+int main(int argc, char **argv)
+{
+    struct tool tool = {.name = "topicfs-tools"};
+    const struct command *command = NULL;
+    int used = 0;
+    while (command == NULL && used < argc && used < 2)
+        command = command_find(argv[used++]);
+    if (command == NULL) {
+        tool_warn(&tool, "usage: topicfs-tools COMMAND [OPTION]..., with one of these commands:");
+        for (size_t i = 0; i < COMMAND_COUNT; i++)
+            (void)fprintf(stderr, "  %s\n", commands[i].name);
+        return EXIT_FAILURE;
+    }
+    (void)signal(SIGPIPE, SIG_IGN); /* A closed socket is retried. */
+    arena_init(&tool.arena, ARENA_BYTES_MAX);
+    tool.name = command->name;
+    tool_parse(&tool, command->options, argc - used, argv + used);
+    command_run(command, &tool);
+    /* A reader that has seen enough, such as grep -q, is no failure. */
+    if ((fflush(stdout) != 0 || ferror(stdout)) && errno != EPIPE)
+        tool_fail(&tool, "standard output: %s", strerror(errno));
+    arena_done(&tool.arena);
+    return EXIT_SUCCESS;
+}

@@ -1,0 +1,12 @@
+# broker/daemon links the program, so that it lies beside the others.
+tools_sources = files(
+    'admin.c',
+    'cluster.c',
+    'connection.c',
+    'login.c',
+    'main.c',
+    'properties.c',
+    'tool.c',
+    'topic_description.c',
+    'topics.c',
+)

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Java's client properties, from a file and from the command line. */
+#ifndef BROKER_TOOLS_PROPERTIES_H
+#define BROKER_TOOLS_PROPERTIES_H
+
+#include "secure/credential.h"
+#include "secure/tls_store.h"
+#include "tools/tool.h"
+
+struct property {
+    struct property *next;
+    const char *key, *value;
+    bool is_used;
+};
+
+struct properties {
+    struct tool *tool;
+    struct property *first;
+};
+
+/* Reads the file of one option, and then the KEY=VALUE pairs of another, which may be NULL. */
+struct properties properties_load(struct tool *tool, const char *file_option,
+                                  const char *pair_option);
+void properties_set(struct properties *properties, const char *key, const char *value);
+
+/* These mark the key as used. */
+const char *properties_take(struct properties *properties, const char *key, const char *absent);
+bool properties_take_flag(struct properties *properties, const char *key, bool absent);
+int64_t properties_take_ms(struct properties *properties, const char *key, int64_t absent);
+
+/* Warns of each unused key that begins with `prefix`. Java's clients also go on after a key that
+ * they do not know, so files that several programs share have such keys. */
+void properties_warn_unused(struct properties *properties, const char *prefix);
+
+struct security {
+    const char *protocol;
+    bool has_tls, checks_name, has_sasl;
+    struct tls_store keystore, truststore; /* Zero-filled: none. */
+    enum sasl_mechanism mechanism;
+    const char *user, *password;
+};
+
+/* Reads security.protocol, the ssl. and sasl. keys, and the stores that they name. */
+struct security security_read(struct properties *properties);
+void security_done(struct security *security);
+
+/* --bootstrap-server, else bootstrap.servers, as a list of HOST:PORT without listener names. */
+char **properties_brokers(struct properties *properties, uint32_t *ret_count);
+
+#endif

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One run of a command: its options, its memory and its errors. A command is short-lived, so an
+ * error prints one line and ends the process with status 1, and memory is freed at the end. */
+#ifndef BROKER_TOOLS_TOOL_H
+#define BROKER_TOOLS_TOOL_H
+
+#include "base/arena.h"
+#include "base/error.h"
+
+#include <stdnoreturn.h>
+
+struct tool_argument {
+    const char *option; /* Its first name in the list of options. NULL: a plain word. */
+    const char *value;  /* NULL: none. */
+};
+
+struct tool {
+    const char *name;
+    const char *error_prefix; /* If set, errors also go to standard output, behind this text. */
+    struct tool_argument *arguments;
+    uint32_t argument_count;
+    struct arena arena;
+};
+
+/* `options` lists the names with blanks between them. "a|b" are two names of one option, "a=" needs
+ * a value and "a?" may have one. Any other option is refused. Answers --help and --version. */
+void tool_parse(struct tool *tool, const char *options, int count, char **words);
+
+bool tool_has(const struct tool *tool, const char *option);
+
+/* The value of an option that may be given once; NULL if it is absent. */
+const char *tool_value(const struct tool *tool, const char *option);
+const char *tool_required(const struct tool *tool, const char *option);
+int64_t tool_number(const struct tool *tool, const char *option, int64_t absent, int64_t max);
+
+/* The next value of an option from `*position` on, which begins at 0. NULL at the end. With
+ * `option` NULL, the next plain word. */
+const char *tool_next(const struct tool *tool, const char *option, uint32_t *position);
+
+/* Returns the one option of the list that is given. Fails unless there is exactly one. */
+const char *tool_action(const struct tool *tool, const char *actions);
+
+/* Fails if `option` is given together with an option of the list. */
+void tool_exclude(const struct tool *tool, const char *option, const char *others);
+
+/* A number from 0 to `max`. `name` is for the message. */
+int64_t tool_parse_number(const struct tool *tool, const char *name, const char *text, int64_t max);
+
+/* Splits at each `separator` outside square brackets, and trims the parts. NULL ends the list. */
+char **tool_split(struct tool *tool, const char *text, char separator, uint32_t *ret_count);
+
+/* Whether a pattern of Java matches the whole name. A comma means "or", as in Kafka's tools. */
+bool tool_matches(const struct tool *tool, const char *pattern, struct slice name);
+
+/* Zero-filled. These never return NULL. */
+void *tool_allocate(struct tool *tool, size_t count, size_t size);
+char *tool_format(struct tool *tool, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Writes to standard output. main reports a failed write. */
+void tool_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void tool_warn(const struct tool *tool, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+noreturn void tool_fail(const struct tool *tool, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Fails unless a broker's error code is 0. `message` may be null. */
+void tool_check(struct tool *tool, int16_t code, struct slice message);
+
+/* An error code as Java prints it, since scripts search for the exception's name. */
+const char *tool_exception(struct tool *tool, int16_t code, struct slice message);
+
+int64_t tool_now_ms(void);
+
+#endif
