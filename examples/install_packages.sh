@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs the Debian packages that topicfs needs: install_packages.sh [build|package|test]
+# Installs the Debian packages that topicfs needs: install_packages.sh [build|package|test|image [PROCESSOR]|engine]
 #   build    what compiles and runs it (default)
 #   package  that, and what examples/package.sh uses      test  that, and what tests/run.sh uses
+#   image    that, and what goes into the image and the archive; to cross-compile, for aarch64 or x86_64
+#   engine   on any distribution: podman, unless podman or docker is there, and fusermount3
 # Debian 12 or 13, as root or through sudo. Does nothing, and needs no network, when all is there.
 set -euo pipefail
 
@@ -14,6 +16,7 @@ go_minimum=1.23
 build_packages=(gcc libc6-dev meson ninja-build pkgconf python3 fuse3 libfuse3-dev libuv1-dev
     libraft-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev libjansson-dev libpcre2-dev libseccomp-dev
     libevent-dev librdkafka-dev uthash-dev libisal-dev kcat procps)
+image_packages=(binutils busybox ca-certificates curl)
 package_packages=(build-essential debhelper go-md2man)
 # Tests start these by themselves: they are installed without being started, now or at boot.
 service_packages=(logrotate logtail nginx postgresql prometheus rsyslog)
@@ -61,11 +64,18 @@ has_go() {
 # Prints what is missing, a package a line. Packages that only some releases or processors have are asked of apt.
 missing_packages() {
     local package wanted=("${build_packages[@]}") clang_version
-    [ "$purpose" = build ] || wanted+=("${package_packages[@]}")
-    [ "$purpose" != test ] || wanted+=("${test_packages[@]}")
+    case $purpose in
+    image) wanted+=("${image_packages[@]}") ;;
+    package) wanted+=("${package_packages[@]}") ;;
+    test) wanted+=("${package_packages[@]}" "${test_packages[@]}") ;;
+    esac
     for package in "${wanted[@]}"; do
+        case ${foreign:+$package} in
+        gcc) package=gcc-${processor/_/-}-linux-gnu ;;
+        lib*-dev | zlib1g-dev | pkgconf | curl | kcat) package+=:$foreign ;;
+        esac
         case $package in
-        libraft-dev) is_installed "$package" "$raft_minimum" || echo "$package" ;;
+        libraft-dev*) is_installed "$package" "$raft_minimum" || echo "$package" ;;
         *) is_installed "$package" || echo "$package" ;;
         esac
     done
@@ -179,12 +189,41 @@ choose_release() {
     return 1
 }
 
-purpose=${1:-build}
-case $purpose in build | package | test) ;; *) refuse "usage: install_packages.sh [build|package|test]" ;; esac
+# All these distributions have the same names for the two packages.
+install_engine() {
+    local wanted=()
+    command -v podman > /dev/null || command -v docker > /dev/null || wanted+=(podman)
+    [ "$(id -u)" -eq 0 ] || command -v fusermount3 > /dev/null || wanted+=(fuse3)
+    [ ${#wanted[@]} -gt 0 ] || return 0
+    echo "install_packages.sh: installing ${wanted[*]}"
+    if command -v apt-get > /dev/null; then
+        update_lists
+        run_apt install "${wanted[@]}"
+    elif command -v dnf > /dev/null; then
+        as_root dnf install -y "${wanted[@]}"
+    elif command -v zypper > /dev/null; then
+        as_root zypper --non-interactive install "${wanted[@]}"
+    elif command -v pacman > /dev/null; then
+        as_root pacman -S --needed --noconfirm "${wanted[@]}"
+    elif command -v apk > /dev/null; then
+        as_root apk add "${wanted[@]}"
+    else
+        refuse "no known package manager: install ${wanted[*]} by hand"
+    fi
+}
+
+purpose=${1:-build} processor=${2:-}
+case $purpose/$processor in
+build/ | package/ | test/ | image/) foreign= ;;
+image/aarch64) foreign=arm64 ;;
+image/x86_64) foreign=amd64 ;;
+engine/) install_engine; exit ;;
+*) refuse "usage: install_packages.sh [build|package|test|image [aarch64|x86_64]|engine]" ;;
+esac
 codename=$(. /etc/os-release 2> /dev/null && echo "${ID:-}-${VERSION_CODENAME:-}")
 case $codename in
 debian-bookworm | debian-trixie) codename=${codename#debian-} ;;
-*) refuse "needs Debian 12 (bookworm) or 13 (trixie), this is ${codename%-}" ;;
+*) refuse "needs Debian 12 (bookworm) or 13 (trixie), this is ${codename%-}. examples/archive.sh builds on any Linux" ;;
 esac
 
 missing=$(missing_packages)
@@ -194,11 +233,12 @@ if [ "$(id -u)" -ne 0 ] && ! command -v sudo > /dev/null; then
 fi
 
 echo "install_packages.sh: installing $(wc -w <<< "$missing") packages"
+[ -z "$foreign" ] || as_root dpkg --add-architecture "$foreign"
 update_lists
 install=()
 for package in $(missing_packages); do
     case $package in
-    libraft-dev)
+    libraft-dev*)
         choose_release "$package" "$raft_minimum" > /dev/null || add_backports "$codename"
         install+=("$(choose_release "$package" "$raft_minimum")") ||
             refuse "no libraft-dev $raft_minimum or newer in $codename and its backports"

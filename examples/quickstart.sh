@@ -3,6 +3,7 @@
 # From a fresh clone to a running node: installs, builds, starts topicfs at /mnt/kafka (as root; ~/kafka otherwise),
 # feeds it this machine's own logs and shows the same bytes in the mount and at the port. Harmless to run twice:
 # a node that runs is used as it is, and a log that is there already is fed only what it has gained.
+# On a system other than Debian 12 or 13 it compiles in a container and runs the archive (examples/archive.sh).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -43,6 +44,19 @@ build_release() {
         { cat "$scratch/build.log" >&2 && refuse "meson setup failed"; }
     ninja -C build "${program#build/}" "${program#build/}-mount" > "$scratch/build.log" ||
         { tail -n 30 "$scratch/build.log" >&2 && refuse "the build failed"; }
+}
+
+is_debian_12_or_13() {
+    [[ $(. /etc/os-release 2> /dev/null && echo "${ID:-}-${VERSION_CODENAME:-}") =~ ^debian-(bookworm|trixie)$ ]]
+}
+
+# The archive has kcat too. A node that runs keeps its old files: they are unlinked, not overwritten.
+build_archive() {
+    local archive
+    archive=$(examples/archive.sh)
+    rm -rf build-archive/topicfs
+    tar -xzf "$archive" -C build-archive
+    program=build-archive/topicfs/bin/topicfs
 }
 
 start_node() {
@@ -132,9 +146,16 @@ follow() {
 }
 
 say "packages"
-examples/install_packages.sh build
-say "build"
-build_release
+if is_debian_12_or_13; then
+    examples/install_packages.sh build
+    say "build"
+    build_release
+else
+    examples/install_packages.sh engine
+    say "build"
+    build_archive
+    kcat -V > /dev/null 2>&1 || kcat() { build-archive/topicfs/bin/kcat "$@"; }
+fi
 echo "$program $("$program" --version)"
 say "start"
 start_node

@@ -17,7 +17,7 @@ cd "$(dirname "$0")/.." || exit 1
 
 script_suites=(package node mount programs hostile crash readme sim clients kafka cluster container runner)
 # These take minutes: begun last, one of them would run alone at the end. planted_cluster reuses the objects of planted.
-first_scripts=(package/package sim/planted node/quickstart)
+first_scripts=(container/build package/package sim/planted node/quickstart)
 # These only compute and have no deadline: they run on the processor time that the other scripts leave.
 spare_scripts=(sim/cluster_seeds sim/run_seeds)
 sanitized_scripts=(kafka/wire mount/append mount/groups mount/topics cluster/forming cluster/groups cluster/remote_files)

@@ -105,6 +105,7 @@ TESTED_ELSEWHERE = {
     "broker/daemon/dead_rules.c": "needs the rules of an earlier release: tests/mount/rules.sh",
     "broker/daemon/diagnose.c": PROCESS,
     "broker/daemon/http_port.c": PROCESS,
+    "broker/daemon/launcher.c": "the archive runs in an empty root: tests/container/archive.sh",
     "broker/daemon/main.c": PROCESS,
     "broker/daemon/mount_point.c": PROCESS,
     "broker/daemon/node.c": PROCESS,

@@ -58,3 +58,6 @@ executable('topicfs-mount', foreign_sources, install: true, pie: true, link_args
 # Only this name is installed. The names of Kafka's commands are links that the container's image adds.
 executable('topicfs-tools', tools_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
     dependencies: [secure_dep, wire_dep, pcre2, rdkafka])
+
+# Only for the archive (examples/container/pack.sh). Static, because the host's C library may be too old.
+executable('launcher', 'launcher.c', build_by_default: false, link_args: '-static')

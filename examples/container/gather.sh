@@ -3,7 +3,7 @@
 # Gathers the programs of a build and all that they need: gather.sh BUILD DIRECTORY [PROGRAM...]
 #   DIRECTORY/bin          the programs of the meson build directory BUILD, curl, and each PROGRAM of this system
 #   DIRECTORY/lib          their shared libraries and the loader
-#   DIRECTORY/share/doc    the licence and the version of each Debian package that a file came from
+#   DIRECTORY/share        ca-certificates.crt; in doc/, the licence and the version of each Debian package that a file came from
 # The image (root.sh) and the archive (pack.sh) both start from this. Nothing gathered is run, so BUILD may be
 # for another processor.
 set -euo pipefail
@@ -67,7 +67,7 @@ case $(readelf -h "$build/broker/daemon/topicfs") in
 *) refuse "$build is neither for x86-64 nor for arm64" ;;
 esac
 
-mkdir -p "$directory"/{bin,lib}
+mkdir -p "$directory"/{bin,lib,share}
 copy_own_programs
 for program in curl "$@"; do copy_system_file "/usr/bin/$program" bin; done
 # The C library loads these by name: the unwinder, the module for "compat" in nsswitch.conf, and parts of itself that
@@ -76,4 +76,7 @@ for library in libgcc_s.so.1 libnss_compat.so.2 libpthread.so.0 libdl.so.2 librt
     copy_system_file "/usr/lib/$triplet/$library" lib
 done
 copy_libraries_of "$directory"/{bin,lib}/*
+# Debian's own list: the machine that builds may trust more.
+awk 1 /usr/share/ca-certificates/mozilla/*.crt > "$directory/share/ca-certificates.crt"
+copied+=(/usr/share/ca-certificates/mozilla)
 copy_licences

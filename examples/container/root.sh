@@ -19,10 +19,8 @@ for applet in $(busybox --list); do
     [ -e "usr/bin/$applet" ] || ln -s busybox "usr/bin/$applet"
 done
 
-# Debian's own list: the machine that builds may trust more.
-awk 1 /usr/share/ca-certificates/mozilla/*.crt > etc/ssl/certs/ca-certificates.crt
+mv usr/share/ca-certificates.crt etc/ssl/certs/
 ln -s /etc/ssl/certs/ca-certificates.crt usr/lib/ssl/cert.pem
-install -D -m 644 {/,}usr/share/doc/ca-certificates/copyright
 
 # Docker gives --cap-add SYS_ADMIN only to root. Other users mount through this program.
 chmod u+s usr/bin/fusermount3

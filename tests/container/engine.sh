@@ -24,8 +24,8 @@
 #   outside COMMAND...            runs a program in the machine's own network, to install packages into $TEST_DIR
 
 if [ -z "${ENGINE_OUTSIDE_NET:-}" ] && [ "$(id -u)" -eq 0 ]; then
-    exec {ENGINE_OUTSIDE_NET}< /proc/self/ns/net {ENGINE_OUTSIDE_MOUNT}< /proc/self/ns/mnt
-    export ENGINE_OUTSIDE_NET ENGINE_OUTSIDE_MOUNT
+    exec {ENGINE_OUTSIDE_NET}< /proc/self/ns/net
+    export ENGINE_OUTSIDE_NET
     exec unshare --mount --net bash "$0" "$@"
 fi
 # shellcheck source=../harness.sh
@@ -38,7 +38,7 @@ IMAGE=localhost/topicfs
 ENGINE_API_PID=
 
 outside() {
-    nsenter --net="/proc/$$/fd/$ENGINE_OUTSIDE_NET" --mount="/proc/$$/fd/$ENGINE_OUTSIDE_MOUNT" --wd="$PWD" "$@"
+    nsenter --net="/proc/$$/fd/$ENGINE_OUTSIDE_NET" "$@"
 }
 
 engine_configure() {
@@ -71,11 +71,16 @@ CONF
 }
 
 engine_start() {
+    local resolver
+    # Under systemd this file is in /run, which is about to be covered.
+    resolver=$(realpath -m /etc/resolv.conf)
+    [[ $resolver != /run/* ]] || cp "$resolver" "$TEST_DIR/resolv.conf"
     # A copy of another test's mount would keep that test's node running after its umount.
     awk '$3 ~ /^fuse(\.|$)/ { print $2 }' /proc/self/mounts | xargs -r umount -cil 2> /dev/null
     mkdir -p "$TEST_DIR"/engine/{networks,storage} /var/lib/containers &&
         mount --bind "$TEST_DIR/engine/storage" /var/lib/containers &&
         mount -t tmpfs -o mode=755 run /run &&
+        { [ ! -e "$TEST_DIR/resolv.conf" ] || install -D -m 644 "$TEST_DIR/resolv.conf" "$resolver"; } &&
         mount -t tmpfs locks /dev/shm &&
         mount --make-rshared / &&
         ip link set lo up &&

@@ -1,0 +1,89 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The Containerfile builds an image under 50 MB that serves and mounts. Its build stage also gives the archives for both
+# processors, and the quick start on another distribution. The product is compiled once for each processor.
+limit_seconds=1800
+. "$(dirname "$0")/engine.sh"
+needs debootstrap kcat
+
+export BASE_IMAGE=localhost/debian:13
+checkout=$TEST_DIR/checkout
+BOOTSTRAP=127.0.0.1:9092
+case $(uname -m) in
+x86_64) other=aarch64 ;;
+*) other=x86_64 ;;
+esac
+
+# Runs a step with its output in a log, and ends the test if it fails.
+step() {
+    local words=$1 began=$SECONDS
+    shift
+    "$@" > "$TEST_DIR/step.log" 2>&1 && pass "$words ($((SECONDS - began)) s)" && return
+    fail "$words"
+    tail -n 30 "$TEST_DIR/step.log"
+    finish
+}
+
+# From this machine's own mirror. In memory and without syncs, because other tests wait for the disk.
+make_base() {
+    local mirror
+    # shellcheck disable=SC2016 # A field of apt.
+    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Label: Debian' | head -n 1)
+    mkdir /run/debian && mount -t tmpfs debian /run/debian &&
+        outside debootstrap --variant=minbase trixie /run/debian ${mirror:+"$mirror"} || return
+    echo force-unsafe-io > /run/debian/etc/dpkg/dpkg.cfg.d/unsafe-io
+    rm -f /run/debian/var/cache/apt/archives/*.deb
+    tar -C /run/debian -cf /run/debian.tar . && podman import /run/debian.tar "$BASE_IMAGE" && rm /run/debian.tar && umount -R /run/debian
+}
+
+# The quick start on a system that calls itself Ubuntu and has no kcat. Only podman reaches the network.
+quick_start() {
+    mkdir -p "$TEST_DIR/bin" /var/lib/topicfs
+    echo ID=ubuntu > "$TEST_DIR/os-release"
+    printf '#!/bin/sh\nexec nsenter --net=%s %s "$@"\n' "/proc/$$/fd/$ENGINE_OUTSIDE_NET" "$(command -v podman)" > "$TEST_DIR/bin/podman"
+    chmod +x "$TEST_DIR/bin/podman"
+    # shellcheck disable=SC2016 # For the inner shell.
+    PATH=$TEST_DIR/bin:$PATH unshare --mount bash -ec '
+        mount --bind "$1" /etc/os-release
+        mount --bind /dev/null "$(command -v kcat)"
+        mount -t tmpfs data /var/lib/topicfs && mount -t tmpfs mount /mnt
+        trap "umount /mnt/kafka" EXIT
+        examples/quickstart.sh
+        grep -q build-archive/topicfs/lib/libc.so "/proc/$(cat /var/lib/topicfs/topicfs.pid)/maps"' - "$TEST_DIR/os-release"
+}
+
+# try_archive FILE [PROCESSOR]
+try_archive() {
+    local status
+    "$source_root/tests/container/archive.sh" "$@" | sed -E "s/^(ok|not ok|skip) - /&${1##*linux-}: /"
+    status=${PIPESTATUS[0]}
+    check_equal "${1##*/} runs in an empty root" 0 "$status"
+}
+
+# A copy, because the quick start writes into it.
+mkdir -p "$checkout/build-old"
+cp -r "$source_root"/{.dockerignore,meson.build,broker,fs,replicate,examples} "$checkout"
+cd "$checkout" || exit 1
+step 'a Debian base is made' make_base
+step 'the Containerfile builds' outside podman build --network host --build-arg "BASE_IMAGE=$BASE_IMAGE" \
+    -f examples/container/Containerfile -t "$IMAGE" .
+size=$(podman image inspect -f '{{.Size}}' "$IMAGE")
+check "the image is under 50 MB ($size bytes)" test "$size" -lt 50000000
+
+start_container kafka -p 9092:9092 -e KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092 "$IMAGE"
+check 'it starts' wait_for 20 log_has kafka event=node_started
+produce orders 0 <<< first
+check_equal 'and passes a record' first "$(consume orders 0)"
+stop_container kafka
+# Debian 13's libfuse runs mount(8) and umount(8), which are busybox's here.
+start_container mounting --device /dev/fuse --cap-add SYS_ADMIN --user 0 "$IMAGE"
+check 'with /dev/fuse it mounts' wait_for 20 podman exec mounting test -e /mnt/kafka/.health
+stop_container mounting
+
+step 'the quick start works on another distribution' quick_start
+check_not 'build directories stay out of the context' \
+    podman run --rm "$(podman images -q --filter reference=topicfs-build)" test -e build-old
+try_archive "$checkout"/build-archive/*.tar.gz
+MESON_OPTIONS=--buildtype=plain step "the archive for $other builds" outside examples/archive.sh $other "$TEST_DIR/other"
+try_archive "$TEST_DIR"/other/*.tar.gz $other
+finish
