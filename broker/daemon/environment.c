@@ -27,6 +27,8 @@ static const char *const passed_over[] = {
     /* Switches of the images' own scripts. */
     "KAFKA_ENABLE_KRAFT", "KAFKA_SKIP_KRAFT_STORAGE_INIT", "KAFKA_KRAFT_BOOTSTRAP_SCRAM_USERS",
     "KAFKA_CLIENT_LISTENER_NAME", "KAFKA_CLIENT_SASL_MECHANISM",
+    /* No image reads these, but many compose files have them. */
+    "KAFKA_KRAFT_MODE", "KAFKA_KRAFT_ENABLED",
     /* Read by name elsewhere in this file. */
     "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_MOUNTED_CONF_DIR", NULL};
 
@@ -35,12 +37,15 @@ static const char *const keys_without_effect[] = {
     /* Keys of clients and of topics. */
     "security.protocol", "bootstrap.servers", "max.request.size", "max.partition.fetch.bytes",
     "max.message.bytes", "fetch.message.max.bytes", "auto.offset.reset",
-    /* Keys of releases before 3.0. */
+    /* Keys of releases before 4.0. */
     "port", "host.name", "advertised.port", "advertised.host.name", "advertised.host",
+    "offsets.commit.required.acks", "leader.imbalance.per.broker.percentage",
     /* Features of other images. */
     "rest.*", "kafka.rest.*", "schema.registry.url", "create.topics", "initial.controllers",
+    "kraft.version", "allow.plaintext.listener", "data.dir", "volume.dir",
     /* Nodes do not log in to each other here. */
-    "inter.broker.user", "inter.broker.password", "controller.user", "controller.password", NULL};
+    "inter.broker.user", "inter.broker.password", "controller.user", "controller.password",
+    "broker.user", "broker.password", NULL};
 
 static bool matches_any(const char *const *patterns, const char *text)
 {
@@ -185,6 +190,13 @@ static const char *unescape(struct translation *translation, const char *name, c
 
 /* ---- variables that are keys ---- */
 
+/* Apache Kafka 4 is often given its new group protocols. Clients of the classic one still work. */
+static bool asks_for_more_protocols(const char *key, const char *value)
+{
+    return strcmp(key, "group.coordinator.rebalance.protocols") == 0 &&
+           strstr(value, "classic") != NULL && strchr(value, ',') != NULL;
+}
+
 static void put_variable(struct translation *translation, const char *name, char *key,
                          const char *value)
 {
@@ -192,7 +204,7 @@ static void put_variable(struct translation *translation, const char *name, char
     if (begins_with(key, listener_prefix))
         own_key = restore_listener(translation->config, key);
     const char *meant = own_key == NULL ? NULL : misspelt_key(own_key);
-    if (matches_any(keys_without_effect, key))
+    if (matches_any(keys_without_effect, key) || asks_for_more_protocols(key, value))
         translation_without_effect(translation, name);
     else if (fnmatch("*.command", key, 0) == 0)
         translation_refuse(translation, name, "no command is run here: give the value itself");
@@ -210,14 +222,13 @@ static void put_variable(struct translation *translation, const char *name, char
 }
 
 /* NAME_FILE gives NAME the text of a file, unless ".file" is a part of the key itself. */
-static bool cut_file_suffix(char *name, char *key)
+static void cut_file_suffix(char *name, char *key)
 {
     if (fnmatch("*[!_]_FILE", name, 0) != 0 || fnmatch("*.file", key, 0) != 0 ||
         config_find(CONFIG_NODE, key) != NULL || environment_is_of_security(name))
-        return false;
+        return;
     name[strlen(name) - strlen("_FILE")] = '\0';
     key[strlen(key) - strlen(".file")] = '\0';
-    return true;
 }
 
 /* Variables go in rounds. KAFKA_CFG_ wins over KAFKA_, and the keys of single listeners need the
@@ -246,13 +257,15 @@ static void apply_variable(struct translation *translation, const char *variable
     }
     if (round_of(name, key) != round)
         return;
-    bool is_file = cut_file_suffix(name, key);
+    cut_file_suffix(name, key);
     if (is_passed_over(name, equals + 1))
         return;
     if (equals - variable >= NAME_BYTES)
         translation_refuse(translation, name, "the name is longer than any key");
     const char *value = translation_variable(translation, name);
     if (value != NULL) {
+        bool is_file = translation_variable(
+                           translation, translation_format(translation, "%s_FILE", name)) != NULL;
         put_variable(translation, name, key, is_file ? value : unescape(translation, name, value));
         return;
     }

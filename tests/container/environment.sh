@@ -5,7 +5,7 @@ limit_seconds=180
 # shellcheck source=engine.sh
 . "$(dirname "$0")/engine.sh"
 
-needs kcat
+needs kcat openssl
 make_image
 chmod 755 "$TEST_DIR"
 BOOTSTRAP=localhost:9092
@@ -51,6 +51,23 @@ refuses 'a port in use is refused' \
 'stop the program that has it, or choose another port' \
     --network container:kafka -e KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:9092 "$IMAGE"
 stop_container kafka
+
+# The secured node of topicfs(1), from a file of variables that was saved on Windows.
+secrets=$TEST_DIR/secrets
+mkdir "$secrets"
+openssl req -x509 -newkey rsa:2048 -nodes -keyout - -subj /CN=localhost -days 30 > "$secrets/node.pem" 2> /dev/null
+echo of-admin > "$secrets/passwords"
+sed -n '/These variables secure/,/^#/s/^    \(KAFKA_.*\)/\1\r/p' "$source_root/broker/daemon/topicfs.1.md" |
+    sed s/kafka.example.com/localhost/ > "$TEST_DIR/variables"
+start_container secured -p 9092:9092 --env-file "$TEST_DIR/variables" -v "$secrets:/etc/kafka/secrets:ro" "$IMAGE"
+check 'the secured node starts' wait_for 10 log_has secured event=container_ready
+check_not 'and is not called open' log_has secured _open
+admin=(kcat -b "$BOOTSTRAP" -t orders -X security.protocol=SASL_SSL -X "ssl.ca.location=$secrets/node.pem"
+    -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=admin -X sasl.password=of-admin)
+timeout 30 "${admin[@]}" -P <<< secured
+check_equal 'its user passes a record' secured "$(timeout 30 "${admin[@]}" -Cqe)"
+check_not 'its status page is closed to other hosts' curl -s -m 5 "$(container_address secured):9644"
+stop_container secured
 
 every_address=0.0.0.0
 check_error 'without the flag no variable is read, and PLAINTEXT stays on loopback' 'is not loopback' \

@@ -130,7 +130,9 @@ static void names_become_keys(void **state)
     expect("log.retention.ms", NULL);
     expect("authorizer.class.name", "");
     expect("listeners", "A://:29092,B://:9092");
-    accept_all(LIST("KAFKA_KRAFT_CLUSTER_ID=abcdefghijklmnopqrstuv"));
+    accept_all(LIST("KAFKA_KRAFT_CLUSTER_ID=abcdefghijklmnopqrstuv", "KAFKA_KRAFT_MODE=true",
+                    "KAFKA_GROUP_COORDINATOR_REBALANCE_PROTOCOLS=classic,consumer,share"));
+    expect("KAFKA_GROUP_COORDINATOR_REBALANCE_PROTOCOLS", "");
     expect("cluster.id", "abcdefghijklmnopqrstuv");
 }
 
@@ -174,11 +176,11 @@ static void mistakes_are_refused_by_name(void **state)
 static void keys_of_one_listener_find_its_name(void **state)
 {
     (void)state;
+    const char *users = "KAFKA_LISTENER_NAME_MY___HOST_PLAIN_SASL_JAAS_CONFIG=M required \\\r\n"
+                        "  user_ann=\"a\\\\\\\\b\"\n  user_bob=\"c\";\n";
     accept_all(LIST("KAFKA_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH=required",
                     "KAFKA_LISTENER_NAME_SASL_SSL_CLIENT_AUTH=none",
-                    "KAFKA_TLS_MY_HOST_CLIENT_AUTH=requested",
-                    "KAFKA_LISTENER_NAME_MY___HOST_PLAIN_SASL_JAAS_CONFIG=M required \\\r\n"
-                    "  user_ann=\"a\\\\\\\\b\"\n  user_bob=\"c\";\n",
+                    "KAFKA_TLS_MY_HOST_CLIENT_AUTH=requested", users,
                     "KAFKA_CFG_LISTENERS=SASL://:1,SASL_SSL://:2,MY-HOST://:3"));
     expect("listener.name.sasl_ssl.ssl.client.auth", "required");
     expect("listener.name.sasl.ssl.client.auth", "none");
@@ -190,12 +192,13 @@ static void keys_of_one_listener_find_its_name(void **state)
 static void stores_come_from_the_secrets_directory(void **state)
 {
     (void)state;
-    set_files(LIST("/etc/kafka/secrets/creds=\xef\xbb\xbfs3\\cret\r\n", "/run/trust=other\n"));
+    set_files(LIST("/etc/kafka/secrets/creds=\xef\xbb\xbfs3\\cret\r\n", "/run/trust=o\\ther\n"));
     accept_all(LIST(TLS, "KAFKA_SSL_KEYSTORE_FILENAME=k.jks", "KAFKA_SSL_KEY_CREDENTIALS=creds",
-                    "KAFKA_SSL_TRUSTSTORE_PASSWORD_FILE=/run/trust"));
+                    "KAFKA_SSL_TRUSTSTORE_PASSWORD_FILE=/run/trust",
+                    "KAFKA_SSL_TRUSTSTORE_PASSWORD=x"));
     expect("ssl.keystore.location", "/etc/kafka/secrets/k.jks");
     expect("ssl.key.password", "s3\\cret");
-    expect("ssl.truststore.password", "other");
+    expect("ssl.truststore.password", "o\\ther");
     expect("ssl.client.auth", NULL);
     expect("topicfs.http.listener", NULL);
 }
