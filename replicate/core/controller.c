@@ -134,7 +134,9 @@ static void report_node(struct controller *controller, enum report_level level, 
                         const struct cluster_happening *happening)
 {
     const struct session *session = session_find(controller, happening->node_id);
-    int64_t silent_ms = session == NULL ? 0 : controller_now_ms(controller) - session->heard_ms;
+    /* A founder has a session before it has registered or sent a heartbeat. */
+    bool was_heard = session != NULL && session->was_registered;
+    int64_t silent_ms = was_heard ? controller_now_ms(controller) - session->heard_ms : 0;
     char subject[32];
     char text[CLUSTER_EVENT_BYTES];
     snprintf(subject, sizeof subject, "node=%d", happening->node_id);

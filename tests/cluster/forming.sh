@@ -17,6 +17,8 @@ began=${EPOCHREALTIME/[.,]/}
 cluster_start
 took_ms=$(((${EPOCHREALTIME/[.,]/} - began) / 1000))
 check "the cluster formed in under 10 s ($took_ms ms)" test "$took_ms" -lt 10000
+longest_silence_ms=$(sed -n 's/.*event=node_registered.*heard_ms_ago=\([0-9]*\).*/\1/p' "$TEST_DIR"/[0-9]*/node.log | sort -n | tail -n 1)
+check 'no founder is reported as silent for longer than it has run' test "$longest_silence_ms" -le "$took_ms"
 check_equal 'every node has the same cluster id' 1 \
     "$(for number in "${NODES[@]}"; do cat "$(mount_of "$number")/.cluster/id"; done | sort -u | wc -l)"
 check 'a directory is a topic on every node' mkdir "$(mount_of 1)/orders"
