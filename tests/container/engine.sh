@@ -95,9 +95,9 @@ make_image() {
         [ ! -f "$program" ] || ln -s "$(realpath "$program")" "$build/broker/daemon/"
     done
     ln -s "$(realpath "$TOPICFS")" "$build/broker/daemon/topicfs"
-    sed '/^FROM scratch/,$!d; s/--from=[a-z]* //' "$source_root/examples/container/Containerfile" > "$context/Containerfile"
+    sed '/^FROM scratch/,$!d' "$source_root/examples/container/Containerfile" > "$context/Containerfile"
     if ! "$source_root/examples/container/root.sh" "$build" "$context/image" ||
-        ! podman build -q --layers=false -t "$IMAGE" "$context" > /dev/null; then
+        ! podman build -q --layers=false --build-context "root=$context" -t "$IMAGE" "$context" > /dev/null; then
         fail 'the image is made'
         finish
     fi
