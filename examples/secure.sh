@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # A node or a cluster that other machines may use: encrypted, with passwords and access rules. Makes an authority and a
 # certificate, starts the nodes, makes users and rules, writes their clients' configuration, and shows who is let in and who is not.
-# Needs what examples/quickstart.sh installs and builds. TOPICFS names another program than build's, HOST the name or address
+# Needs the package or examples/quickstart.sh's build. TOPICFS names another program, HOST the name or address
 # by which clients reach this machine; NODES=3 makes a cluster on this machine. It goes on running in ~/topicfs-secure (or the
 # directory given); a second run begins with an empty one.
 set -euo pipefail
@@ -11,6 +11,7 @@ cd "$(dirname "$0")/.."
 
 nodes=${NODES:-1}
 program=${TOPICFS:-$PWD/build/broker/daemon/topicfs}
+[ -n "${TOPICFS:-}" ] || [ -x "$program" ] || program=$(command -v topicfs || echo "$program")
 host=${HOST:-$(hostname -I 2> /dev/null | cut -d ' ' -f 1)}
 host=${host:-127.0.0.1}
 local_port=${LOCAL_PORT:-9393}
@@ -122,7 +123,7 @@ is_written() {
     echo "$1" 2> /dev/null > "$2"
 }
 
-[ -x "$program" ] || refuse "there is no $program: run examples/quickstart.sh first"
+[ -x "$program" ] || refuse "there is no $program: install the package, or run examples/quickstart.sh"
 hash kcat openssl 2> /dev/null || refuse "kcat and openssl are needed"
 [[ $nodes =~ ^[1-5]$ ]] || refuse "NODES is a number from 1 to 5"
 [ -e "$home/openssl.log" ] || [ -z "$(ls -A "$home" 2> /dev/null)" ] || refuse "$home holds other files: name an empty directory"

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A cluster of three nodes on this machine: forms it, writes on one mount, reads on another, kills the leader under load
-# and shows that the count is complete and in order. Needs what examples/quickstart.sh installs and builds.
-# TOPICFS names another program than build's. The cluster goes on running in ~/topicfs-three (or the directory given); a second run begins with an empty one.
+# and shows that the count is complete and in order. Needs the package or examples/quickstart.sh's build.
+# TOPICFS names another program. The cluster goes on running in ~/topicfs-three (or the directory given); a second run begins with an empty one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 home=${1:-$HOME/topicfs-three}
 program=${TOPICFS:-$PWD/build/broker/daemon/topicfs}
+[ -n "${TOPICFS:-}" ] || [ -x "$program" ] || program=$(command -v topicfs || echo "$program")
 ports=(0 9192 9193 9194)
 nodes=127.0.0.1:${ports[1]},127.0.0.1:${ports[2]},127.0.0.1:${ports[3]}
 lines=${LINES_WRITTEN:-5000}
@@ -88,7 +89,7 @@ cleanup() {
 }
 trap cleanup EXIT
 
-[ -x "$program" ] || refuse "build it first: examples/quickstart.sh"
+[ -x "$program" ] || refuse "there is no $program: install the package, or run examples/quickstart.sh"
 say "an empty directory: $home"
 stop_cluster
 rm -rf "$home"

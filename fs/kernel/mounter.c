@@ -14,6 +14,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -177,8 +178,12 @@ static enum error carry_out(struct duty *duty, const struct message *message, in
     if (message->kind == MESSAGE_KEEP)
         return keep_now(duty, message, ledger, failure);
     duty->keeper.unmounts = message->kind == MESSAGE_LEAVE;
-    if (duty->keeper.unmounts)
+    if (duty->keeper.unmounts) {
+        /* This process now outlives the node on purpose. systemd warns of a left-over process at
+         * each restart, unless its name is in parentheses, as those of its own helpers are. */
+        (void)prctl(PR_SET_NAME, "(topicfs-keep)");
         return ERROR_NONE;
+    }
     keep_no_longer(duty);
     enum error error = mount_point_detach(duty->point);
     return error == ERROR_NONE ? error : failure_at(failure, error, "unmount %s", duty->point);

@@ -18,6 +18,15 @@ sed -i 's/^Version: .*/Version: 0.0.9/' "$TEST_DIR/before/DEBIAN/control"
 dpkg-deb -Zgzip -z1 -b "$TEST_DIR/before" "$TEST_DIR/before.deb" > /dev/null
 check_equal 'it has the manual' '1/topicfs-mount.1 1/topicfs.1 5/topicfs.conf.5 7/topicfs-cluster.7 7/topicfs-files.7 7/topicfs-kafka.7 8/mount.topicfs.8' \
     "$(dpkg-deb -c "$package" | sed -n 's|.*/man/man\([^ ]*\)\.gz.*|\1|p' | sort | xargs)"
+check_equal "it recommends the client of the README's tour" kcat "$(dpkg-deb -f "$package" Recommends)"
+unnamed=
+for library in libraft uthash $(objdump -p "$TEST_DIR"/before/usr/bin/topicfs* 2> /dev/null | sed -n 's/^ *NEEDED *\(lib[a-z0-9]*\).*/\1/p'); do
+    grep -qw "$library" "$TEST_DIR/before/usr/share/doc/topicfs/copyright" || unnamed+="$library "
+done
+check_equal 'its copyright names every library' '' "$unnamed"
+page=$(LC_ALL=C.UTF-8 MANWIDTH=80 man -l "$TEST_DIR/before/usr/share/man/man1/topicfs.1.gz" 2> /dev/null)
+check "a row of the manual's access table is one row" grep -q '│read records.*│ READ; WRITE' <<< "$page"
+check 'and the table fits a terminal' grep -qE '│to {1,40}│ a user needs' <<< "$page"
 
 # A copy of this system that forgets everything: its root is an overlay in memory.
 cat > "$TEST_DIR/system.sh" <<'INSIDE'
@@ -142,6 +151,10 @@ echo 'topicfs.mount.keep.ms=5000' >> /etc/topicfs/server.properties
 (tail -f /mnt/kafka/orders/0 > /followed) &
 say 'and is there after a restart' systemctl restart topicfs
 same 'with its records' first "$(cat /mnt/kafka/orders/0)"
+say 'systemd sees no left-over process' sh -c 'journalctl --sync && journalctl | grep Started.*topicfs && ! journalctl | grep -E "left-over|remains running"'
+say '--diagnose needs no options' topicfs --diagnose /diagnosis.tar
+say "it has the service's configuration" grep topicfs.mount.keep.ms=5000 <(tar -xOf /diagnosis.tar configuration)
+say 'and its journal' grep event=node_started <(tar -xOf /diagnosis.tar journal)
 echo again >> /mnt/kafka/orders/0
 say 'who had a file open goes on' timeout 20 sh -c 'until grep again /followed; do sleep 0.1; done'
 say 'for the service the system can be read only' sh -c '! touch /proc/$(cat /var/lib/topicfs/topicfs.pid)/root/usr/file \
@@ -151,6 +164,13 @@ same 'the status tells how the cluster is' '1 node, N partitions, all in sync' \
 printf 'listeners=PLAINTEXT://127.0.0.1:9093\nlog.dirs=/var/lib/topicfs-two\n' > /etc/topicfs/two.properties
 say 'another node has a name' systemctl start topicfs@two
 say 'and its own mount' mkdir /mnt/kafka-two/payments
+systemctl stop topicfs@two
+chmod 600 /run/fuse
+say 'without /dev/fuse the service starts' systemctl start topicfs@two
+say 'and serves the port' kcat -L -b 127.0.0.1:9093 -t payments
+say 'its status says why there is no mount' timeout 20 sh -c 'until systemctl show -P StatusText topicfs@two | grep "not mounted.*/dev/fuse"; do sleep 0.1; done'
+chmod 666 /run/fuse
+say 'it mounts when the device can be opened' timeout 20 sh -c 'until test -d /mnt/kafka-two/payments; do sleep 0.1; done'
 cp /etc/topicfs/server.properties /kept
 printf 'no.such.key=1\nnum.partitions=many\n' >> /etc/topicfs/server.properties
 say 'a broken configuration is refused' sh -c '! systemctl restart topicfs'

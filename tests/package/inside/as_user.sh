@@ -17,8 +17,8 @@ as_user timeout 90 bash -c 'while IFS= read -r command <&9; do
     echo "ok - tour: $command"
 done 9< /tmp/tour' || echo 'not ok - the tour ends in time'
 
-as_user examples/three_nodes.sh > /tmp/three 2>&1 || { echo 'not ok - a user starts three nodes'; tail /tmp/three; }
-examples/secure.sh > /tmp/secure 2>&1 || { echo 'not ok - root starts a secure node'; tail /tmp/secure; }
+as_user env -u TOPICFS examples/three_nodes.sh > /tmp/three 2>&1 || { echo 'not ok - a user starts three nodes'; tail /tmp/three; }
+env -u TOPICFS examples/secure.sh > /tmp/secure 2>&1 || { echo 'not ok - root starts a secure node'; tail /tmp/secure; }
 
 # $1: as_user, or env for root.
 demo_prints_its_end() {

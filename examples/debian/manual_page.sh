@@ -1,0 +1,7 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# Turns a page in Markdown into a manual page, from standard input to standard output.
+# go-md2man 2.0.2 ends a table's row after a wrapped cell, and does not wrap every long cell.
+set -e
+page=$(go-md2man)
+printf '%s\n' "$page" | sed -z 's/T}\n\t/T}\t/g' | sed -E '/^\.TS$/,/^\.TE$/ { /\t/ s/(^|\t)([^\t ]+( [^\t ]+){6,})/\1T{\n\2\nT}/g }'
