@@ -125,6 +125,7 @@ TESTED_ELSEWHERE = {
     "broker/daemon/node_start.c": PROCESS,
     "broker/daemon/node_stop.c": PROCESS,
     "broker/daemon/notify.c": PROCESS,
+    "broker/daemon/reaper.c": "pid 1: tests/container/first_process.sh",
     "broker/daemon/options.c": PROCESS,
     "broker/daemon/service_status.c": PROCESS,
     "broker/daemon/settings_checks.c": "what it refuses and tolerates: tests/node/wrong_settings.sh",

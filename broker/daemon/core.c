@@ -46,6 +46,7 @@ static enum error partitions_make(struct core *core)
             config_node_number(config, "log.retention.check.interval.ms"),
         .checkpoint_interval_ms =
             config_node_number(config, "log.flush.offset.checkpoint.interval.ms"),
+        .queued_bytes_max = (size_t)config_node_number(config, "topicfs.write.queue.bytes.max"),
         .cleaner = broker_cleaner_options(config),
         .scrub_interval_ms = config_node_number(config, "topicfs.scrub.interval.ms"),
         .journal_bytes = config_node_number(config, "topicfs.journal.bytes"),

@@ -55,6 +55,15 @@ static void file_send(const char *path, int out)
     }
 }
 
+/* In a process of its own: the last lines of the unit's journal. */
+static void journal_send(const char *unit, int out)
+{
+    if (dup2(out, STDOUT_FILENO) >= 0 && dup2(out, STDERR_FILENO) >= 0)
+        (void)execlp("journalctl", "journalctl", "--no-pager", "--lines=5000", "--output=short-iso",
+                     "--unit", unit, (char *)NULL);
+    (void)dprintf(out, "journalctl: %s\n", strerror(errno));
+}
+
 static int64_t now_ms(void)
 {
     struct timespec now;
@@ -64,7 +73,8 @@ static int64_t now_ms(void)
 
 /* A node that is stuck answers nothing on its mount: its reader is given up after a while. False:
  * it was. */
-static bool add_file(struct text *text, const char *path)
+static bool add_output(struct text *text, void (*send)(const char *source, int out),
+                       const char *source)
 {
     char block[16384];
     int ends[2];
@@ -76,7 +86,7 @@ static bool add_file(struct text *text, const char *path)
     }
     pid_t reader = fork();
     if (reader == 0) {
-        file_send(path, ends[1]);
+        send(source, ends[1]);
         _exit(0);
     }
     (void)close(ends[1]);
@@ -85,7 +95,7 @@ static bool add_file(struct text *text, const char *path)
     while (reader > 0 && text->size < 2 * FILE_BYTES_MAX) {
         int64_t left_ms = until_ms - now_ms();
         if (left_ms <= 0 || poll(&readable, 1, (int)left_ms) == 0) {
-            text_add(text, "\n%s: no answer within %d ms\n", path, FILE_WAIT_MS);
+            text_add(text, "\n%s: no answer within %d ms\n", source, FILE_WAIT_MS);
             answers = false;
             break;
         }
@@ -100,6 +110,11 @@ static bool add_file(struct text *text, const char *path)
         (void)waitpid(reader, NULL, WNOHANG); /* Perhaps it never ends. */
     }
     return answers;
+}
+
+static bool add_file(struct text *text, const char *path)
+{
+    return add_output(text, file_send, path);
 }
 
 static bool keep_file(struct diagnosis *diagnosis, const char *name, const char *path)
@@ -254,8 +269,43 @@ static void keep_configuration(struct diagnosis *diagnosis)
     keep(diagnosis, "configuration", &text);
 }
 
-enum error diagnose(const struct settings *settings, const char *file, struct failure *failure)
+/* ---- the service ---- */
+
+#define SERVICE_DIRECTORY "/etc/topicfs/"
+
+void diagnose_choose_file(struct options *options)
 {
+    static const char file[] = SERVICE_DIRECTORY "server.properties";
+    if (options->config_file == NULL && options->override_count == 0 && !options->container &&
+        geteuid() == 0 && access(file, R_OK) == 0)
+        options->config_file = file;
+}
+
+/* The unit topicfs reads server.properties, and topicfs@NAME reads NAME.properties. They report to
+ * the journal. The file names the unit also when the node does not run. */
+static void keep_journal(struct diagnosis *diagnosis, const char *config_file)
+{
+    char name[256], unit[sizeof name + 32];
+    struct text text = {0};
+    if (config_file == NULL ||
+        strncmp(config_file, SERVICE_DIRECTORY, strlen(SERVICE_DIRECTORY)) != 0)
+        return;
+    (void)snprintf(name, sizeof name, "%s", config_file + strlen(SERVICE_DIRECTORY));
+    char *ending = strstr(name, ".properties");
+    if (ending == NULL)
+        return;
+    *ending = '\0';
+    bool is_instance = strcmp(name, "server") != 0;
+    (void)snprintf(unit, sizeof unit, "topicfs%s%s.service", is_instance ? "@" : "",
+                   is_instance ? name : "");
+    (void)add_output(&text, journal_send, unit);
+    keep(diagnosis, "journal", &text);
+}
+
+enum error diagnose(const struct options *options, const struct settings *settings,
+                    struct failure *failure)
+{
+    const char *file = options->diagnosis_file;
     struct diagnosis diagnosis = {
         .settings = settings, .now_s = time(NULL), .node = node_find(settings)};
     int descriptor = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -266,10 +316,12 @@ enum error diagnose(const struct settings *settings, const char *file, struct fa
     keep_versions(&diagnosis);
     keep_configuration(&diagnosis);
     (void)keep_file(&diagnosis, "report", settings->report_file);
+    keep_journal(&diagnosis, options->config_file);
     if (diagnosis.node > 0)
         keep_process(&diagnosis);
     else
-        printf("  the node of %s does not run\n", settings->data_directory);
+        printf("  the node of %s does not run%s\n", settings->data_directory,
+               geteuid() == 0 ? "" : "; for the service, run this as root");
     keep_mount(&diagnosis);
     archive_finish(diagnosis.file);
     bool failed = ferror(diagnosis.file) != 0;

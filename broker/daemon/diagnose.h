@@ -7,6 +7,10 @@
 #include "daemon/settings.h"
 
 /* Writes FILE, which must not exist, and prints what is in it. */
-enum error diagnose(const struct settings *settings, const char *file, struct failure *failure);
+enum error diagnose(const struct options *options, const struct settings *settings,
+                    struct failure *failure);
+
+/* Without settings on the command line, root means the service: chooses its configuration file. */
+void diagnose_choose_file(struct options *options);
 
 #endif

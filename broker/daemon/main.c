@@ -7,6 +7,7 @@
 #include "daemon/http_port.h"
 #include "daemon/mount_point.h"
 #include "daemon/notify.h"
+#include "daemon/reaper.h"
 #include "daemon/recover_command.h"
 #include "daemon/settings_file.h"
 
@@ -48,6 +49,9 @@ static enum error run(const struct options *options, const struct settings *sett
                       int *ret_status, struct failure *failure)
 {
     struct background background = {.descriptor = -1};
+    /* Outside a container the same settings have started earlier releases: they get a warning. */
+    if (settings->container && settings->budgets.blames_setting)
+        return failure_because(failure, ERROR_INVALID_CONFIG, "%s", settings->budgets.shortfall);
     enum error error = mount_point_check(settings, failure);
     if (error == ERROR_NONE)
         error = http_port_check(settings->config, failure);
@@ -61,17 +65,22 @@ static enum error run(const struct options *options, const struct settings *sett
 int main(int argc, char **argv)
 {
     struct options options;
+    bool is_reaped = reaper_start(argc, argv);
     if (is_mount_command(argc, argv))
         return run_mount_command(argv);
     if (options_parse(argc, argv, &options) != ERROR_NONE) {
         (void)fprintf(stderr, "topicfs: out of memory\n");
         return EXIT_FAILURE;
     }
+    /* A container ends with its first process, so that one cannot go into the background. */
+    options.foreground = options.foreground || is_reaped;
     if (options.help_config) {
         settings_print_help();
         options_done(&options);
         return EXIT_SUCCESS;
     }
+    if (options.diagnosis_file != NULL)
+        diagnose_choose_file(&options);
     struct failure failure = {0};
     struct settings settings = {0};
     int status = EXIT_SUCCESS;
@@ -80,9 +89,8 @@ int main(int argc, char **argv)
     if (error == ERROR_NONE && options.recovers)
         error = recover_command(&settings, options.confirmation, &failure);
     else if (error == ERROR_NONE)
-        error = options.diagnosis_file != NULL
-                    ? diagnose(&settings, options.diagnosis_file, &failure)
-                    : run(&options, &settings, &status, &failure);
+        error = options.diagnosis_file != NULL ? diagnose(&options, &settings, &failure)
+                                               : run(&options, &settings, &status, &failure);
     if (error != ERROR_NONE) {
         settings_file_name_line(&options, &failure);
         notify_refusal(failure.code == ERROR_NONE ? error_text(error) : failure.where);

@@ -9,11 +9,13 @@
 #include "fs/process/inspector.h"
 
 #include <stdio.h>
+#include <sys/prctl.h>
+#include <unistd.h>
 
 enum { MOUNT_RETRY_MS = 1000 };
 
 static const char container_flags[] =
-    "run the container with --device /dev/fuse --cap-add SYS_ADMIN --user 0 -v DIR:/mnt:rshared";
+    "run the container with --device /dev/fuse --cap-add SYS_ADMIN -v DIR:/mnt:rshared";
 
 static void stop_asked(struct control_call *call)
 {
@@ -85,7 +87,8 @@ static bool failure_report(struct node *node, enum error error, const struct fai
                        "nonempty mounts over it",
                        path, path, path);
     } else if (node->settings->container) {
-        (void)snprintf(remedy, sizeof remedy, "%s", container_flags);
+        (void)snprintf(remedy, sizeof remedy, "%s, after install -d -o %u DIR/kafka on the host",
+                       container_flags, (unsigned)geteuid());
         retries = false;
     } else {
         retries = mounter_device_refusal() != 0;
@@ -126,9 +129,9 @@ static bool serves_despite(const struct node *node, enum error error)
 enum error node_mount_prepare(struct node *node)
 {
     const struct settings *settings = node->settings;
-    /* An image has no setuid fusermount3, which mounts for other users on a machine. */
+    /* Outside the bounding set not even the setuid fusermount3 gets the capability. */
     bool mounts = settings->mount_point != NULL && !mount_point_lacks_device(settings) &&
-                  (!settings->container || capabilities_have(CAPABILITY(CAP_SYS_ADMIN)));
+                  (!settings->container || prctl(PR_CAPBSET_READ, CAP_SYS_ADMIN) != 0);
     enum error error = inspector_start(mounts, &node->failure);
     if (error == ERROR_NONE && mounts)
         error = mounter_new(&node->mounter, &node->failure);
@@ -149,9 +152,10 @@ enum error node_mount(struct node *node)
                no_device, container_flags);
         return ERROR_NONE;
     }
-    enum error error = node->mounter != NULL ? mount_begin(node, &failure)
-                                             : failure_because(&failure, ERROR_NOT_PERMITTED,
-                                                               "this process has no CAP_SYS_ADMIN");
+    enum error error =
+        node->mounter != NULL
+            ? mount_begin(node, &failure)
+            : failure_because(&failure, ERROR_NOT_PERMITTED, "this container has no CAP_SYS_ADMIN");
     if (error == ERROR_NONE)
         return ERROR_NONE;
     if (!serves_despite(node, error)) {

@@ -301,6 +301,8 @@ enum error node_start(struct node *node)
     core_init(&node->core, executor, node->catalog, node->settings->config);
     node->core.broker.config_without_effect = config_without_effect;
     node->core.broker.config_changed = config_changed;
+    node->core.broker.decompressed_bytes_max =
+        (size_t)config_node_number(node->settings->config, "topicfs.batch.decompressed.bytes.max");
     certificates_watch(&node->certificates, &node->control.loop, node->control.monitor,
                        &node->core.broker);
     if (!in_cluster(node))
@@ -382,6 +384,7 @@ static void serve(struct node *node)
         report(REPORT_WARNING, "settings_without_effect", "",
                "keys=\"%s\" lost=nothing do=\"topicfs --help=config says why\"", keys);
     settings_report_tolerated(node->settings);
+    budgets_report(&node->settings->budgets, node->settings->config);
     if (node->settings->kept_to_machine)
         report(REPORT_WARNING, "listener_local", "",
                "reason=\"a listener without a host serves this machine only\" lost=nothing "

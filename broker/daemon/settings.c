@@ -17,8 +17,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { IO_THREADS_MAX = 64 };
-
 /* ---- keys ---- */
 
 struct loading {
@@ -338,18 +336,6 @@ static int socket_buffer(const struct config_set *config, const char *key)
     return source == CONFIG_SOURCE_DEFAULT ? -1 : (int)config_node_number(config, key);
 }
 
-/* Half the cores: the others are for the mount, for syncs and for the system's own part of the
- * network, which costs as much again. With a thread a core these displace each other, in the midst
- * of the monitor too: fetch by two clients on two cores took 1.6 switches of context a request
- * instead of none. */
-int settings_io_threads(long wanted, long cores)
-{
-    long threads = wanted > 0 ? wanted : cores / 2;
-    if (threads < 1)
-        return 1;
-    return threads > IO_THREADS_MAX ? IO_THREADS_MAX : (int)threads;
-}
-
 /* The largest request has to fit beside others. */
 static size_t clients_bytes(const struct config_set *config)
 {
@@ -362,8 +348,7 @@ static void choose_limits(struct settings *settings)
 {
     const struct config_set *config = settings->config;
     settings->limits = (struct net_limits){
-        .io_threads = settings_io_threads(config_node_number(config, "topicfs.io.threads"),
-                                          sysconf(_SC_NPROCESSORS_ONLN)),
+        .io_threads = settings->budgets.io_threads,
         .backlog = (int)config_node_number(config, "socket.listen.backlog.size"),
         .send_buffer_bytes = socket_buffer(config, "socket.send.buffer.bytes"),
         .receive_buffer_bytes = socket_buffer(config, "socket.receive.buffer.bytes"),
@@ -403,6 +388,8 @@ enum error settings_load(const struct options *options, struct settings *ret_set
         error = choose_cluster(&settings, failure);
     if (error == ERROR_NONE)
         error = settings_choose_network(options, &settings, failure);
+    if (error == ERROR_NONE)
+        error = budgets_fit(resources_of_process(), settings.config, &settings.budgets);
     if (error == ERROR_NONE) {
         choose_limits(&settings);
         settings.node_id = settings.cluster.node_count > 0

@@ -5,6 +5,7 @@
 #define BROKER_DAEMON_SETTINGS_H
 
 #include "catalog/config.h"
+#include "daemon/budgets.h"
 #include "daemon/cluster_settings.h"
 #include "daemon/endpoint.h"
 #include "daemon/options.h"
@@ -32,6 +33,7 @@ struct settings {
     bool insecure;
     bool kept_to_machine;  /* A listener without a host is on loopback only. */
     bool tells_neighbours; /* See net_listener_options. */
+    struct budgets budgets;
     struct net_limits limits;
     char tolerated[SETTINGS_TOLERATED_MAX][SETTINGS_REASON_BYTES]; /* settings_refuse_new. */
     uint32_t tolerated_count;
@@ -74,9 +76,6 @@ void settings_report_tolerated(const struct settings *settings);
 
 /* Whether clients have to prove who they are on this listener: then it may be off loopback. */
 bool settings_know_clients(const struct settings *settings, const struct endpoint *listener);
-
-/* How many loops serve connections: topicfs.io.threads, or when that is 0 what suits the cores. */
-int settings_io_threads(long wanted, long cores);
 
 /* The keys that are set, to something else than their default, and have no effect: "a, b". Cut
  * short with "and N more" when it is too long. `out` is empty when there is none. */

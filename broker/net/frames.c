@@ -60,6 +60,10 @@ static enum frames_result frame_total(const struct connection *connection, const
         return FRAMES_MORE;
     int32_t frame_size = (int32_t)load_be32(bytes);
     int32_t most = connection->loop->net->limits.request_bytes_max;
+    /* A client that has sent a request before speaks Kafka: name the limit, which a memory limit
+     * may have lowered. */
+    if (frame_size > most && connection->expected_bytes > 0)
+        return frames_refuse(connection, "a request above socket.request.max.bytes");
     if (!connection_is_known(connection) && most > STRANGER_BYTES_MAX)
         most = STRANGER_BYTES_MAX;
     if (frame_size <= 0 || frame_size > most)

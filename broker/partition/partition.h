@@ -494,6 +494,7 @@ struct partition_table_options {
     int64_t replica_lag_time_max_ms;
     int64_t retention_check_interval_ms;
     int64_t checkpoint_interval_ms;
+    size_t queued_bytes_max; /* Batches that wait for the disk, of all partitions; 0: 256 MiB. */
     struct partition_cleaner_options cleaner;
     int64_t scrub_interval_ms; /* Between rounds of reading everything again; not above 0: none. */
     int64_t journal_bytes;     /* The journal grows up to it; below 64 KiB there is none. */

@@ -20,7 +20,7 @@ enum {
     WRITE_LOOK_MAX = 256, /* Batches offered to one write. */
     /* What may wait for a disk that does not keep up. Connections have limits of their own. */
     QUEUE_BYTES_MAX = 64 << 20,
-    QUEUES_BYTES_MAX = 256 << 20, /* Of all partitions. */
+    QUEUES_BYTES_MAX = 256 << 20, /* Of all partitions, unless the table has its own limit. */
 };
 
 void queue_init(struct log_queue *queue)
@@ -163,8 +163,11 @@ static enum error bytes_hold(const struct partition_append *append, struct queue
 static bool has_room(const struct partition *partition, size_t size)
 {
     size_t bytes = partition->queue.bytes + partition->queue.held_bytes;
-    return bytes == 0 || (bytes + size <= QUEUE_BYTES_MAX &&
-                          partition->table->queued_bytes + size <= QUEUES_BYTES_MAX);
+    size_t most = partition->table->options.queued_bytes_max;
+    if (most == 0)
+        most = QUEUES_BYTES_MAX;
+    return bytes == 0 ||
+           (bytes + size <= QUEUE_BYTES_MAX && partition->table->queued_bytes + size <= most);
 }
 
 enum error queue_hold(struct partition *partition, struct partition_append *append)

@@ -126,11 +126,13 @@ static void part_admit(struct produce_part *part,
     const struct partition_config *config = partition_config(part->partition);
     part->compression_codec = config->compression_codec;
     part->compression_level = config->compression_level;
+    size_t decompressed_max = request->broker->decompressed_bytes_max;
     part->limits = (struct batch_limits){
         .produce_version = request->version,
         .size_bytes_max = (size_t)config->max_message_bytes,
         .segment_bytes_max = (size_t)config->log.segment_bytes,
-        .decompressed_bytes_max = CODEC_DECOMPRESSED_BYTES_MAX,
+        .decompressed_bytes_max =
+            decompressed_max > 0 ? decompressed_max : CODEC_DECOMPRESSED_BYTES_MAX,
         .is_compacted = config->compacted,
         .timestamp_type = config->log_append_time ? TIMESTAMP_APPEND : TIMESTAMP_CREATE,
         .now_ms = executor_wall_clock_ms(request->broker->executor),
