@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Node keys of TLS: certificates, whom to trust, what may be spoken. Included by config_rows.c. */
 LISTENER_TEXT(STRING, "ssl.keystore.location", NULL, NULL,
-              "File with the node's private key and its certificate, PEM or PKCS12; or a "
+              "File with the node's private key and its certificate, PEM, PKCS12 or JKS; or a "
               "directory with fullchain.pem and privkey.pem, or tls.crt and tls.key. Read again "
               "when it changes."),
 LISTENER_TEXT(STRING, "ssl.keystore.type", "JKS", NULL,
-              "What the keystore is. Only its bytes count: PEM and PKCS12 are read, Java's own "
-              "format is not."),
-LISTENER_SECRET("ssl.keystore.password", "Opens a PKCS12 keystore."),
+              "What the keystore is. Only its bytes count: PEM, PKCS12 and JKS are read."),
+LISTENER_SECRET("ssl.keystore.password", "Opens a PKCS12 or JKS keystore."),
 LISTENER_SECRET("ssl.keystore.key",
                 "The private key in PEM, or the absolute path of its file, instead of a keystore."),
 LISTENER_SECRET("ssl.keystore.certificate.chain",
@@ -18,11 +17,11 @@ LISTENER_TEXT(LIST, "topicfs.sni.keystores", "", NULL,
               "Absolute paths of up to 16 further keystores, with the passwords of the first. A "
               "client gets the certificate that is valid for the host name it asks for (SNI)."),
 LISTENER_TEXT(STRING, "ssl.truststore.location", NULL, NULL,
-              "File with the certificates of those who may issue certificates for clients, PEM or "
-              "PKCS12. Read again when it changes."),
+              "File with the certificates of those who may issue certificates for clients, PEM, "
+              "PKCS12 or JKS. Read again when it changes."),
 LISTENER_TEXT(STRING, "ssl.truststore.type", "JKS", NULL,
               "What the truststore is; see ssl.keystore.type."),
-LISTENER_SECRET("ssl.truststore.password", "Opens a PKCS12 truststore."),
+LISTENER_SECRET("ssl.truststore.password", "Opens a PKCS12 or JKS truststore."),
 LISTENER_SECRET("ssl.truststore.certificates",
                 "The trusted certificates in PEM, or the absolute path of their file."),
 LISTENER_TEXT(STRING, "ssl.client.auth", "none", "required,requested,none",

@@ -22,6 +22,7 @@ secure_library = static_library('secure', files(
     'super_users.c',
     'tls_context.c',
     'tls_gather.c',
+    'tls_jks.c',
     'tls_names.c',
     'tls_nodes.c',
     'tls_pkcs12.c',

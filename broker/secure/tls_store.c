@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/typed_text.h"
+#include "secure/tls_jks.h"
 #include "secure/tls_pkcs12.h"
 
 #include <ctype.h>
@@ -200,13 +201,6 @@ static enum error read_pem(struct pem certificates, const struct pem *key, const
 
 /* ---- files ---- */
 
-/* Java's own formats begin with these bytes. */
-static bool is_jks(const char *bytes, size_t size)
-{
-    return size >= 4 &&
-           (memcmp(bytes, "\xfe\xed\xfe\xed", 4) == 0 || memcmp(bytes, "\xce\xce\xce\xce", 4) == 0);
-}
-
 /* Looks at the whole file: PowerShell's >> appends UTF-16 to UTF-8, and a reader of text would stop
  * there without a word. The marker is the same in both byte orders. */
 static bool has_utf16_pem(const char *bytes, size_t size)
@@ -225,11 +219,8 @@ static enum error read_file(const struct tls_store_settings *settings, bool want
     if (error != ERROR_NONE)
         return error;
     struct pem pem = {.text = bytes, .name = path};
-    if (is_jks(bytes, size))
-        error = failure_because(failure, ERROR_INVALID_CONFIG,
-                                "%.60s is a JKS store: keytool -importkeystore -srckeystore %.50s "
-                                "-destkeystore new.p12 -deststoretype PKCS12",
-                                path, path);
+    if (tls_jks_has_magic(slice_from(bytes, size)))
+        error = tls_jks_read(settings, slice_from(bytes, size), wants_key, store, failure);
     else if (has_utf16_pem(bytes, size))
         error = refuse(failure, path, TYPED_UTF16_PROBLEM);
     else if (strstr(bytes, "-----BEGIN ") != NULL)

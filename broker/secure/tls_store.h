@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reading keystores and truststores: PEM or PKCS12, whichever the bytes are. */
+/* Reading keystores and truststores: PEM, PKCS12 or JKS, whichever the bytes are. */
 #ifndef BROKER_SECURE_TLS_STORE_H
 #define BROKER_SECURE_TLS_STORE_H
 

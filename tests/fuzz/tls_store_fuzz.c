@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* libFuzzer target: the bytes of a keystore or truststore, as PKCS12 and as PEM text. The files of
- * corpus/tls_store have no MAC and are not encrypted, so that changes reach the reader. */
+/* libFuzzer target: the bytes of a keystore or truststore, as PKCS12, JKS and PEM text. The files
+ * of corpus/tls_store are read without a check of their integrity, so that changes reach the
+ * reader. */
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "secure/tls_jks.h"
 #include "secure/tls_pkcs12.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -24,11 +26,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char *text = memory_copy_text((const char *)data, size);
     ASSERT(text != NULL);
     const struct tls_store_settings file = {.location = "fuzz.p12"};
+    const struct tls_store_settings jks = {.location = "fuzz.jks", .key_password = "key-secret"};
     const struct tls_store_settings pem = {.certificates = text, .key = text};
     for (int wants_key = 0; wants_key < 2; wants_key++) {
         struct tls_store store = {0};
         store_check(tls_pkcs12_read(&file, slice_from(data, size), wants_key, &store, NULL),
                     wants_key, &store);
+        store_check(tls_jks_read(&jks, slice_from(data, size), wants_key, &store, NULL), wants_key,
+                    &store);
         store_check(tls_store_read(&pem, wants_key, &store, NULL), wants_key, &store);
     }
     memory_free(text);

@@ -12,3 +12,5 @@ authority_dep = declare_dependency(link_with: authority_library, include_directo
 foreach name : ['certificate_user_test', 'principal_rules_test', 'node_certificate_test', 'tls_pkcs12_test', 'tls_relay_test', 'tls_session_test', 'tls_settings_test']
     test(name, executable(name, name + '.c', dependencies: [secure_dep, authority_dep]), suite: 'unit')
 endforeach
+test('tls_jks_test', executable('tls_jks_test', 'tls_jks_test.c', dependencies: [secure_dep, cmocka],
+    c_args: '-DJKS_FILE="@0@"'.format(meson.project_source_root() / 'tests/fuzz/corpus/tls_store/jks')), suite: 'unit')

@@ -153,7 +153,7 @@ static void what_does_not_work_is_named(void **state)
     assert_non_null(strstr(context_of("/none", suites, ""), "/none: No such file"));
     assert_non_null(strstr(context_of(trust, suites, ""), "holds no private key"));
     assert_non_null(strstr(context_of(foreign, suites, ""), "mismatch"));
-    assert_non_null(strstr(context_of(jks, suites, ""), "keytool -importkeystore"));
+    assert_non_null(strstr(context_of(jks, suites, ""), "JKS store is truncated"));
     assert_non_null(strstr(context_of(locked, suites, ""), "set ssl.key.password"));
     assert_non_null(strstr(context_of(locked, "ssl.key.password", "no"), "may be wrong"));
     assert_string_equal(context_of(locked, "ssl.key.password", "secret"), "");
