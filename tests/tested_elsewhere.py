@@ -30,7 +30,12 @@ TOOLS = "commands that talk to a node: tests/kafka/tools.sh, tests/node/tools.sh
 TESTED_ELSEWHERE = {
     "broker/tools/admin.c": TOOLS,
     "broker/tools/cluster.c": TOOLS,
+    "broker/tools/configs.c": TOOLS,
     "broker/tools/connection.c": TOOLS,
+    "broker/tools/console.c": TOOLS,
+    "broker/tools/console_consumer.c": TOOLS,
+    "broker/tools/console_producer.c": TOOLS,
+    "broker/tools/groups.c": TOOLS,
     "broker/tools/login.c": TOOLS,
     "broker/tools/main.c": TOOLS,
     "broker/tools/properties.c": TOOLS,

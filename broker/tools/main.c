@@ -20,6 +20,21 @@ static const struct command {
      "bootstrap-server|bootstrap_broker_list|b= command-config|config|c="},
     {"kafka-broker-api-versions", api_versions_run, NULL, false, ADMIN},
     {"kafka-cluster", cluster_run, NULL, true, "bootstrap-server|b= command-config|config|c="},
+    {"kafka-configs", configs_run, NULL, false,
+     ADMIN "describe alter all entity-type= entity-name= entity-default topic= broker= user= "
+           "broker-defaults add-config= delete-config="},
+    {"kafka-console-consumer", NULL, console_consumer_run, false,
+     "bootstrap-server= command-config|consumer.config= command-property|consumer-property= "
+     "topic= include|whitelist= group= from-beginning partition= offset= max-messages= "
+     "timeout-ms= isolation-level= formatter= formatter-property|property= formatter-config= "
+     "key-deserializer= value-deserializer="},
+    {"kafka-console-producer", NULL, console_producer_run, false,
+     "bootstrap-server|broker-list= command-config|producer.config= "
+     "command-property|producer-property= topic= line-reader= reader-property|property= "
+     "reader-config= sync compression-codec? request-required-acks= batch-size= timeout= "
+     "request-timeout-ms= message-send-max-retries= retry-backoff-ms= max-block-ms="},
+    {"kafka-consumer-groups", groups_run, NULL, false,
+     ADMIN "list describe delete group= all-groups offsets members state? timeout="},
     {"kafka-get-offsets", get_offsets_run, NULL, false,
      "bootstrap-server|broker-list= command-config= topic= partitions= time= "
      "exclude-internal-topics"},

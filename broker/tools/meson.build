@@ -2,7 +2,12 @@
 tools_sources = files(
     'admin.c',
     'cluster.c',
+    'configs.c',
     'connection.c',
+    'console.c',
+    'console_consumer.c',
+    'console_producer.c',
+    'groups.c',
     'login.c',
     'main.c',
     'properties.c',

@@ -29,6 +29,12 @@ void properties_set(struct properties *properties, const char *key, const char *
         properties->first = property;
     }
     property->value = tool_format(tool, "%s", value);
+    property->is_used = false;
+}
+
+bool properties_has(const struct properties *properties, const char *key)
+{
+    return property_find(properties, key) != NULL;
 }
 
 /* Does not ask for the size: the file may be a pipe that keeps a password off the disk. */
@@ -88,7 +94,8 @@ const char *properties_take(struct properties *properties, const char *key, cons
 }
 
 /* Kafka trims the values of a client's keys. A formatter's separators keep their blanks. */
-static const char *take_trimmed(struct properties *properties, const char *key, const char *absent)
+const char *properties_take_trimmed(struct properties *properties, const char *key,
+                                    const char *absent)
 {
     const char *value = properties_take(properties, key, NULL);
     if (value == NULL)
@@ -99,12 +106,13 @@ static const char *take_trimmed(struct properties *properties, const char *key, 
 
 bool properties_take_flag(struct properties *properties, const char *key, bool absent)
 {
-    return strcasecmp(take_trimmed(properties, key, absent ? "true" : "false"), "true") == 0;
+    return strcasecmp(properties_take_trimmed(properties, key, absent ? "true" : "false"),
+                      "true") == 0;
 }
 
 int64_t properties_take_ms(struct properties *properties, const char *key, int64_t absent)
 {
-    const char *text = take_trimmed(properties, key, NULL);
+    const char *text = properties_take_trimmed(properties, key, NULL);
     return text == NULL ? absent : tool_parse_number(properties->tool, key, text, INT32_MAX);
 }
 
@@ -147,13 +155,15 @@ static void store_read(struct properties *properties, bool wants_key, struct tls
     const char *prefix = wants_key ? "ssl.keystore" : "ssl.truststore";
     struct failure failure = {0};
     struct tls_store_settings settings = {
-        .location = take_trimmed(properties, tool_format(tool, "%s.location", prefix), NULL),
-        .password = take_trimmed(properties, tool_format(tool, "%s.password", prefix), NULL),
-        .certificates = take_trimmed(
+        .location =
+            properties_take_trimmed(properties, tool_format(tool, "%s.location", prefix), NULL),
+        .password =
+            properties_take_trimmed(properties, tool_format(tool, "%s.password", prefix), NULL),
+        .certificates = properties_take_trimmed(
             properties,
             wants_key ? "ssl.keystore.certificate.chain" : "ssl.truststore.certificates", NULL),
-        .key = wants_key ? take_trimmed(properties, "ssl.keystore.key", NULL) : NULL,
-        .key_password = take_trimmed(properties, "ssl.key.password", NULL),
+        .key = wants_key ? properties_take_trimmed(properties, "ssl.keystore.key", NULL) : NULL,
+        .key_password = properties_take_trimmed(properties, "ssl.key.password", NULL),
     };
     (void)properties_take(properties, tool_format(tool, "%s.type", prefix), NULL); /* Bytes tell. */
     if (!tls_store_is_set(&settings))
@@ -199,14 +209,14 @@ static void sasl_read(struct properties *properties, struct security *security)
 {
     struct tool *tool = properties->tool;
     struct failure failure = {0};
-    const char *mechanism = take_trimmed(properties, "sasl.mechanism", "GSSAPI");
+    const char *mechanism = properties_take_trimmed(properties, "sasl.mechanism", "GSSAPI");
     if (!sasl_mechanism_find(slice_of(mechanism), &security->mechanism) ||
         security->mechanism == SASL_OAUTHBEARER)
         tool_fail(tool,
                   "sasl.mechanism=%s is not supported: use PLAIN, SCRAM-SHA-256 or "
                   "SCRAM-SHA-512",
                   mechanism);
-    const char *jaas = take_trimmed(properties, "sasl.jaas.config", NULL);
+    const char *jaas = properties_take_trimmed(properties, "sasl.jaas.config", NULL);
     if (jaas == NULL && (jaas = jaas_from_file(tool)) == NULL)
         tool_fail(tool, "security.protocol=%s needs sasl.jaas.config", security->protocol);
     if (jaas_check(jaas, &failure) == JAAS_INVALID)
@@ -218,7 +228,7 @@ static void sasl_read(struct properties *properties, struct security *security)
 
 struct security security_read(struct properties *properties)
 {
-    const char *protocol = take_trimmed(properties, "security.protocol", "PLAINTEXT");
+    const char *protocol = properties_take_trimmed(properties, "security.protocol", "PLAINTEXT");
     struct security security = {.protocol = protocol,
                                 .has_sasl = strncasecmp(protocol, "SASL_", 5) == 0};
     const char *transport = protocol + (security.has_sasl ? 5 : 0);
@@ -231,7 +241,8 @@ struct security security_read(struct properties *properties)
         sasl_read(properties, &security);
     if (security.has_tls) {
         security.checks_name =
-            take_trimmed(properties, "ssl.endpoint.identification.algorithm", "https")[0] != '\0';
+            properties_take_trimmed(properties, "ssl.endpoint.identification.algorithm",
+                                    "https")[0] != '\0';
         store_read(properties, true, &security.keystore);
         store_read(properties, false, &security.truststore);
         properties_warn_unused(properties, "ssl.");

@@ -22,9 +22,12 @@ struct properties {
 struct properties properties_load(struct tool *tool, const char *file_option,
                                   const char *pair_option);
 void properties_set(struct properties *properties, const char *key, const char *value);
+bool properties_has(const struct properties *properties, const char *key);
 
 /* These mark the key as used. */
 const char *properties_take(struct properties *properties, const char *key, const char *absent);
+const char *properties_take_trimmed(struct properties *properties, const char *key,
+                                    const char *absent);
 bool properties_take_flag(struct properties *properties, const char *key, bool absent);
 int64_t properties_take_ms(struct properties *properties, const char *key, int64_t absent);
 

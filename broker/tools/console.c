@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Most keys have the same name in Java and in librdkafka. Stores and logins are translated. */
+#include "tools/console.h"
+
+#include <errno.h>
+#include <openssl/pem.h>
+#include <sys/mman.h>
+#include <syslog.h>
+
+enum { REASON_BYTES = 512 };
+
+void console_default(struct properties *properties, const char *key, const char *value)
+{
+    if (!properties_has(properties, key))
+        properties_set(properties, key, value);
+}
+
+void console_class_check(const struct tool *tool, const char *option, const char *name)
+{
+    const char *class = tool_value(tool, option);
+    const char *dot = class == NULL ? NULL : strrchr(class, '.');
+    if (class != NULL && (dot == NULL || strcmp(dot + 1, name) != 0))
+        tool_fail(tool, "--%s %s is not supported: there is only %s", option, class, name);
+}
+
+void console_refuse_unused(const struct properties *properties)
+{
+    for (const struct property *each = properties->first; each != NULL; each = each->next) {
+        if (!each->is_used)
+            tool_fail(properties->tool, "the property %s is not supported", each->key);
+    }
+}
+
+static void put(const struct tool *tool, rd_kafka_conf_t *configuration, const char *key,
+                const char *value)
+{
+    char reason[REASON_BYTES];
+    if (rd_kafka_conf_set(configuration, key, value, reason, sizeof reason) != RD_KAFKA_CONF_OK)
+        tool_fail(tool, "%s", reason);
+}
+
+/* librdkafka 2.0 reads a whole chain only from a file. This one is in memory, and has no name.
+ * The caller closes it once the client is made. */
+static FILE *store_put(struct tool *tool, rd_kafka_conf_t *configuration,
+                       const struct tls_store *store)
+{
+    if (store->certificates == NULL)
+        return NULL;
+    FILE *file = fdopen(memfd_create("store", MFD_CLOEXEC), "w");
+    bool is_written = file != NULL;
+    if (is_written && store->key != NULL)
+        is_written = PEM_write_PrivateKey(file, store->key, NULL, NULL, 0, NULL, NULL) == 1 &&
+                     PEM_write_X509(file, store->certificate) == 1;
+    for (int i = 0; is_written && i < sk_X509_num(store->certificates); i++)
+        is_written = PEM_write_X509(file, sk_X509_value(store->certificates, i)) == 1;
+    if (!is_written || fflush(file) != 0)
+        tool_fail(tool, "a store cannot be copied: %s", strerror(errno));
+    const char *path = tool_format(tool, "/proc/self/fd/%d", fileno(file));
+    put(tool, configuration, store->key == NULL ? "ssl.ca.location" : "ssl.certificate.location",
+        path);
+    if (store->key != NULL)
+        put(tool, configuration, "ssl.key.location", path);
+    return file;
+}
+
+static void others_put(struct properties *properties, rd_kafka_conf_t *configuration)
+{
+    static const char *const renamed[][2] = {
+        {"max.request.size", "message.max.bytes"},
+        {"fetch.max.wait.ms", "fetch.wait.max.ms"},
+        {"metadata.max.age.ms", "topic.metadata.refresh.interval.ms"},
+    };
+    /* Java's console tools replace these too. */
+    static const char *const replaced[] = {"key.serializer", "value.serializer", "key.deserializer",
+                                           "value.deserializer"};
+    char reason[REASON_BYTES];
+    for (size_t i = 0; i < sizeof replaced / sizeof replaced[0]; i++)
+        (void)properties_take(properties, replaced[i], NULL);
+    for (size_t i = 0; i < sizeof renamed / sizeof renamed[0]; i++) {
+        const char *value = properties_take(properties, renamed[i][0], NULL);
+        if (value != NULL)
+            properties_set(properties, renamed[i][1], value);
+    }
+    for (struct property *each = properties->first; each != NULL; each = each->next) {
+        if (each->is_used || strncmp(each->key, "ssl.", 4) == 0 ||
+            strncmp(each->key, "sasl.", 5) == 0)
+            continue;
+        rd_kafka_conf_res_t result = rd_kafka_conf_set(
+            configuration, each->key, properties_take_trimmed(properties, each->key, ""), reason,
+            sizeof reason);
+        if (result == RD_KAFKA_CONF_INVALID)
+            tool_fail(properties->tool, "%s", reason);
+        each->is_used = result == RD_KAFKA_CONF_OK;
+    }
+    properties_warn_unused(properties, "");
+}
+
+/* Runs on librdkafka's threads. */
+static void logged(const rd_kafka_t *client, int level, const char *facility, const char *text)
+{
+    if (level <= LOG_WARNING && strcmp(facility, "CONFWARN") != 0)
+        tool_warn(rd_kafka_opaque(client), "%s", text);
+}
+
+/* librdkafka retries everything. Java's client gives up after these. */
+static void failed(rd_kafka_t *client, int error, const char *reason, void *tool)
+{
+    (void)client;
+    if (error == RD_KAFKA_RESP_ERR__AUTHENTICATION || error == RD_KAFKA_RESP_ERR__FATAL ||
+        (error == RD_KAFKA_RESP_ERR__SSL && strstr(reason, "certificate") != NULL))
+        tool_fail(tool, "%s", reason);
+}
+
+rd_kafka_t *console_open(struct properties *properties, rd_kafka_type_t type,
+                         rd_kafka_conf_t *configuration)
+{
+    struct tool *tool = properties->tool;
+    char reason[REASON_BYTES];
+    uint32_t count;
+    char **brokers = properties_brokers(properties, &count);
+    const char *list = brokers[0];
+    for (uint32_t i = 1; i < count; i++)
+        list = tool_format(tool, "%s,%s", list, brokers[i]);
+    put(tool, configuration, "bootstrap.servers", list);
+    struct security security = security_read(properties);
+    put(tool, configuration, "security.protocol", security.protocol);
+    put(tool, configuration, "ssl.endpoint.identification.algorithm",
+        security.checks_name ? "https" : "none");
+    if (security.has_sasl) {
+        put(tool, configuration, "sasl.mechanism", sasl_mechanism_name(security.mechanism));
+        put(tool, configuration, "sasl.username", security.user);
+        put(tool, configuration, "sasl.password", security.password);
+    }
+    FILE *files[] = {store_put(tool, configuration, &security.keystore),
+                     store_put(tool, configuration, &security.truststore)};
+    security_done(&security);
+    console_default(properties, "reconnect.backoff.max.ms", "1000");
+    others_put(properties, configuration);
+    rd_kafka_conf_set_opaque(configuration, tool);
+    rd_kafka_conf_set_log_cb(configuration, logged);
+    rd_kafka_conf_set_error_cb(configuration, failed);
+    rd_kafka_t *client = rd_kafka_new(type, configuration, reason, sizeof reason);
+    if (client == NULL)
+        tool_fail(tool, "%s", reason);
+    for (size_t i = 0; i < 2; i++) {
+        if (files[i] != NULL)
+            (void)fclose(files[i]);
+    }
+    return client;
+}

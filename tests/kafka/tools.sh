@@ -1,0 +1,157 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The same commands run against one node, with Apache Kafka's tools and with topicfs-tools. Output and status agree.
+limit_seconds=420
+# shellcheck source=../clients/connect.sh
+. "$(dirname "$0")/../clients/connect.sh"
+# shellcheck source=../clients/java/prepare.sh
+. "$source_root/tests/clients/java/prepare.sh"
+
+needs kcat
+prepare_java
+cd "$TEST_DIR" || exit 1
+check 'the runner of the tools builds' javac -nowarn -d classes -cp "$jars/*" "$suite_dir"/java/Tool{,Server}.java
+coproc JAVA { exec java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dlog4j2.level=OFF -cp "classes:$jars/*" ToolServer . 2> java.err; }
+package=org.apache.kafka.tools
+declare -A classes=([topics]=$package.TopicCommand [broker-api-versions]=$package.BrokerApiVersionsCommand
+    [console-producer]=$package.ConsoleProducer [console-consumer]=$package.consumer.ConsoleConsumer
+    [consumer-groups]=$package.consumer.group.ConsumerGroupCommand [configs]=kafka.admin.ConfigCommand
+    [cluster]=$package.ClusterTool [metadata-quorum]=$package.MetadataQuorumCommand [get-offsets]=$package.GetOffsetShell
+    [acls]=$package.AclCommand)
+
+# run TOOL ARGUMENT...: runs the tool of $side on $input, and prints its output and its status. Ids and times are
+# masked. Kafka 4.3 also prints warnings about the older names of options there.
+run() {
+    local status IFS=$'\t'
+    printf '%b' "${input:-}" > in
+    if [ "$side" = kafka ]; then
+        echo "${classes[$1]}$IFS${*:2}" >&"${JAVA[1]}"
+        read -r status <&"${JAVA[0]}"
+    else
+        "${TOPICFS%/*}/topicfs-tools" "kafka-$1" "${@:2}" < in > out 2> said
+        status=$?
+    fi
+    sed -E '/is deprecated and will be removed/d; s/TopicId: \S+/TopicId/; s/CreateTime:[0-9]+/CreateTime/
+        s/^(HighWatermark: +)[0-9]+/\1/' out | if [ -n "${any_order:-}" ]; then sort; else cat; fi
+    echo "status $status"
+}
+
+# step TOOL ARGUMENT...: runs it against the node, and keeps what it prints for the comparison.
+step() {
+    steps[++step_count]="kafka-$*"
+    run "$@" --bootstrap-server "$BOOTSTRAP" > "$side.$step_count"
+}
+
+topics_scenario() {
+    local filter
+    step topics --list --exclude-internal
+    step topics --create --topic a.b --partitions 2 --replication-factor=1 --config cleanup.policy=delete --config retention.ms=9000000
+    step topics --create --topic a.b
+    step topics --create --topic a.b --if-not-exists
+    step topics --create --topic plain --replication-factor 3
+    step topics --create --topic plain --config no
+    step topics --create --topic plain --partitions 0
+    step topics --create --topic 'a b'
+    step topics --create
+    step topics --list --create --topic plain
+    step topics --create --topic plain
+    step topics --create --topic placed --replica-assignment 1,1
+    step topics --alter --topic placed --partitions 3 --replica-assignment 1,1,1
+    step topics --alter --topic placed --partitions 2
+    step topics --alter --topic placed --config retention.ms=1
+    step topics --alter --topic no --partitions 2 --if-exists
+    step topics --list --topic 'pla.*,a.b'
+    step topics --describe --topic a.b
+    step topics --describe --topic no
+    for filter in exclude-internal topics-with-overrides at-min-isr-partitions under-min-isr-partitions \
+        under-replicated-partitions unavailable-partitions; do
+        any_order=yes step topics --describe --topic 'a.b|pla.*' "--$filter"
+    done
+    step topics --delete --topic no
+    step topics --delete --topic no --if-exists
+}
+
+records_scenario() {
+    local read=(console-consumer --topic plain) all=(--property print.{timestamp,partition,offset,headers,key}=true)
+    input='one\r\n\ntwo\rthree' step console-producer --topic plain --sync
+    input='k:v:w\nNIL:NIL\n:\n' step console-producer --topic plain --sync --property parse.key=true \
+        --property key.separator=: --property null.marker=NIL --compression-codec
+    input='h:1,i:\tk\tv\nbare\n' step console-producer --topic plain --sync --reader-property parse.key=true \
+        --reader-property parse.headers=true --reader-property ignore.error=true --request-required-acks 1
+    input='no key\n' step console-producer --topic plain --sync --property parse.key=true
+    input='a\t1\nb\t2\nc\t3\nd\t4\n' step console-producer --topic placed --sync --property parse.key=true
+    step get-offsets --topic 'pla.*'
+    step get-offsets --topic placed --partitions 0,2 --time earliest
+    step get-offsets --topic no
+    step "${read[@]}" --from-beginning --max-messages 9 "${all[@]}" --property null.literal=-
+    step "${read[@]}" --from-beginning --max-messages 3 --group readers
+    step consumer-groups --describe --group readers
+    step "${read[@]}" --from-beginning --max-messages 2 --group readers --property print.key=true --property 'key.separator= = '
+    step "${read[@]}" --partition 0 --offset 7 --max-messages 1
+    step "${read[@]}" --partition 0 --timeout-ms 300
+    step console-consumer --include 'pl.in' --from-beginning --max-messages 1
+    step consumer-groups --describe --group readers --state
+    step consumer-groups --describe --group readers --members
+    step consumer-groups --describe --group no
+    step consumer-groups --delete --group no
+    step consumer-groups --delete --group readers
+}
+
+configs_scenario() {
+    step configs --alter --topic plain --add-config 'retention.ms=5000000,cleanup.policy=[compact,delete]'
+    step configs --describe --entity-type topics --entity-name plain
+    step configs --alter --entity-type topics --entity-name plain --delete-config retention.ms
+    step configs --describe --topic plain --all
+    step configs --describe --topic no
+    step configs --alter --topic no --add-config retention.ms=1
+    step configs --alter --entity-type brokers --entity-default --add-config log.retention.ms=100000000
+    step configs --describe --entity-type brokers
+    step configs --alter --broker-defaults --delete-config log.retention.ms
+    step configs --alter --user ann --add-config 'SCRAM-SHA-256=[iterations=8192,password=secret]'
+    step configs --alter --entity-type users --entity-name ann --add-config 'SCRAM-SHA-512=[password=secret]'
+    step configs --describe --entity-type users
+    step configs --alter --user ann --delete-config SCRAM-SHA-256
+    step configs --alter --user ann --delete-config SCRAM-SHA-512
+    step configs --alter --user ann --delete-config SCRAM-SHA-512
+    step configs --describe --user ann
+}
+
+# Runs a command that changes nothing with both tools.
+compare() {
+    side=kafka run "$@" > expected
+    side=topicfs run "$@" > got
+    check_equal "kafka-$*" "$(< expected)" "$(< got)"
+}
+
+start_node group.initial.rebalance.delay.ms=0
+kcat -L -b "$BOOTSTRAP" > /dev/null
+steps=()
+for side in kafka topicfs; do
+    step_count=0
+    topics_scenario
+    records_scenario
+    configs_scenario
+    step topics --delete --topic 'a.b,pla.*'
+    step topics --list --exclude-internal
+done
+for number in "${!steps[@]}"; do
+    check_equal "${steps[number]}" "$(< "kafka.$number")" "$(< "topicfs.$number")"
+done
+
+produce live 0 <<< $'one\ntwo'
+kcat -q -u -b "$BOOTSTRAP" -X auto.offset.reset=earliest -X auto.commit.interval.ms=600000 -G live live > consumed &
+member=$!
+check 'a member reads' wait_for 30 grep -q two consumed
+for view in offsets members state; do
+    compare consumer-groups --bootstrap-server "$BOOTSTRAP" --describe --group live "--$view"
+done
+compare consumer-groups --bootstrap-server "$BOOTSTRAP" --delete --group live
+any_order=yes compare consumer-groups --bootstrap-server "$BOOTSTRAP" --list
+compare consumer-groups --bootstrap-server "$BOOTSTRAP" --list --state stable
+kill "$member"
+compare broker-api-versions --bootstrap-server "$BOOTSTRAP"
+compare cluster cluster-id --bootstrap-server "$BOOTSTRAP"
+compare metadata-quorum --bootstrap-server "$BOOTSTRAP" describe --status
+stop_node
+compare broker-api-versions --bootstrap-server "$BOOTSTRAP"
+finish
