@@ -111,6 +111,7 @@ TESTED_ELSEWHERE = {
     "broker/daemon/diagnose.c": PROCESS,
     "broker/daemon/http_port.c": PROCESS,
     "broker/daemon/launcher.c": "the archive runs in an empty root: tests/container/archive.sh",
+    "broker/daemon/node_readiness.c": "needs other nodes: tests/cluster/probes.sh",
     "broker/daemon/main.c": PROCESS,
     "broker/daemon/mount_point.c": PROCESS,
     "broker/daemon/node.c": PROCESS,

@@ -70,8 +70,8 @@ NODE_NUMBER(INT, "producer.id.expiration.ms", "86400000", 1, INT32_MAX, LIVE,
 NODE_NUMBER(INT, "producer.id.expiration.check.interval.ms", "600000", 1, INT32_MAX, FIXED,
             NO_EFFECT),
 NODE_TEXT(STRING, "topicfs.http.listener", "127.0.0.1:9644", NULL, FIXED,
-          "Where metrics for Prometheus and the status page are served, as HOST:PORT; none: "
-          "nowhere. Whoever reaches it can read them."),
+          "Where probes, metrics for Prometheus and the status page are served, as HOST:PORT; "
+          "none: nowhere. It has no login. In a container the default is on every address."),
 NODE_TEXT(BOOLEAN, "topicfs.insecure", "false", BOOLEANS, FIXED,
           "Allows a listener that is not loopback without authentication."),
 NODE_NUMBER(INT, "topicfs.io.threads", "0", 0, 1024, FIXED,

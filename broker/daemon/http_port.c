@@ -17,12 +17,34 @@ enum { BACKLOG = 64 };
 
 static const char key[] = "topicfs.http.listener";
 
+static bool is_default(const struct config_set *config)
+{
+    enum config_source source;
+    (void)config_node_value(config, key, &source);
+    return source == CONFIG_SOURCE_DEFAULT;
+}
+
+/* In a container the port is on every address, because probes come from outside. Metrics and pages
+ * name topics and groups: by default other hosts see them only if Kafka's clients need no login. */
+static const char *refusal_for_other_machines(const struct settings *settings)
+{
+    bool is_open = settings->insecure;
+    for (uint32_t i = 0; i < settings->listener_count; i++)
+        is_open = is_open && !settings_know_clients(settings, &settings->listeners[i]);
+    if (is_open || !settings->container || !is_default(settings->config))
+        return NULL;
+    return "this node is not open to every client, and this port has no login: to show metrics and "
+           "pages to other hosts, set KAFKA_TOPICFS_HTTP_LISTENER=:9644";
+}
+
 /* False in *ret_wanted: none is wanted. */
-static enum error address_configured(const struct config_set *config, struct endpoint *ret_endpoint,
+static enum error address_configured(const struct settings *settings, struct endpoint *ret_endpoint,
                                      bool *ret_wanted, struct failure *failure)
 {
     char named[ENDPOINT_HOST_BYTES + 32];
-    const char *value = config_node_value(config, key, NULL);
+    const char *value = config_node_value(settings->config, key, NULL);
+    if (settings->container && is_default(settings->config))
+        value = strrchr(value, ':');
     *ret_wanted = strcmp(value, "none") != 0;
     if (!*ret_wanted)
         return ERROR_NONE;
@@ -33,11 +55,11 @@ static enum error address_configured(const struct config_set *config, struct end
     return ERROR_NONE;
 }
 
-enum error http_port_check(const struct config_set *config, struct failure *failure)
+enum error http_port_check(const struct settings *settings, struct failure *failure)
 {
     struct endpoint endpoint;
     bool is_wanted;
-    return address_configured(config, &endpoint, &is_wanted, failure);
+    return address_configured(settings, &endpoint, &is_wanted, failure);
 }
 
 static uint16_t port_bound(int listener)
@@ -53,25 +75,26 @@ static uint16_t port_bound(int listener)
 static void report_refusal(const struct config_set *config, enum error error,
                            const struct failure *failure)
 {
-    enum config_source source;
-    (void)config_node_value(config, key, &source);
-    bool is_expected = source == CONFIG_SOURCE_DEFAULT && error == ERROR_EXISTS;
-    report(
-        is_expected ? REPORT_NOTICE : REPORT_WARNING, "http_port_refused", "",
-        "reason=\"%s\" lost=\"metrics and status page of this node\" do=\"set %s to a free port, "
-        "or to none\"",
-        failure->where, key);
+    bool is_expected = is_default(config) && error == ERROR_EXISTS;
+    report(is_expected ? REPORT_NOTICE : REPORT_WARNING, "http_port_refused", "",
+           "reason=\"%s\" lost=\"probes, metrics and status page of this node\" do=\"set %s to a "
+           "free port, "
+           "or to none\"",
+           failure->where, key);
 }
 
 static enum error serve(struct http_port *port, struct failure *failure)
 {
     const struct address_listen_options socket_options = {BACKLOG, -1, -1};
-    struct http_server_options options = {.services = {{.table = &page_routes}},
-                                          .service_count = 1};
+    struct http_server_options options = {
+        .services = {{.table = &probes_routes, .context = &port->probes},
+                     {.table = &page_routes,
+                      .refusal_for_other_machines = refusal_for_other_machines(port->settings)}},
+        .service_count = 2};
     struct endpoint *endpoint = &port->endpoint;
     struct address address;
     bool is_wanted;
-    enum error error = address_configured(port->settings->config, endpoint, &is_wanted, failure);
+    enum error error = address_configured(port->settings, endpoint, &is_wanted, failure);
     if (error != ERROR_NONE || !is_wanted)
         return error;
     error = address_resolve(endpoint->host, endpoint->port, &address, failure);
@@ -89,6 +112,7 @@ void http_port_open(struct http_port *port, const struct settings *settings)
 {
     struct failure failure = {0};
     port->settings = settings;
+    probes_init(&port->probes);
     (void)serve(port, &failure);
 }
 

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* topicfs.http.listener: where metrics and the status page are served. They are a help, not the
- * service: a node whose port is taken serves records all the same, and says so in its log. */
+/* topicfs.http.listener: where probes, metrics and the status page are served. They are a help, not
+ * the service: a node whose port is taken serves records all the same, and says so in its log. */
 #ifndef BROKER_DAEMON_HTTP_PORT_H
 #define BROKER_DAEMON_HTTP_PORT_H
 
 #include "base/error.h"
 #include "daemon/endpoint.h"
+#include "daemon/probes.h"
 
 struct broker;
-struct config_set;
 struct monitor;
 struct settings;
 
@@ -16,6 +16,7 @@ struct settings;
 struct http_port {
     const struct settings *settings;
     struct endpoint endpoint;
+    struct probes probes;
     struct http_server *server; /* NULL: there is no port. */
     struct page_site *site;     /* NULL: the node is not running. */
     bool start_is_reported;
@@ -23,7 +24,7 @@ struct http_port {
 };
 
 /* INVALID_CONFIG: it is no HOST:PORT. */
-enum error http_port_check(const struct config_set *config, struct failure *failure);
+enum error http_port_check(const struct settings *settings, struct failure *failure);
 
 void http_port_open(struct http_port *port, const struct settings *settings);
 void http_port_close(struct http_port *port);

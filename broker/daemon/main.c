@@ -54,7 +54,7 @@ static enum error run(const struct options *options, const struct settings *sett
         return failure_because(failure, ERROR_INVALID_CONFIG, "%s", settings->budgets.shortfall);
     enum error error = mount_point_check(settings, failure);
     if (error == ERROR_NONE)
-        error = http_port_check(settings->config, failure);
+        error = http_port_check(settings, failure);
     if (error == ERROR_NONE)
         error = background_begin(&background, options->foreground, failure);
     if (error == ERROR_NONE)

@@ -102,9 +102,12 @@ static enum error run_once(struct node *node)
     enum error error = control_open(&node->control, WORK_THREADS_MAX, &on, &node->failure);
     if (error == ERROR_NONE) {
         node->control_opened = true;
+        node_readiness_watch(node);
         error = node_start(node);
         if (error != ERROR_NONE)
             node_start_failed(node, error, "start");
+        else if (node->settings->cluster.node_count > 0)
+            http_port_announce(node->http); /* The node may wait for the others for long. */
         control_run(&node->control);
         error = node->failure.code;
     }
@@ -134,7 +137,7 @@ static void process_end(struct node *node)
         report(REPORT_WARNING, "not_unmounted", "",
                "reason=\"%s\" lost=nothing do=\"fusermount3 -uz %s\"", failure.where,
                node->settings->mount_point);
-    http_port_close(&node->http);
+    http_port_close(node->http);
     inspector_stop();
     notifier_free(node->notifier);
     mounter_free(node->mounter, node->gives_way);
@@ -153,6 +156,8 @@ int node_run(const struct options *options, const struct settings *settings,
         background_refuse(background, "out of memory");
         return EXIT_FAILURE;
     }
+    struct http_port http = {0};
+    node->http = &http;
     node->settings = settings;
     node->background = background;
     node->data.lock = -1;
@@ -169,7 +174,7 @@ int node_run(const struct options *options, const struct settings *settings,
     if (error == ERROR_NONE)
         error = confine(settings, &node->failure);
     if (error == ERROR_NONE) {
-        http_port_open(&node->http, settings);
+        http_port_open(node->http, settings);
         error = run_once(node);
     }
     while (error == ERROR_NONE && node->restarts) {

@@ -50,6 +50,13 @@ struct node_minority {
     bool told_apart;
 };
 
+/* See node_readiness.c. */
+struct node_readiness {
+    uv_timer_t timer;
+    bool timer_opened;
+    bool is_ready;
+};
+
 struct node {
     const struct settings *settings;
     struct background *background;
@@ -74,7 +81,8 @@ struct node {
     struct mounter *mounter;   /* NULL: nothing is mounted. */
     struct notifier *notifier; /* NULL: without -o inotify=on. */
     struct mount *mount;
-    struct http_port http;
+    struct http_port *http;
+    struct node_readiness readiness;
     enum error core_error; /* What the core's start came to, and at which step. */
     const char *core_step;
 
@@ -146,6 +154,15 @@ enum error node_mount_prepare(struct node *node);
 
 /* Mounts, or reports why the node serves without a mount. An error ends the start. */
 enum error node_mount(struct node *node);
+
+/* ---- node_readiness.c ---- */
+
+/* Keeps the probes current from the control loop's start to its end. */
+void node_readiness_watch(struct node *node);
+void node_readiness_unwatch(struct node *node);
+
+/* The node's state has changed. */
+void node_readiness_update(struct node *node);
 
 /* ---- node_minority.c ---- */
 

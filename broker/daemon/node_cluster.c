@@ -367,6 +367,7 @@ static void bootstrap_waits(void *context, const char *text)
     char line[500];
     (void)snprintf(line, sizeof line, "waiting for %s", text);
     background_note(node->background, line);
+    probes_set_unready(&node->http->probes, "%s", line);
     report(REPORT_INFO, "cluster_waiting", "", "for=\"%s\" lost=nothing", text);
 }
 

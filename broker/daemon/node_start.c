@@ -369,7 +369,8 @@ static void serve(struct node *node)
     }
     node->state = NODE_RUNNING;
     reserve_begin(node);
-    http_port_show_pages(&node->http, node->control.monitor, &node->core.broker);
+    http_port_show_pages(node->http, node->control.monitor, &node->core.broker);
+    node_readiness_update(node);
     int64_t took_ns = executor_monotonic_ns(node->core.broker.executor) - node->started_ns;
     report(REPORT_INFO, "node_started", "",
            "node=%d port=%u data=%s mount=%s partitions=%u clean=%s took_ms=%lld",

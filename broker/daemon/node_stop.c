@@ -45,6 +45,7 @@ static void loop_end(struct node *node)
     if (node->reserve_timer_opened)
         uv_close((uv_handle_t *)&node->reserve_timer, NULL);
     node_minority_unwatch(node);
+    node_readiness_unwatch(node);
     service_status_end(&node->service_status);
     certificates_unwatch(&node->certificates);
     if (node->mount_timer_opened)
@@ -268,6 +269,7 @@ static void stop_begin(struct node *node)
     bool ran = node->state == NODE_RUNNING;
     node->state = NODE_STOPPING;
     node->stop_started_ms = now_ms(node);
+    node_readiness_update(node);
     if (ran && !node->restarts) {
         notify_service_manager("STOPPING=1");
         report(REPORT_INFO, "node_stopping", "", "node=%d", node->core.broker.node_id);
@@ -313,7 +315,7 @@ static void clean_mark_keep(struct node *node)
 void node_done(struct node *node)
 {
     clean_mark_keep(node);
-    http_port_hide_pages(&node->http); /* Since broker.stopping they only say that. */
+    http_port_hide_pages(node->http); /* Since broker.stopping they only say that. */
     net_free(node->net);
     certificates_done(&node->certificates);
     token_keys_close(&node->token_keys);

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "daemon/data_origin.h"
+#include "daemon/http_port.h"
 #include "daemon/settings.h"
 #include "net/address.h"
 
@@ -216,13 +217,16 @@ static bool names_resolve(const struct settings *settings, struct failure *why)
     return may_join || list_resolves(settings, why);
 }
 
-/* The signals are blocked and waited for, because process 1 ignores them without a handler. */
+/* The signals are blocked and waited for, because process 1 ignores them without a handler. The
+ * probes get a port of their own meanwhile: the node forks and confines itself later, and must have
+ * no thread then. */
 static enum error names_await(const struct options *options, const struct settings *settings,
                               struct failure *failure)
 {
     enum { ROUNDS_A_REPORT = 25 };
     const struct timespec pause = {.tv_nsec = 200L * 1000 * 1000};
     struct failure why = {0};
+    struct http_port http = {0};
     sigset_t ending, before;
     enum error error = ERROR_NONE;
     (void)sigemptyset(&ending);
@@ -231,12 +235,17 @@ static enum error names_await(const struct options *options, const struct settin
     (void)pthread_sigmask(SIG_BLOCK, &ending, &before);
     for (uint32_t round = 0; error == ERROR_NONE && !names_resolve(settings, &why); round++) {
         settings_hide_secrets(options);
+        if (round == 0)
+            http_port_open(&http, settings);
+        probes_beat(&http.probes, false);
+        probes_set_unready(&http.probes, "waiting to %s", why.where);
         if (round % ROUNDS_A_REPORT == 0)
             report(REPORT_INFO, "name_waiting", "", "reason=\"%s\" lost=nothing", why.where);
         if (sigtimedwait(&ending, NULL, &pause) > 0)
             error =
                 failure_because(failure, ERROR_CLOSING, "stopped while waiting to %s", why.where);
     }
+    http_port_close(&http);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return error;
 }

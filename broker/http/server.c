@@ -457,8 +457,10 @@ enum error http_server_open(const struct http_server_options *options,
     server->is_on_loopback = socket_is_on_loopback(options->listener);
     list_init(&server->connections);
     server->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    server->has_thread = http_worker_open(&server->worker, server->wake) && server->wake >= 0 &&
-                         events_open(server) &&
+    bool has_worker = http_worker_open(&server->worker, server->wake);
+    for (size_t i = 0; i < options->service_count; i++)
+        http_worker_set_context(&server->worker, i, options->services[i].context);
+    server->has_thread = has_worker && server->wake >= 0 && events_open(server) &&
                          http_thread_start(&server->thread, "http", serve, server);
     if (!server->has_thread) {
         http_server_close(server);

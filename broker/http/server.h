@@ -21,6 +21,7 @@ struct http_server;
 
 struct http_service {
     const struct http_table *table;
+    void *context; /* The first one: see http_server_set_context. */
     /* Not NULL: the routes are served only on connections to a loopback address, and only for a
      * Host that http_host_is_local accepts. Other machines get 403 with this line. */
     const char *refusal_for_other_machines;
@@ -36,7 +37,7 @@ struct http_server_options {
 enum error http_server_open(const struct http_server_options *options,
                             struct http_server **ret_server);
 
-/* Sets the context that the handlers of `table` get. While it is NULL, as at first, their routes
+/* Sets the context that the handlers of `table` get. While it is NULL, their routes
  * answer 503. It waits for a handler that still uses the old context. Any thread but the server's
  * own. */
 void http_server_set_context(struct http_server *server, const struct http_table *table,

@@ -581,5 +581,8 @@ void partition_table_sort(struct partition_table *table);
  * is under way, until partition_table_recover_on answers true. */
 bool partition_table_recover(struct partition_table *table);
 bool partition_table_recover_on(struct partition_table *table);
+/* False: no recovery is under way. */
+bool partition_table_recovery_progress(const struct partition_table *table, uint32_t *ret_opened,
+                                       uint32_t *ret_all);
 
 #endif

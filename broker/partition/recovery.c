@@ -145,5 +145,14 @@ bool partition_table_recover(struct partition_table *table)
         checkpoint_ask(table);
     table->is_recovering = true;
     partition_table_each(table, open_one, NULL);
+    table->logs_to_recover = table->openings_begun;
     return partition_table_recover_on(table);
+}
+
+bool partition_table_recovery_progress(const struct partition_table *table, uint32_t *ret_opened,
+                                       uint32_t *ret_all)
+{
+    *ret_all = table->logs_to_recover;
+    *ret_opened = *ret_all > table->openings_begun ? *ret_all - table->openings_begun : 0;
+    return table->is_recovering;
 }

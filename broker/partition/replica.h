@@ -297,8 +297,9 @@ struct partition_table {
     struct list openings;     /* struct opening that wait for their turn. */
     uint32_t openings_running;
     uint32_t openings_begun; /* And not ended. */
-    bool is_recovering;      /* All logs are being opened, and no client waits for one. */
-    uint64_t open_failures;  /* So far, from 1. */
+    uint32_t logs_to_recover;
+    bool is_recovering;     /* All logs are being opened, and no client waits for one. */
+    uint64_t open_failures; /* So far, from 1. */
     struct cleaner cleaner;
     struct scrub scrub;
     struct directory_writer writer;

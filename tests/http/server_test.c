@@ -57,8 +57,9 @@ static const struct http_table table = {routes, sizeof routes / sizeof *routes};
 
 static enum error open_server(struct fixture *fixture)
 {
-    struct http_server_options options = {
-        .listener = socket(AF_INET, SOCK_STREAM, 0), .services = {{&table}}, .service_count = 1};
+    struct http_server_options options = {.listener = socket(AF_INET, SOCK_STREAM, 0),
+                                          .services = {{&table, fixture}},
+                                          .service_count = 1};
     struct sockaddr *address = (struct sockaddr *)&fixture->address;
     socklen_t size = sizeof fixture->address;
     fixture->address =
@@ -75,7 +76,6 @@ static int set_up(void **state)
     assert_int_equal(sem_init(&fixture->entered, 0, 0), 0);
     assert_int_equal(sem_init(&fixture->released, 0, 0), 0);
     assert_int_equal(open_server(fixture), ERROR_NONE);
-    http_server_set_context(fixture->server, &table, fixture);
     *state = fixture;
     return 0;
 }
@@ -229,10 +229,8 @@ static void every_allocation_may_fail(void **state)
         http_server_close(fixture->server);
         fixture->server = NULL;
         memory_fault_arm(granted);
-        if (open_server(fixture) == ERROR_NONE) {
-            http_server_set_context(fixture->server, &table, fixture);
+        if (open_server(fixture) == ERROR_NONE)
             status = status_of(fixture, "GET /echo/ HTTP/1.1\r\n\r\n");
-        }
         bool fired = memory_fault_fired();
         memory_fault_arm(-1);
         assert_true(fired ? status == 0 || status == 503 : status == 200);

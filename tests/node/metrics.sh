@@ -55,17 +55,18 @@ check_equal 'a page of another site cannot read it' 403 "$(status_of -H 'Host: e
 check_equal 'nor one whose name looks like an address' 403 "$(status_of -H 'Host: 127.0.0.1.evil.example:9644')"
 check_equal 'localhost may' 200 "$(status_of -H 'Host: localhost:9644')"
 check_equal 'an IPv6 address may' 200 "$(status_of -H 'Host: [::1]:9644')"
+check_equal 'a node alone is ready once it has started' ready "$(curl -s "http://127.0.0.1:$http/readyz")"
 check_equal 'nothing can be posted' 405 "$(status_of -X POST --data x=y)"
 check_equal 'there is nothing else' 404 "$(curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:$http/metrics/../etc/passwd")"
 
-# Connections that ask for nothing do not keep the next scrape out for longer than they may idle.
+# Connections that ask for nothing keep nobody waiting.
 cat > "$TEST_DIR/idle.py" <<'PYTHON'
 import socket
 import sys
 
 address = ("127.0.0.1", int(sys.argv[1]))
 idle = []
-for _ in range(16):
+for _ in range(200):
     connection = socket.create_connection(address)
     connection.sendall(b"GET /metrics HTTP/1.1\r\nHost: ")
     idle.append(connection)
@@ -75,7 +76,7 @@ PYTHON
 coproc IDLE { python3 "$TEST_DIR/idle.py" "$http"; }
 read -r said <&"${IDLE[0]}"
 check_equal 'more idle connections than there is room for' open "$said"
-check 'are closed, and metrics are served again' wait_for 30 is_served
+check 'do not keep a scrape out' is_served
 check 'records were served all the time' append_line "$MOUNT/orders/0" five
 kill "$IDLE_PID"
 
