@@ -9,12 +9,14 @@ if [ $# -ne 2 ] || [ -n "$(ls -A "$2" 2> /dev/null)" ]; then
     echo "usage: root.sh BUILD DIRECTORY    (DIRECTORY is new or empty)" >&2
     exit 1
 fi
-"$here/gather.sh" "$1" "$2/usr" bash busybox fusermount3
+"$here/gather.sh" "$1" "$2/usr" bash busybox fusermount3 nc.openbsd
 cd "$2"
 
 mkdir -p usr/sbin usr/lib/ssl etc/ssl/certs dev proc run sys
 ln -s usr/bin usr/sbin usr/lib .
 ln -s usr/lib lib64
+# Health checks run nc -z, which busybox's nc lacks.
+mv usr/bin/nc.openbsd usr/bin/nc
 for applet in $(busybox --list); do
     [ -e "usr/bin/$applet" ] || ln -s busybox "usr/bin/$applet"
 done
