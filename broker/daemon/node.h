@@ -33,7 +33,7 @@
 #include "net/listener.h"
 #include "replicate/engine/engine.h"
 
-enum { NO_MOUNT_BYTES = 512 };
+enum { NO_MOUNT_BYTES = 800 };
 
 enum node_state { NODE_STARTING, NODE_RUNNING, NODE_STOPPING, NODE_STOPPED };
 

@@ -31,7 +31,7 @@ static void tell(uv_timer_t *timer)
 {
     const struct service_status *status = timer->data;
     struct broker *broker = status->broker;
-    char state[800], unwell[80], no_mount[600] = "";
+    char state[1100], unwell[80], no_mount[810] = "";
     uint32_t offline = 0, under_replicated = 0;
     monitor_enter(status->monitor);
     bool stopping = broker->stopping;
