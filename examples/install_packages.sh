@@ -22,7 +22,7 @@ package_packages=(build-essential debhelper go-md2man)
 service_packages=(logrotate logtail nginx postgresql prometheus rsyslog)
 test_packages=(attr bc bsdutils bubblewrap busybox ca-certificates ccache chromium clang clang-tidy-19 curl e2fsprogs xfsprogs git
     inotify-tools iproute2 jq less lintian libcmocka-dev libfaketime llvm lsof make mold mypy nftables patch procps
-    pyflakes3 python3-venv rsync rust-coreutils shellcheck strace tar util-linux vde-switch vde-wirefilter vim zsh zstd
+    pyflakes3 python3-venv python3-yaml rsync rust-coreutils shellcheck strace tar util-linux vde-switch vde-wirefilter vim zsh zstd
     aardvark-dns catatonit debootstrap dnsmasq-base docker-compose iptables netavark netcat-openbsd podman qemu-user runc
     "${service_packages[@]}")
 
