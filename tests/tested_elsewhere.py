@@ -15,6 +15,7 @@ GROUPS = "one test goes through all requests of groups: tests/handle/group_reque
 FETCHER = "one machine in pieces: tests/replicate/fetcher_test.c runs it between nodes"
 MOUNT = "answers a kernel: tests/mount/*.sh work it through a real mount"
 PORT = "needs a port and a loop: tests/net/connection_test.c, accept_test.c and storm_test.c run it"
+PAGES = "through the pages: tests/page/routes_test.c, tests/node/status_page.sh and tests/cluster/status_page.sh"
 PROCESS = "a whole process: tests/node/*.sh start, refuse and stop it"
 REPLICA = "reached only through a table of partitions: tests/sim, with its faults and planted bugs"
 TOKENS = "a provider on the net: tests/clients/oauthbearer.sh"
@@ -172,7 +173,19 @@ TESTED_ELSEWHERE = {
     "broker/page/process.c": "tests/node/metrics.sh",
     "broker/net/mute.c": PORT,
     "broker/http/worker.c": "through the server: tests/http/server_test.c",
-    "broker/page/routes.c": "tests/node/metrics.sh and status_page.sh",
+    "broker/page/lag.c": "tests/page/picture_test.c and tests/cluster/lag.sh",
+    "broker/page/readings.c": PAGES,
+    "broker/page/trends.c": PAGES,
+    "broker/page/status/frame.c": PAGES,
+    "broker/page/status/groups.c": PAGES,
+    "broker/page/status/listing.c": PAGES,
+    "broker/page/status/nodes.c": PAGES,
+    "broker/page/status/overview.c": PAGES,
+    "broker/page/status/partitions.c": PAGES,
+    "broker/page/status/plot.c": PAGES,
+    "broker/page/status/progress.c": PAGES,
+    "broker/page/status/topics.c": PAGES,
+    "broker/page/status/view.c": PAGES,
     "broker/net/exchange.c": PORT,
     "broker/net/listener.c": PORT,
     "broker/net/loop.c": PORT,

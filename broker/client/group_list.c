@@ -55,8 +55,9 @@ static enum error answers_merge(struct client_group_list *list)
         const struct list_groups_response *listing = listing_of(request);
         for (uint32_t i = 0; listing != NULL && i < listing->groups_count; i++) {
             struct slice id = listing->groups[i].group_id;
-            list->groups[count++] = (struct client_group){id, listing->groups[i].group_state,
-                                                          offsets_at(request->context, i, id)};
+            list->groups[count++] =
+                (struct client_group){id, listing->groups[i].group_state,
+                                      offsets_at(request->context, i, id), request->target.node_id};
         }
     }
     qsort(list->groups, count, sizeof *list->groups, compare_groups);

@@ -11,6 +11,7 @@ struct client_group {
     struct slice id;
     struct slice state;
     const group_offsets *offsets; /* NULL: not requested, or not answered. */
+    int32_t node_id;              /* The coordinator that listed it. */
 };
 
 struct client_group_list {

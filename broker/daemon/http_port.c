@@ -5,6 +5,7 @@
 #include "base/report.h"
 #include "catalog/config.h"
 #include "daemon/settings.h"
+#include "handle/broker.h"
 #include "http/server.h"
 #include "net/address.h"
 #include "page/routes.h"
@@ -132,13 +133,15 @@ void http_port_announce(struct http_port *port)
 void http_port_show_pages(struct http_port *port, struct monitor *monitor, struct broker *broker)
 {
     http_port_announce(port);
-    if (port->server == NULL)
+    /* In a cluster the pages of the other nodes show this node's history. */
+    if (port->server == NULL && broker->caller == NULL)
         return;
     if (page_site_open(monitor, broker, &port->site) != ERROR_NONE)
         report(REPORT_WARNING, "http_port_refused", "",
                "reason=\"out of memory\" lost=\"metrics and status page of this node\" "
                "do=\"restart the node with more memory\"");
-    http_server_set_context(port->server, &page_routes, port->site);
+    if (port->server != NULL)
+        http_server_set_context(port->server, &page_routes, port->site);
 }
 
 void http_port_hide_pages(struct http_port *port)

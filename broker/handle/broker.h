@@ -15,6 +15,7 @@
 #include "partition/partition.h"
 
 struct access;
+struct arena;
 struct audit;
 struct caller;
 struct catch_up;
@@ -24,6 +25,7 @@ struct fetch_sessions;
 struct formation;
 struct group_coordinator;
 struct membership;
+struct page_history;
 struct peer_doorkeeper;
 struct producer_ids;
 struct quorum_describe;
@@ -88,7 +90,12 @@ struct broker {
     struct peer_doorkeeper *doorkeeper;      /* handle/nodes/peer_door.h; NULL: no other nodes. */
     const struct request *handling;          /* Whose handler runs at this moment; NULL: none. */
     bool stopping;
-    uint32_t page_waiters;    /* Threads in page/remote.c; the core outlives their requests. */
+    uint32_t page_waiters; /* Threads in page/remote.c; the core outlives their requests. */
+    struct page_history
+        *history; /* page/history.h. NULL: none is kept, and history_copy is NULL too. */
+    /* Copies series into the arena. A null slice: out of memory. */
+    struct slice (*history_copy)(struct page_history *history, const int64_t *keys, uint32_t count,
+                                 struct arena *arena);
     bool only_reads;          /* It started without a majority: daemon/core_reading.c. */
     struct produce *produces; /* With more to append than is done in one go: produce.c. */
     struct list proposals;    /* On their way for requests: handle/proposal.h. */

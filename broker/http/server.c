@@ -231,7 +231,7 @@ static bool add_headers(struct evhttp_request *incoming, const struct http_respo
         {"Cache-Control", "no-store"},
         {"X-Content-Type-Options", "nosniff"},
         {"Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; "
-                                    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"},
+                                    "base-uri 'none'; form-action 'self'; frame-ancestors 'none'"},
     };
     /* libevent would otherwise promise keep-alive to a client of HTTP/1.0 that asks for it. */
     (void)evhttp_remove_header(evhttp_request_get_input_headers(incoming), "Connection");

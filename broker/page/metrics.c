@@ -345,9 +345,11 @@ static void add_node(struct text *text, const struct picture *picture)
     series_begin(text, "topicfs_build_info", "gauge", "The program's version.");
     text_add(text, "topicfs_build_info{version=\"%s\"} 1\n", TOPICFS_VERSION);
     series_one(text, "topicfs_healthy", "gauge", "1 while .health says ok.",
-               picture->health.size == 3 && memcmp(picture->health.bytes, "ok\n", 3) == 0);
+               picture_is_healthy(picture));
     series_one(text, "kafka_server_replicamanager_underreplicatedpartitions", "gauge",
                "Partitions led by this node of which a replica is not in sync.", lacking);
+    series_one(text, "topicfs_history_bytes", "gauge", "Memory for the plots of the status page.",
+               (int64_t)picture->history_bytes);
     if (picture->disk_total_bytes == 0)
         return;
     series_one(text, "topicfs_storage_disk_total_bytes", "gauge", "Size of the data disk.",
@@ -370,7 +372,8 @@ void metrics_write(struct text *text, const struct picture *picture, const struc
 enum error metrics_collect(struct monitor *monitor, struct broker *broker, struct text *text)
 {
     struct picture picture;
-    enum error error = picture_take(monitor, broker, false, &picture);
+    enum error error =
+        picture_take(monitor, broker, (struct picture_scope){.whole = false}, &picture);
     if (error == ERROR_NONE) {
         metrics_write(text, &picture, broker);
         error = text->failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;

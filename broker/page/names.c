@@ -73,3 +73,15 @@ void name_add_html(struct text *text, struct slice name)
 {
     add_escaped(text, name, "\\", special_in_html);
 }
+
+void name_add_query(struct text *text, struct slice name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        uint8_t byte = name.data[i], lower = byte | 0x20;
+        if ((lower >= 'a' && lower <= 'z') || (byte >= '0' && byte <= '9') || byte == '-' ||
+            byte == '.' || byte == '_')
+            text_add_bytes(text, &byte, 1);
+        else
+            text_add(text, "%%%02X", byte);
+    }
+}

@@ -13,4 +13,7 @@ void name_add_label(struct text *text, struct slice name);
 /* In HTML, in an element or between the quotes of an attribute. */
 void name_add_html(struct text *text, struct slice name);
 
+/* As the value of a parameter in a link, percent-encoded. */
+void name_add_query(struct text *text, struct slice name);
+
 #endif

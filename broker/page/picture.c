@@ -11,6 +11,8 @@
 #include "handle/cluster/quorum_describe.h"
 #include "handle/groups/offset_names.h"
 #include "page/health.h"
+#include "page/history.h"
+#include "page/lag.h"
 #include "page/remote.h"
 
 #include <stdlib.h>
@@ -70,6 +72,7 @@ static void add_node(void *context, const struct catalog_node *node)
     struct picture_node *copy = &picture->nodes[picture->node_count++];
     *copy = (struct picture_node){.id = node->id,
                                   .host = arena_copy(&picture->arena, slice_of(node->host)),
+                                  .rack = arena_copy(&picture->arena, slice_of(node->rack)),
                                   .port = node->port};
 }
 
@@ -107,6 +110,7 @@ static enum error take_cluster(struct picture *picture, struct broker *broker)
     picture->term = catalog_applied_term(catalog);
     picture->applied_index = catalog_applied_index(catalog);
     picture->taken_ms = executor_wall_clock_ms(broker->executor);
+    picture->history_bytes = broker->history == NULL ? 0 : history_bytes(broker->history);
     picture->voters = 1;
     if (broker->quorum_describe != NULL)
         picture->voters =
@@ -144,14 +148,17 @@ static void add_group(void *context, const struct group_view *group)
     picture->groups[picture->group_count++] =
         (struct picture_group){.name = arena_copy(&picture->arena, group->group_id),
                                .state = group->state,
+                               .coordinator = picture->node_id,
                                .member_count = group->member_count};
 }
 
 /* Inside the monitor. */
 static enum error take_groups(struct picture *picture, struct broker *broker)
 {
-    if (broker->groups != NULL)
-        group_each_unsorted(broker->groups, add_group, picture);
+    if (broker->groups == NULL || picture->scope.without_groups)
+        return ERROR_NONE;
+    group_each_unsorted(broker->groups, add_group, picture);
+    picture->groups_missing = group_coordinator_loading(broker->groups);
     return picture->groups_failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
@@ -166,6 +173,7 @@ struct offsets_taking {
     struct picture *picture;
     struct picture_group *group;
     struct slice topic; /* The last one copied. */
+    bool is_consumer;
     bool failed;
 };
 
@@ -196,45 +204,123 @@ static int compare_offsets(const void *left, const void *right)
     return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
-/* One stay a group. */
+static void add_member(void *context, const struct group_member_view *member)
+{
+    struct offsets_taking *taking = context;
+    struct picture_group *group = taking->group;
+    taking->failed =
+        taking->failed || !remote_member_copy(&taking->picture->arena, member, taking->is_consumer,
+                                              &group->members[group->member_count++]);
+}
+
+/* Inside the monitor. False: out of memory. */
+static bool take_group(struct picture *picture, struct broker *broker, struct picture_group *group)
+{
+    struct offsets_taking taking = {broker->catalog, .picture = picture, .group = group};
+    struct group_view view;
+    if (slice_is_null(group->name))
+        return false;
+    group->lacks_offsets =
+        group_offset_each_unsorted(broker->groups, group->name, add_offset, &taking) != ERROR_NONE;
+    if (!picture->scope.with_details || group->member_count == 0)
+        return !taking.failed;
+    group->member_count = 0; /* Members may have come or gone since the groups were listed. */
+    group->lacks_members = group_describe(broker->groups, group->name, &view) != ERROR_NONE;
+    if (group->lacks_members)
+        return !taking.failed;
+    group->members =
+        arena_allocate_array(&picture->arena, view.member_count, sizeof *group->members);
+    if (group->members == NULL)
+        return false;
+    taking.is_consumer = slice_equals_text(view.protocol_type, "consumer");
+    group_member_each(broker->groups, group->name, add_member, &taking);
+    return !taking.failed;
+}
+
+/* Small groups share a stay: a rest after each of 5,000 would take half a second. */
 static enum error take_offsets(struct picture *picture, struct monitor *monitor,
                                struct broker *broker)
 {
-    for (uint32_t i = 0; i < picture->group_count; i++) {
-        struct picture_group *group = &picture->groups[i];
-        struct offsets_taking taking = {broker->catalog, .picture = picture, .group = group};
-        if (slice_is_null(group->name))
-            return ERROR_OUT_OF_MEMORY;
+    for (uint32_t i = 0; i < picture->group_count;) {
+        bool is_whole = true;
         if (!enter(monitor, broker))
             return ERROR_CLOSING;
-        (void)group_offset_each_unsorted(broker->groups, group->name, add_offset, &taking);
+        for (uint32_t work = 0; is_whole && work < PIECE_PARTITIONS && i < picture->group_count;) {
+            struct picture_group *group = &picture->groups[i++];
+            is_whole = take_group(picture, broker, group);
+            work += 2 + group->offset_count + group->member_count;
+        }
         leave(monitor);
-        if (taking.failed)
+        if (!is_whole)
             return ERROR_OUT_OF_MEMORY;
+    }
+    return ERROR_NONE;
+}
+
+static void sort_groups(struct picture *picture)
+{
+    if (picture->group_count > 0)
+        qsort(picture->groups, picture->group_count, sizeof *picture->groups, compare_groups);
+    for (uint32_t i = 0; i < picture->group_count; i++) {
+        struct picture_group *group = &picture->groups[i];
+        if (group->lacks_offsets || group->lacks_members)
+            picture->groups_missing = true;
         if (group->offset_count > 0)
             qsort(group->offsets, group->offset_count, sizeof *group->offsets, compare_offsets);
     }
-    return ERROR_NONE;
 }
 
 /* ---- topics ---- */
 
 static void see_replica(void *context, const struct partition_replica_view *view)
 {
-    int64_t *most = context;
-    if (view->lag > *most)
-        *most = view->lag;
+    struct picture_partition *seen = context;
+    if (view->lag > seen->replica_lag)
+        seen->replica_lag = view->lag;
+    for (uint32_t i = 0; seen->each_replica != NULL && i < seen->replicas; i++) {
+        if (seen->each_replica[i].node_id == view->node_id)
+            seen->each_replica[i].end_offset = view->end_offset;
+    }
+}
+
+static bool is_among(int32_t id, const int32_t *ids, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (ids[i] == id)
+            return true;
+    }
+    return false;
+}
+
+/* NULL: out of memory. */
+static struct picture_replica *replicas_copy(struct picture *picture,
+                                             const struct catalog_partition *agreed)
+{
+    struct picture_replica *each =
+        arena_allocate_array(&picture->arena, agreed->replica_count, sizeof *each);
+    for (uint32_t i = 0; each != NULL && i < agreed->replica_count; i++) {
+        int32_t id = agreed->replicas[i];
+        each[i] = (struct picture_replica){
+            .node_id = id,
+            .is_in_sync = is_among(id, agreed->isr, agreed->isr_count),
+            .is_added = is_among(id, agreed->adding, agreed->adding_count),
+            .is_removed = is_among(id, agreed->removing, agreed->removing_count),
+            .end_offset = -1};
+    }
+    return each;
 }
 
 static struct picture_partition partition_seen(struct broker *broker,
                                                const struct catalog_topic *topic,
-                                               const struct catalog_partition *agreed)
+                                               const struct catalog_partition *agreed,
+                                               struct picture_replica *each_replica)
 {
     struct picture_partition seen = {
         .index = agreed->index,
         .leader = agreed->leader,
         .replicas = agreed->replica_count,
         .in_sync = agreed->isr_count,
+        .each_replica = each_replica,
         .is_preferred = agreed->replica_count > 0 && agreed->leader == agreed->replicas[0],
         .is_under_replicated = cluster_partition_under_replicated(agreed),
         .start_offset = -1,
@@ -248,8 +334,11 @@ static struct picture_partition partition_seen(struct broker *broker,
     if (partition == NULL)
         return seen;
     partition_glance(partition, &glance);
-    partition_replica_each(partition, see_replica, &seen.replica_lag);
+    partition_replica_each(partition, see_replica, &seen);
     seen.has_replica = true;
+    /* Pages must not take the numbers of a replica that is behind for those of the partition. */
+    if (each_replica != NULL && !is_among(broker->node_id, agreed->isr, agreed->isr_count))
+        return seen;
     seen.start_offset = glance.log_start_offset;
     seen.high_watermark = glance.high_watermark;
     seen.size_bytes = glance.size_bytes;
@@ -273,6 +362,7 @@ static const struct catalog_topic *topic_next(struct picture *picture,
         picture->topics[picture->topic_count++] =
             (struct picture_topic){.name = arena_copy(&picture->arena, slice_of(topic->name)),
                                    .id = topic->id,
+                                   .is_internal = topic->internal,
                                    .first = picture->partition_count};
     return topic;
 }
@@ -294,8 +384,11 @@ static enum error take_piece(struct picture *picture, struct broker *broker, boo
             bool found = catalog_partition_find(broker->catalog, topic,
                                                 (int32_t)taken->partition_count++, &agreed);
             ASSERT(found);
+            struct picture_replica *replicas = NULL;
+            if (picture->scope.with_details && (replicas = replicas_copy(picture, &agreed)) == NULL)
+                return ERROR_OUT_OF_MEMORY;
             struct picture_partition *seen = &picture->partitions[picture->partition_count++];
-            *seen = partition_seen(broker, topic, &agreed);
+            *seen = partition_seen(broker, topic, &agreed, replicas);
             seen->topic = picture->topic_count - 1;
         } while (--left > 0 && taken->partition_count < topic->partition_count);
     }
@@ -320,181 +413,112 @@ static enum error take_topics(struct picture *picture, struct monitor *monitor,
     return error;
 }
 
-/* ---- lag ---- */
+/* ---- settings ---- */
+
+/* Inside the monitor. Foreign keys may belong to a plugin, so their values count as secrets. */
+static enum error take_settings(struct picture *picture, struct broker *broker)
+{
+    const struct catalog_topic *topic =
+        slice_is_null(picture->scope.topic)
+            ? NULL
+            : catalog_topic_find(broker->catalog, picture->scope.topic);
+    if (topic == NULL)
+        return ERROR_NONE;
+    picture->settings = arena_allocate_array(&picture->arena, config_scope_count(CONFIG_TOPIC),
+                                             sizeof *picture->settings);
+    if (picture->settings == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (const struct config_row *row = config_rows; row < config_rows + config_row_count; row++) {
+        bool is_foreign = row->foreign != CONFIG_FOREIGN_NONE;
+        if (row->scope != CONFIG_TOPIC ||
+            ((is_foreign || row->no_effect) && config_set_get(topic->config, row->key) == NULL))
+            continue;
+        struct picture_setting *setting = &picture->settings[picture->setting_count++];
+        const char *value =
+            config_topic_value(broker->config, topic->config, row->key, &setting->source);
+        setting->key = row->key;
+        setting->is_secret = row->sensitive || row->type == CONFIG_PASSWORD || is_foreign;
+        if (value == NULL || setting->is_secret)
+            continue;
+        setting->value = arena_copy(&picture->arena, slice_of(value));
+        if (slice_is_null(setting->value))
+            return ERROR_OUT_OF_MEMORY;
+    }
+    return ERROR_NONE;
+}
+
+/* ---- look-ups ---- */
+
+bool picture_is_healthy(const struct picture *picture)
+{
+    return picture->health.size == 3 && memcmp(picture->health.bytes, "ok\n", 3) == 0;
+}
 
 static int compare_topic(const void *name, const void *topic)
 {
     return slice_compare(*(const struct slice *)name, ((const struct picture_topic *)topic)->name);
 }
 
-static struct picture_partition *partition_of(struct picture *picture,
-                                              const struct picture_offset *offset)
+struct picture_topic *picture_topic_find(const struct picture *picture, struct slice name)
 {
-    const struct picture_topic *topic =
-        picture->topic_count == 0 ? NULL
-                                  : bsearch(&offset->topic, picture->topics, picture->topic_count,
-                                            sizeof *picture->topics, compare_topic);
-    if (topic == NULL || offset->partition < 0 ||
-        (uint32_t)offset->partition >= topic->partition_count)
+    return picture->topic_count == 0 ? NULL
+                                     : bsearch(&name, picture->topics, picture->topic_count,
+                                               sizeof *picture->topics, compare_topic);
+}
+
+struct picture_partition *picture_partition_find(const struct picture *picture, struct slice topic,
+                                                 int32_t index)
+{
+    const struct picture_topic *found = picture_topic_find(picture, topic);
+    if (found == NULL || index < 0 || (uint32_t)index >= found->partition_count)
         return NULL;
-    return &picture->partitions[topic->first + (uint32_t)offset->partition];
+    return &picture->partitions[found->first + (uint32_t)index];
 }
 
-static struct client_stat stat_of(const struct picture *picture,
-                                  const struct picture_partition *partition, int64_t offset)
+struct picture_node *picture_node_find(const struct picture *picture, int32_t id)
 {
-    return (struct client_stat){.topic_id = picture->topics[partition->topic].id,
-                                .index = partition->index,
-                                .places = {{.value = offset}}};
-}
-
-/* What only their leaders know. */
-static enum error ask_leaders(struct picture *picture, struct monitor *monitor,
-                              struct broker *broker, bool whole)
-{
-    struct client_stats stats;
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < picture->partition_count; i++) {
-        struct picture_partition *partition = &picture->partitions[i];
-        partition->is_asked = (partition->is_asked || whole) && !partition->has_replica &&
-                              partition->leader >= 0 && partition->leader != picture->node_id;
-        count += partition->is_asked;
+    for (uint32_t i = 0; i < picture->node_count; i++) {
+        if (picture->nodes[i].id == id)
+            return &picture->nodes[i];
     }
-    enum error error = client_stats_init(&stats, broker, SLICE_NULL, count);
-    struct client_stat *stat = stats.each;
-    for (uint32_t i = 0; i < picture->partition_count && error == ERROR_NONE; i++) {
-        if (picture->partitions[i].is_asked)
-            *stat++ = stat_of(picture, &picture->partitions[i], 0);
-    }
-    if (error == ERROR_NONE)
-        error = remote_stats_take(&stats, monitor, broker);
-    stat = stats.each;
-    for (uint32_t i = 0; i < picture->partition_count && error == ERROR_NONE; i++) {
-        struct picture_partition *partition = &picture->partitions[i];
-        const struct text_stat_response_partition_answer *answer =
-            partition->is_asked ? stat++->answer : NULL;
-        if (answer == NULL)
-            continue;
-        partition->start_offset = answer->log_start_offset;
-        partition->high_watermark = answer->high_watermark;
-        partition->size_bytes = answer->log_size_bytes;
-    }
-    client_stats_done(&stats);
-    return error;
+    return NULL;
 }
 
-/* Calls `each` for every committed offset whose partition there is. */
-static void each_read(struct picture *picture,
-                      void (*each)(struct picture_offset *, struct picture_partition *))
+int64_t picture_partition_records(const struct picture_partition *partition)
 {
-    for (uint32_t i = 0; i < picture->group_count; i++) {
-        for (uint32_t k = 0; k < picture->groups[i].offset_count; k++) {
-            struct picture_offset *offset = &picture->groups[i].offsets[k];
-            struct picture_partition *partition = partition_of(picture, offset);
-            if (partition != NULL)
-                each(offset, partition);
-        }
-    }
+    int64_t records = partition->high_watermark - partition->start_offset;
+    return partition->high_watermark < 0 ? -1 : records < 0 ? 0 : records;
 }
 
-static void want_end(struct picture_offset *offset, struct picture_partition *partition)
+bool picture_node_disk(const struct picture *picture, const struct picture_node *node,
+                       int64_t *ret_total, int64_t *ret_free)
 {
-    (void)offset;
-    partition->is_asked = true;
-}
-
-/* What retention has removed is no lag; a follower may know an older end than the group. */
-static void fill_lag(struct picture_offset *offset, struct picture_partition *partition)
-{
-    if (partition->high_watermark < 0)
-        return;
-    int64_t from =
-        offset->committed > partition->start_offset ? offset->committed : partition->start_offset;
-    offset->lag = partition->high_watermark > from ? partition->high_watermark - from : 0;
-    if (offset->lag > 0 && (partition->foremost == NULL || offset->lag < partition->foremost->lag))
-        partition->foremost = offset;
-}
-
-/* Each probe costs the leader a read. So the first round probes one offset a partition, the one
- * with the least lag: if a record lies behind that, one lies behind all others too. */
-static void choose_foremost(struct picture_offset *offset, struct picture_partition *partition)
-{
-    offset->probed = offset == partition->foremost ? partition : NULL;
-}
-
-static void choose_others(struct picture_offset *offset, struct picture_partition *partition)
-{
-    offset->probed = offset->lag > 0 && partition->foremost->lag == 0 ? partition : NULL;
-}
-
-/* Records of an open transaction, and those behind it, are lag although no reader gets them yet. */
-static bool has_no_lag(const struct client_stat *stat)
-{
-    return client_stat_is_read_up(stat) &&
-           stat->answer->last_stable_offset == stat->answer->high_watermark;
-}
-
-/* Transaction markers and aborted records are no lag, where nothing else is left to read. */
-static enum error probe_lags(struct picture *picture, struct monitor *monitor,
-                             struct broker *broker)
-{
-    struct client_stats stats;
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < picture->group_count; i++) {
-        for (uint32_t k = 0; k < picture->groups[i].offset_count; k++)
-            count += picture->groups[i].offsets[k].probed != NULL;
-    }
-    enum error error = client_stats_init(&stats, broker, SLICE_NULL, count);
-    struct client_stat *stat = stats.each;
-    for (uint32_t i = 0; i < picture->group_count && error == ERROR_NONE; i++) {
-        for (uint32_t k = 0; k < picture->groups[i].offset_count; k++) {
-            const struct picture_offset *offset = &picture->groups[i].offsets[k];
-            if (offset->probed != NULL)
-                *stat++ = stat_of(picture, offset->probed, offset->committed);
-        }
-    }
-    stats.place_count = 1;
-    if (error == ERROR_NONE)
-        error = remote_stats_take(&stats, monitor, broker);
-    stat = stats.each;
-    for (uint32_t i = 0; i < picture->group_count && error == ERROR_NONE; i++) {
-        for (uint32_t k = 0; k < picture->groups[i].offset_count; k++) {
-            struct picture_offset *offset = &picture->groups[i].offsets[k];
-            if (offset->probed != NULL && has_no_lag(stat++))
-                offset->lag = 0;
-        }
-    }
-    client_stats_done(&stats);
-    return error;
-}
-
-static enum error take_lags(struct picture *picture, struct monitor *monitor, struct broker *broker)
-{
-    each_read(picture, fill_lag);
-    each_read(picture, choose_foremost);
-    enum error error = probe_lags(picture, monitor, broker);
-    each_read(picture, choose_others);
-    return error == ERROR_NONE ? probe_lags(picture, monitor, broker) : error;
+    bool is_own = node->id == picture->node_id && picture->disk_total_bytes > 0;
+    *ret_total = is_own ? (int64_t)picture->disk_total_bytes : node->view.report.disk_total_bytes;
+    *ret_free = is_own ? (int64_t)picture->disk_free_bytes : node->view.report.disk_free_bytes;
+    return *ret_total > 0 && *ret_free >= 0;
 }
 
 /* ---- all of it ---- */
 
 static enum error take_health(struct picture *picture, struct broker *broker)
 {
+    if (picture->scope.without_health)
+        return ERROR_NONE;
     health_write(&picture->health, broker, HEALTH_LINES);
     if (broker->no_mount != NULL && !broker->no_mount_is_fault)
         text_add(&picture->notes, "%s\n", broker->no_mount);
     return picture->notes.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
-enum error picture_take(struct monitor *monitor, struct broker *broker, bool whole,
+enum error picture_take(struct monitor *monitor, struct broker *broker, struct picture_scope scope,
                         struct picture *ret_picture)
 {
-    static enum error (*const stays[])(struct picture *,
-                                       struct broker *) = {take_cluster, take_health, take_groups};
+    static enum error (*const stays[])(struct picture *, struct broker *) = {
+        take_cluster, take_health, take_settings, take_groups};
     struct picture *picture = ret_picture;
     enum error error = ERROR_NONE;
-    *picture = (struct picture){.node_count = 0};
+    *picture = (struct picture){.scope = scope};
     arena_init(&picture->arena, SIZE_MAX);
     for (size_t i = 0; i < sizeof stays / sizeof *stays && error == ERROR_NONE; i++) {
         if (!enter(monitor, broker))
@@ -504,18 +528,14 @@ enum error picture_take(struct monitor *monitor, struct broker *broker, bool who
     }
     if (error == ERROR_NONE)
         error = take_offsets(picture, monitor, broker);
-    if (error == ERROR_NONE && whole)
+    if (error == ERROR_NONE && scope.whole && !scope.without_groups)
         error = remote_groups_take(picture, monitor, broker);
     if (error == ERROR_NONE)
         error = take_topics(picture, monitor, broker);
     if (error != ERROR_NONE)
         return error;
-    if (picture->group_count > 0)
-        qsort(picture->groups, picture->group_count, sizeof *picture->groups, compare_groups);
-    each_read(picture, want_end);
-    error = ask_leaders(picture, monitor, broker, whole);
-    if (error == ERROR_NONE)
-        error = take_lags(picture, monitor, broker);
+    sort_groups(picture);
+    error = lag_take(picture, monitor, broker);
     return picture->health.failed || picture->events.failed ? ERROR_OUT_OF_MEMORY : error;
 }
 

@@ -3,7 +3,7 @@
  * gets into the monitor, so that looking at 10,000 partitions holds nobody up. Topics that are made
  * or deleted meanwhile may be in it or not.
  *
- *   picture_take -> metrics_write or status_page_write -> picture_done */
+ *   picture_take -> metrics_write, or a page -> picture_done */
 #ifndef BROKER_PAGE_PICTURE_H
 #define BROKER_PAGE_PICTURE_H
 
@@ -11,16 +11,46 @@
 #include "base/error.h"
 #include "base/text.h"
 #include "base/uuid.h"
+#include "catalog/config.h"
 #include "handle/cluster/cluster_view.h"
 
 struct broker;
+struct consumer_protocol_assignment;
 struct monitor;
+
+/* Fields that are marked "details" are filled only with picture_scope.with_details. */
+struct picture_scope {
+    bool whole; /* With the groups of other nodes, and the ends of all partitions. */
+    bool with_details;
+    bool without_health;
+    bool without_groups;
+    struct slice topic; /* Its settings are copied and its leaders asked. Null: none. */
+};
 
 struct picture_topic {
     struct slice name;
     struct uuid id;
     uint32_t first; /* Of its partitions. */
     uint32_t partition_count;
+    bool is_internal;
+    bool is_read; /* Details, from here on: by some group. */
+    uint32_t group_count;
+    uint32_t unknown_ends, unknown_sizes; /* Partitions that the two sums leave out. */
+    int64_t records, bytes;
+    int64_t most_lag; /* Over its groups; -1: it has none. */
+};
+
+struct picture_replica {
+    int32_t node_id;
+    bool is_in_sync, is_added, is_removed;
+    int64_t end_offset; /* As the leader knows it; -1: not known. */
+};
+
+struct picture_setting {
+    const char *key;
+    struct slice value; /* Null: it has none, or it is a secret. */
+    enum config_source source;
+    bool is_secret;
 };
 
 struct picture_partition {
@@ -28,7 +58,8 @@ struct picture_partition {
     int32_t index;
     int32_t leader; /* -1: none. */
     uint32_t replicas, in_sync;
-    bool is_preferred; /* The first replica leads. */
+    struct picture_replica *each_replica; /* Details. */
+    bool is_preferred;                    /* The first replica leads. */
     bool is_under_replicated;
     bool has_replica;     /* On this node. */
     bool is_asked;        /* Of its leader, elsewhere. */
@@ -48,6 +79,26 @@ struct picture_offset {
     const struct picture_partition *probed; /* Set while its lag is checked with the leader. */
 };
 
+struct picture_member {
+    struct slice id, instance_id, client_id, host;
+    struct slice assignment;
+    const struct consumer_protocol_assignment *assigned; /* NULL: nothing that can be read. */
+};
+
+/* A partition without a commit counts from its first record. */
+struct picture_lag {
+    int64_t records;
+    int64_t uncommitted_records; /* The part of `records` in partitions without a commit. */
+    uint32_t uncommitted;        /* Such partitions. */
+    uint32_t unknown;            /* Partitions that are left out, because their end is unknown. */
+};
+
+/* A topic in which a group has a commit, or which is assigned to one of its members. */
+struct picture_reading {
+    uint32_t topic;
+    struct picture_lag lag;
+};
+
 struct picture_group {
     struct slice name;
     const char *state;
@@ -55,17 +106,26 @@ struct picture_group {
     struct picture_offset *offsets; /* By topic and partition. */
     uint32_t offset_count;
     uint32_t offset_room;
+    int32_t coordinator;
+    bool lacks_offsets, lacks_members; /* The coordinator did not answer. */
+    struct picture_member *members;    /* Details, from here on. */
+    struct picture_reading *readings;  /* By topic. */
+    uint32_t reading_count;
+    struct picture_lag lag;
 };
 
 struct picture_node {
     int32_t id;
     struct slice host;
     int32_t port;
+    struct slice rack;
     struct cluster_node_view view;
+    bool is_silent; /* It did not answer a request for this picture. */
 };
 
 struct picture {
     struct arena arena; /* Names, and whatever is small. */
+    struct picture_scope scope;
     int32_t node_id;
     int32_t controller_id; /* -1: none is known. */
     int32_t term;
@@ -75,7 +135,8 @@ struct picture {
     struct uuid cluster_id;
     uint64_t disk_total_bytes, disk_free_bytes; /* 0: not known. */
     int64_t taken_ms;                           /* Wall clock. */
-    struct text health;                         /* See health.h. */
+    size_t history_bytes;
+    struct text health; /* See health.h. */
     struct text notes;  /* Lines shown with the health that are no faults. */
     struct text events; /* The last ones, a line each, newest first. */
     struct picture_node *nodes;
@@ -86,15 +147,39 @@ struct picture {
     uint32_t partition_count, partition_room;
     struct picture_group *groups; /* By name. */
     uint32_t group_count, group_room;
-    bool groups_failed; /* Memory was refused. */
+    bool groups_failed;               /* Memory was refused. */
+    bool groups_missing;              /* A coordinator is absent, still loads, or did not answer. */
+    struct picture_setting *settings; /* Of scope.topic. */
+    uint32_t setting_count;
 };
 
-/* `whole`: with the groups that other nodes coordinate, and leaders elsewhere are asked for every
- * partition, not only for those that a group reads. Waits for other nodes, a second for each of
- * five requests at most: outside the monitor, on a thread that may. `monitor` NULL:
- * there is nobody else (in tests). CLOSING, OUT_OF_MEMORY: nothing to be done with. */
-enum error picture_take(struct monitor *monitor, struct broker *broker, bool whole,
+/* Waits for other nodes, a second for each of six requests at most: outside the monitor, on a
+ * thread that may. `monitor` NULL: there is nobody else (in tests). CLOSING, OUT_OF_MEMORY. Call
+ * picture_done in any case. */
+enum error picture_take(struct monitor *monitor, struct broker *broker, struct picture_scope scope,
                         struct picture *ret_picture);
 void picture_done(struct picture *picture);
+
+bool picture_is_healthy(const struct picture *picture);
+
+/* For counts of records, which a client can make huge by choosing its offsets. Neither is
+ * negative. */
+static inline int64_t saturated_sum(int64_t a, int64_t b)
+{
+    return a > INT64_MAX - b ? INT64_MAX : a + b;
+}
+
+/* These three return NULL if there is none. */
+struct picture_topic *picture_topic_find(const struct picture *picture, struct slice name);
+struct picture_partition *picture_partition_find(const struct picture *picture, struct slice topic,
+                                                 int32_t index);
+struct picture_node *picture_node_find(const struct picture *picture, int32_t id);
+
+/* The records that are kept; -1: not known. */
+int64_t picture_partition_records(const struct picture_partition *partition);
+
+/* Size and free space of a node's disk. False: not known. */
+bool picture_node_disk(const struct picture *picture, const struct picture_node *node,
+                       int64_t *ret_total, int64_t *ret_free);
 
 #endif

@@ -9,8 +9,6 @@
 
 #include <semaphore.h>
 
-enum { ANSWER_WAIT_MS = 1000 };
-
 struct waiter {
     struct broker *broker;
     sem_t ended;
@@ -45,6 +43,143 @@ static void waiter_leave_and_wait(struct waiter *waiter, struct monitor *monitor
     while (sem_wait(&waiter->ended) != 0) /* Interrupted by a signal. */
         ;
     (void)sem_destroy(&waiter->ended);
+}
+
+void remote_note_failure(struct picture *picture, int32_t node_id, enum error error)
+{
+    struct picture_node *node = picture_node_find(picture, node_id);
+    if (node != NULL && node_id != picture->node_id &&
+        (error == ERROR_NETWORK || error == ERROR_REQUEST_TIMED_OUT ||
+         error == ERROR_LEADER_NOT_AVAILABLE))
+        node->is_silent = true;
+}
+
+/* ---- any requests ---- */
+
+static void gathered(struct client_gather *gather)
+{
+    waiter_wake(container_of(gather, struct remote_gather, gather)->waiter);
+}
+
+enum error remote_gather_take(struct remote_gather *requests, struct monitor *monitor,
+                              struct broker *broker,
+                              bool (*send)(struct client_gather *gather, void *context),
+                              void *context)
+{
+    struct waiter waiter;
+    client_gather_init(&requests->gather, broker, SLICE_NULL);
+    if (monitor == NULL)
+        return ERROR_NONE;
+    if (!waiter_enter(&waiter, monitor, broker))
+        return ERROR_CLOSING;
+    requests->waiter = &waiter;
+    bool is_sent = send(&requests->gather, context);
+    client_gather_wait(&requests->gather, gathered);
+    waiter_leave_and_wait(&waiter, monitor);
+    requests->waiter = NULL;
+    return is_sent ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
+}
+
+/* ---- members ---- */
+
+static bool slice_copy(struct arena *arena, struct slice from, struct slice *ret_copy)
+{
+    *ret_copy = arena_copy(arena, from);
+    return slice_is_null(from) || !slice_is_null(*ret_copy);
+}
+
+bool remote_member_copy(struct arena *arena, const struct group_member_view *member,
+                        bool is_consumer, struct picture_member *ret_member)
+{
+    return slice_copy(arena, member->member_id, &ret_member->id) &&
+           slice_copy(arena, member->instance_id, &ret_member->instance_id) &&
+           slice_copy(arena, member->client_id, &ret_member->client_id) &&
+           slice_copy(arena, member->client_host, &ret_member->host) &&
+           slice_copy(arena, is_consumer ? member->assignment : SLICE_NULL,
+                      &ret_member->assignment);
+}
+
+static bool awaits_members(const struct picture_group *group, int32_t node_id)
+{
+    return group->lacks_members && group->coordinator == node_id;
+}
+
+static bool describe_send(struct client_gather *gather, void *context)
+{
+    const struct picture *picture = context;
+    for (uint32_t n = 0; n < picture->node_count; n++) {
+        int32_t node_id = picture->nodes[n].id;
+        uint32_t count = 0;
+        for (uint32_t i = 0; i < picture->group_count; i++)
+            count += awaits_members(&picture->groups[i], node_id);
+        if (count == 0 || picture->nodes[n].is_silent)
+            continue;
+        struct client_request *request =
+            client_gather_add(gather, API_DESCRIBE_GROUPS, DESCRIBE_GROUPS_VERSION);
+        if (request == NULL)
+            return false;
+        struct describe_groups_request *body = request->body;
+        struct slice *names = arena_allocate_array(&request->arena, count, sizeof *names);
+        if (names == NULL)
+            return false;
+        body->groups = names;
+        for (uint32_t i = 0; i < picture->group_count; i++) {
+            if (awaits_members(&picture->groups[i], node_id))
+                names[body->groups_count++] = picture->groups[i].name;
+        }
+        request->target = client_to_node(node_id);
+        request->channel = CALL_READ;
+        client_gather_send(request, REMOTE_WAIT_MS);
+    }
+    return true;
+}
+
+static bool members_copy(struct picture *picture, struct picture_group *group,
+                         const group_description *described)
+{
+    if (described->error_code != 0 || !slice_equals(described->group_id, group->name))
+        return true;
+    group->members =
+        arena_allocate_array(&picture->arena, described->members_count, sizeof *group->members);
+    if (group->members == NULL)
+        return false;
+    group->lacks_members = false;
+    for (uint32_t i = 0; i < described->members_count; i++) {
+        const struct describe_groups_response_described_group_member *told = &described->members[i];
+        struct group_member_view member = {.member_id = told->member_id,
+                                           .instance_id = told->group_instance_id,
+                                           .client_id = told->client_id,
+                                           .client_host = told->client_host,
+                                           .assignment = told->member_assignment};
+        if (!remote_member_copy(&picture->arena, &member,
+                                slice_equals_text(described->protocol_type, "consumer"),
+                                &group->members[group->member_count++]))
+            return false;
+    }
+    return true;
+}
+
+static enum error members_take(struct picture *picture, struct monitor *monitor,
+                               struct broker *broker)
+{
+    struct remote_gather requests;
+    enum error error = remote_gather_take(&requests, monitor, broker, describe_send, picture);
+    list_for_each(link, &requests.gather.requests)
+    {
+        const struct client_request *request = container_of(link, struct client_request, link);
+        const struct describe_groups_response *response = request->response;
+        remote_note_failure(picture, request->target.node_id, request->error);
+        if (error != ERROR_NONE || request->error != ERROR_NONE)
+            continue;
+        for (uint32_t i = 0, at = 0; i < picture->group_count && at < response->groups_count; i++) {
+            struct picture_group *group = &picture->groups[i];
+            if (awaits_members(group, request->target.node_id) &&
+                !members_copy(picture, group, &response->groups[at++]))
+                error = ERROR_OUT_OF_MEMORY;
+        }
+    }
+    client_gather_done(&requests.gather);
+    return error;
 }
 
 /* ---- groups ---- */
@@ -87,7 +222,11 @@ static enum error groups_copy(struct picture *picture, const struct client_group
         if (slice_is_null(name) || slice_is_null(state))
             return ERROR_OUT_OF_MEMORY;
         struct picture_group *group = &groups[picture->group_count++];
-        *group = (struct picture_group){.name = name, .state = (const char *)state.data};
+        *group = (struct picture_group){.name = name,
+                                        .state = (const char *)state.data,
+                                        .coordinator = list->groups[i].node_id,
+                                        .lacks_offsets = list->groups[i].offsets == NULL,
+                                        .lacks_members = !slice_equals_text(state, "Empty")};
         if (list->groups[i].offsets != NULL)
             error = offsets_copy(picture, group, list->groups[i].offsets);
     }
@@ -104,10 +243,19 @@ enum error remote_groups_take(struct picture *picture, struct monitor *monitor,
         return ERROR_NONE;
     if (!waiter_enter(&waiter, monitor, broker))
         return ERROR_CLOSING;
-    client_group_list_start(&list, broker, SLICE_NULL, ANSWER_WAIT_MS);
+    client_group_list_start(&list, broker, SLICE_NULL, REMOTE_WAIT_MS);
     waiter_leave_and_wait(&waiter, monitor);
     enum error error = list.error == ERROR_NONE ? groups_copy(picture, &list) : list.error;
+    picture->groups_missing = picture->groups_missing || list.leaderless > 0;
+    list_for_each(link, &list.gather.requests)
+    {
+        const struct client_request *request = container_of(link, struct client_request, link);
+        picture->groups_missing = picture->groups_missing || request->error != ERROR_NONE;
+        remote_note_failure(picture, request->target.node_id, request->error);
+    }
     client_group_list_done(&list);
+    if (error == ERROR_NONE && picture->scope.with_details)
+        error = members_take(picture, monitor, broker);
     return error;
 }
 
@@ -124,7 +272,7 @@ enum error remote_stats_take(struct client_stats *stats, struct monitor *monitor
     stats->limits_own_disk = true;
     stats->done = waiter_wake;
     stats->context = &waiter;
-    client_stats_start(stats, ANSWER_WAIT_MS);
+    client_stats_start(stats, REMOTE_WAIT_MS);
     waiter_leave_and_wait(&waiter, monitor);
     stats->context = NULL;
     return ERROR_NONE;

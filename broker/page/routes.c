@@ -4,12 +4,13 @@
 
 #include "base/memory.h"
 #include "page/metrics.h"
-#include "page/status_page.h"
+#include "page/sampler.h"
+#include "page/status/pages.h"
 
 struct page_site {
     struct monitor *monitor;
     struct broker *broker;
-    struct rates rates;
+    struct sampler *sampler;
 };
 
 static void finish(struct http_response *response, const char *type, enum error error)
@@ -29,23 +30,68 @@ static void serve_metrics(void *context, const struct http_request *request,
            metrics_collect(site->monitor, site->broker, &response->body));
 }
 
-static void serve_overview(void *context, const struct http_request *request,
-                           struct http_response *response)
+static void serve_page(struct page_site *site, const struct http_request *request,
+                       struct http_response *response, void (*write)(struct view *view))
 {
-    struct page_site *site = context;
-    struct picture picture;
-    (void)request;
-    enum error error = picture_take(site->monitor, site->broker, true, &picture);
-    if (error == ERROR_NONE) {
-        status_page_write(&response->body, &picture, &site->rates);
-        rates_keep(&site->rates, &picture);
+    struct view view = {.monitor = site->monitor, .broker = site->broker, .request = request};
+    struct picture_scope scope = {.whole = true, .with_details = true};
+    if (write == page_topic)
+        scope.topic = http_request_parameter(request, "name");
+    view.error = picture_take(site->monitor, site->broker, scope, &view.picture);
+    if (view.error == ERROR_NONE) {
+        write(&view);
+        view_finish(&view, &response->body);
     }
-    picture_done(&picture);
-    finish(response, HTTP_TYPE_HTML, error);
+    if (view.is_not_found)
+        response->status = 404;
+    finish(response, HTTP_TYPE_HTML, view.error);
+    text_done(&view.title);
+    text_done(&view.address);
+    text_done(&view.body);
+    picture_done(&view.picture);
 }
 
+static void serve_overview(void *site, const struct http_request *request,
+                           struct http_response *response)
+{
+    serve_page(site, request, response, page_overview);
+}
+
+static void serve_topics(void *site, const struct http_request *request,
+                         struct http_response *response)
+{
+    serve_page(site, request, response, page_topics);
+}
+
+static void serve_topic(void *site, const struct http_request *request,
+                        struct http_response *response)
+{
+    serve_page(site, request, response, page_topic);
+}
+
+static void serve_groups(void *site, const struct http_request *request,
+                         struct http_response *response)
+{
+    serve_page(site, request, response, page_groups);
+}
+
+static void serve_group(void *site, const struct http_request *request,
+                        struct http_response *response)
+{
+    serve_page(site, request, response, page_group);
+}
+
+static void serve_node(void *site, const struct http_request *request,
+                       struct http_response *response)
+{
+    serve_page(site, request, response, page_node);
+}
+
+/* Names are in the query, because browsers change a path with ".." or "%2E" in it. */
 static const struct http_route routes[] = {
-    {.path = "/", .handle = serve_overview},
+    {.path = "/", .handle = serve_overview},       {.path = "/topics", .handle = serve_topics},
+    {.path = "/topic", .handle = serve_topic},     {.path = "/groups", .handle = serve_groups},
+    {.path = "/group", .handle = serve_group},     {.path = "/node", .handle = serve_node},
     {.path = "/metrics", .handle = serve_metrics},
 };
 
@@ -55,8 +101,10 @@ enum error page_site_open(struct monitor *monitor, struct broker *broker,
                           struct page_site **ret_site)
 {
     struct page_site *site = memory_allocate(sizeof *site);
-    if (site == NULL)
+    if (site == NULL || sampler_open(monitor, broker, &site->sampler) != ERROR_NONE) {
+        memory_free(site);
         return ERROR_OUT_OF_MEMORY;
+    }
     site->monitor = monitor;
     site->broker = broker;
     *ret_site = site;
@@ -67,6 +115,6 @@ void page_site_close(struct page_site *site)
 {
     if (site == NULL)
         return;
-    rates_done(&site->rates);
+    sampler_close(site->sampler);
     memory_free(site);
 }

@@ -13,6 +13,7 @@ struct page_site;
 /* The context of its handlers is a struct page_site. They run one at a time. */
 extern const struct http_table page_routes;
 
+/* Also begins the history. Outside the monitor, as is page_site_close. */
 enum error page_site_open(struct monitor *monitor, struct broker *broker,
                           struct page_site **ret_site);
 

@@ -571,6 +571,16 @@ struct partition *partition_table_find_id(struct partition_table *table,
 void partition_table_each(struct partition_table *table,
                           void (*each)(void *context, struct partition *partition), void *context);
 
+/* Appended to a topic's partitions while this node led them. */
+struct partition_traffic {
+    int64_t records, bytes;
+};
+/* Calls `each` for the topics with traffic since the last call. Costs nothing if there is none. */
+void partition_table_take_traffic(struct partition_table *table,
+                                  void (*each)(void *context, const struct uuid *topic_id,
+                                               struct partition_traffic traffic),
+                                  void *context);
+
 /* After a clean stop, once all partitions there should be are assigned: ends deletions that were
  * begun, and names directories of no known topic, which stay as they are. */
 void partition_table_sort(struct partition_table *table);

@@ -245,6 +245,13 @@ static void write_run(struct work *work)
     log_write_run(container_of(work, struct log_queue, work)->write);
 }
 
+static void traffic_count(struct partition *partition, const struct batch_header *header)
+{
+    partition->topic->traffic.records += batch_is_control(header) ? 0 : header->record_count;
+    partition->topic->traffic.bytes += (int64_t)header->size;
+    partition->table->has_traffic = true;
+}
+
 /* The batches of the last write are in the log. */
 static void batches_joined(struct partition *partition)
 {
@@ -253,6 +260,7 @@ static void batches_joined(struct partition *partition)
     partition_commit(partition);
     while (!list_empty(&queue->running)) {
         struct queued_batch *batch = batch_at(queue->running.next);
+        traffic_count(partition, &batch->facts.header);
         for (struct list *link; (link = list_take(&batch->appends)) != NULL;)
             append_stored(container_of(link, struct partition_append, link),
                           batch->facts.header.base_offset, batch->facts.header.max_timestamp);

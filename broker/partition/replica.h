@@ -190,6 +190,7 @@ struct table_topic {
     struct topic_text *texts;
     struct uuid id;
     struct partition_config config;
+    struct partition_traffic traffic;
     struct partition **partitions;
     uint32_t capacity;
     uint32_t used;
@@ -269,6 +270,7 @@ struct partition_table {
     struct partition_table_options options;
     struct table_topic *by_name;
     struct table_topic *by_id;
+    bool has_traffic; /* Some topic's traffic is not zero. */
     struct retention retention;
     struct timer checkpoint_timer;
     struct timer isr_timer;   /* Members that lag: every half replica.lag.time.max.ms. */

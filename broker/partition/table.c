@@ -399,6 +399,21 @@ void partition_table_each(struct partition_table *table,
     }
 }
 
+void partition_table_take_traffic(struct partition_table *table,
+                                  void (*each)(void *context, const struct uuid *topic_id,
+                                               struct partition_traffic traffic),
+                                  void *context)
+{
+    if (!table->has_traffic)
+        return;
+    table->has_traffic = false;
+    for (struct table_topic *topic = table->by_id; topic != NULL; topic = topic->by_id.next) {
+        if (topic->traffic.bytes > 0)
+            each(context, &topic->id, topic->traffic);
+        topic->traffic = (struct partition_traffic){0};
+    }
+}
+
 void partition_table_full(struct partition_table *table, bool full)
 {
     table->full = full;

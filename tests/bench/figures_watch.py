@@ -64,7 +64,7 @@ def figure_watch(bench: typing.Any) -> list[Row]:
         holds.longest_ms(path)
         metrics = middle_ms(bench, "/metrics", b'"topic-0999"')
         held = holds.longest_ms(path)
-        page = middle_ms(bench, "/", b"topic-0999")
+        page = middle_ms(bench, "/topics?page=20", b"topic-0999")
     finally:
         node.stop()
         node.clear()

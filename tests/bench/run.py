@@ -14,6 +14,7 @@ import contenders
 import figures
 import figures_connections
 import figures_groups
+import figures_page
 import figures_reads
 import figures_restart
 import figures_tls
@@ -29,6 +30,7 @@ FIGURES = {**figures.FIGURES, "hold": figures_wait.figure_hold, "busy": figures_
            "tls-port": figures_tls.figure_tls_port, "rules": figures_tls.figure_rules,
            "connections": figures_connections.figure_connections,
            "connections-tls": figures_connections.figure_connections_tls, "watch": figures_watch.figure_watch,
+           "page": figures_page.figure_page,
            "restart": figures_restart.figure_restart,
            "groups": figures_groups.figure_groups,
            "head": figures_reads.figure_head, "aborted": figures_reads.figure_aborted,

@@ -35,12 +35,12 @@ check_equal 'three voters' '3 3 3' "$(samples topicfs_quorum_voters)"
 
 # The status page of every node has the lag of the whole group.
 page_of() {
-    nsenter --net="/run/netns/$cluster_name-$1" curl -sS --max-time 20 http://127.0.0.1:9644/
+    nsenter --net="/run/netns/$cluster_name-$1" curl -sS --max-time 20 http://127.0.0.1:9644/ | sed 's|</td>|\||g; s/<[^>]*>//g'
 }
 shows() { page_of "$1" | grep -q "$2"; }
 for number in "${NODES[@]}"; do
-    check "the page of node $number shows the group" wait_for 20 shows "$number" '<td>billing</td><td>Empty</td><td>45</td>'
-    check 'and the records of every partition' wait_for 20 shows "$number" '<td>far</td><td>3</td><td>60</td>'
+    check "the page of node $number shows the group" wait_for 20 shows "$number" '^billing|Empty|0|far||45|'
+    check 'and the records of every partition' wait_for 20 shows "$number" '^far |3|.*|60|45|'
 done
 
 # A leader that is gone keeps nobody waiting for long, and the lag of the others is still told.

@@ -13,7 +13,7 @@ lags_of() {
     {
         tail -n 1 "$MOUNT/.groups/$1/.lag" | cut -f 5
         awk -v begin="kafka_consumergroup_lag{consumergroup=\"$1\"" 'index($0, begin) == 1 { print $NF }' "$MOUNT/.metrics"
-        curl -sS --max-time 20 "http://127.0.0.1:$port/" | sed -n "s|.*<td>$1</td><td>Empty</td><td>\([0-9]*\)</td>.*|\1|p"
+        curl -sS --max-time 20 "http://127.0.0.1:$port/group?name=$1" | sed -n 's|.*<dt>Lag</dt><dd>\([0-9]*\)<.*|\1|p'
     } | xargs
 }
 lags_are() { [ "$(lags_of "$1")" = "$2" ]; }

@@ -12,7 +12,8 @@ enum { ALLOCATIONS_MAX = 1000 };
 
 static void take(struct broker_fixture *f, struct picture *picture)
 {
-    assert_int_equal(picture_take(NULL, &f->broker, true, picture), ERROR_NONE);
+    assert_int_equal(picture_take(NULL, &f->broker, (struct picture_scope){.whole = true}, picture),
+                     ERROR_NONE);
 }
 
 /* More than one piece, whose edges fall between topics and inside one. */
@@ -91,7 +92,9 @@ static void a_node_that_stops_is_left_alone(void **state)
     struct broker_fixture *f = *state;
     struct picture picture;
     f->broker.stopping = true;
-    assert_int_equal(picture_take(NULL, &f->broker, true, &picture), ERROR_CLOSING);
+    assert_int_equal(
+        picture_take(NULL, &f->broker, (struct picture_scope){.whole = true}, &picture),
+        ERROR_CLOSING);
     picture_done(&picture);
     f->broker.stopping = false;
 }
@@ -104,7 +107,8 @@ static void without_memory_there_is_no_half_picture(void **state)
     for (long refused = 0; refused < ALLOCATIONS_MAX; refused++) {
         struct picture picture;
         memory_fault_arm(refused);
-        enum error error = picture_take(NULL, &f->broker, true, &picture);
+        enum error error =
+            picture_take(NULL, &f->broker, (struct picture_scope){.whole = true}, &picture);
         bool fired = memory_fault_fired();
         memory_fault_arm(-1);
         picture_done(&picture);

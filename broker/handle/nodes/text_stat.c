@@ -332,10 +332,23 @@ static void sync_start(struct request *request)
     sync_step(sync);
 }
 
+/* False: out of memory. */
+static bool history_answer(struct request *request)
+{
+    const struct text_stat_request *body = request->body;
+    struct text_stat_response *response = request->response;
+    const struct broker *broker = request->broker;
+    if (body->history_keys_count == 0 || broker->history == NULL)
+        return true;
+    response->history = broker->history_copy(broker->history, body->history_keys,
+                                             body->history_keys_count, &request->arena);
+    return !slice_is_null(response->history);
+}
+
 void handle_text_stat(struct request *request)
 {
     const struct text_stat_request *body = request->body;
-    if (request_response(request) == NULL)
+    if (request_response(request) == NULL || !history_answer(request))
         request_fail(request);
     else if (body->sync)
         sync_start(request);

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The first page: the whole cluster at a glance. */
+#include "page/status/pages.h"
+#include "page/status/plot.h"
+
+static void add_figures(struct view *view)
+{
+    const struct picture *picture = &view->picture;
+    uint32_t up = 0, unknown_sizes = 0, unknown_lags = picture->groups_missing;
+    int64_t bytes = 0, lag = 0;
+    for (uint32_t i = 0; i < picture->node_count; i++)
+        up += picture->nodes[i].view.state != CLUSTER_NODE_FENCED;
+    for (uint32_t i = 0; i < picture->topic_count; i++) {
+        bytes += picture->topics[i].bytes;
+        unknown_sizes += picture->topics[i].unknown_sizes;
+    }
+    for (uint32_t i = 0; i < picture->group_count; i++) {
+        lag = saturated_sum(lag, picture->groups[i].lag.records);
+        unknown_lags += picture->groups[i].lag.unknown + picture->groups[i].lacks_offsets;
+    }
+    view_figures_begin(view, "Nodes up");
+    view_number(view, picture->controller_id < 0 ? -1 : (int64_t)up, false);
+    view_add(view, " of %u", picture->node_count);
+    view_figure(view, "Topics");
+    view_number(view, picture->topic_count, false);
+    view_figure(view, "Partitions");
+    view_number(view, picture->partition_count, false);
+    view_figure(view, "Size");
+    view_bytes(view, bytes, unknown_sizes > 0);
+    view_figure(view, "Groups");
+    view_number(view, picture->group_count, picture->groups_missing);
+    view_figure(view, "Lag");
+    view_number(view, lag, unknown_lags > 0);
+    view_figures_end(view);
+}
+
+void page_overview(struct view *view)
+{
+    const struct picture *picture = &view->picture;
+    char cluster[UUID_TEXT_BYTES];
+    uuid_to_text(&picture->cluster_id, cluster);
+    view->section = "Overview";
+    text_add(&view->title, "Overview");
+    text_add(&view->address, "./?");
+    view_add(view, "<h1>Cluster ");
+    if (picture_is_healthy(picture))
+        view_badge(view, TONE_GOOD, "healthy");
+    view_add(view, "</h1>\n<p class=\"dim\">%s · ", cluster);
+    view_add(view, "%s", picture->controller_id < 0 ? "no controller" : "controller: ");
+    if (picture->controller_id >= 0)
+        view_node_link(view, picture->controller_id);
+    view_add(view, "</p>\n");
+    view_add(view, "<ul id=\"notes\" class=\"dim\">");
+    view_lines(view, &picture->notes, false);
+    view_add(view, "</ul>\n");
+    add_figures(view);
+    plot_node_series(view, TRENDS_ALL_NODES);
+    progress_list(view, TRENDS_ALL_NODES);
+    nodes_table(view);
+    topics_preview(view);
+    groups_preview(view);
+    if (picture->events.size == 0)
+        return;
+    view_add(view, "<section id=\"events\"><div class=\"top\"><h2>Events</h2></div>\n"
+                   "<ul class=\"card list\">\n");
+    view_lines(view, &picture->events, true);
+    view_add(view, "</ul></section>\n");
+}

@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One TextStat to each other node. The last key of a request is the disk's series: every node
+ * always has it, so it shows since when the node has measured. */
+#include "page/trends.h"
+
+#include "base/assertion.h"
+#include "page/remote.h"
+
+struct fetching {
+    struct trends *trends;
+    const struct picture *picture;
+    int64_t keys[HISTORY_KEYS_MAX];
+};
+
+enum error trends_init(struct trends *trends, struct picture *picture, int32_t node_id,
+                       uint32_t count)
+{
+    ASSERT(count < HISTORY_KEYS_MAX);
+    *trends =
+        (struct trends){.each = arena_allocate_array(&picture->arena, count, sizeof *trends->each),
+                        .count = count,
+                        .node_id = node_id,
+                        .sources = arena_allocate_array(&picture->arena, picture->node_count,
+                                                        sizeof *trends->sources)};
+    if (trends->each == NULL || trends->sources == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (uint32_t i = 0; i < picture->node_count; i++) {
+        if (node_id == TRENDS_ALL_NODES || node_id == picture->nodes[i].id)
+            trends->sources[trends->source_count++] =
+                (struct trend_source){.node_id = picture->nodes[i].id, .first = -1};
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < HISTORY_POINTS; k++)
+            trends->each[i].points[k] = -1;
+    }
+    return ERROR_NONE;
+}
+
+static void trend_add(struct trend *trend, const float points[HISTORY_POINTS])
+{
+    for (size_t i = 0; i < HISTORY_POINTS; i++) {
+        float *point = &trend->points[i];
+        if (*point >= 0 && points[i] >= 0 && !trend->takes_most)
+            *point += points[i];
+        else if (points[i] > *point)
+            *point = points[i];
+    }
+}
+
+static void node_add(struct trends *trends, int32_t node_id, struct slice encoded)
+{
+    float points[HISTORY_POINTS];
+    int32_t first = 0;
+    if (encoded.size != (size_t)(trends->count + 1) * HISTORY_SERIES_BYTES)
+        return;
+    history_points(encoded.data + (size_t)trends->count * HISTORY_SERIES_BYTES, points);
+    while (first < HISTORY_POINTS && points[first] < 0)
+        first++;
+    for (uint32_t i = 0; i < trends->source_count; i++) {
+        if (trends->sources[i].node_id == node_id)
+            trends->sources[i].first = first;
+    }
+    for (uint32_t i = 0; i < trends->count; i++) {
+        history_points(encoded.data + (size_t)i * HISTORY_SERIES_BYTES, points);
+        trend_add(&trends->each[i], points);
+        if (first < HISTORY_POINTS && points[HISTORY_POINTS - 1] < 0)
+            trends->each[i].is_incomplete = true;
+    }
+}
+
+static bool requests_send(struct client_gather *gather, void *context)
+{
+    struct fetching *fetching = context;
+    const struct picture *picture = fetching->picture;
+    for (uint32_t i = 0; i < fetching->trends->source_count; i++) {
+        const struct picture_node *node =
+            picture_node_find(picture, fetching->trends->sources[i].node_id);
+        if (node->id == picture->node_id || node->is_silent ||
+            node->view.state == CLUSTER_NODE_FENCED)
+            continue;
+        struct client_request *request = client_gather_add(gather, API_TEXT_STAT, 0);
+        if (request == NULL)
+            return false;
+        struct text_stat_request *body = request->body;
+        body->history_keys = fetching->keys;
+        body->history_keys_count = fetching->trends->count + 1;
+        request->target = client_to_node(node->id);
+        request->channel = CALL_READ;
+        client_gather_send(request, REMOTE_WAIT_MS);
+    }
+    return true;
+}
+
+enum error trends_take(struct trends *trends, struct picture *picture, struct monitor *monitor,
+                       struct broker *broker)
+{
+    struct fetching fetching = {.trends = trends, .picture = picture};
+    struct remote_gather requests;
+    if (trends->count == 0)
+        return ERROR_NONE;
+    for (uint32_t i = 0; i < trends->count; i++)
+        fetching.keys[i] = trends->each[i].key;
+    fetching.keys[trends->count] = HISTORY_DISK_PERCENT;
+    if (broker->history != NULL &&
+        (trends->node_id == TRENDS_ALL_NODES || trends->node_id == picture->node_id)) {
+        struct slice own =
+            history_copy(broker->history, fetching.keys, trends->count + 1, &picture->arena);
+        if (slice_is_null(own))
+            return ERROR_OUT_OF_MEMORY;
+        node_add(trends, picture->node_id, own);
+    }
+    enum error error = remote_gather_take(&requests, monitor, broker, requests_send, &fetching);
+    list_for_each(link, &requests.gather.requests)
+    {
+        const struct client_request *request = container_of(link, struct client_request, link);
+        const struct text_stat_response *response = request->response;
+        remote_note_failure(picture, request->target.node_id, request->error);
+        if (error == ERROR_NONE && request->error == ERROR_NONE)
+            node_add(trends, request->target.node_id, response->history);
+    }
+    client_gather_done(&requests.gather);
+    return error;
+}

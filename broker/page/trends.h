@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Series of the history, fetched from the nodes and combined for a plot. */
+#ifndef BROKER_PAGE_TRENDS_H
+#define BROKER_PAGE_TRENDS_H
+
+#include "page/history.h"
+#include "page/picture.h"
+
+enum { TRENDS_ALL_NODES = -1 };
+
+struct trend {
+    int64_t key;                  /* These two are set by the caller. */
+    bool takes_most;              /* The largest of the nodes' points, instead of their sum. */
+    float points[HISTORY_POINTS]; /* Oldest first; negative: no node knows the point. */
+    bool is_incomplete;           /* A node had no room for the newest point. */
+};
+
+/* How much of the hour a node has contributed. */
+struct trend_source {
+    int32_t node_id;
+    int32_t first; /* Its oldest point. HISTORY_POINTS: it has none yet; -1: it sent nothing. */
+};
+
+struct trends {
+    struct trend *each; /* At most HISTORY_KEYS_MAX - 1. */
+    uint32_t count;
+    int32_t node_id; /* Or TRENDS_ALL_NODES. */
+    struct trend_source *sources;
+    uint32_t source_count;
+};
+
+/* Makes room in the picture's arena. OUT_OF_MEMORY. */
+enum error trends_init(struct trends *trends, struct picture *picture, int32_t node_id,
+                       uint32_t count);
+
+/* Blocks as remote.h says, and marks nodes that do not answer. CLOSING, OUT_OF_MEMORY. */
+enum error trends_take(struct trends *trends, struct picture *picture, struct monitor *monitor,
+                       struct broker *broker);
+
+#endif

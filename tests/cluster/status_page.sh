@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The status page of any node shows the whole cluster: members, plots, the progress of a drain, and what it cannot learn.
+limit_seconds=400
+. "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/cluster.sh"
+
+# Whether page $2 of node $1 matches $3, with "|" between cells and without tags.
+shows() {
+    in_node "$1" curl -sS --max-time 20 "http://127.0.0.1:9644/$2" | sed 's|</td>|\||g; s/<[^>]*>//g; s/&nbsp;/ /g' > "$TEST_DIR/page"
+    grep -q -- "$3" "$TEST_DIR/page"
+}
+
+needs curl
+cluster_open 3
+cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1 group.initial.rebalance.delay.ms=0 \
+    topicfs.balance.bytes.per.second=50000 replica.fetch.max.bytes=50000
+one=$(mount_of 1)
+mkdir "$one/far"
+check 'three partitions' wait_for 20 test -e "$one/far/2"
+for partition in 0 1 2; do
+    yes "$(printf '%0999d' 0)" | head -n 8000 | kcat -b "$BOOTSTRAP" -P -t far -p $partition -X batch.num.messages=20
+done
+kcat -b "$BOOTSTRAP" -G reader -X client.id=me -X enable.auto.offset.store=false -q far > /dev/null 2> "$TEST_DIR/kcat.err" &
+member=$!
+echo drain > "$one/.brokers/3/.ctl"
+
+for number in "${NODES[@]}"; do
+    check "node $number shows the member and its lag" wait_for 30 shows "$number" 'group?name=reader' '^me|.*|3|24,000|'
+    check 'and the plot of the lag, whichever node recorded it' \
+        wait_for 30 shows "$number" 'group?name=reader' 'Lag in records24kCluster, all nodes'
+done
+kill -KILL "$member"
+wait "$member" 2> /dev/null
+check "another node's plots" shows 1 'node?id=2' 'Disk used[0-9.]*%Node 2'
+check 'the drain is shown' shows 1 '' 'Draining node 3'
+check 'the move has a time left' wait_for 60 shows 2 '' 'Moving replicas to node [12][0-9]*% · about [0-9]* \(s\|min\) left'
+check 'and its partition a share' shows 1 'topic?name=far' '[12] copies [0-9]*%'
+
+member_kill 3
+check 'a node that is gone is named' wait_for 30 shows 1 '' '^node 3|down|'
+check 'the plots say that they lack it' shows 1 '' 'Cluster, all nodes.*, without node 3'
+check 'sums say that they are incomplete' wait_for 30 shows 1 topics '^far 1 without a leader|3|.*|≥ 16,000|'
+check 'and the page says why' shows 1 topics 'No leader told the end of'
+finish

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the history gets from a node, under a simulated clock. */
+#include "page/sampler.h"
+
+#include "base/memory.h"
+#include "commit_fixture.h"
+#include "page/history.h"
+
+#include <cmocka.h>
+
+static bool never(void *context)
+{
+    (void)context;
+    return false;
+}
+
+static void step(struct broker_fixture *f, struct sampler *sampler)
+{
+    (void)simulated_executor_run_until(f->executor, never, NULL, HISTORY_STEP_MS);
+    sampler_step(sampler);
+}
+
+static void assert_last(struct broker_fixture *f, int64_t key, double expected)
+{
+    assert_float_equal(history_last(f->broker.history, key), expected, expected / 20);
+}
+
+static void traffic_lag_and_latency_are_recorded(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct sampler *sampler;
+    const struct catalog_topic *topic = fixture_topic(f, "orders", 2);
+    int64_t records = history_topic_key(HISTORY_TOPIC_RECORDS, &topic->id);
+    int64_t lag = history_key(HISTORY_GROUP_LAG, slice_of("billing"));
+    commit_offset(f, slice_of("billing"), "orders", 0, 10);
+    assert_int_equal(sampler_open(NULL, &f->broker, &sampler), ERROR_NONE);
+    fixture_append(f, "orders", 0, 70, -1);
+    fixture_append(f, "orders", 1, 30, -1);
+    for (int i = 0; i < 100; i++)
+        latency_add(&f->broker.latencies[TIMED_FILE_WRITE], i < 90 ? 1000 : 1000000);
+    step(f, sampler);
+    assert_last(f, HISTORY_RECORDS, 10);
+    assert_last(f, records, 10);
+    assert_true(history_last(f->broker.history, HISTORY_BYTES) > 10);
+    assert_last(f, HISTORY_FILE_WRITE_99, 0.001);
+    assert_last(f, lag, 90);
+    step(f, sampler);
+    assert_last(f, records, 0);
+    assert_last(f, HISTORY_FILE_WRITE_99, 0);
+    assert_last(f, HISTORY_LAG, 90);
+    commit_offset(f, slice_of("billing"), "orders", 1, 30);
+    step(f, sampler);
+    assert_last(f, lag, 60);
+    assert_last(f, HISTORY_RECORDS, 0); /* The commit went to an internal topic. */
+    sampler_close(sampler);
+    assert_null(f->broker.history);
+}
+
+/* A picture needs memory, so a step without an allocation has taken none. */
+static void an_idle_node_takes_no_picture(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct sampler *sampler;
+    (void)fixture_topic(f, "orders", 1);
+    fixture_append(f, "orders", 0, 5, -1);
+    commit_offset(f, slice_of("billing"), "orders", 0, 1);
+    assert_int_equal(sampler_open(NULL, &f->broker, &sampler), ERROR_NONE);
+    step(f, sampler);
+    step(f, sampler);
+    memory_fault_arm(0);
+    for (int i = 0; i < 10; i++)
+        sampler_step(sampler);
+    assert_false(memory_fault_fired());
+    memory_fault_arm(-1);
+    assert_last(f, history_key(HISTORY_GROUP_LAG, slice_of("billing")), 4);
+    sampler_close(sampler);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_BROKER(traffic_lag_and_latency_are_recorded),
+        WITH_BROKER(an_idle_node_takes_no_picture),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
