@@ -16,6 +16,7 @@ class Browser:
         options = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
                    "--disable-background-networking", "--disable-component-update", "--no-proxy-server",
                    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--remote-debugging-pipe",
+                   "--disable-features=BackForwardCache,RenderDocument,ProactivelySwapBrowsingInstance",  # Fewer processes.
                    f"--user-data-dir={folder}/browser"]
         # The pipe is the descriptors 3 and 4.
         with open(folder / "browser.log", "wb") as log:

@@ -66,9 +66,10 @@ def sort_and_filter(browser: Browser) -> None:
 
 
 def visit_hostile_names(browser: Browser, site: str) -> None:
+    browser.open(site + "groups")
+    links = dict(browser.value("[...document.querySelectorAll('#groups td a')].map(a => [a.textContent, a.href])"))
     for shown in HOSTILE.values():
-        browser.open(site + "groups")
-        browser.click(shown, "#groups")
+        browser.open(links[shown])
         check(f"the link of {ascii(shown[:24])} leads to its group", ([shown], 0, True),
               (browser.texts("h1 bdi"), len(browser.texts("script, img")), browser.value("document.title").endswith("topicfs")))
 

@@ -71,7 +71,7 @@ static const char style_of_data[] =
     "td{border-top:1px solid var(--rule)}tbody tr:hover{background:var(--page)}"
     ".n{text-align:right}td .bar{margin-top:3px;min-width:56px}"
     "td.name{min-width:9.5em}td.name,td .name bdi{white-space:normal}"
-    "td bdi{display:inline-block;width:max-content;max-width:min(26em,42vw);"
+    "td bdi{display:inline-block;width:max-content;max-width:min(26em,39vw);"
     "overflow-wrap:break-word}"
     "td small{display:block;color:var(--dim);font-size:12px}td.chips{white-space:normal}"
     ".empty{padding:18px 14px;margin:0;color:var(--dim)}"
