@@ -375,7 +375,6 @@ static enum error bootstrap_begin(struct node *node)
 {
     struct node_cluster *cluster = &node->cluster;
     const struct cluster_settings *settings = &node->settings->cluster;
-    bool is_controller_only = (settings->roles & ROLES_CONTROLLER_ONLY) != 0;
     struct bootstrap_options options = {
         .executor = executor_of(node),
         .storage = node->data.storage,
@@ -389,10 +388,8 @@ static enum error bootstrap_begin(struct node *node)
         .cluster_name = settings->name,
         .is_kafkas_list = settings->kafka_key != NULL,
         .asks_itself = settings->kafka_key != NULL && settings->node_count > 1,
-        .needs_joiner = is_controller_only,
-        .listen_ms = settings->kafka_key != NULL && (is_controller_only || settings->node_count < 3)
-                         ? LISTEN_MS
-                         : 0,
+        .needs_joiner = (settings->roles & ROLES_CONTROLLER_ONLY) != 0,
+        .listen_ms = settings->kafka_key != NULL ? LISTEN_MS : 0,
         .waiting = bootstrap_waits,
         .done = bootstrap_done,
         .context = node,

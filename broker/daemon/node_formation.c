@@ -95,7 +95,10 @@ static enum error query_answered(struct formation *formation, struct arena *aren
         bootstrap_asked(cluster->bootstrap, request);
     if (error != ERROR_NONE || !cluster->founding.agreed)
         return error;
-    if (uuid_equals(&request->node_uuid, &cluster->founding.node_uuid) &&
+    /* A voter asks its own address before it founds, and that request may arrive afterwards. */
+    bool is_own_request =
+        node->settings->cluster.kafka_key != NULL && uuid_is_zero(&request->incarnation_id);
+    if (!is_own_request && uuid_equals(&request->node_uuid, &cluster->founding.node_uuid) &&
         !uuid_equals(&request->incarnation_id, &cluster->incarnation_id))
         copy_seen(cluster, request->address);
     if (peer_node_id >= 0 && cluster->sightings != NULL)

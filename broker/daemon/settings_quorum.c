@@ -96,6 +96,11 @@ static enum error list_check(const struct settings *settings, struct failure *fa
         return failure_because(failure, ERROR_INVALID_CONFIG,
                                "%s needs node.id, to tell which controller this node is",
                                voters_key);
+    if (data_origin_is_apache(settings->data_directory))
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               "%s holds data of an Apache Kafka cluster, and only a single node's "
+                               "can be taken over: start with an empty directory",
+                               settings->data_directory);
     if (cluster->self >= 0 && is_broker_only)
         return failure_because(failure, ERROR_INVALID_CONFIG,
                                "%s has this node's id %d, but process.roles has no controller: add "

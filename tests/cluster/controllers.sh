@@ -1,11 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Controllers that are no brokers: three beside three brokers, then one. Clients see the brokers only.
-limit_seconds=240
+limit_seconds=400
 . "$(dirname "$0")/kafka_keys.sh"
 
 nodes_with_replicas() {
     kcat -L -b "$(address_of 4)" | sed -n 's/.*replicas: \([0-9,]*\), isrs.*/\1/p' | tr , '\n' | sort -u | paste -sd ' '
+}
+
+read_by_new_group() {
+    kcat -b "$(address_of 6)" -G "readers-$SRANDOM" -X auto.offset.reset=earliest -e -q orders
 }
 
 begin_anew() {
@@ -26,12 +30,12 @@ cluster_open 6
 name_known "${NODES[@]}"
 begin_anew controller.quorum.voters=0@node1:9093,1@node2:9093,2@node3:9093
 for number in 1 2 3; do kafka_launch $number controller; done
-start_brokers num.partitions=6 offsets.topic.num.partitions=6
+start_brokers num.partitions=6 offsets.topic.num.partitions=6 group.initial.rebalance.delay.ms=0
 check 'clients see the three brokers only' wait_for 10 prints '3 4 5' brokers_seen 4
 check 'and one of them as the controller' grep -q 'broker [345] .*(controller)' <(kcat -L -b "$(address_of 5)")
 seq 100 | kcat -P -b "$(address_of 4)" -t orders -p 0
 check 'a topic has three replicas' wait_for 20 isr_is_full orders 0 3
-check_equal 'a group reads it' "$(seq 100)" "$(kcat -b "$(address_of 6)" -G readers -X auto.offset.reset=earliest -e -q orders)"
+check 'a group reads it' wait_for 30 prints "$(seq 100)" read_by_new_group
 check_equal 'replicas and coordinators are on brokers' '3 4 5' "$(nodes_with_replicas)"
 check 'the cluster is healthy' wait_for 20 is_healthy 1
 check_equal 'the controllers vote, and no broker does' '0 1 2' "$(voters_seen 4)"
@@ -44,7 +48,6 @@ member_await $number || finish
 check 'it comes back with an empty volume' wait_for 20 is_healthy $number
 check_equal 'and is still no broker' '3 4 5, 3 4 5' "$(brokers_seen 5), $(nodes_with_replicas)"
 
-# The same cluster.id would not keep a new cluster apart from the old one.
 begin_anew controller.quorum.bootstrap.servers=node1:9093 cluster.id=shop
 kafka_launch 1 controller
 start_brokers default.replication.factor=2

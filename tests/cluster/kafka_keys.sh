@@ -62,7 +62,7 @@ wipe() {
 }
 
 has_reported() {
-    grep -q -e "$2" "$TEST_DIR/$1/node.log"
+    grep -qs -e "$2" "$TEST_DIR/$1/node.log"
 }
 
 is_healthy() {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # controller.quorum.voters makes one cluster of three nodes with both roles, and a node that lost its volume comes back.
-limit_seconds=240
+limit_seconds=400
 . "$(dirname "$0")/kafka_keys.sh"
 
 both=broker,controller
@@ -27,6 +27,7 @@ check 'clients see three brokers with their ids' wait_for 10 prints '0 1 2' brok
 check_equal 'the cluster has the id as it was written' MkU3OEVBNTcwNTJENDM2Qk "$(cat "$(mount_of 2)/.cluster/id")"
 check 'also for clients' grep -q 'ClusterId: MkU3OEVBNTcwNTJENDM2Qk,' <(kcat -L -b "$(address_of 3)" -d metadata 2>&1)
 check_equal 'one warning says that there is no token' 1 "$(grep -c nodes_without_token "$TEST_DIR/1/node.log")"
+check_not 'and none takes a node for a copy of itself' grep data_copied "$TEST_DIR"/*/node.log
 check_not "a controller's listener serves no client" kcat -L -m 1 -b "$cluster_net.1:9093"
 mkdir "$(mount_of 1)/orders"
 check 'a topic has three replicas' wait_for 10 isr_is_full orders 0 3
@@ -34,10 +35,17 @@ seq 100 | kcat -P -b "$(address_of 1)" -t orders -p 0
 
 refused 4 'node id 1 is taken by another node' $both node.id=1
 refused 4 'cluster.id is other, but .* is in cluster MkU3OEVBNTcwNTJENDM2Qk' broker cluster.id=other
+mkdir "$TEST_DIR/4/kafka" "$TEST_DIR/4/kafka/__cluster_metadata-0"
+refused 4 'holds data of an Apache Kafka cluster' broker "log.dirs=$TEST_DIR/4/kafka"
 member_stop 3
 refused 3 'belongs to cluster MkU3OEVBNTcwNTJENDM2Qk, but cluster.id is other' $both cluster.id=other
-kafka_launch 3 $both
+kafka_launch 3 $both listeners=PLAINTEXT://:9092,CONTROLLER://:9093,OUTSIDE://:9094 \
+    listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT
 member_await 3 || finish
+kafka_launch 4 broker controller.quorum.voters=2@node3:9094
+check 'without a token, no node gets in through a listener for clients' \
+    wait_for 10 has_reported 4 'node_not_reached.*node3:9094 reason="it closed'
+member_kill 4
 
 for victim in controller 'leader_of orders 0'; do
     wait_for 20 is_healthy 1

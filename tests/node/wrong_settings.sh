@@ -32,6 +32,10 @@ told() {
     kcat -L -b "$BOOTSTRAP" | sed -n 's/^ *broker [0-9]* at \([^ ]*\).*/\1/p'
 }
 
+cluster_id() {
+    kcat -L -b "$BOOTSTRAP" -d metadata 2>&1 | sed -n 's/.*ClusterId: \([^,]*\),.*/\1/p' | tail -n 1
+}
+
 refused 'controller is another node' process.roles=broker controller.quorum.voters=9@127.0.0.1:9093
 refused 'brokers are other nodes' process.roles=controller
 refused 'zookeeper.connect says' zookeeper.connect=localhost:2181
@@ -63,6 +67,20 @@ check_equal 'or loopback where only that is served' "$BOOTSTRAP" "$(told)"
 stop_node
 check_not 'none of these is a warning' grep -q setting_tolerated "$NODE_LOG"
 refused 'controller is another node' process.roles=broker # The directory of this release has data by now.
+
+(umask 077 && head -c 32 /dev/urandom | base64 > "$TEST_DIR/token")
+start_node "${own[@]}" "controller.quorum.voters=1@$elsewhere:9093" "topicfs.token.file=$TEST_DIR/token"
+check_not 'a node that has run alone stays alone with its one voter' test -e "$TEST_DIR/data/topicfs.founding"
+id=$(cluster_id)
+stop_node
+starts "cluster.id=$id"
+refused "belongs to cluster $id, but cluster.id is shop" cluster.id=shop
+rm -r "$TEST_DIR/data"
+starts cluster.id=shop
+start_node
+check_equal 'a cluster keeps the id that it was given' shop "$(cluster_id)"
+stop_node
+refused 'belongs to cluster shop, but cluster.id is other' cluster.id=other
 
 rm -r "$TEST_DIR/data"
 wrong=(process.roles=broker "advertised.listeners=PLAINTEXT://$every_address:$PORT" principal.builder.class=org.example.Names

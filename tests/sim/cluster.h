@@ -32,6 +32,7 @@ enum {
     CLUSTER_PRODUCERS = 4,
     CLUSTER_COMMITTERS = 3,
     CLUSTER_INDEXES = 1 << 16,
+    CLUSTER_FIXED_ID_SEEDS = 90000, /* Up to the next: a node keeps its id when its disk is lost. */
     CLUSTER_DISASTER_SEEDS = 100000,
 };
 
@@ -60,6 +61,7 @@ struct cluster_node {
     struct simulated_executor *events;
     enum cluster_node_state state;
     bool dead, disk_is_full;
+    int32_t fixed_id;            /* Its node.id; -1: none. */
     bool removed;                /* The cluster does not know it any more: it stays down. */
     bool disk_failed;            /* It may have been: partitions may be offline. */
     bool spared;                 /* It did, and is left as it is at the end. */
@@ -207,6 +209,11 @@ int64_t cluster_now_ms(const struct cluster *cluster);
 
 /* Lets the nodes and the network run; no client begins anything meanwhile. */
 void cluster_run_for(struct cluster *cluster, int64_t ms);
+static inline bool cluster_has_fixed_ids(const struct cluster *cluster)
+{
+    return cluster->seed >= CLUSTER_FIXED_ID_SEEDS && cluster->seed < CLUSTER_DISASTER_SEEDS;
+}
+
 /* Starts every node that is down and was not removed. */
 void cluster_restart_all(struct cluster *cluster);
 

@@ -32,7 +32,7 @@ void cluster_faults_choose(struct cluster *cluster)
         .reassignments = random_chance(random, 1, 2),
         .joins = random_chance(random, 1, 2),
         .drains = random_chance(random, 1, 3),
-        .lost_disks = !calm && random_chance(random, 1, 3),
+        .lost_disks = (!calm && random_chance(random, 1, 3)) || cluster_has_fixed_ids(cluster),
         .rot = !calm && random_chance(random, 1, 3),
     };
     cluster->replicated = random_chance(random, 1, 5);

@@ -155,7 +155,7 @@ enum error cluster_node_find(struct cluster_node *node)
         .addresses = addresses,
         .address_count = count,
         .self = node->number < count ? (int32_t)node->number : -1,
-        .wanted_node_id = -1,
+        .wanted_node_id = node->fixed_id,
         .advertised = address_of(node->number),
         .waiting = bootstrap_waits,
         .done = bootstrap_done,

@@ -28,7 +28,7 @@ void cluster_node_init(struct cluster *cluster, uint32_t number)
 {
     struct cluster_node *node = &cluster->nodes[number];
     uint64_t seed = cluster->seed * 1000 + number;
-    *node = (struct cluster_node){.cluster = cluster, .number = number};
+    *node = (struct cluster_node){.cluster = cluster, .number = number, .fixed_id = -1};
     node->disk = simulated_storage_new(seed);
     node->events = simulated_executor_new(seed ^ 0x5eed, &cluster->clock);
 }
@@ -375,6 +375,7 @@ void cluster_node_begin(struct cluster_node *node)
     struct cluster_node fresh = {.cluster = cluster,
                                  .number = node->number,
                                  .disk = node->disk,
+                                 .fixed_id = node->fixed_id,
                                  .events = node->events,
                                  .disk_is_full = node->disk_is_full,
                                  .sync_armed = node->sync_armed,

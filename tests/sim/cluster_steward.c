@@ -341,6 +341,7 @@ static void disk_replace(struct client_steward *steward, struct cluster_node *no
     simulated_storage_free(node->disk);
     node->disk = simulated_storage_new(cluster->seed * 1000 + 100 + steward->disks++);
     node->disk_is_full = node->sync_armed = node->disk_failed = node->removed = false;
+    node->fixed_id = -1;
 }
 
 void cluster_steward_wipe(struct cluster_node *node)
@@ -359,11 +360,30 @@ static void lose_disk(struct client_steward *steward, struct cluster_node *autho
         disk_replace(steward, node);
         return;
     }
-    if (!node->founding.agreed || node == authority || !may_lose(steward, authority, id))
+    bool is_fixed = cluster_has_fixed_ids(cluster);
+    if (!node->founding.agreed || (node == authority && !is_fixed) ||
+        !may_lose(steward, authority, id))
         return;
     cluster_say(cluster, "steward: node %d at slot %u loses its disk", id, node->number);
     steward->lost[id] = true;
     disk_replace(steward, node);
+    node->fixed_id = is_fixed ? id : -1;
+}
+
+/* A node that took its id over counts again when the catalog has its new disk and it may vote. */
+static void note_returns(struct client_steward *steward, const struct cluster_node *authority)
+{
+    struct cluster *cluster = steward->call.cluster;
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        const struct cluster_node *node = &cluster->nodes[i];
+        const struct catalog_node *known = catalog_node_find(authority->catalog, node->fixed_id);
+        if (known == NULL || !steward->lost[known->id] || node->state != NODE_SERVING ||
+            !uuid_equals(&known->directory_id, &node->founding.node_uuid) ||
+            engine_quorum_is_old(&node->quorum))
+            continue;
+        cluster_say(cluster, "steward: node %d is back under its id", known->id);
+        steward->lost[known->id] = false;
+    }
 }
 
 static void grow(struct client_steward *steward)
@@ -498,6 +518,7 @@ void cluster_steward_act(struct cluster *cluster)
     struct cluster_node *authority = authority_of(cluster);
     if (authority == NULL)
         return;
+    note_returns(steward, authority);
     uint64_t kind = random_below(&cluster->random, 8);
     if (kind < 3 && faults->reassignments)
         reassign(steward, authority);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ListConfigResources (KIP-1142): what DescribeConfigs can be asked about. Version 0 lists client
  * metrics only, of which there are none here. */
+#include "catalog/roles.h"
 #include "handle/handlers.h"
 #include "handle/topics/config_edit.h"
 #include "wire/api_list_config_resources.h"
@@ -47,7 +48,10 @@ static bool add_topic(void *context, const struct catalog_topic *topic)
 
 static void add_node(void *context, const struct catalog_node *node)
 {
+    const struct resources *resources = context;
     char name[16];
+    if (!roles_is_broker(resources->request->broker->catalog, node->id))
+        return;
     (void)snprintf(name, sizeof name, "%d", node->id);
     add(context, slice_of(name));
 }
