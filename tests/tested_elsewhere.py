@@ -27,8 +27,9 @@ LOGIN = "one test is the client of both: tests/handle/login_test.c"
 ENVIRONMENT = "parts of one translation: tests/daemon/environment_test.c"
 RECOVERY = "needs a cluster that lost its majority: tests/cluster/recovery.sh, tests/readme/disaster_majority.sh"
 RECOVERY_STEPS = "one test goes from the old log to the new: tests/replicate/recovery_test.c"
-TOOLS = "commands that talk to a node: tests/kafka/tools.sh, tests/node/tools.sh"
+TOOLS = "commands that talk to a node: tests/kafka/tools.sh, tests/node/tools.sh, tests/cluster/commands.sh"
 TESTED_ELSEWHERE = {
+    "broker/tools/acls.c": TOOLS,
     "broker/tools/admin.c": TOOLS,
     "broker/tools/cluster.c": TOOLS,
     "broker/tools/configs.c": TOOLS,

@@ -58,9 +58,9 @@ static const char *api_name(int16_t key)
 static void versions_print(const struct api_versions_response *versions)
 {
     const char *separator = "(";
-    for (int16_t key = 0; key < API_KEY_OWN_MIN; key++) {
+    for (int key = 0; key < API_KEY_OWN_MIN; key++) {
         const struct api_versions_response_api_version *offer = NULL;
-        const char *name = api_name(key);
+        const char *name = api_name((int16_t)key);
         if (name == NULL)
             continue;
         for (uint32_t i = 0; i < versions->api_keys_count; i++)

@@ -9,6 +9,7 @@ void topics_run(struct admin *admin);
 void get_offsets_run(struct admin *admin);
 void groups_run(struct admin *admin);
 void configs_run(struct admin *admin);
+void acls_run(struct admin *admin);
 void api_versions_run(struct admin *admin);
 void cluster_run(struct admin *admin);
 void quorum_run(struct admin *admin);

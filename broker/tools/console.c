@@ -107,6 +107,7 @@ static void failed(rd_kafka_t *client, int error, const char *reason, void *tool
 {
     (void)client;
     if (error == RD_KAFKA_RESP_ERR__AUTHENTICATION || error == RD_KAFKA_RESP_ERR__FATAL ||
+        strstr(reason, "SSL alert number") != NULL || /* TLS 1.3 refuses after the handshake. */
         (error == RD_KAFKA_RESP_ERR__SSL && strstr(reason, "certificate") != NULL))
         tool_fail(tool, "%s", reason);
 }

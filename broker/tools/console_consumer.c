@@ -193,10 +193,14 @@ static bool record_take(const struct formatter *formatter, rd_kafka_message_t *m
     return true;
 }
 
+/* A topic may appear later and a broker may come back. Other errors would only repeat. */
 static void problem_take(const struct tool *tool, const rd_kafka_message_t *message)
 {
-    if (message->err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART ||
-        message->err == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED)
+    rd_kafka_resp_err_t error = message->err;
+    if ((error > 0 && error_is_retriable(error_from_kafka((int16_t)error))) ||
+        error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART ||
+        error == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION || error == RD_KAFKA_RESP_ERR__TRANSPORT ||
+        error == RD_KAFKA_RESP_ERR__TIMED_OUT || error == RD_KAFKA_RESP_ERR__MAX_POLL_EXCEEDED)
         tool_warn(tool, "%s", rd_kafka_message_errstr(message));
     else
         tool_fail(tool, "%s", rd_kafka_message_errstr(message));

@@ -18,6 +18,10 @@ static const struct command {
 } commands[] = {
     {"cub", cub_run, NULL, true,
      "bootstrap-server|bootstrap_broker_list|b= command-config|config|c="},
+    {"kafka-acls", acls_run, NULL, false,
+     ADMIN "add remove list force topic= group= cluster transactional-id= resource-pattern-type= "
+           "allow-principal= deny-principal= allow-host= deny-host= operation= producer consumer "
+           "idempotent principal="},
     {"kafka-broker-api-versions", api_versions_run, NULL, false, ADMIN},
     {"kafka-cluster", cluster_run, NULL, true, "bootstrap-server|b= command-config|config|c="},
     {"kafka-configs", configs_run, NULL, false,

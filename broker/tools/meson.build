@@ -1,5 +1,6 @@
 # broker/daemon links the program, so that it lies beside the others.
 tools_sources = files(
+    'acls.c',
     'admin.c',
     'cluster.c',
     'configs.c',

@@ -32,7 +32,7 @@ run() {
         status=$?
     fi
     sed -E '/is deprecated and will be removed/d; s/TopicId: \S+/TopicId/; s/CreateTime:[0-9]+/CreateTime/
-        s/^(HighWatermark: +)[0-9]+/\1/' out | if [ -n "${any_order:-}" ]; then sort; else cat; fi
+        s/^(HighWatermark: +)[0-9]+/\1/; s/^ \t/\t/' out | if [ -n "${any_order:-}" ]; then sort; else cat; fi
     echo "status $status"
 }
 
@@ -72,7 +72,7 @@ topics_scenario() {
 }
 
 records_scenario() {
-    local read=(console-consumer --topic plain) all=(--property print.{timestamp,partition,offset,headers,key}=true)
+    local read=(console-consumer --topic plain) all=('--property=print.'{timestamp,partition,offset,headers,key}'=true')
     input='one\r\n\ntwo\rthree' step console-producer --topic plain --sync
     input='k:v:w\nNIL:NIL\n:\n' step console-producer --topic plain --sync --property parse.key=true \
         --property key.separator=: --property null.marker=NIL --compression-codec
@@ -116,6 +116,23 @@ configs_scenario() {
     step configs --describe --user ann
 }
 
+acls_scenario() {
+    local any_order=yes
+    step acls --add --allow-principal User:ann --operation DescribeConfigs --topic orders
+    step acls --add --deny-principal User:eve --deny-host 192.0.2.1 --cluster
+    step acls --add --allow-principal User:bob --producer --consumer --topic pay --group g --transactional-id t \
+        --resource-pattern-type prefixed
+    step acls --add --allow-principal=User:{cy,di} --producer --idempotent --topic orders
+    step acls --list
+    step acls --list --topic payments --resource-pattern-type match
+    step acls --list --principal User:ann
+    step acls --remove --force --allow-principal User:cy --operation write --operation CREATE --topic orders
+    step acls --list --topic orders
+    step acls --remove --force --topic orders --topic pay --group g --transactional-id t --resource-pattern-type any
+    step acls --remove --force --cluster
+    step acls --list
+}
+
 # Runs a command that changes nothing with both tools.
 compare() {
     side=kafka run "$@" > expected
@@ -123,7 +140,8 @@ compare() {
     check_equal "kafka-$*" "$(< expected)" "$(< got)"
 }
 
-start_node group.initial.rebalance.delay.ms=0
+start_node group.initial.rebalance.delay.ms=0 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
+    super.users=User:ANONYMOUS
 kcat -L -b "$BOOTSTRAP" > /dev/null
 steps=()
 for side in kafka topicfs; do
@@ -131,6 +149,7 @@ for side in kafka topicfs; do
     topics_scenario
     records_scenario
     configs_scenario
+    acls_scenario
     step topics --delete --topic 'a.b,pla.*'
     step topics --list --exclude-internal
 done

@@ -46,6 +46,8 @@ check_error 'a record that is not delivered is a failure' 'Message timed out' \
     kafka-console-producer "${at[@]}" --topic early --max-block-ms 200 <<< lost
 kafka-topics.sh --create --topic early --bootstrap-server "PLAINTEXT://$BOOTSTRAP" > created 2> waiting &
 early=$!
+kafka-console-consumer "${at[@]}" --topic later --from-beginning --max-messages 1 --timeout-ms 200000 > first 2> first.err &
+reader=$!
 check 'a command says that it waits' wait_for 10 grep -q "waiting for $BOOTSTRAP" waiting
 start_node "listeners=PLAINTEXT://$BOOTSTRAP,SSL://$secure,SASL_SSL://$users" group.initial.rebalance.delay.ms=0 \
     ssl.keystore.type=PKCS12 "ssl.keystore.location=$PWD/node.jks" ssl.keystore.password=store-secret ssl.key.password=key-secret \
@@ -53,6 +55,9 @@ start_node "listeners=PLAINTEXT://$BOOTSTRAP,SSL://$secure,SASL_SSL://$users" gr
     sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512
 check 'and succeeds once the node has started' wait "$early"
 check_equal 'with its output' 'Created topic early.' "$(< created)"
+kafka-console-producer "${at[@]}" --topic later <<< hello
+wait "$reader"
+check_equal 'a consumer waits for the node and for its topic' '0 hello' "$? $(< first)"
 check 'cub finds one broker' cub kafka-ready -b "$BOOTSTRAP" 1 60
 check_error 'and not two' 'Expected 2 brokers but found only 1' cub kafka-ready 2 1 -b "$BOOTSTRAP"
 
@@ -79,11 +84,12 @@ with() {
 }
 
 lists() {
-    kafka-topics --bootstrap-server "$1" --command-config client --list --exclude-internal
+    kafka-topics --bootstrap-server "$1" --command-config client --list --topic early
 }
 
+# A refusal must end it long before its timeout.
 sends() {
-    kafka-console-producer --bootstrap-server "$1" --producer.config client --topic early <<< "$2"
+    kafka-console-producer --bootstrap-server "$1" --producer.config client --topic early --max-block-ms 600000 <<< "$2"
 }
 
 # works WORDS ADDRESS: both kinds of client get in.
