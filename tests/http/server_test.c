@@ -8,6 +8,7 @@
 #include <cmocka.h>
 #include <poll.h>
 #include <semaphore.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 enum { LARGE_BYTES = HTTP_UNSENT_BYTES_MAX * 3 / 4 };
@@ -58,7 +59,7 @@ static const struct http_table table = {routes, sizeof routes / sizeof *routes};
 static enum error open_server(struct fixture *fixture)
 {
     struct http_server_options options = {.listener = socket(AF_INET, SOCK_STREAM, 0),
-                                          .services = {{&table, fixture}},
+                                          .services = {{.table = &table, .context = fixture}},
                                           .service_count = 1};
     struct sockaddr *address = (struct sockaddr *)&fixture->address;
     socklen_t size = sizeof fixture->address;
