@@ -106,7 +106,7 @@ static enum error take_cluster(struct picture *picture, struct broker *broker)
     struct storage_space space;
     picture->node_id = broker->node_id;
     picture->controller_id = broker_controller_id(broker);
-    picture->cluster_id = catalog_cluster_id(catalog);
+    picture->cluster_id = broker_cluster_id(broker);
     picture->term = catalog_applied_term(catalog);
     picture->applied_index = catalog_applied_index(catalog);
     picture->taken_ms = executor_wall_clock_ms(broker->executor);

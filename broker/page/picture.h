@@ -8,6 +8,7 @@
 #define BROKER_PAGE_PICTURE_H
 
 #include "base/arena.h"
+#include "base/cluster_name.h"
 #include "base/error.h"
 #include "base/text.h"
 #include "base/uuid.h"
@@ -132,7 +133,7 @@ struct picture {
     int64_t applied_index;
     uint32_t voters;
     uint32_t offline, under_replicated; /* Partitions of the whole cluster. */
-    struct uuid cluster_id;
+    struct cluster_name cluster_id;
     uint64_t disk_total_bytes, disk_free_bytes; /* 0: not known. */
     int64_t taken_ms;                           /* Wall clock. */
     size_t history_bytes;

@@ -4,6 +4,7 @@
 limit_seconds=400
 . "$(dirname "$0")/kafka_keys.sh"
 
+needs curl
 both=broker,controller
 
 # refused N TEXT ROLES [KEY=VALUE...]
@@ -26,6 +27,7 @@ for number in 1 2 3; do member_await $number || finish; done
 check 'clients see three brokers with their ids' wait_for 10 prints '0 1 2' brokers_seen 1
 check_equal 'the cluster has the id as it was written' MkU3OEVBNTcwNTJENDM2Qk "$(cat "$(mount_of 2)/.cluster/id")"
 check 'also for clients' grep -q 'ClusterId: MkU3OEVBNTcwNTJENDM2Qk,' <(kcat -L -b "$(address_of 3)" -d metadata 2>&1)
+check 'and on the status page' grep -q MkU3OEVBNTcwNTJENDM2Qk <(curl -s "http://$cluster_net.1:9644/")
 check_equal 'one warning says that there is no token' 1 "$(grep -c nodes_without_token "$TEST_DIR/1/node.log")"
 check_not 'and none takes a node for a copy of itself' grep data_copied "$TEST_DIR"/*/node.log
 check_not "a controller's listener serves no client" kcat -L -m 1 -b "$cluster_net.1:9093"

@@ -37,16 +37,15 @@ static void add_figures(struct view *view)
 void page_overview(struct view *view)
 {
     const struct picture *picture = &view->picture;
-    char cluster[UUID_TEXT_BYTES];
-    uuid_to_text(&picture->cluster_id, cluster);
     view->section = "Overview";
     text_add(&view->title, "Overview");
     text_add(&view->address, "./?");
     view_add(view, "<h1>Cluster ");
     if (picture_is_healthy(picture))
         view_badge(view, TONE_GOOD, "healthy");
-    view_add(view, "</h1>\n<p class=\"dim\">%s · ", cluster);
-    view_add(view, "%s", picture->controller_id < 0 ? "no controller" : "controller: ");
+    view_add(view, "</h1>\n<p class=\"dim\">");
+    view_name(view, slice_of(picture->cluster_id.text));
+    view_add(view, " · %s", picture->controller_id < 0 ? "no controller" : "controller: ");
     if (picture->controller_id >= 0)
         view_node_link(view, picture->controller_id);
     view_add(view, "</p>\n");
