@@ -69,7 +69,7 @@ mount --bind "$pods/resolv.conf" /etc/resolv.conf
 setpriv --pdeathsig KILL dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --local=/#/ --addn-hosts="$pods/names" \
     2> "$TEST_DIR/dns.log" &
 dns=$!
-wait_for 20 grep -q started "$TEST_DIR/dns.log"
+wait_for 20 grep -qs started "$TEST_DIR/dns.log"
 
 pod_start 0
 check 'the first pod is alive while it waits' wait_for 20 is_alive 0
