@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # As pid 1 the program reaps orphans, stops on a signal at any moment, and needs no particular user or right.
+limit_seconds=300
 . "$(dirname "$0")/engine.sh"
 needs kcat pgrep
 make_image

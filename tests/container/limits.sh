@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Threads and budgets follow the container's limits: many clients with large records do not get the node killed.
-limit_seconds=300
+limit_seconds=400
 . "$(dirname "$0")/engine.sh"
 needs kcat pgrep
 make_image

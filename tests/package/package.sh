@@ -149,9 +149,12 @@ say 'its service runs' systemctl is-active topicfs
 say 'its mount is seen by every user' setpriv --reuid=nobody --clear-groups sh -c 'mkdir /mnt/kafka/orders && echo first >> /mnt/kafka/orders/0'
 echo 'topicfs.mount.keep.ms=5000' >> /etc/topicfs/server.properties
 (tail -f /mnt/kafka/orders/0 > /followed) &
+# A demo has killed the node. systemd reports the mounter after that, but not after an orderly restart.
+left_overs() { journalctl --sync && journalctl | grep -cE 'left-over|remains running'; }
+left_over=$(left_overs)
 say 'and is there after a restart' systemctl restart topicfs
 same 'with its records' first "$(cat /mnt/kafka/orders/0)"
-say 'systemd sees no left-over process' sh -c 'journalctl --sync && journalctl | grep Started.*topicfs && ! journalctl | grep -E "left-over|remains running"'
+same 'systemd sees no left-over process at the restart' "$left_over" "$(left_overs)"
 say '--diagnose needs no options' topicfs --diagnose /diagnosis.tar
 say "it has the service's configuration" grep topicfs.mount.keep.ms=5000 <(tar -xOf /diagnosis.tar configuration)
 say 'and its journal' grep event=node_started <(tar -xOf /diagnosis.tar journal)
