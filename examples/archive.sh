@@ -38,7 +38,8 @@ arguments=()
 echo "archive.sh: building for $name with $engine; the log is $log" >&2
 if ! $engine build --network host --target build -t "$image" ${arguments[@]+"${arguments[@]}"} \
     -f "$source/examples/container/Containerfile" "$source" > "$log" 2>&1 ||
-    ! $engine run --rm --network none "$image" examples/container/pack.sh /build > "$archive.new" 2>> "$log"; then
+    ! $engine run --rm --network none --log-driver none "$image" \
+        examples/container/pack.sh /build > "$archive.new" 2>> "$log"; then
     rm -f "$archive.new"
     tail -n 20 "$log" >&2
     refuse "the build failed; see $log"

@@ -18,7 +18,7 @@ top='/opt/with space/topicfs'
 oauth=$source_root/tests/clients/oauthbearer
 MOUNT=$root/kafka PORT=9092 BOOTSTRAP=127.0.0.1:9092
 services=()
-trap 'kill "${services[@]}" 2> /dev/null; umount -R -l "$root"; clean_up' EXIT
+trap 'kill "${services[@]}" 2> /dev/null; umount -l "$root"; clean_up' EXIT
 
 inside() {
     env -i "$(command -v chroot)" "$root" "$@"
