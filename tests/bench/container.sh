@@ -42,7 +42,7 @@ wait_for_rest() {
 # Prints the milliseconds until podman has started it and until the first record, and the KiB of all its processes.
 measure() {
     local began=${EPOCHREALTIME/[.,]/} started taken
-    start_container broker -p 9092:9092 -e KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092 "$1"
+    start_container broker -p 9092:9092 "$1"
     started=${EPOCHREALTIME/[.,]/}
     wait_for 120 port_answers 9092 && wait_for 120 record_is_taken || return
     taken=${EPOCHREALTIME/[.,]/}

@@ -8,7 +8,6 @@ needs debootstrap kcat
 
 export BASE_IMAGE=localhost/debian:13
 checkout=$TEST_DIR/checkout
-BOOTSTRAP=127.0.0.1:9092
 case $(uname -m) in
 x86_64) other=aarch64 ;;
 *) other=x86_64 ;;
@@ -52,12 +51,10 @@ quick_start() {
         grep -q build-archive/topicfs/lib/libc.so "/proc/$(cat /var/lib/topicfs/topicfs.pid)/maps"' - "$TEST_DIR/os-release"
 }
 
-# try_archive FILE [PROCESSOR]
-try_archive() {
-    local status
-    "$source_root/tests/container/archive.sh" "$@" | sed -E "s/^(ok|not ok|skip) - /&${1##*linux-}: /"
-    status=${PIPESTATUS[0]}
-    check_equal "${1##*/} runs in an empty root" 0 "$status"
+# run_inner WORDS TEST [ARGUMENT...]: another test of this suite, in namespaces of its own. Its checks count as ours.
+run_inner() {
+    env -u ENGINE_OUTSIDE_NET "$source_root/tests/container/$2.sh" "${@:3}" | sed -E "s/^(ok|not ok|skip) - /&$1: /"
+    check_equal "$1 passes $2.sh" 0 "${PIPESTATUS[0]}"
 }
 
 # A copy, because the quick start writes into it.
@@ -70,20 +67,20 @@ step 'the Containerfile builds' outside podman build --network host --build-arg 
 size=$(podman image inspect -f '{{.Size}}' "$IMAGE")
 check "the image is under 50 MB ($size bytes)" test "$size" -lt 50000000
 
-start_container kafka -p 9092:9092 -e KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092 "$IMAGE"
-check 'it starts' wait_for 20 log_has kafka event=node_started
-produce orders 0 <<< first
-check_equal 'and passes a record' first "$(consume orders 0)"
+start_container kafka -p 9092:9092 "$IMAGE"
+check 'it starts without any setting' wait_for 20 log_has kafka event=node_started
+check 'and takes a record' kcat -P -b localhost:9092 -t orders -X message.timeout.ms=60000 <<< first
+check_equal "Kafka's commands read it" first "$(timeout 60 podman exec kafka kafka-console-consumer \
+    --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 1 2> /dev/null)"
 stop_container kafka
-# Debian 13's libfuse runs mount(8) and umount(8), which are busybox's here.
-start_container mounting --device /dev/fuse --cap-add SYS_ADMIN --user 0 "$IMAGE"
-check 'with /dev/fuse it mounts' wait_for 20 podman exec mounting test -e /mnt/kafka/.health
-stop_container mounting
+# Debian 13's libfuse runs mount(8) and umount(8), which are busybox's here. Debian 12's does not.
+podman save -q -o "$TEST_DIR/image.tar" "$IMAGE"
+IMAGE_FILE=$TEST_DIR/image.tar run_inner 'the built image' mount
 
 step 'the quick start works on another distribution' quick_start
 check_not 'build directories stay out of the context' \
     podman run --rm "$(podman images -q --filter reference=topicfs-build)" test -e build-old
-try_archive "$checkout"/build-archive/*.tar.gz
+run_inner 'the archive' archive "$checkout"/build-archive/*.tar.gz
 MESON_OPTIONS=--buildtype=plain step "the archive for $other builds" outside examples/archive.sh $other "$TEST_DIR/other"
-try_archive "$TEST_DIR"/other/*.tar.gz $other
+run_inner "the archive for $other" archive "$TEST_DIR"/other/*.tar.gz $other
 finish

@@ -14,7 +14,8 @@
 # is free, nothing outside is reachable, and containers find each other by name. All mounts are shared, as under systemd.
 # At the end every container is removed. The log of each stays in $TEST_DIR/NAME/node.log if the test failed.
 #
-#   make_image [TAG...]           makes $IMAGE from $TOPICFS, the programs beside it and the last stage of the Containerfile
+#   make_image [TAG...]           makes $IMAGE from $TOPICFS, the programs beside it and the last stage of the Containerfile,
+#                                 or loads $IMAGE_FILE, the output of `podman save localhost/topicfs`
 #   start_container NAME ARG...   podman run -d --name NAME ARG...; ends the test if podman refuses
 #   stop_container NAME           SIGTERM; fails unless it ends by itself with status 0
 #   remove_container NAME...      kills and removes, with anonymous volumes
@@ -87,8 +88,8 @@ engine_start() {
         engine_configure
 }
 
-make_image() {
-    local context=$TEST_DIR/engine/context build=$TEST_DIR/engine/build program tag
+engine_build_image() {
+    local context=$TEST_DIR/engine/context build=$TEST_DIR/engine/build program
     rm -rf "$context" "$build"
     mkdir -p "$context" "$build/broker/daemon"
     for program in "${TOPICFS%/*}"/topicfs-*; do
@@ -102,6 +103,15 @@ make_image() {
         finish
     fi
     rm -rf "$context"
+}
+
+make_image() {
+    local tag
+    if [ -z "${IMAGE_FILE:-}" ]; then
+        engine_build_image
+    else
+        podman load -q -i "$IMAGE_FILE" > /dev/null || { fail "$IMAGE_FILE is loaded"; finish; }
+    fi
     for tag; do podman tag "$IMAGE" "$tag"; done
 }
 
