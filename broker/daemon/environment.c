@@ -384,11 +384,6 @@ static void secure_listeners(struct translation *translation)
         has_sasl |= listener_protocol_has_sasl(listener.protocol);
     }
     environment_secure(translation, has_tls, has_sasl);
-    /* The HTTP port has no login. It stays on loopback where the operator protects the node. */
-    if (!has_tls && !has_sasl && !has_value(config, "authorizer.class.name") &&
-        config_node_boolean(config, "topicfs.insecure"))
-        translation_default(translation, "KAFKA_TOPICFS_HTTP_LISTENER", "topicfs.http.listener",
-                            "0.0.0.0:9644");
 }
 
 enum error environment_complete(const struct environment *environment, struct config_set *config,

@@ -29,7 +29,8 @@ static bool is_default(const struct config_set *config)
  * name topics and groups: by default other hosts see them only if Kafka's clients need no login. */
 static const char *refusal_for_other_machines(const struct settings *settings)
 {
-    bool is_open = settings->insecure;
+    const char *authorizer = config_node_value(settings->config, "authorizer.class.name", NULL);
+    bool is_open = settings->insecure && authorizer[0] == '\0';
     for (uint32_t i = 0; i < settings->listener_count; i++)
         is_open = is_open && !settings_know_clients(settings, &settings->listeners[i]);
     if (is_open || !settings->container || !is_default(settings->config))

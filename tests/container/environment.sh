@@ -66,8 +66,12 @@ admin=(kcat -b "$BOOTSTRAP" -t orders -X security.protocol=SASL_SSL -X "ssl.ca.l
     -X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=admin -X sasl.password=of-admin)
 timeout 30 "${admin[@]}" -P <<< secured
 check_equal 'its user passes a record' secured "$(timeout 30 "${admin[@]}" -Cqe)"
-check_not 'its status page is closed to other hosts' curl -s -m 5 "$(container_address secured):9644"
 stop_container secured
+
+start_container ruled -e KAFKA_AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer "$IMAGE"
+check 'a node with an authorizer starts' wait_for 10 log_has ruled event=container_ready
+check_equal 'and hides its status page from other hosts' 403 \
+    "$(curl -s -m 30 -o /dev/null -w '%{http_code}' "$(container_address ruled):9644")"
 
 every_address=0.0.0.0
 check_error 'without the flag no variable is read, and PLAINTEXT stays on loopback' 'is not loopback' \

@@ -104,14 +104,12 @@ static void no_variable_gives_the_defaults_of_the_image(void **state)
     expect("listeners", NULL);
     expect("log.dirs", "/var/lib/kafka/data");
     expect("topicfs.insecure", "true");
-    expect("topicfs.http.listener", "0.0.0.0:9644");
     set_files(LIST("/bitnami="));
     accept_all(LIST("PATH=/bin"));
     expect("log.dirs", "/bitnami/kafka/data");
     accept_all(LIST("KAFKA_LOG_DIR=/tmp/logs", "ALLOW_PLAINTEXT_LISTENER=no"));
     assert_string_equal(config_node_value(config, "log.dirs", NULL), "/tmp/logs");
     expect("topicfs.insecure", "false");
-    expect("topicfs.http.listener", NULL);
 }
 
 static void names_become_keys(void **state)
@@ -200,7 +198,6 @@ static void stores_come_from_the_secrets_directory(void **state)
     expect("ssl.key.password", "s3\\cret");
     expect("ssl.truststore.password", "o\\ther");
     expect("ssl.client.auth", NULL);
-    expect("topicfs.http.listener", NULL);
 }
 
 static void stores_come_from_bitnamis_directory(void **state)
