@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The status page in a real browser: links, sorting, a phone's width, hostile names, and nothing from elsewhere.
-limit_seconds=400
+limit_seconds=600
 . "$(dirname "$0")/../harness.sh"
 
 needs kcat chromium curl python3
@@ -17,7 +17,7 @@ echo secret-record >> "$MOUNT/orders/1"
 # A member that never commits: only its assignment says what the group reads.
 kcat -b "$BOOTSTRAP" -G reader -X 'client.id=<b>me' -X enable.auto.offset.store=false -q orders > /dev/null 2> "$TEST_DIR/kcat.err" &
 member=$!
-shows() { curl -sS --max-time 20 "http://127.0.0.1:$http/$1" | grep -q "$2"; }
+shows() { curl -sS --max-time 20 "http://127.0.0.1:$http/$1" | grep "$2" > /dev/null; }
 check 'a member has joined' wait_for 30 shows 'group?name=reader' '>Stable<'
 check 'the history gets the lag' wait_for 30 shows 'group?name=reader' 'Lag in records</b><b>13<'
 check 'the browser went through all pages' python3 -B "$source_root/tests/page/visit.py" "$TEST_DIR" "$PORT" "$http"

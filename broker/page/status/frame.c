@@ -46,7 +46,7 @@ static const char style_of_frame[] =
     ".list li{padding:9px 14px}.list li+li{border-top:1px solid var(--rule)}"
     ".list .bar{margin:6px 0}.list .top{gap:0 16px}"
     "#events li{display:flex;flex-wrap:wrap;gap:0 14px;font-size:13px;padding-block:6px}"
-    "#events li>*{max-width:100%}";
+    "#events li>:last-child{flex:1 1 20em;min-width:0}";
 
 static const char style_of_data[] =
     "figure{flex:1 1 310px;min-width:0;margin:0;padding:12px 14px 10px}"
@@ -70,7 +70,9 @@ static const char style_of_data[] =
     "th[aria-sort=descending] a:after{content:' \\2193';opacity:1}"
     "td{border-top:1px solid var(--rule)}tbody tr:hover{background:var(--page)}"
     ".n{text-align:right}td .bar{margin-top:3px;min-width:56px}"
-    "td.name{min-width:9.5em}td.name,td .name bdi{white-space:normal}"
+    "td.name{min-width:9.5em}td.name,td .name{white-space:normal}"
+    "td .name{display:inline-block;width:max-content;max-width:min(28em,35vw)}"
+    "td .name bdi{display:inline}"
     "td bdi{display:inline-block;width:max-content;max-width:min(26em,39vw);"
     "overflow-wrap:break-word}"
     "td small{display:block;color:var(--dim);font-size:12px}td.chips{white-space:normal}"
@@ -84,7 +86,7 @@ static const char style_of_data[] =
     "nav{gap:0 18px}th,td{padding:8px 6px}tr>:first-child{padding-left:12px}"
     "tr>:last-child{padding-right:12px}figure>svg{height:80px}"
     ".figures{gap:8px}.figures div{padding:8px 12px}dd{font-size:17px}"
-    "form{width:100%}input{flex:1;font-size:16px}}";
+    "td small{white-space:normal}form{width:100%}input{flex:1;font-size:16px}}";
 
 static void add_head(struct view *view, bool refreshes)
 {

@@ -245,7 +245,7 @@ static void add_place(struct listing *listing, const struct picture_group *group
     struct view *view = listing->view;
     view_add(view, "<span class=\"name\">");
     view_topic_link(view, view->picture.topics[partition->topic].name);
-    view_add(view, "</span>/%d", partition->index);
+    view_add(view, "/%d</span>", partition->index);
     listing_cell(listing);
     if (place->member == NULL)
         view_number(view, -1, false);

@@ -70,9 +70,8 @@ static void add_row(struct listing *listing, const struct row *row, bool with_to
     if (with_topic) {
         view_add(view, "<span class=\"name\">");
         view_topic_link(view, view->picture.topics[partition->topic].name);
-        view_add(view, "</span>/");
     }
-    view_add(view, "%d", partition->index);
+    view_add(view, with_topic ? "/%d</span>" : "%d", partition->index);
     listing_cell(listing);
     if (partition->leader < 0)
         view_badge(view, TONE_BAD, "none");
