@@ -140,12 +140,10 @@ static void add_meaning(struct view *view, const struct picture_setting *setting
     bool is_time = ending != NULL && strcmp(ending, ".ms") == 0;
     bool is_size = ending != NULL && strcmp(ending, ".bytes") == 0;
     long long number = strtoll((const char *)setting->value.data, NULL, 10);
-    if (number < 1000 || !(is_time || is_size || number == INT64_MAX))
+    if (number < 1000 || number == INT64_MAX || !(is_time || is_size))
         return;
     view_add(view, " <span class=\"dim wide\">");
-    if (number == INT64_MAX)
-        view_add(view, "no limit");
-    else if (is_time)
+    if (is_time)
         view_duration(view, number / 1000);
     else
         view_bytes(view, number, false);
@@ -180,6 +178,8 @@ static void add_settings(struct view *view)
             view_badge(view, TONE_PLAIN, "hidden");
         else if (setting->value.size == 0)
             view_number(view, -1, false);
+        else if (slice_equals_text(setting->value, "9223372036854775807"))
+            view_add(view, "no limit");
         else
             view_name(view, setting->value);
         view_add(view, "</span>");
