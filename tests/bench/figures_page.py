@@ -16,8 +16,8 @@ import fill  # noqa: E402
 
 GROUPS = 5000
 CLIENTS = 20
-PAGES = {"/": b"5,000", "/topics?sort=size": b"of 1,000", "/groups": b"of 5,000", "/topic?name=topic-0999": b"group-0999",
-         "/group?name=group-4999": b"topic-0999", "/node?id=1": b"10,0"}
+PAGES = {"/": b"5,000", "/topics?sort=size": b"of 1,001", "/groups": b"of 5,000", "/topic?name=topic-0999": b"group-0999",
+         "/group?name=group-4999": b"topic-0999", "/node?id=1": b"of 10,0"}
 
 
 def fill_share(port: int, first: int) -> None:
