@@ -9,7 +9,8 @@ if [ $# -ne 2 ] || [ -n "$(ls -A "$2" 2> /dev/null)" ]; then
     echo "usage: root.sh BUILD DIRECTORY    (DIRECTORY is new or empty)" >&2
     exit 1
 fi
-"$here/gather.sh" "$1" "$2/usr" bash busybox fusermount3 nc.openbsd
+# Since 3.17 fusermount3 runs umount(8), and with busybox's a dead mount stays.
+"$here/gather.sh" "$1" "$2/usr" bash busybox fusermount3 umount nc.openbsd
 cd "$2"
 
 mkdir -p usr/sbin usr/lib/ssl etc/ssl/certs dev proc run sys

@@ -9,8 +9,8 @@ needs debootstrap kcat
 export BASE_IMAGE=localhost/debian:13
 checkout=$TEST_DIR/checkout
 case $(uname -m) in
-x86_64) other=aarch64 ;;
-*) other=x86_64 ;;
+x86_64) name=x86-64 other=aarch64 ;;
+*) name=arm64 other=x86_64 ;;
 esac
 
 # Runs a step with its output in a log, and ends the test if it fails.
@@ -73,13 +73,13 @@ check 'and takes a record' kcat -P -b localhost:9092 -t orders -X message.timeou
 check_equal "Kafka's commands read it" first "$(timeout 60 podman exec kafka kafka-console-consumer \
     --bootstrap-server localhost:9092 --topic orders --from-beginning --max-messages 1 2> /dev/null)"
 stop_container kafka
-# Debian 13's libfuse runs mount(8) and umount(8), which are busybox's here. Debian 12's does not.
+# Debian 13's libfuse runs mount(8) and umount(8). Debian 12's does not.
 podman save -q -o "$TEST_DIR/image.tar" "$IMAGE"
 IMAGE_FILE=$TEST_DIR/image.tar run_inner 'the built image' mount
 
 step 'the quick start works on another distribution' quick_start
-check_not 'build directories stay out of the context' \
-    podman run --rm "$(podman images -q --filter reference=topicfs-build)" test -e build-old
+check 'build directories stay out of the context' \
+    podman run --rm "localhost/topicfs-build:$name" sh -c 'test -e meson.build && test ! -e build-old'
 run_inner 'the archive' archive "$checkout"/build-archive/*.tar.gz
 MESON_OPTIONS=--buildtype=plain step "the archive for $other builds" outside examples/archive.sh $other "$TEST_DIR/other"
 run_inner "the archive for $other" archive "$TEST_DIR"/other/*.tar.gz $other
