@@ -170,7 +170,7 @@ struct partition {
     int64_t epoch_begun_ms;
     int64_t sync_begun_ms;
     bool syncing;
-    bool wants_ticket; /* Its next sync in place is one that the journal could have made. */
+    bool wants_ticket; /* The next sync in place also writes a ticket, for the journal. */
     bool flushing;     /* That sync is part of a flush. */
     struct partition_journal journal;
     struct log_queue queue;

@@ -136,7 +136,7 @@ static bool is_same(const struct kept_mount *a, const struct kept_mount *b)
 /* A request that was read here and waits for the next node. */
 struct held {
     struct device_mark mark;
-    int error;         /* Its answer if no node comes. */
+    int error;         /* The answer if no node comes. */
     off_t place;       /* In keeper->asked; -1: the kernel asks again. */
     bool is_signalled; /* The kernel reports only the first signal: later ones are polled for. */
 };

@@ -63,7 +63,7 @@ int inspector_confine(int socket)
     return -status;
 }
 
-/* Its first byte says whether it is confined. If it is not, it answers nothing. */
+/* The inspector's first byte says whether it is confined. If not, it answers nothing. */
 static void inspector_run(int socket, const void *context)
 {
     struct proc_question question;

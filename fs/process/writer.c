@@ -42,7 +42,7 @@ static uint64_t signal_bit(int number)
 /* `despite_handler`: the signals that count even if the thread has a handler for them. */
 static bool status_stopped(const char *status, uint64_t despite_handler)
 {
-    /* What these do where no handler is set: nothing, or the thread is halted and goes on. */
+    /* Without a handler these signals are ignored, or only pause the thread. */
     static const int harmless[] = {SIGCHLD, SIGURG,  SIGWINCH, SIGCONT,
                                    SIGSTOP, SIGTSTP, SIGTTIN,  SIGTTOU};
     uint64_t waiting = signals_of(status, "\nSigPnd:") | signals_of(status, "\nShdPnd:");

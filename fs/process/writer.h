@@ -25,14 +25,14 @@ enum close_kind {
     CLOSE_UNKNOWN,
 };
 
-/* What the close(2) is that `closer` is waiting in, for the file with this inode number. Outside
+/* The kind of close(2) in which `closer` waits, for the file with this inode number. Outside
  * the monitor. */
 enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_number);
 
 /* Whether the threads are known to belong to different processes. */
 bool writer_is_other_process(pid_t thread, pid_t other);
 
-/* What a thread is creating that must not exist yet. */
+/* The kind of exclusive creation in which a thread waits: O_EXCL or mkdir(2). */
 enum creation { CREATION_NONE, CREATION_FILE, CREATION_DIRECTORY, CREATION_UNKNOWN };
 
 /* For a thread that waits for the node. Outside the monitor: on a busy machine it takes a while

@@ -17,7 +17,7 @@ struct kept {
     struct former_table numbers; /* struct numbers, by request. */
 };
 
-/* What the batches of a request had. */
+/* The producer ids and sequences of a request's batches. */
 struct numbers {
     size_t count;
     struct kept_number each[];

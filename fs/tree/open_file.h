@@ -34,7 +34,7 @@ struct open_file {
     uint64_t written_bytes;    /* and its result. */
     _Atomic uint64_t end_told; /* The size that this file was last told. Any thread. */
 
-    /* That of the kernel, and those of reads under way that it no longer waits for. Any thread. */
+    /* One for the kernel, and one for each interrupted read that still runs. Any thread. */
     atomic_uint holds;
 
     /* Inside the monitor. */
@@ -47,7 +47,7 @@ struct open_file {
     struct listing listing; /* Directories. */
 };
 
-/* How many files a user has open; there while it has any. */
+/* Counts a user's open files. It is freed with the last one. */
 struct file_owner {
     struct list link; /* In tree->file_owners. */
     uid_t uid;

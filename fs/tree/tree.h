@@ -56,7 +56,7 @@ struct tree {
     int64_t started_ms;       /* Wall clock. */
     struct catalog_watcher topics_watcher;
     int64_t topics_changed_ms; /* When a name came to the root or went; wall clock. */
-    bool closing;              /* Whoever still waits is to end at once. */
+    bool closing;              /* Operations that still wait end at once. */
     uid_t uid;
     gid_t gid;
 };

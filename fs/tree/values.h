@@ -89,8 +89,8 @@ struct kept_file {
 struct kept_write {
     uint32_t size;
     pid_t cut_writer;
-    uint64_t request;  /* That is carried out, */
-    uint64_t accepted; /* with this result. */
+    uint64_t request;  /* The last write request that was carried out, */
+    uint64_t accepted; /* and the bytes that it accepted. */
     uint64_t written_to;
     uint64_t line_count;
     int64_t restored_to;
@@ -149,9 +149,9 @@ struct kept_work {
     uint32_t size;
     int32_t partition; /* The partition of the record under way; -1: none. */
     int64_t offset;
-    uint64_t begin;     /* Where in the file it begins, */
+    uint64_t begin;     /* The record's position in the file, */
     uint64_t given;     /* and how much of its line was read. */
-    uint8_t is_partial; /* That is not all of it. */
+    uint8_t is_partial; /* The line was not read to its end. */
 };
 
 enum kept_offset_kind { KEPT_GIVEN_TO = 1, KEPT_CONFIRMED, KEPT_CLAIMED };
@@ -191,7 +191,7 @@ struct kept_tx {
     uint32_t group_bytes; /* The length of its reader's group; 0: none. */
     uint8_t is_begun;
     uint32_t number;   /* The number in its transactional id. */
-    uint64_t request;  /* Its last write(2) or fsync(2), */
+    uint64_t request;  /* The last write(2) or fsync(2) of the file, */
     uint64_t accepted; /* the bytes that it took, */
     uint32_t outcome;  /* and its enum kept_tx_outcome. */
 };

@@ -40,7 +40,7 @@ bool all_lookup(struct node_op *op, const char *name, const struct inode_class *
                             .index = -1,
                             .name = slice_of(op->name)};
     struct inode *inode = inode_get(&tree->inodes, &key);
-    /* Its size does not shrink for who reads it; for all others it is what is left by now. */
+    /* The size must not shrink for a reader, so others get a new inode with the present size. */
     if (inode != NULL && partition_file_is_read(tree, inode)) {
         struct inode *fresh = inode_renew(&tree->inodes, inode);
         inode_unref(&tree->inodes, inode, 1);

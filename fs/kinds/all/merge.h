@@ -35,7 +35,7 @@ struct merge {
     uint32_t *heap;    /* The known ones, the earliest first. */
     uint32_t heap_count;
     bool has_heap;             /* False: it has to be made again. */
-    size_t bytes;              /* That all jobs take. */
+    size_t bytes;              /* The memory of all jobs. */
     uint64_t skip;             /* So many records are passed over first. */
     bool skips_offsets;        /* Offsets without a record count too. */
     struct client_record *job; /* Begun; NULL: none. */

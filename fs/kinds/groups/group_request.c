@@ -7,7 +7,7 @@ enum { ATTEMPT_MS = 3000, ATTEMPT_MIN_MS = 50, CUT_OFF_WAIT_MS = 2000 };
 struct coordinator_wait {
     void (*answered)(struct node_op *op);
     int64_t cut_off_ms; /* Since when the node has no controller; 0: it has one. */
-    bool is_cut_off;    /* That is why the request was given up. */
+    bool is_cut_off;    /* The request was given up because the node is cut off. */
 };
 
 static const struct op_state_class wait_class = {.size = sizeof(struct coordinator_wait)};

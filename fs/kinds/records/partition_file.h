@@ -14,7 +14,7 @@ extern const struct inode_class view_class;      /* TOPIC/N@SEL */
 /* The state of an open partition file. */
 struct partition_file {
     struct appender appender;
-    /* Its ftruncate(2) was refused: what is written next is the whole file again, from an editor
+    /* An ftruncate(2) was refused. The next write is the whole file again, from an editor
      * that does not look (vim). */
     atomic_bool rewrites;
     struct polled *polled; /* See poll.h. NULL: it was not polled. */

@@ -42,7 +42,7 @@ struct tx {
     bool is_aborting;          /* By itself, for no write. */
     bool is_closing;
     bool is_used;            /* Something may have been sent with its transactional id. */
-    bool has_late_line;      /* Its last line is carried out after the last close(2). */
+    bool has_late_line;      /* The last line is carried out after the last close(2). */
     struct tx_result last;   /* The last write that ended, or is committing. */
     uint64_t file;           /* As the kernel names it; 0: nothing of it is handed over. */
     uint64_t former_request; /* `last.request` of the previous program. Any thread. */

@@ -22,8 +22,8 @@ struct value_file {
     pthread_mutex_t writing;
     struct value value;
     bool is_within_line; /* The last piece, even if it was refused, did not end with a newline. */
-    struct kept_value kept; /* Its fields from `request` on are up to date. */
-    bool is_restored;       /* Its topic is being put back: see fs/tree/restore.h. */
+    struct kept_value kept; /* The fields from `request` on are up to date. */
+    bool is_restored;       /* The topic is being restored: see fs/tree/restore.h. */
 };
 
 static struct value_file *state_of(const struct open_file *file)

@@ -9,7 +9,7 @@
 /* A read(2) or a write(2). */
 struct worker_op {
     struct op op;
-    struct commit_wait wait; /* Its link also serves in the worker's other lists. */
+    struct commit_wait wait; /* The worker's other lists use wait.link too. */
     size_t size;
     uint64_t position; /* The rest is for reads. */
     uint8_t *bytes;

@@ -34,7 +34,7 @@ struct current {
     struct assigned *from;            /* NULL once the partition is another member's. */
     int32_t partition;
     int64_t offset;
-    uint64_t begin;  /* Its position in the file. */
+    uint64_t begin;  /* The record's position in the file. */
     size_t given;    /* Bytes of its line. */
     bool is_partial; /* While `fetching`: the reader has only a part of it. */
     bool was_given;  /* The reader may have some of it. */
@@ -65,11 +65,11 @@ struct worker {
     struct timer timer;            /* Runs while there is no memory for a request. */
     bool must_seek;
 
-    uint64_t file;     /* Its key in the hand-over store; 0: nothing is kept. */
+    uint64_t file;     /* The key in the hand-over store; 0: nothing is kept. */
     struct text notes; /* Scratch space for worker_note. */
     bool is_closing;
     bool stays_member; /* For the next program. */
-    uint32_t holds;    /* Its member and its consumers, until they have ended. */
+    uint32_t holds;    /* One for the member and for each consumer, until it has ended. */
 };
 
 struct commit_wait {
