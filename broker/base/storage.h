@@ -34,6 +34,9 @@ enum storage_open_flags {
     /* With WRITE: refused (TOO_MANY_OPEN_FILES) when few descriptors are left, which are for the
      * metadata log and for sockets. */
     STORAGE_ONE_OF_MANY = 1 << 4,
+    /* With WRITE: writes bypass the page cache where the filesystem allows it. That needs
+     * addresses, positions and sizes that are multiples of 4096. They still need storage_sync. */
+    STORAGE_UNCACHED = 1 << 5,
 };
 
 /* One entry of a directory listing. */
@@ -56,7 +59,7 @@ struct storage_ops {
     enum error (*write)(struct storage_file *, uint64_t at, const struct slice *parts,
                         uint32_t count);
     enum error (*sync)(struct storage_file *);
-    enum error (*write_back)(struct storage_file *, bool wait);
+    enum error (*write_back)(struct storage_file *, uint64_t at, uint64_t size, bool wait);
     enum error (*truncate)(struct storage_file *, uint64_t size);
     enum error (*size)(struct storage_file *, uint64_t *ret_size);
     int (*descriptor)(struct storage_file *);
@@ -208,7 +211,14 @@ static inline bool storage_can_sync_all(struct storage *storage, uint32_t files)
  * puts nothing on stable storage. */
 static inline enum error storage_write_back(struct storage_file *file, bool wait)
 {
-    return file->storage->ops->write_back(file, wait);
+    return file->storage->ops->write_back(file, 0, 0, wait);
+}
+
+/* The same for a part of the file, and it waits. */
+static inline enum error storage_write_back_range(struct storage_file *file, uint64_t at,
+                                                  uint64_t size)
+{
+    return file->storage->ops->write_back(file, at, size, true);
 }
 
 /* All that was written back, sizes and names included, is on stable storage when it returns

@@ -52,6 +52,7 @@ struct storage_directory {
 struct directory_file {
     struct storage_file base;
     int descriptor;
+    bool is_uncached;
     struct work closing;
 };
 
@@ -184,6 +185,8 @@ static enum error directory_open(struct storage *storage, const char *path, unsi
 
     file->base.storage = storage;
     file->descriptor = descriptor;
+    file->is_uncached =
+        (flags & STORAGE_UNCACHED) != 0 && fcntl(descriptor, F_SETFL, O_DIRECT) == 0;
     *ret_file = &file->base;
     return ERROR_NONE;
 }
@@ -248,6 +251,17 @@ static int parts_left(const struct slice *parts, uint32_t count, size_t done,
     return left;
 }
 
+/* A filesystem may accept O_DIRECT and then refuse a write, for example for its alignment. True:
+ * the write can be retried through the page cache. */
+static bool use_cache(struct storage_file *base)
+{
+    struct directory_file *file = container_of(base, struct directory_file, base);
+    if (!file->is_uncached)
+        return false;
+    file->is_uncached = false;
+    return fcntl(file->descriptor, F_SETFL, 0) == 0;
+}
+
 static enum error directory_write(struct storage_file *file, uint64_t at, const struct slice *parts,
                                   uint32_t count)
 {
@@ -258,7 +272,7 @@ static enum error directory_write(struct storage_file *file, uint64_t at, const 
         ssize_t put = left_count == 1
                           ? pwrite(descriptor, left->iov_base, left->iov_len, (off_t)(at + used))
                           : pwritev(descriptor, left, left_count, (off_t)(at + used));
-        if (put < 0 && errno == EINTR)
+        if (put < 0 && (errno == EINTR || (errno == EINVAL && use_cache(file))))
             continue;
         if (put < 0)
             return last_error();
@@ -274,12 +288,13 @@ static enum error directory_sync(struct storage_file *file)
     return fdatasync(descriptor_of(file)) == 0 ? ERROR_NONE : last_error();
 }
 
-static enum error directory_write_back(struct storage_file *file, bool wait)
+static enum error directory_write_back(struct storage_file *file, uint64_t at, uint64_t size,
+                                       bool wait)
 {
     unsigned flags = SYNC_FILE_RANGE_WRITE;
     if (wait)
         flags |= SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WAIT_AFTER;
-    if (sync_file_range(descriptor_of(file), 0, 0, flags) == 0)
+    if (sync_file_range(descriptor_of(file), (off_t)at, (off_t)size, flags) == 0)
         return ERROR_NONE;
     if (errno == EIO || errno == ENOSPC || errno == EDQUOT || errno == EINTR)
         return last_error();

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { FILL_BYTES = 64 << 10, TICKET_FILE_BYTES = 26, TICKET_FILE_BYTES_MAX = 64 };
+enum { FILL_BYTES = 512 << 10, TICKET_FILE_BYTES = 26, TICKET_FILE_BYTES_MAX = 64 };
 
 /* ---- files ---- */
 
@@ -21,9 +21,10 @@ void journal_file_name(uint32_t index, char ret_name[FILE_PATH_BYTES])
 
 static enum error file_fill(struct storage_file *file, uint64_t id, uint32_t index, uint32_t size)
 {
-    uint8_t *block = memory_allocate(FILL_BYTES);
-    if (block == NULL)
+    uint8_t *memory = memory_allocate(FILL_BYTES + JOURNAL_BLOCK_BYTES);
+    if (memory == NULL)
         return ERROR_OUT_OF_MEMORY;
+    uint8_t *block = journal_align(memory);
     memcpy(block, JOURNAL_MAGIC, FILE_ID_AT);
     store_be64(block + FILE_ID_AT, id);
     store_be32(block + FILE_INDEX_AT, index);
@@ -34,7 +35,7 @@ static enum error file_fill(struct storage_file *file, uint64_t id, uint32_t ind
         error = storage_write(file, at, block, size - at < FILL_BYTES ? size - at : FILL_BYTES);
         memset(block, 0, JOURNAL_BLOCK_BYTES);
     }
-    memory_free(block);
+    memory_free(memory);
     return error == ERROR_NONE ? storage_sync(file) : error;
 }
 
@@ -44,9 +45,10 @@ enum error journal_file_make(struct storage *storage, uint64_t id, uint32_t inde
     char name[FILE_PATH_BYTES];
     struct storage_file *file;
     journal_file_name(index, name);
-    enum error error = storage_open(
-        storage, name, STORAGE_WRITE | STORAGE_CREATE | STORAGE_TRUNCATE | STORAGE_ONE_OF_MANY,
-        &file);
+    enum error error = storage_open(storage, name,
+                                    STORAGE_WRITE | STORAGE_CREATE | STORAGE_TRUNCATE |
+                                        STORAGE_ONE_OF_MANY | STORAGE_UNCACHED,
+                                    &file);
     if (error != ERROR_NONE)
         return error;
     error = file_fill(file, id, index, size);

@@ -60,6 +60,12 @@ static inline uint64_t journal_round_up(uint64_t size)
     return (size + JOURNAL_BLOCK_BYTES - 1) / JOURNAL_BLOCK_BYTES * JOURNAL_BLOCK_BYTES;
 }
 
+/* The first address in `memory` from which a write can bypass the page cache. */
+static inline uint8_t *journal_align(uint8_t *memory)
+{
+    return memory + (journal_round_up((uintptr_t)memory) - (uintptr_t)memory);
+}
+
 struct journal_record {
     uint64_t id;
     uint64_t sequence;  /* From 1, without gaps. */

@@ -7,7 +7,11 @@
 
 #include <string.h>
 
-enum { SYNC_SEGMENTS_MAX = 8, OPEN_TRIES = 3 };
+enum {
+    SYNC_SEGMENTS_MAX = 8,
+    OPEN_TRIES = 3,
+    WRITE_AHEAD_BYTES_MAX = 256 << 20, /* A producer may append as fast as the disk writes. */
+};
 
 bool log_sync_begin(struct log *log, struct log_sync *sync)
 {
@@ -38,6 +42,8 @@ bool log_sync_begin(struct log *log, struct log_sync *sync)
         if (segment_index_is_empty(segment))
             sync->empty_mask |= 1u << sync->segment_count;
         segment->unsynced = false;
+        sync->dirty_from = segment->sync_bytes;
+        segment->sync_bytes = segment->size_bytes;
         sync->segments[sync->segment_count++] = segment_ref(segment);
     }
     /* Segments that retention has yet to rename are not covered, and a crash brings them back. */
@@ -179,6 +185,21 @@ void log_sync_write_back(struct log_sync *sync, bool wait)
         sync->error = notes_run(sync, step);
     for (uint32_t i = 0; i < sync->segment_count && sync->error == ERROR_NONE; i++)
         sync->error = segment_run(sync, i, step);
+}
+
+uint64_t log_sync_write_ahead(struct log_sync *sync, uint64_t piece_bytes)
+{
+    struct storage_file *file =
+        sync->segment_count == 0 ? NULL : sync->segments[sync->segment_count - 1]->file;
+    uint64_t at = sync->dirty_from, size = 0;
+    /* Appends go on meanwhile, and the sync would write those too. */
+    while (sync->error == ERROR_NONE && file != NULL && storage_size(file, &size) == ERROR_NONE &&
+           at + piece_bytes < size && at < sync->dirty_from + WRITE_AHEAD_BYTES_MAX) {
+        sync->error = storage_write_back_range(file, at, piece_bytes);
+        at += piece_bytes;
+    }
+    log_sync_write_back(sync, false);
+    return size > at ? size - at : 0;
 }
 
 bool log_has_failed(const struct log *log)

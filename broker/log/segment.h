@@ -34,6 +34,7 @@ struct segment {
     struct file_place place;
     struct storage_file *file; /* NULL while the segment rests. */
     uint64_t size_bytes;
+    uint64_t sync_bytes;   /* size_bytes when the last sync in place began; only a hint. */
     int64_t next_offset;   /* Behind the last batch. */
     int64_t text_bytes;    /* Of all its batches. */
     int64_t text_position; /* Of its first batch in the log's text. */

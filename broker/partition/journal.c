@@ -134,6 +134,7 @@ static void record_start(struct partition_table *table)
         return;
     journal->is_writing = true;
     journal->begun_ms = executor_monotonic_ms(table->options.executor);
+    journal->record.bytes = journal_align(journal->record_memory);
     journal->record.id = journal->ring.mark.id;
     journal->record.sequence++;
     journal->record.live_from = ring_live_from(&journal->ring);
@@ -166,9 +167,9 @@ bool journal_sync(struct partition *partition)
     }
     if (log_synced_offset(log) == log_end_offset(log) || !list_empty(&partition->journal.link))
         return true; /* The end of a member's record asks again. */
-    if (journal->record.bytes == NULL)
-        journal->record.bytes = memory_allocate_raw(journal->record_room);
-    if (journal->record.bytes == NULL)
+    if (journal->record_memory == NULL)
+        journal->record_memory = memory_allocate_raw(journal->record_room + JOURNAL_BLOCK_BYTES);
+    if (journal->record_memory == NULL)
         return false;
     list_push(&journal->wanted, &partition_ref(partition)->journal.link);
     /* As a task: appends that come in one go are in one record. */
@@ -195,5 +196,5 @@ void journal_done(struct partition_table *table)
     ASSERT(!journal->is_writing && list_empty(&journal->wanted));
     list_remove(&journal->task.link);
     ring_done(&journal->ring);
-    memory_free(journal->record.bytes);
+    memory_free(journal->record_memory);
 }

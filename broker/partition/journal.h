@@ -49,6 +49,7 @@ struct journal {
     struct work work;
     struct list members;
     struct journal_record record;
+    uint8_t *record_memory;
     size_t record_room;
     struct storage_file *file;
     uint64_t position;

@@ -40,6 +40,7 @@ enum {
     ROUND_CROWD_MIN = 8,
     TOGETHER_MIN = 4, /* Partitions. */
     ROUND_FULL = 64,  /* As many as sync_all pays for: see storage_can_sync_all. */
+    FLUSH_PIECE_BYTES = 2 << 20,
 };
 
 static void sync_run(struct work *work)
@@ -220,9 +221,27 @@ static void members_sync(struct partition_table *table, struct list *members, ui
 
 /* ---- flushes ---- */
 
+/* The journal's next record waits behind all writes in the disk's queue, so a flush keeps that
+ * queue short. */
+static void flush_paced(struct list *members)
+{
+    for (struct list *first = members->next, *end = first; first != members; first = end) {
+        for (uint64_t bytes = 0; end != members && bytes < FLUSH_PIECE_BYTES; end = end->next)
+            bytes += log_sync_write_ahead(sync_of(end), FLUSH_PIECE_BYTES);
+        for (struct list *link = first; link != end; link = link->next) {
+            if (sync_of(link)->error == ERROR_NONE)
+                log_sync_run(sync_of(link));
+        }
+    }
+}
+
 static void flush_run(struct work *work)
 {
     struct partition_table *table = container_of(work, struct partition_table, flush.work);
+    if (!storage_can_sync_all(table->options.storage, table->flush.count)) {
+        flush_paced(&table->flush.members);
+        return;
+    }
     write_back_together(table->options.storage, &table->flush);
     list_for_each(link, &table->flush.members)
     {

@@ -290,6 +290,25 @@ static void all_files_are_synced_at_once_when_it_pays(void **state)
         storage_close(files[i]);
 }
 
+/* The second write is one that O_DIRECT refuses. */
+static void an_uncached_file_takes_aligned_and_unaligned_writes(void **state)
+{
+    (void)state;
+    static _Alignas(4096) char block[4096] = "aligned";
+    char back[8];
+    size_t size;
+    struct storage_file *file;
+    assert_int_equal(
+        storage_open(storage, "a", STORAGE_WRITE | STORAGE_CREATE | STORAGE_UNCACHED, &file),
+        ERROR_NONE);
+    assert_int_equal(storage_write(file, 0, block, sizeof block), ERROR_NONE);
+    assert_int_equal(storage_write(file, 1, "xyz", 3), ERROR_NONE);
+    assert_int_equal(storage_write_back_range(file, 0, sizeof block), ERROR_NONE);
+    assert_int_equal(storage_read(file, 0, back, sizeof back, &size), ERROR_NONE);
+    assert_string_equal(back, "axyzned");
+    storage_close(file);
+}
+
 /* Only ext2, 3 and 4 are known to do what it says. Root only. */
 static void a_filesystem_that_cannot_be_trusted_is_not_synced_at_once(void **state)
 {
@@ -353,6 +372,7 @@ int main(void)
         CASE(a_refused_allocation_is_reported),
         CASE(space_is_that_of_the_disk),
         CASE(all_files_are_synced_at_once_when_it_pays),
+        CASE(an_uncached_file_takes_aligned_and_unaligned_writes),
         CASE(a_filesystem_that_cannot_be_trusted_is_not_synced_at_once),
         CASE(a_full_disk_says_so),
     };

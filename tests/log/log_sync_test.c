@@ -102,6 +102,45 @@ static void a_sync_of_everything_takes_a_log_along(void **state)
     fixture_done(&fixture);
 }
 
+/* Writes the log ahead in pieces, syncs it, and returns how often it waited for a piece. */
+static uint64_t pieces_written(struct fixture *fixture, uint64_t piece_bytes, enum error expected)
+{
+    struct log_sync sync = {0};
+    uint64_t before = simulated_storage_counters(fixture->disk).write_backs;
+    assert_true(log_sync_begin(fixture->log, &sync));
+    uint64_t rest = log_sync_write_ahead(&sync, piece_bytes);
+    if (sync.error == ERROR_NONE) {
+        assert_in_range(rest, 1, piece_bytes);
+        log_sync_run(&sync);
+    }
+    assert_int_equal(log_sync_end(fixture->log, &sync), expected);
+    return simulated_storage_counters(fixture->disk).write_backs - before;
+}
+
+static void only_new_bytes_are_written_ahead_in_pieces(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    fixture_init(&fixture, 116);
+    fixture_open(&fixture, false, -1);
+    for (int i = 0; i < 100; i++)
+        fixture_append(fixture.log, 2, 0);
+    assert_true(pieces_written(&fixture, 1000, ERROR_NONE) >= 6);
+    fixture_append(fixture.log, 2, 0);
+    assert_int_equal(pieces_written(&fixture, 1000, ERROR_NONE), 0);
+    assert_int_equal(log_synced_offset(fixture.log), 202);
+
+    /* The kernel reports lost pages once, so the error of a piece must fail the sync. */
+    for (int i = 0; i < 100; i++)
+        fixture_append(fixture.log, 2, 0);
+    struct simulated_fault fault = {
+        .operations = SIMULATED_SYNC, .countdown = 1, .error = ERROR_STORAGE};
+    simulated_storage_fail(fixture.disk, &fault);
+    assert_int_equal(pieces_written(&fixture, 1000, ERROR_STORAGE), 2);
+    assert_int_equal(log_synced_offset(fixture.log), 202);
+    fixture_done(&fixture);
+}
+
 /* Any file of the log that cannot be written back fails the log, for good. */
 static void a_failed_write_back_fails_the_log(void **state)
 {
@@ -182,6 +221,7 @@ int main(void)
         cmocka_unit_test(a_sync_covers_what_was_there_when_it_began),
         cmocka_unit_test(many_segments_take_several_syncs),
         cmocka_unit_test(a_sync_of_everything_takes_a_log_along),
+        cmocka_unit_test(only_new_bytes_are_written_ahead_in_pieces),
         cmocka_unit_test(a_failed_write_back_fails_the_log),
         cmocka_unit_test(a_finished_log_is_closed_without_a_sync),
         cmocka_unit_test(a_finished_log_can_be_appended_to),

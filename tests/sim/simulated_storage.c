@@ -242,8 +242,11 @@ static enum error simulated_sync(struct storage_file *file)
 }
 
 /* The bytes stay what a crash may lose, until the whole disk is synced. */
-static enum error simulated_write_back(struct storage_file *file, bool wait)
+static enum error simulated_write_back(struct storage_file *file, uint64_t at, uint64_t size,
+                                       bool wait)
 {
+    (void)at;
+    (void)size;
     struct simulated_handle *handle = handle_of(file);
     if (!wait)
         return ERROR_NONE;
