@@ -97,7 +97,8 @@ const char *founders_hindrance(const struct bootstrap *bootstrap, const struct b
         return error_text(peer->error);
     if (peer->error != ERROR_NONE ||
         uuid_is_zero(is_self ? &bootstrap->heard_at_self : &peer->uuid))
-        return is_self ? "this node's own address does not answer" : "it does not answer";
+        return is_self ? "this node's own address does not answer"
+                       : "it does not answer, or its name does not resolve";
     if (is_self)
         return uuid_equals(&bootstrap->heard_at_self, &peer->uuid)
                    ? NULL

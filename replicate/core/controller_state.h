@@ -147,7 +147,7 @@ int64_t session_away_ms(void *context, int32_t node_id);
 void level_keep(struct controller *controller);
 /* Whether a fenced node may serve: it can read the cluster's metadata, and clients can be told
  * where it is. One that is too old is reported once. */
-bool level_lets_serve(const struct controller *controller, struct session *session,
+bool level_lets_serve(struct controller *controller, struct session *session,
                       const struct catalog_node *node);
 
 /* ---- defaults.c ---- */

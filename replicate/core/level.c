@@ -6,6 +6,8 @@
 
 #include <stdio.h>
 
+enum { FOUNDERS_WAIT_MS = 3000 };
+
 static void levelled(struct controller *controller, int32_t node_id,
                      const struct catalog_outcome *outcome)
 {
@@ -53,10 +55,27 @@ void level_keep(struct controller *controller)
     controller->levelling = controller_decide(controller, &command, -1, levelled) == ERROR_NONE;
 }
 
-bool level_lets_serve(const struct controller *controller, struct session *session,
+/* A new cluster begins at level 0, where nodes cannot tell their listeners, and leaves it when all
+ * founders are heard. A node that served before would name internal addresses to clients, and
+ * refuse a topic with a replica on each founder. The wait is bounded: a founder may have died. */
+static bool awaits_founders(struct controller *controller, const struct session *session,
+                            const struct catalog_node *node)
+{
+    const struct catalog *catalog = controller->options.catalog;
+    int64_t age_ms = executor_wall_clock_ms(controller->options.executor) - node->registered_ms;
+    if (catalog_level(catalog) > 0 || session->level == 0 || catalog_topic_count(catalog) > 0 ||
+        age_ms < 0 || age_ms >= FOUNDERS_WAIT_MS)
+        return false;
+    level_keep(controller);
+    return true;
+}
+
+bool level_lets_serve(struct controller *controller, struct session *session,
                       const struct catalog_node *node)
 {
     int16_t level = catalog_level(controller->options.catalog);
+    if (awaits_founders(controller, session, node))
+        return false;
     if (session->level >= level)
         return level < CATALOG_LEVEL_LISTENERS || node->listener_count > 0;
     if (session->too_old)

@@ -83,11 +83,33 @@ static void a_node_that_is_too_old_does_not_serve(void **state)
     assert_false(control_fenced(control, 2));
 }
 
+/* Clients of a new cluster must not be told internal addresses, but a founder may never come. */
+static void a_new_cluster_waits_a_while_for_its_founders(void **state)
+{
+    struct control *control = *state;
+    struct catalog_command again = {
+        .kind = CATALOG_NODE_REGISTER,
+        .node = *catalog_node_find(control->cluster.nodes[0].catalog, 1),
+        .node_id = 1,
+        .wall_clock_ms = executor_wall_clock_ms(control->cluster.executor)};
+    again.node.fenced = true;
+    control->epochs[1] = cluster_apply(&control->cluster, &again).index;
+    for (int second = 0; second < 3; second++) {
+        beat(control, 1, CATALOG_LEVEL_NEWEST);
+        assert_true(control_fenced(control, 1));
+    }
+    beat(control, 1, CATALOG_LEVEL_NEWEST);
+    assert_false(control_fenced(control, 1));
+    assert_int_equal(level(control), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(it_waits_for_the_last_node, setup, teardown),
         cmocka_unit_test_setup_teardown(it_waits_for_members_that_come, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_new_cluster_waits_a_while_for_its_founders, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_node_that_is_too_old_does_not_serve, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
