@@ -15,8 +15,8 @@ NODE_NUMBER(INT, "socket.receive.buffer.bytes", "102400", -1, INT32_MAX, FIXED,
 NODE_NUMBER(INT, "socket.request.max.bytes", "104857600", 1, INT32_MAX, FIXED,
             "The largest request accepted, in bytes."),
 NODE_NUMBER(INT, "socket.listen.backlog.size", "1024", 1, INT32_MAX, FIXED,
-            "Connections that may wait to be accepted. A client beyond them retries after a second. "
-            "Kafka has 50."),
+            "Connections that may wait to be accepted. A client beyond them retries after a "
+            "second. Kafka has 50."),
 NODE_NUMBER(INT, "max.connections", INT_MAX_TEXT, 0, INT32_MAX, LIVE,
             "Client connections the node holds at most; never more than three quarters of the "
             "files it may open."),

@@ -96,7 +96,7 @@ static enum error identity_load(struct log_directory *directory, struct failure 
     if (found.is_journal_given_up) {
         report(REPORT_WARNING, "journal_given_up", "",
                "lost=\"the newest records of some partitions may be missing on this node\" "
-               "do=\"nothing: other replicas restore the records\"");
+               "do=\"nothing; only partitions with other replicas get them back\"");
         directory->has_journal = true;
     }
     /* Files without a name in meta.properties are left from a crash while a journal began or ended.

@@ -77,9 +77,9 @@ static enum error file_load(struct replay *replay, uint32_t index)
     if (error == ERROR_NONE && replay->size == 0)
         error = ERROR_NOT_FOUND;
     if (error == ERROR_NOT_FOUND || error == ERROR_STORAGE)
-        return failure_at(replay->failure, error,
-                          "%s is %s and may hold acknowledged records: " JOURNAL_ADVICE, name,
-                          error == ERROR_NOT_FOUND ? "missing" : "unreadable");
+        return failure_because(replay->failure, error,
+                               "%s is %s and may hold acknowledged records: " JOURNAL_ADVICE, name,
+                               error == ERROR_NOT_FOUND ? "missing" : "unreadable");
     return error == ERROR_NONE ? error : failure_at(replay->failure, error, "read %s", name);
 }
 
@@ -91,7 +91,7 @@ static enum error header_check(struct replay *replay, uint32_t index)
                     load_be32(header + FILE_CRC_AT) == crc32c(0, header, FILE_CRC_AT);
     if (is_sound && (load_be64(header + FILE_ID_AT) != replay->mark->id ||
                      load_be32(header + FILE_INDEX_AT) != index))
-        return failure_at(
+        return failure_because(
             replay->failure, ERROR_MALFORMED,
             JOURNAL_FILE_PREFIX "%" PRIu32 " is from another node or run: " JOURNAL_ADVICE, index);
     replay->faults += !is_sound || load_be32(header + FILE_SIZE_AT) != replay->size;
@@ -358,7 +358,7 @@ static enum error journal_set_aside(struct replay *replay)
     report(REPORT_ERROR, "journal_damaged", replay->subject,
            "faults=%" PRIu64 " file=" SET_ASIDE_DIRECTORY "/journal-%016" PRIx64 ".* lost=\"the "
            "newest records of some partitions may be missing on this node\" do=\"check the disk; "
-           "other replicas restore the records. Then remove the copy\"",
+           "then remove the copy. Only partitions with other replicas get their records back\"",
            replay->faults, replay->mark->id);
     return ERROR_NONE;
 }

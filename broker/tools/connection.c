@@ -50,9 +50,10 @@ static bool transfer_failed(struct connection *connection)
     ERR_clear_error();
     if (cause == EAGAIN || cause == EINPROGRESS)
         return lost(connection, "it does not answer");
-    return lost(connection, cause == 0 || cause == ECONNRESET
-                                ? "it closed the connection; security.protocol may be wrong"
-                                : strerror(cause));
+    return lost(connection,
+                cause == 0 || cause == ECONNRESET
+                    ? "it closed the connection: it is starting, or security.protocol is wrong"
+                    : strerror(cause));
 }
 
 static bool socket_open(struct connection *connection, const char *host, const char *port)

@@ -245,8 +245,7 @@ static enum error simulated_sync(struct storage_file *file)
 static enum error simulated_write_back(struct storage_file *file, uint64_t at, uint64_t size,
                                        bool wait)
 {
-    (void)at;
-    (void)size;
+    (void)at, (void)size;
     struct simulated_handle *handle = handle_of(file);
     if (!wait)
         return ERROR_NONE;
