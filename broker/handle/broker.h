@@ -70,7 +70,7 @@ struct broker {
     void (*config_without_effect)(const struct config_row *row, struct slice resource_name);
     /* `config` is another now. NULL: nobody listens. */
     void (*config_changed)(const struct broker *broker);
-    size_t decompressed_bytes_max; /* Of a produced batch; 0: CODEC_DECOMPRESSED_BYTES_MAX. */
+    size_t decompressed_bytes_max; /* For one produced batch; 0: CODEC_DECOMPRESSED_BYTES_MAX. */
     int32_t node_id;
     struct cluster_name cluster_name;
     /* Who leads the metadata quorum, -1: nobody known. NULL: this node. */

@@ -25,7 +25,7 @@ struct picture_scope {
     bool with_details;
     bool without_health;
     bool without_groups;
-    struct slice topic; /* Its settings are copied and its leaders asked. Null: none. */
+    struct slice topic; /* This topic's settings are copied, and its leaders asked. Null: none. */
 };
 
 struct picture_topic {
@@ -150,7 +150,7 @@ struct picture {
     uint32_t group_count, group_room;
     bool groups_failed;               /* Memory was refused. */
     bool groups_missing;              /* A coordinator is absent, still loads, or did not answer. */
-    struct picture_setting *settings; /* Of scope.topic. */
+    struct picture_setting *settings; /* The settings of scope.topic. */
     uint32_t setting_count;
 };
 

@@ -18,7 +18,7 @@ struct trend {
 /* How much of the hour a node has contributed. */
 struct trend_source {
     int32_t node_id;
-    int32_t first; /* Its oldest point. HISTORY_POINTS: it has none yet; -1: it sent nothing. */
+    int32_t first; /* The oldest point. HISTORY_POINTS: none yet; -1: the node sent nothing. */
 };
 
 struct trends {

@@ -227,8 +227,9 @@ static enum error produce_decode_error(enum error error, struct batch_refusal *r
 {
     switch (error) {
     case ERROR_TOO_LARGE:
-        return refuse(refusal, ERROR_INVALID_RECORD,
-                      "the records decompress beyond topicfs.batch.decompressed.bytes.max");
+        return refuse(
+            refusal, ERROR_INVALID_RECORD,
+            "the records decompress beyond the limit: topicfs.batch.decompressed.bytes.max");
     case ERROR_MALFORMED:
         return refuse(refusal, ERROR_INVALID_RECORD, "the records do not decompress");
     case ERROR_CORRUPT_MESSAGE:

@@ -10,7 +10,7 @@
 #include <stdnoreturn.h>
 
 struct tool_argument {
-    const char *option; /* Its first name in the list of options. NULL: a plain word. */
+    const char *option; /* The first name in the list of options. NULL: a plain word. */
     const char *value;  /* NULL: none. */
 };
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Who gets the probes, the metrics and the page from a container's port 9644, and the probes before a name resolves.
+# Access to the probes, the metrics and the page at a container's port 9644, and the probes before a name resolves.
 limit_seconds=120
 . "$(dirname "$0")/engine.sh"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the pages say. A browser reads them in tests/node/status_page.sh. */
+/* The text of the pages. A browser reads them in tests/node/status_page.sh. */
 #include "page/routes.h"
 
 #include "base/memory.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the history gets from a node, under a simulated clock. */
+/* The samples for a node's history, under a simulated clock. */
 #include "page/sampler.h"
 
 #include "base/memory.h"

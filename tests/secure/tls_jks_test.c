@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What is taken from a JKS file, and that a damaged one does no harm. keytool made the file: the
+/* Reading JKS files, sound and damaged. keytool made the file: the
  * key of CN=node with its issuer CN=public, and the trusted entry CN=clients. */
 #include "secure/tls_jks.h"
 

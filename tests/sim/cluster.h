@@ -61,7 +61,7 @@ struct cluster_node {
     struct simulated_executor *events;
     enum cluster_node_state state;
     bool dead, disk_is_full;
-    int32_t fixed_id;            /* Its node.id; -1: none. */
+    int32_t fixed_id;            /* The configured node.id; -1: none. */
     bool removed;                /* The cluster does not know it any more: it stays down. */
     bool disk_failed;            /* It may have been: partitions may be offline. */
     bool spared;                 /* It did, and is left as it is at the end. */

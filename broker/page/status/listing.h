@@ -13,7 +13,7 @@ enum { LISTING_ROWS = 50, LISTING_PREVIEW_ROWS = 8, LISTING_COLUMNS_MAX = 8 };
 struct column {
     const char *title;
     const char *classes; /* n: a number; name; wide and wider: left out on narrow screens. */
-    const char *sort;    /* Its name in the query; NULL: it cannot be sorted by. */
+    const char *sort;    /* The name in the query; NULL: the column does not sort. */
 };
 
 struct listing_kind {
