@@ -25,6 +25,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'tls_store_fuzz': secure_dep,
         'token_fuzz': secure_dep,
         'typed_text_fuzz': secure_dep,
+        'voters_fuzz': daemon_dep,
     }
     foreach name, dependency : fuzz_targets
         executable(name, name + '.c', dependencies: dependency,
