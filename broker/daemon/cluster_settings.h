@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the configuration says about the cluster: the list of nodes, which of them this node is,
+/* The cluster's settings: the list of nodes, which of them this node is,
  * and the token. The list is topicfs.nodes, or Kafka's list of controllers (settings_quorum.c).
  */
 #ifndef BROKER_DAEMON_CLUSTER_SETTINGS_H
@@ -14,7 +14,7 @@
 struct cluster_settings {
     struct bootstrap_address *nodes;
     uint32_t node_count;
-    int32_t self;             /* Its place in nodes; -1: not there, it joins. */
+    int32_t self;             /* This node's index in nodes; -1: it joins. */
     int32_t wanted_node_id;   /* -1: node.id is not set. */
     char *token_file;         /* Absolute; NULL: none. */
     struct cluster_name name; /* cluster.id */

@@ -83,7 +83,7 @@ struct node {
     struct mount *mount;
     struct http_port *http;
     struct node_readiness readiness;
-    enum error core_error; /* What the core's start came to, and at which step. */
+    enum error core_error; /* The result of the core's start, and its step. */
     const char *core_step;
 
     struct control_call cluster_found;

@@ -20,7 +20,7 @@ enum {
     WRITE_LOOK_MAX = 256, /* Batches offered to one write. */
     /* What may wait for a disk that does not keep up. Connections have limits of their own. */
     QUEUE_BYTES_MAX = 64 << 20,
-    QUEUES_BYTES_MAX = 256 << 20, /* Of all partitions, unless the table has its own limit. */
+    QUEUES_BYTES_MAX = 256 << 20, /* For all queues, unless the table has its own limit. */
 };
 
 void queue_init(struct log_queue *queue)

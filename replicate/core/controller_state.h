@@ -22,9 +22,9 @@ struct session {
     bool was_registered;
     int64_t left_ms; /* Since it is not registered; 0: it is. */
     int64_t applied_index;
-    int64_t owed_index;    /* What an answer told it, and it is to apply in a session. */
+    int64_t owed_index;    /* The node must apply this index within a session timeout. */
     int64_t owed_since_ms; /* Told then, or it has applied something since. */
-    int64_t beat_ms;       /* Its last heartbeat; heard_ms also moves when the controller stalls. */
+    int64_t beat_ms;       /* The last heartbeat; heard_ms also moves when the controller stalls. */
     bool stands_still;     /* Reported. */
     int64_t shutdown_index; /* What the others must have applied before it may go; 0: not asked. */
     int64_t echoed_ms;      /* The last clock of an answer of this leadership that it has had. */
