@@ -60,7 +60,8 @@ build_archive() {
 }
 
 start_node() {
-    if mountpoint -q "$mount" 2> /dev/null; then
+    # The mount of a killed node stays for a while, but its port is closed.
+    if (: < "/dev/tcp/${broker/://}") 2> /dev/null && mountpoint -q "$mount" 2> /dev/null; then
         echo "a node runs at $mount already"
         return
     fi
