@@ -14,6 +14,7 @@
 
 #include "base/executor.h"
 #include "base/slice.h"
+#include "group/types.h"
 #include "partition/partition.h"
 
 struct arena;
@@ -47,6 +48,7 @@ struct group_coordinator_options {
     /* What the topic is called whose offsets are kept under that name; null: it is deleted. NULL:
      * always the same. */
     struct slice (*topic_name)(void *context, struct slice kept);
+    const struct group_catalog *catalog; /* Needed by all types but the classic. */
     void *context;
 };
 
@@ -241,6 +243,7 @@ struct group_member_view {
 
 struct group_view {
     struct slice group_id;
+    enum group_type type;
     const char *state; /* "Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead". */
     struct slice protocol_type, protocol_name;
     int32_t generation_id;

@@ -108,6 +108,8 @@ struct group_transaction {
 struct group {
     UT_hash_handle hh;
     struct group_coordinator *coordinator;
+    /* NULL: a classic group. Otherwise the classic fields stay those of an empty group. */
+    struct epoch_group *epochs;
     enum group_state state;
     int32_t shard; /* Partition of __consumer_offsets. */
     int32_t generation_id;
