@@ -1,5 +1,6 @@
 group_sources = files(
     'coordinator.c',
+    'epochs/units.c',
     'expiry.c',
     'leaving.c',
     'load.c',
