@@ -37,9 +37,10 @@ MAY_INCLUDE = {
     # Coordinators keep their state in Kafka's own record schemas, which wire generates.
     "group": {"base", "record", "wire", "partition", "catalog"},
     "transaction": {"base", "record", "wire", "partition", "catalog"},
+    "share": {"base", "record", "wire", "log", "partition", "catalog"},
     "secure": {"base", "catalog"},
     "handle": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
-               "secure"},
+               "share", "secure"},
     "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "handle"},
     # Each loop owns the codec contexts its connections decompress with.
     "net": {"base", "record", "wire", "secure", "handle"},
@@ -55,7 +56,7 @@ MAY_INCLUDE = {
     # A program of its own: a client of any Kafka cluster.
     "tools": {"base", "wire", "secure"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
-               "secure", "handle", "client", "net", "replicate", "fs", "http", "page"},
+               "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page"},
 }
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.
@@ -65,8 +66,8 @@ FS_LAYERS = ["foreign", "kernel", "kinds", "kinds/groups", "kinds/schemas", "kin
 FS_TABLE_OF_KINDS = "fs/kinds/kinds.h"
 
 # Rooms that run in the simulator: no thread, lock, clock, socket or file but through the seams.
-SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "catalog", "handle",
-             "client", "replicate/core", "replicate/recovery"}
+SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "share", "catalog",
+             "handle", "client", "replicate/core", "replicate/recovery"}
 OUTSIDE_WORLD = re.compile(
     r"#include <(pthread|threads|time|unistd|fcntl|dirent|poll|uv|raft|semaphore|signal"
     r"|sys/(socket|stat|time|mman|uio|epoll|random|eventfd|file)|netinet/\w+|arpa/\w+)(\.h|/.*)>")

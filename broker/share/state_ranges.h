@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The stored delivery states of one partition in one share group, as ranges of offsets. Pure. */
+#ifndef BROKER_SHARE_STATE_RANGES_H
+#define BROKER_SHARE_STATE_RANGES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/error.h"
+
+struct state_range {
+    int64_t first, last; /* 0 <= first <= last < INT64_MAX */
+    int16_t delivery_count;
+    int8_t delivery_state;
+};
+
+/* Ascending and disjoint. Ranges that touch differ in count or state. All zero is the empty set. */
+struct state_ranges {
+    struct state_range *each;
+    size_t count;
+};
+
+bool state_range_is_valid(const struct state_range *range);
+
+/* Gives the union of `stored` and `added`, without the offsets below `start_offset`. The added
+ * ranges are valid, in any order, and may overlap. Where ranges overlap, the higher delivery count
+ * wins, then the higher state, as in Kafka. So the order of two writes does not matter, and a write
+ * may be repeated. Fails only with OUT_OF_MEMORY. */
+enum error state_ranges_merge(const struct state_ranges *stored, const struct state_range *added,
+                              size_t added_count, int64_t start_offset, struct state_ranges *ret);
+
+void state_ranges_done(struct state_ranges *ranges);
+
+#endif

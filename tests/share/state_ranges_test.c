@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <cmocka.h>
+
+#include "base/memory.h"
+#include "share/state_ranges.h"
+
+#define RANGES(...)                                                                                \
+    (&(struct state_ranges){(struct state_range[]){__VA_ARGS__},                                   \
+                            sizeof((struct state_range[]){__VA_ARGS__}) /                          \
+                                sizeof(struct state_range)})
+
+static const struct state_ranges none;
+
+/* Also with each allocation refused in turn. */
+static void expect(const struct state_ranges *stored, const struct state_ranges *added,
+                   int64_t start_offset, const struct state_ranges *wanted)
+{
+    struct state_ranges got;
+    for (long countdown = 0;; countdown++) {
+        memory_fault_arm(countdown);
+        enum error error =
+            state_ranges_merge(stored, added->each, added->count, start_offset, &got);
+        assert_int_equal(error, memory_fault_fired() ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
+        memory_fault_arm(-1);
+        if (!error)
+            break;
+    }
+    assert_int_equal(got.count, wanted->count);
+    for (size_t i = 0; i < got.count; i++) {
+        assert_int_equal(got.each[i].first, wanted->each[i].first);
+        assert_int_equal(got.each[i].last, wanted->each[i].last);
+        assert_int_equal(got.each[i].delivery_count, wanted->each[i].delivery_count);
+        assert_int_equal(got.each[i].delivery_state, wanted->each[i].delivery_state);
+    }
+    state_ranges_done(&got);
+}
+
+static void equal_neighbours_become_one_range(void **state)
+{
+    (void)state;
+    expect(RANGES({0, 4, 1, 2}, {10, 14, 1, 2}), RANGES({5, 9, 1, 2}, {16, 16, 1, 2}), -1,
+           RANGES({0, 14, 1, 2}, {16, 16, 1, 2}));
+}
+
+/* KAFKA-19632 and 19954: ranges and the start offset cut through stored ranges. */
+static void a_range_is_cut_by_another_and_by_the_start(void **state)
+{
+    (void)state;
+    expect(RANGES({0, 20, 1, 0}), RANGES({5, 9, 2, 2}, {18, 30, 1, 4}), 3,
+           RANGES({3, 4, 1, 0}, {5, 9, 2, 2}, {10, 17, 1, 0}, {18, 30, 1, 4}));
+    expect(RANGES({0, 20, 1, 0}), RANGES({5, 9, 2, 2}), 21, &none);
+}
+
+static void a_late_write_does_not_undo_a_newer_one(void **state)
+{
+    (void)state;
+    expect(RANGES({0, 9, 3, 0}, {10, 19, 1, 2}), RANGES({0, 19, 1, 0}), 0,
+           RANGES({0, 9, 3, 0}, {10, 19, 1, 2}));
+}
+
+static void added_ranges_may_overlap_in_any_order(void **state)
+{
+    (void)state;
+    expect(
+        &none, RANGES({8, INT64_MAX - 1, 1, 0}, {4, 9, 2, 0}, {0, 5, 1, 2}, {5, 5, 2, 4}), 0,
+        RANGES({0, 3, 1, 2}, {4, 4, 2, 0}, {5, 5, 2, 4}, {6, 9, 2, 0}, {10, INT64_MAX - 1, 1, 0}));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(equal_neighbours_become_one_range),
+        cmocka_unit_test(a_range_is_cut_by_another_and_by_the_start),
+        cmocka_unit_test(a_late_write_does_not_undo_a_newer_one),
+        cmocka_unit_test(added_ranges_may_overlap_in_any_order),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
