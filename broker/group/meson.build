@@ -1,4 +1,7 @@
 group_sources = files(
+    'consumer/balance.c',
+    'consumer/range.c',
+    'consumer/uniform.c',
     'coordinator.c',
     'epochs/units.c',
     'expiry.c',

@@ -3,6 +3,7 @@ group_fixture = static_library('group_fixture', 'group_fixture.c', include_direc
 group_fixture_dep = declare_dependency(link_with: group_fixture, include_directories: include_directories('..'),
     dependencies: [group_dep, log_fixture_dep])
 foreach name : [
+    'assignor_test',
     'coordinator_test',
     'expiry_test',
     'leaving_test',
