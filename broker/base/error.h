@@ -68,6 +68,8 @@
     X(SASL_AUTHENTICATION_FAILED, 58, EACCES, 0, "authentication failed")                          \
     X(UNKNOWN_PRODUCER_ID, 59, EIO, 0, "unknown producer id")                                      \
     X(REASSIGNMENT_IN_PROGRESS, 60, EBUSY, 0, "a reassignment is in progress")                     \
+    X(DELEGATION_TOKEN_AUTH_DISABLED, 61, EOPNOTSUPP, 0, "delegation tokens are disabled")         \
+    X(DELEGATION_TOKEN_REQUEST_NOT_ALLOWED, 64, EPERM, 0, "no token requests on this connection")  \
     X(INVALID_FETCH_SESSION_EPOCH, 71, EINVAL, 0, "wrong fetch session epoch")                     \
     X(FETCH_SESSION_ID_NOT_FOUND, 70, ENOENT, 0, "no such fetch session")                          \
     X(NON_EMPTY_GROUP, 68, EBUSY, 0, "the group has members")                                      \
@@ -110,6 +112,18 @@
     X(TRANSACTION_ABORTABLE, 120, EIO, 0, "the transaction can only be aborted")                   \
     X(INVALID_REGULAR_EXPRESSION, 128, EINVAL, 0, "not a regular expression")                      \
     X(REBOOTSTRAP_REQUIRED, 129, EIO, 0, "the client must bootstrap again")                        \
+    X(FENCED_MEMBER_EPOCH, 110, EINVAL, 0, "the member's epoch is fenced")                         \
+    X(UNRELEASED_INSTANCE_ID, 111, EBUSY, 0, "another member still has this instance id")          \
+    X(UNSUPPORTED_ASSIGNOR, 112, EINVAL, 0, "assignor not supported")                              \
+    X(STALE_MEMBER_EPOCH, 113, EINVAL, 0, "an older member epoch")                                 \
+    X(INVALID_RECORD_STATE, 121, EINVAL, 0, "the member does not hold the record")                 \
+    X(SHARE_SESSION_NOT_FOUND, 122, ENOENT, 0, "no such share session")                            \
+    X(INVALID_SHARE_SESSION_EPOCH, 123, EINVAL, 0, "wrong share session epoch")                    \
+    X(FENCED_STATE_EPOCH, 124, EIO, 0, "an older epoch of the share state")                        \
+    X(STREAMS_INVALID_TOPOLOGY, 130, EINVAL, 0, "invalid topology")                                \
+    X(STREAMS_INVALID_TOPOLOGY_EPOCH, 131, EINVAL, 0, "invalid topology epoch")                    \
+    X(STREAMS_TOPOLOGY_FENCED, 132, EINVAL, 0, "an older topology")                                \
+    X(SHARE_SESSION_LIMIT_REACHED, 133, EUSERS, 0, "too many share sessions")                      \
     /* The rows below are ours: a Kafka client sees the nearest code. */                           \
     X(OUT_OF_MEMORY, 56, ENOMEM, 0, "out of memory")                                               \
     X(DISK_FULL, 56, ENOSPC, 0, "no space left on the disk")                                       \

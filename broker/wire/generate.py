@@ -227,7 +227,7 @@ class Emitter:
         out.add(head)
         out.open('{')
         for name in parameters:
-            if not re.search(rf'\b{name}\b', text):
+            if not re.search(rf'(?<!->)\b{name}\b', text):
                 out.add(f'(void){name};')
         out.lines += body.lines
         out.close()
