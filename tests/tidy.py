@@ -364,6 +364,11 @@ def check_config_keys(tidy):
         if room_of(path) is not None and path.suffix in (".c", ".h") and path.name not in (
                 "config_check.c", "config_rows.c", "config_set.c"):
             named.update(re.findall(r'"([a-z][a-z0-9.]+)"', text))
+    # A group's key is read with its node key and its bounds.
+    for key, bounds in re.findall(r'^GROUP_NUMBER\("([a-z.]+)"(.*?)\),$', tidy.texts[
+            pathlib.Path("broker/catalog/config_rows_group_types.inc")], re.DOTALL | re.MULTILINE):
+        if key in named:
+            named.update(["group." + key, *re.findall(r'"(group\.[a-z.]+)"', bounds)])
     # Keys that stand in for another: read with that.
     stands_for = {key: other for other, key in re.findall(
         r'\{"([a-z.]+)", "([a-z.]+)", \d+\}', tidy.texts[pathlib.Path("broker/catalog/config_set.c")])}

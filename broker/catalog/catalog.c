@@ -19,6 +19,7 @@ enum error catalog_new(struct executor *executor, struct catalog **ret_catalog)
         return error;
     }
     catalog->executor = executor;
+    catalog->topics_version = 1;
     list_init(&catalog->watchers);
     *ret_catalog = catalog;
     return ERROR_NONE;
@@ -125,6 +126,11 @@ const struct catalog_topic *catalog_topic_next(const struct catalog *catalog, st
 uint32_t catalog_topic_count(const struct catalog *catalog)
 {
     return catalog->image->topics.count - catalog->image->trash_count;
+}
+
+uint64_t catalog_topics_version(const struct catalog *catalog)
+{
+    return catalog->topics_version;
 }
 
 uint32_t catalog_partition_count(const struct catalog *catalog)
@@ -331,6 +337,7 @@ static bool hears_of(const struct catalog_watcher *watcher, const struct topic_e
 
 void notify_topic_changed(struct catalog *catalog, const struct topic_entry *entry)
 {
+    catalog->topics_version++;
     list_for_each_safe(link, &catalog->watchers)
     {
         struct catalog_watcher *watcher = watcher_of(link);
@@ -356,6 +363,7 @@ void notify_partitions_changed(struct catalog *catalog, const struct topic_entry
 
 void notify_topic_deleted(struct catalog *catalog, const struct topic_entry *entry)
 {
+    catalog->topics_version++;
     list_for_each_safe(link, &catalog->watchers)
     {
         struct catalog_watcher *watcher = watcher_of(link);
@@ -367,6 +375,7 @@ void notify_topic_deleted(struct catalog *catalog, const struct topic_entry *ent
 void notify_topic_renamed(struct catalog *catalog, const struct topic_entry *entry,
                           struct slice former)
 {
+    catalog->topics_version++;
     list_for_each_safe(link, &catalog->watchers)
     {
         struct catalog_watcher *watcher = watcher_of(link);

@@ -132,6 +132,9 @@ const struct catalog_topic *catalog_topic_next(const struct catalog *catalog, st
 uint32_t catalog_min_insync_replicas(const struct catalog *catalog,
                                      const struct catalog_topic *topic, uint32_t replica_count);
 uint32_t catalog_topic_count(const struct catalog *catalog);
+/* Rises when a topic is made, grown, deleted or restored, and at some other changes of topics. Each
+ * node counts for itself, from 1. */
+uint64_t catalog_topics_version(const struct catalog *catalog);
 
 /* The trash: deleted topics that can be brought back. They have a name that no client can use,
  * "orders@2026-08-23T10:11:12Z"; all else they keep, and their replicas are looked after as those
@@ -197,7 +200,8 @@ enum catalog_level {
     CATALOG_LEVEL_SECURITY,      /* Access rules, users and quotas are kept. */
     CATALOG_LEVEL_TRASH,         /* Deleted topics may lie in the trash. */
     CATALOG_LEVEL_RECOVERY,      /* Nodes notice restored disks and recovered clusters. */
-    CATALOG_LEVEL_NEWEST = CATALOG_LEVEL_RECOVERY
+    CATALOG_LEVEL_GROUP_TYPES,   /* Every node reads consumer, share and streams groups. */
+    CATALOG_LEVEL_NEWEST = CATALOG_LEVEL_GROUP_TYPES
 };
 extern const char catalog_level_feature[];
 int16_t catalog_level(const struct catalog *catalog);

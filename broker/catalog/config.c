@@ -149,7 +149,8 @@ static bool is_choice(const char *choices, struct slice value, bool any_case)
 static enum error check_choice(const struct config_row *row, struct slice value,
                                char ret_reason[CONFIG_REASON_BYTES])
 {
-    if (row->choices == NULL || is_choice(row->choices, value, row->type == CONFIG_BOOLEAN))
+    if (row->choices == NULL ||
+        is_choice(row->choices, value, row->any_case || row->type == CONFIG_BOOLEAN))
         return ERROR_NONE;
     snprintf(ret_reason, CONFIG_REASON_BYTES, "must be one of %s", row->choices);
     return ERROR_INVALID_CONFIG;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every configuration key, node and topic, as one table of rows: parsing of server.properties and
+/* Every configuration key, of nodes, topics and groups, as one table of rows: parsing of
+ * server.properties and
  * --override, DescribeConfigs, AlterConfigs, `.config/KEY` files and --help=config all derive from
  * it.
  *
@@ -39,7 +40,8 @@ enum config_source { /* DescribeConfigs v1+. */
                      CONFIG_SOURCE_DYNAMIC_NODE = 2,
                      CONFIG_SOURCE_DYNAMIC_DEFAULT_NODE = 3,
                      CONFIG_SOURCE_STATIC_NODE = 4,
-                     CONFIG_SOURCE_DEFAULT = 5
+                     CONFIG_SOURCE_DEFAULT = 5,
+                     CONFIG_SOURCE_GROUP = 8
 };
 
 /* What becomes of a key of Apache Kafka, or of a plugin, whose feature is not here. */
@@ -58,10 +60,12 @@ struct config_row {
     int64_t minimum, maximum; /* Numbers only; both 0: what the type holds. */
     const char *choices;      /* "delete,compact": what a value, or a list's element, may be; NULL:
                                  any. */
-    const char *synonym;      /* Topic rows: the node key that gives the default; NULL: none. */
-    bool read_only;           /* Node rows that need a restart. */
-    bool sensitive;           /* Never shown. */
-    const char *help;         /* One sentence, our words. */
+    bool any_case;            /* A choice may be written in capitals too. */
+    const char *synonym;      /* Topic and group rows: the node key that gives the default. */
+    const char *least_key, *most_key; /* Group rows: the node keys that bound the value. */
+    bool read_only;                   /* Node rows that need a restart. */
+    bool sensitive;                   /* Never shown. */
+    const char *help;                 /* One sentence, our words. */
     enum config_foreign foreign; /* Such a row takes any text, and is shown only where it is set. */
     const char *why;             /* Why a foreign key is refused. */
     const char *harmless;        /* The values that are not, as a list; '*' ends a prefix. */

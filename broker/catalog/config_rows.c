@@ -30,6 +30,26 @@
         .choices = choices_, .read_only = (change_) == FIXED, .help = help_                        \
     }
 
+#define NODE_WORD(key_, default_, choices_, help_)                                                 \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_STRING, .key = key_, .default_text = default_,        \
+        .choices = choices_, .any_case = true, .read_only = true, .help = help_                    \
+    }
+
+/* A group's number has its default from the node's key "group.KEY". `least_` and `most_` name the
+ * node keys that bound it, or are NULL. */
+#define GROUP_NUMBER(key_, default_, minimum_, least_, most_, help_)                               \
+    {                                                                                              \
+        .scope = CONFIG_GROUP, .type = CONFIG_INT, .key = key_, .default_text = default_,          \
+        .minimum = minimum_, .maximum = INT32_MAX, .synonym = "group." key_, .least_key = least_,  \
+        .most_key = most_, .help = help_                                                           \
+    }
+#define GROUP_TEXT(type_, key_, default_, choices_, help_)                                         \
+    {                                                                                              \
+        .scope = CONFIG_GROUP, .type = CONFIG_##type_, .key = key_, .default_text = default_,      \
+        .choices = choices_, .help = help_                                                         \
+    }
+
 /* Rows that may also be set for one listener. */
 #define LISTENER_NUMBER(type_, key_, default_, minimum_, maximum_, help_)                          \
     {                                                                                              \
@@ -86,6 +106,9 @@ enum { LIVE, FIXED };
 #define NO_FLUSHING "the system writes back what topicfs.durability does not sync"
 
 const struct config_row config_rows[] = {
+/* First, because every heartbeat of a group's member looks these up. */
+#include "catalog/config_rows_group_types.inc"
+/* The order of these does not matter. */
 #include "catalog/config_rows_cluster.inc"
 #include "catalog/config_rows_group.inc"
 #include "catalog/config_rows_log.inc"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Node keys of consumer groups, of transactions and of their internal topics. Included by
+/* Node keys of classic groups, of transactions and of their internal topics. Included by
  * config_rows.c. */
 NODE_NUMBER(INT, "group.min.session.timeout.ms", "6000", 0, INT32_MAX, FIXED,
             "The shortest session timeout a group member may ask for, in milliseconds."),
@@ -9,8 +9,10 @@ NODE_NUMBER(INT, "group.initial.rebalance.delay.ms", "3000", 0, INT32_MAX, FIXED
             "Milliseconds an empty group waits for more members before its first rebalance."),
 NODE_NUMBER(INT, "group.max.size", INT_MAX_TEXT, 1, INT32_MAX, FIXED,
             "Members a group may have at most."),
-NODE_TEXT(LIST, "group.coordinator.rebalance.protocols", "classic", "classic", FIXED,
-          "Group protocols offered; Kafka's consumer and streams protocols are not here yet."),
+NODE_TEXT(LIST, "group.coordinator.rebalance.protocols", "classic,consumer,streams",
+          "classic,consumer,share,streams", FIXED,
+          "Leave out consumer or streams to turn that type of group off. Classic and share groups "
+          "are always served."),
 NODE_NUMBER(INT, "group.coordinator.threads", "4", 1, INT32_MAX, FIXED, NO_EFFECT),
 NODE_NUMBER(INT, "group.coordinator.background.threads", "2", 1, INT32_MAX, FIXED, NO_EFFECT),
 NODE_NUMBER(INT, "group.coordinator.append.linger.ms", "-1", -1, INT32_MAX, FIXED, NO_EFFECT),
@@ -53,8 +55,3 @@ NODE_NUMBER(INT, "transaction.abort.timed.out.transaction.cleanup.interval.ms", 
 NODE_NUMBER(INT, "transaction.remove.expired.transaction.cleanup.interval.ms", "3600000", 1,
             INT32_MAX, FIXED,
             "Milliseconds between two looks for transactional ids that may be forgotten."),
-/* Kafka's shipped server.properties sets these two. */
-NODE_NUMBER(SHORT, "share.coordinator.state.topic.replication.factor", "3", 1, INT16_MAX, FIXED,
-            ACCEPTED("there are no share groups here yet.")),
-NODE_NUMBER(SHORT, "share.coordinator.state.topic.min.isr", "2", 1, INT16_MAX, FIXED,
-            ACCEPTED("there are no share groups here yet.")),

@@ -15,6 +15,8 @@ TOPIC_NUMBER(LONG, "delete.retention.ms", "86400000", 0, INT64_MAX,
              "log.cleaner.delete.retention.ms",
              "Milliseconds a tombstone of a compacted topic stays readable, and the longest a "
              "replica may be away without missing one."),
+TOPIC_TEXT(BOOLEAN, "errors.deadletterqueue.group.enable", "false", BOOLEANS, NULL,
+           "Whether share groups may write their dead letters to this topic."),
 TOPIC_NUMBER(LONG, "file.delete.delay.ms", "60000", 0, INT64_MAX, "log.segment.delete.delay.ms",
              "Milliseconds between dropping a segment and removing its files."),
 TOPIC_TEXT(LIST, "follower.replication.throttled.replicas", "", NULL, NULL,

@@ -12,6 +12,7 @@ catalog_sources = files(
     'config.c',
     'config_check.c',
     'config_foreign.c',
+    'config_group.c',
     'config_human.c',
     'config_listener.c',
     'config_properties.c',

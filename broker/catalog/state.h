@@ -10,6 +10,7 @@ struct catalog {
     struct image *image;
     struct list watchers;              /* struct catalog_watcher. */
     struct catalog_proposer *proposer; /* NULL until set. */
+    uint64_t topics_version;
 };
 
 void notify_topic_changed(struct catalog *catalog, const struct topic_entry *entry);

@@ -7,6 +7,7 @@
 #include "client/group_moves.h"
 #include "group/group.h"
 #include "handle/cluster/cluster_view.h"
+#include "handle/groups/group_catalog.h"
 #include "handle/groups/group_moves.h"
 #include "handle/groups/offset_names.h"
 #include "handle/nodes/replica_session.h"
@@ -90,6 +91,7 @@ static enum error groups_make(struct core *core)
             },
         .offsets_partition_count = offsets_partition_count,
         .rule = group_rule,
+        .catalog = &broker_group_catalog,
         .topic_name = topic_name,
         .context = &core->broker,
     };

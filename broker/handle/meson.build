@@ -24,6 +24,7 @@ handle_library = static_library('handle', files(
     'groups/delete_groups.c',
     'groups/describe_groups.c',
     'groups/find_coordinator.c',
+    'groups/group_catalog.c',
     'groups/group_takeover.c',
     'groups/heartbeat.c',
     'groups/join_group.c',

@@ -31,7 +31,7 @@ static void a_synonym_is_a_node_key_of_the_same_kind(void **state)
     (void)state;
     for (uint32_t i = 0; i < config_row_count; i++) {
         const struct config_row *row = &config_rows[i];
-        if (row->synonym == NULL)
+        if (row->synonym == NULL || row->scope == CONFIG_GROUP)
             continue;
         const struct config_row *node = config_find(CONFIG_NODE, row->synonym);
         assert_non_null(node);
@@ -43,6 +43,22 @@ static void a_synonym_is_a_node_key_of_the_same_kind(void **state)
         assert_true(slice_equals(slice_of(node->choices), slice_of(row->choices)));
         assert_false(node->read_only);
         assert_int_equal(node->no_effect, row->no_effect);
+    }
+}
+
+static void a_groups_number_has_the_default_and_bounds_of_node_keys(void **state)
+{
+    (void)state;
+    for (const struct config_row *row = config_rows; row < config_rows + config_row_count; row++) {
+        if (row->scope != CONFIG_GROUP || row->type != CONFIG_INT)
+            continue;
+        const struct config_row *node = config_find(CONFIG_NODE, row->synonym);
+        assert_non_null(node);
+        assert_string_equal(node->default_text, row->default_text);
+        assert_int_equal(node->minimum, row->minimum);
+        int64_t value = config_node_number(NULL, row->synonym);
+        assert_true(row->least_key == NULL || config_node_number(NULL, row->least_key) <= value);
+        assert_true(row->most_key == NULL || config_node_number(NULL, row->most_key) >= value);
     }
 }
 
@@ -112,6 +128,7 @@ int main(void)
         cmocka_unit_test(no_key_appears_twice),
         cmocka_unit_test(every_default_passes_its_own_check),
         cmocka_unit_test(a_synonym_is_a_node_key_of_the_same_kind),
+        cmocka_unit_test(a_groups_number_has_the_default_and_bounds_of_node_keys),
         cmocka_unit_test(every_row_says_what_it_is_for),
         cmocka_unit_test(knows_the_keys_of_kafkas_shipped_file),
         cmocka_unit_test(does_not_know_keys_of_missing_features),

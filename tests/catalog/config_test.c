@@ -46,7 +46,7 @@ static void the_nearest_key_is_the_one_meant(void **state)
     assert_string_equal(config_nearest(CONFIG_NODE, "listner"), "listeners");
     assert_string_equal(config_nearest(CONFIG_NODE, "topicfs.durabilty"), "topicfs.durability");
     assert_non_null(config_nearest(CONFIG_NODE, ""));
-    assert_null(config_nearest(CONFIG_GROUP, "any"));
+    assert_null(config_nearest(CONFIG_DATA, "any"));
 }
 
 /* A key of any length may be asked about. */

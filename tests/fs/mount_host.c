@@ -11,6 +11,7 @@
 #include "fs/kernel/mounter.h"
 #include "group/group.h"
 #include "handle/broker.h"
+#include "handle/groups/group_catalog.h"
 #include "handle/groups/group_moves.h"
 #include "handle/records/fetch_session.h"
 #include "handle/topics/topic_creation.h"
@@ -107,6 +108,7 @@ static void make_groups(struct broker *broker)
                    .offset_metadata_max_bytes = 4096},
         .offsets_partition_count = offsets_partition_count,
         .rule = group_rule,
+        .catalog = &broker_group_catalog,
         .context = broker,
     };
     must(group_coordinator_new(&groups, &broker->groups), "make the group coordinator");

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "group/group.h"
 #include "handle/cluster/cluster_view.h"
+#include "handle/groups/group_catalog.h"
 #include "handle/groups/group_moves.h"
 #include "handle/nodes/replica_session.h"
 #include "handle/records/fetch_session.h"
@@ -142,6 +143,7 @@ static void make_parts(struct broker_fixture *f)
                    .offset_metadata_max_bytes = 4096},
         .offsets_partition_count = offsets_partition_count,
         .rule = group_rule,
+        .catalog = &broker_group_catalog,
         .context = broker,
     };
     assert_int_equal(partition_table_new(&table, &broker->partitions), ERROR_NONE);

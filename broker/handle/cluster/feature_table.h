@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The features (KIP-584) that clients and Kafka's tools see, with the levels that this release has.
- * Kafka's own are always at their newest level, but for transaction.version, which waits for the
- * metadata level. The level of topicfs.version is the
+ * Kafka's own are at their newest level, some only from a certain metadata level on.
+ * The level of topicfs.version is the
  * cluster's metadata level (catalog.h): the controller raises it by itself once every node supports
  * the next one. */
 #ifndef BROKER_HANDLE_FEATURE_TABLE_H
@@ -13,6 +13,7 @@ struct feature {
     const char *name;
     int16_t level_min; /* Inclusive, both. */
     int16_t level_max;
+    int16_t since; /* The feature is off below this metadata level. */
 };
 
 extern const struct feature features[];

@@ -4,6 +4,7 @@
 #include "handle/topics/config_edit.h"
 
 #include "base/assertion.h"
+#include "catalog/config_group.h"
 #include "handle/security/audit_request.h"
 
 #include <stdio.h>
@@ -168,6 +169,8 @@ static enum error check_set(struct broker *broker, struct arena *arena, enum con
         error = config_topic_check(broker->config, set, reason);
     else if (scope == CONFIG_NODE)
         error = config_node_check(set, reason);
+    else
+        error = config_group_check(broker->config, set, reason);
     if (error != ERROR_NONE)
         *ret_reason = arena_format(arena, "%s", reason);
     return error;
@@ -285,10 +288,10 @@ uint32_t config_places(const struct broker *broker, const struct config_row *row
 {
     uint32_t count = 0;
     const char *node_key = row->scope == CONFIG_NODE ? row->key : row->synonym;
-    if (row->scope == CONFIG_TOPIC)
+    if (row->scope != CONFIG_NODE)
         count = add_place(ret_places, count, row->key, config_set_get(topic, row->key),
-                          CONFIG_SOURCE_TOPIC);
-    if (node_key != NULL && row->scope != CONFIG_GROUP) {
+                          row->scope == CONFIG_TOPIC ? CONFIG_SOURCE_TOPIC : CONFIG_SOURCE_GROUP);
+    if (node_key != NULL) {
         count = add_node_places(broker, node_key, ret_places, count);
         const char *other;
         for (uint32_t i = 0; (other = config_node_fallback(node_key, i)) != NULL; i++)
@@ -306,5 +309,5 @@ const char *config_in_force(const struct broker *broker, const struct config_row
         return config_topic_value(broker->config, topic, row->key, NULL);
     if (row->scope == CONFIG_NODE)
         return config_node_value(broker->config, row->key, NULL);
-    return row->default_text;
+    return config_group_value(broker->config, topic, row->key);
 }

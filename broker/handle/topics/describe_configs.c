@@ -180,7 +180,10 @@ static enum error fill_resource(
             *ret_reason = slice_of("Default group resources are not allowed.");
             return ERROR_INVALID_REQUEST;
         }
-        return fill_scope(request, asked, CONFIG_GROUP, NULL, answer);
+        return fill_scope(request, asked, CONFIG_GROUP,
+                          catalog_resource_config(request->broker->catalog, CATALOG_RESOURCE_GROUP,
+                                                  asked->resource_name),
+                          answer);
     default:
         *ret_reason =
             arena_format(&request->arena, "Unsupported resource type: %d", asked->resource_type);
