@@ -5,6 +5,7 @@ client_library = static_library('client', files(
     'gather.c',
     'group_list.c',
     'group_moves.c',
+    'group_types.c',
     'groups.c',
     'member.c',
     'own_replica.c',

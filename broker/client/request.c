@@ -30,6 +30,7 @@ static void response_free(struct client_request *request)
     request_done(&request->attempt.local);
     call_done(&request->attempt.call);
     request->response = NULL;
+    request->result = NULL;
     request->frame = NULL;
 }
 
@@ -185,9 +186,14 @@ static void attempt_end(struct client_request *request, enum error error)
     bool is_unsure = error != ERROR_LEADER_NOT_AVAILABLE;
     executor_timer_stop(executor_of(request), &request->attempt.timer);
     request->attempt.state = CLIENT_FINISHING;
+    request->attempt.is_switched = false;
     if (request->response != NULL) {
         error = response_error(request);
         is_unsure = client_error_leaves_doubt(error);
+    }
+    if (error == ERROR_NONE && request->attempt.is_switched) {
+        attempt_start(request);
+        return;
     }
     request->maybe_applied = request->maybe_applied || is_unsure;
     if (!retry(request, error))
@@ -297,23 +303,32 @@ static void attempt_start(struct client_request *request)
 
 /* ---- the owner's calls ---- */
 
-enum error client_request_init(struct client_request *request, struct broker *broker,
-                               struct slice user, int16_t api_key, int16_t version)
+enum error client_request_switch(struct client_request *request, int16_t api_key, int16_t version)
 {
     const struct api *api = api_find(api_key);
     ASSERT(api != NULL);
     ASSERT(api_supports(api, version));
-    *request =
-        (struct client_request){.broker = broker, .api = api, .version = version, .user = user};
-    list_init(&request->link);
-    arena_init(&request->arena, REQUEST_ARENA_BYTES_MAX);
     if (!handle_supports(api_key))
         return ERROR_UNSUPPORTED_VERSION;
-    request->body = arena_allocate(&request->arena, api->request.size);
-    if (request->body == NULL)
+    void *body = arena_allocate(&request->arena, api->request.size);
+    if (body == NULL)
         return ERROR_OUT_OF_MEMORY;
-    api->request.init(request->body);
+    api->request.init(body);
+    request->api = api;
+    request->version = version;
+    request->body = body;
+    request->attempt.is_switched = true;
     return ERROR_NONE;
+}
+
+enum error client_request_init(struct client_request *request, struct broker *broker,
+                               struct slice user, int16_t api_key, int16_t version)
+{
+    *request = (struct client_request){
+        .broker = broker, .api = api_find(api_key), .version = version, .user = user};
+    list_init(&request->link);
+    arena_init(&request->arena, REQUEST_ARENA_BYTES_MAX);
+    return client_request_switch(request, api_key, version);
 }
 
 void client_request_start(struct client_request *request, int64_t timeout_ms)

@@ -33,6 +33,7 @@ struct client_attempt {
     bool is_watching;
     bool is_cancelled;
     bool is_abandoned; /* The node lost its role while the call was under way. */
+    bool is_switched;  /* error_of has put another request in place of the answered one. */
     int64_t deadline_ms;
     int64_t backoff_ms;
 };
@@ -82,6 +83,7 @@ struct client_request {
     /* struct <api>_response, never NULL after a success. It lives until the next start. Records of
      * a local Fetch lie in files (wire/records.h); other slices may point into `frame`. */
     void *response;
+    void *result;              /* For error_of: something that it has made of the response. */
     struct buffer *frame;      /* Not counted; may be NULL. */
     struct client_route route; /* The result of the last look-up. */
 
@@ -97,6 +99,11 @@ enum error client_request_init(struct client_request *request, struct broker *br
  * they are retried. `done` comes exactly once and never from inside this call. The topic of a
  * coordinator is created if it is missing. */
 void client_request_start(struct client_request *request, int64_t timeout_ms);
+
+/* Gives the request a new body of another API; all else stays. Called from error_of, it has that
+ * body sent at once, within the same deadline, unless error_of returns an error. Errors as of
+ * client_request_init; the request is as before then. */
+enum error client_request_switch(struct client_request *request, int16_t api_key, int16_t version);
 
 /* `done` comes soon: with INTERRUPTED, or with the result if the attempt under way still gets one.
  * Accepts a request that is not running, and a zeroed one. */

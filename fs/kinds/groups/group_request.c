@@ -119,7 +119,7 @@ void group_fetch(struct node_op *op, struct slice id, struct slice topic, int32_
 {
     if (!node_op_request(op, API_OFFSET_FETCH, OFFSET_FETCH_VERSION))
         return;
-    if (client_group_offsets_fill(&op->request, id, topic, index))
+    if (client_group_positions_fill(&op->request, id, topic, index))
         send_if_groups_exist(op, answered);
     else
         node_op_done(op, ERROR_OUT_OF_MEMORY);

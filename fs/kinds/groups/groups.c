@@ -229,7 +229,8 @@ static void group_found(struct node_op *op, pid_t maker)
 
 static void groups_looked(struct node_op *op)
 {
-    if (description_of(op) != NULL)
+    /* The user may still use the group's other topics. */
+    if (op->request.error == ERROR_TOPIC_AUTHORIZATION_FAILED || description_of(op) != NULL)
         group_found(op, 0);
 }
 
@@ -252,6 +253,8 @@ static void group_make(struct node_op *op);
 static void groups_make_looked(struct node_op *op)
 {
     enum error error = op->request.error;
+    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
+        error = ERROR_NONE;
     /* The kernel repeats a request that the program before may have carried out. */
     if (error == ERROR_NONE && (op->number == MAKING || op->op.is_again))
         group_found(op, op->thread);
