@@ -66,6 +66,7 @@ handle_library = static_library('handle', files(
     'security/acls.c',
     'security/alter_client_quotas.c',
     'security/audit_request.c',
+    'security/delegation_tokens.c',
     'security/describe_client_quotas.c',
     'security/login.c',
     'security/quota_entity.c',

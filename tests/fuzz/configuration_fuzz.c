@@ -2,7 +2,7 @@
 /* Properties files from anywhere: parsed, every pair offered to the node's and to a topic's
  * configuration, and whatever was accepted read in every way. The first byte chooses the scope. */
 #include "base/assertion.h"
-#include "catalog/config.h"
+#include "catalog/config_group.h"
 
 #include <stdlib.h>
 
@@ -17,6 +17,8 @@ static enum error offer(void *context, const char *key, const char *value)
 {
     struct offered *offered = context;
     char reason[CONFIG_REASON_BYTES] = "";
+    int64_t duration_ms;
+    ASSERT(!config_reset_duration(value, &duration_ms) || duration_ms >= 0);
     const struct config_row *row = config_find(offered->scope, key);
     enum error error = config_set_put(offered->set, offered->scope, key, value, reason);
     if (error != ERROR_NONE) {

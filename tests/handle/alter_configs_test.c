@@ -147,7 +147,7 @@ static void strange_resources_are_refused(void **state)
         {RESOURCE_LOGGER, "1", ERROR_INVALID_REQUEST},
         {RESOURCE_CLIENT_METRICS, "m", ERROR_INVALID_REQUEST},
         {RESOURCE_GROUP, "", ERROR_INVALID_REQUEST},
-        {RESOURCE_GROUP, "readers", ERROR_INVALID_CONFIG},
+        {RESOURCE_GROUP, "readers", ERROR_UNSUPPORTED_VERSION},
         {77, "x", ERROR_INVALID_REQUEST},
     };
     for (size_t i = 0; i < sizeof strange / sizeof strange[0]; i++) {

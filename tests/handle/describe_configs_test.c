@@ -196,7 +196,9 @@ static void other_resources_are_answered(void **state)
         begin(f, &exchange, other[i].type, other[i].name);
         const struct describe_configs_response *answer = exchange_run(f, &exchange);
         assert_kafka_error(answer->results[0].error_code, other[i].expected);
-        assert_int_equal(answer->results[0].configs_count, 0);
+        bool has_keys = other[i].type == RESOURCE_GROUP && other[i].expected == ERROR_NONE;
+        assert_int_equal(answer->results[0].configs_count,
+                         has_keys ? config_scope_count(CONFIG_GROUP) : 0);
         assert_slice(answer->results[0].resource_name, other[i].name);
         exchange_done(&exchange);
     }

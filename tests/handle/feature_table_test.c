@@ -37,6 +37,9 @@ static void told_with_level(struct broker_fixture *f, int16_t level)
                 expected = level;
             if (strcmp(name, "transaction.version") == 0)
                 expected = level < CATALOG_LEVEL_TRANSACTIONS ? 0 : 2;
+            if (strcmp(name, "group.version") == 0 || strcmp(name, "share.version") == 0 ||
+                strcmp(name, "streams.version") == 0)
+                expected = level < CATALOG_LEVEL_GROUP_TYPES ? 0 : 1;
             if (features[i].level_min > 0 || version >= 4)
                 assert_slice(answer->supported_features[supported++].name, name);
             if (expected == 0)

@@ -17,6 +17,7 @@ static bool is_answered(void *context)
 static void begin(struct broker_fixture *f, const struct swept *swept, struct exchange *exchange)
 {
     void *body = exchange_begin(f, exchange, (int16_t)swept->key, swept->version);
+    exchange->request.requester.principal = slice_of("User:ANONYMOUS");
     exchange->request.requester.client_id = slice_of("client");
     exchange->request.requester.client_host = slice_of("/127.0.0.1");
     if (swept->by_node)

@@ -65,10 +65,14 @@ enum error config_edit_check_resource(struct broker *broker, struct arena *arena
         *ret_reason = arena_format(arena, "No node with id %d found.", node_id);
         return ERROR_BROKER_ID_NOT_REGISTERED;
     case RESOURCE_GROUP:
-        if (name.size > 0)
+        if (name.size == 0) {
+            *ret_reason = slice_of("Default group resources are not allowed.");
+            return ERROR_INVALID_REQUEST;
+        }
+        if (catalog_level(broker->catalog) >= CATALOG_LEVEL_GROUP_TYPES)
             return ERROR_NONE;
-        *ret_reason = slice_of("Default group resources are not allowed.");
-        return ERROR_INVALID_REQUEST;
+        *ret_reason = slice_of("A node of the cluster does not know the settings of groups yet.");
+        return ERROR_UNSUPPORTED_VERSION;
     default:
         *ret_reason = arena_format(arena, "Resources of type %d have no configuration here.",
                                    edit->resource_type);

@@ -74,7 +74,7 @@ struct config_place {
 enum { CONFIG_PLACES_MAX = 16 };
 
 /* Every place that speaks for the key, nearest first, each in its own unit. At least one: the
- * default. `topic` is NULL for a node key. */
+ * default. `topic` is the topic's or the group's own set, and NULL for a node key. */
 uint32_t config_places(const struct broker *broker, const struct config_row *row,
                        const struct config_set *topic,
                        struct config_place ret_places[CONFIG_PLACES_MAX]);
