@@ -93,6 +93,7 @@ static enum error groups_make(struct core *core)
         .rule = group_rule,
         .catalog = &broker_group_catalog,
         .topic_name = topic_name,
+        .member_removed = core->options.member_removed,
         .context = &core->broker,
     };
     enum error error = group_coordinator_new(&groups, &core->broker.groups);

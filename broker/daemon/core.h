@@ -54,6 +54,8 @@ struct core_options {
     struct quorum *quorum;               /* NULL with the caller. */
     const struct founding *founding; /* Of one that founds the cluster with others, else NULL. */
     size_t fetch_early_bytes_max;    /* See fetchers_config. */
+    /* As in struct group_coordinator_options. */
+    void (*member_removed)(struct slice group_id, struct slice member_id, const char *reason);
     /* Once, as a task: NONE when the node serves, or why it cannot; not after core_stop_cluster. */
     void (*started)(void *context, enum error error, const char *step);
     /* The cluster does not know this node any more: it is to stop. Once, as a task. */

@@ -265,6 +265,17 @@ static enum error port_serve(struct node *node)
     return ERROR_NONE;
 }
 
+static void member_removed(struct slice group_id, struct slice member_id, const char *reason)
+{
+    char group[REPORT_LINE_BYTES / 4];
+    char member[REPORT_LINE_BYTES / 4];
+    char subject[sizeof group + 16];
+    (void)snprintf(subject, sizeof subject, "group=\"%s\"",
+                   report_escape(group_id.data, group_id.size, group, sizeof group));
+    report(REPORT_INFO, "member_removed", subject, "member=\"%s\" reason=\"%s\"",
+           report_escape(member_id.data, member_id.size, member, sizeof member), reason);
+}
+
 static void config_without_effect(const struct config_row *row, struct slice resource_name)
 {
     char name[TOPIC_NAME_BYTES_MAX + 1], subject[TOPIC_NAME_BYTES_MAX + 100];
@@ -498,6 +509,7 @@ static void core_begin(struct node *node)
         .listener_count = listener_count,
         .rack = config_node_value(settings->config, "broker.rack", NULL),
         .version = TOPICFS_VERSION,
+        .member_removed = member_removed,
         .reporter = &node->reporter,
         .fresh = node->data.fresh,
         .roles = settings->cluster.roles,

@@ -3,6 +3,7 @@
 #include "group/state.h"
 
 #include "base/assertion.h"
+#include "group/epochs/inside.h"
 
 static const uint8_t state_next[GROUP_STATE_COUNT] = {
     [GROUP_EMPTY] =
@@ -89,6 +90,7 @@ static struct group *make(struct group_coordinator *coordinator, int32_t shard, 
     group->shard = shard;
     group->state_timestamp_ms = executor_wall_clock_ms(coordinator->options.executor);
     list_init(&group->members);
+    list_init(&group->sequence);
     return group;
 }
 
@@ -123,6 +125,7 @@ void group_free(struct group *group)
 {
     struct group_coordinator *coordinator = group->coordinator;
     ASSERT(group->writes == 0);
+    epoch_group_free(group->epochs);
     executor_timer_stop(coordinator->options.executor, &group->rebalance_timer);
     while (!list_empty(&group->members)) {
         struct group_member *member = container_of(group->members.next, struct group_member, link);
@@ -144,10 +147,15 @@ void group_free(struct group *group)
     memory_free(group);
 }
 
+uint32_t group_member_count(const struct group *group)
+{
+    return group->epochs != NULL ? group->epochs->member_count : group->member_count;
+}
+
 void group_drop_if_unused(struct group *group)
 {
-    bool used = group->member_count > 0 || group->pending != NULL || group->offsets != NULL ||
-                group->writes > 0 || group->made || group->emptied ||
+    bool used = group->epochs != NULL || group->member_count > 0 || group->pending != NULL ||
+                group->offsets != NULL || group->writes > 0 || group->made || group->emptied ||
                 group->state == GROUP_PREPARING_REBALANCE;
     /* An empty group that had members is kept (it can be described) until its retention ends or it
      * is deleted. */
@@ -197,7 +205,10 @@ void group_coordinator_stop(struct group_coordinator *coordinator)
     coordinator->stopping = true;
     state_shards_stop(&coordinator->shards);
     executor_timer_stop(coordinator->options.executor, &coordinator->expiry_timer);
+    executor_timer_stop(coordinator->options.executor, &coordinator->reload_timer);
     for (struct group *group = coordinator->groups; group != NULL; group = group->hh.next) {
+        if (group->epochs != NULL)
+            epoch_group_stop_timers(group->epochs);
         executor_timer_stop(coordinator->options.executor, &group->rebalance_timer);
         list_for_each(link, &group->members)
         {
@@ -251,6 +262,8 @@ static void forget_shard(struct group *first, int32_t partition)
             continue;
         }
         /* Freed with its last write, which ends soon: the partition gave it up, too. */
+        group_sequence_abandon(group);
+        epoch_group_free(group->epochs);
         while (!list_empty(&group->members)) {
             struct group_member *member =
                 container_of(group->members.next, struct group_member, link);
@@ -270,13 +283,18 @@ static void forget_shard(struct group *first, int32_t partition)
     }
 }
 
+void group_shard_forget(struct group_coordinator *coordinator, int32_t shard)
+{
+    forget_shard(coordinator->groups, shard);
+    forget_shard(coordinator->leaving, shard);
+}
+
 void group_coordinator_resigned(struct group_coordinator *coordinator, int32_t partition)
 {
     if ((uint32_t)partition >= coordinator->shards.count)
         return;
     coordinator->shards.each[partition].state = SHARD_ABSENT;
-    forget_shard(coordinator->groups, partition);
-    forget_shard(coordinator->leaving, partition);
+    group_shard_forget(coordinator, partition);
 }
 
 bool group_coordinator_change_over(struct group_coordinator *coordinator)
@@ -362,8 +380,24 @@ enum error group_coordinator_check_named(struct group_coordinator *coordinator,
                               : group_coordinator_check(coordinator, group_id);
 }
 
+static struct group_view epochs_view(const struct epoch_group *group)
+{
+    const struct epoch_type *type = group->type;
+    return (struct group_view){
+        .group_id = group_id_of(group->base),
+        .type = type->type,
+        .state = type->state_name != NULL ? type->state_name(group) : epoch_group_state(group),
+        .protocol_type = slice_of(group_type_name(type->type)),
+        .protocol_name = SLICE_EMPTY,
+        .generation_id = group->epoch,
+        .member_count = group->member_count,
+    };
+}
+
 static struct group_view view_of(const struct group *group)
 {
+    if (group->epochs != NULL)
+        return epochs_view(group->epochs);
     return (struct group_view){
         .group_id = group_id_of(group),
         .state = group_state_name(group->state),
@@ -394,6 +428,14 @@ void group_member_each(struct group_coordinator *coordinator, struct slice group
     const struct group *group = group_find(coordinator, group_id);
     if (group == NULL)
         return;
+    const struct epoch_member *other = group->epochs != NULL ? group->epochs->members : NULL;
+    for (; other != NULL; other = other->hh.next)
+        each(context, &(struct group_member_view){.member_id = other->id,
+                                                  .instance_id = other->instance_id,
+                                                  .client_id = other->client_id,
+                                                  .client_host = other->client_host,
+                                                  .metadata = SLICE_EMPTY,
+                                                  .assignment = SLICE_EMPTY});
     list_for_each(link, &group->members)
     {
         const struct group_member *member = container_of(link, struct group_member, link);
@@ -437,13 +479,20 @@ void group_each_unsorted(struct group_coordinator *coordinator,
 enum error group_check_member(struct group_coordinator *coordinator, struct slice group_id,
                               struct slice member_id, int32_t generation_id)
 {
+    if (slice_is_null(member_id) && generation_id < 0)
+        return ERROR_NONE;
+    enum error error = group_coordinator_check(coordinator, group_id);
+    if (error != ERROR_NONE)
+        return error;
     struct group *group = group_find(coordinator, group_id);
     struct group_member *member;
-    if (member_id.size == 0)
+    if (group != NULL && group->epochs != NULL)
+        return epoch_group_check_fetch(group->epochs, member_id, generation_id);
+    if (member_id.size == 0 || generation_id < 0)
         return ERROR_NONE;
     if (group == NULL)
         return ERROR_UNKNOWN_MEMBER_ID;
-    enum error error = member_check(group, member_id, SLICE_NULL, &member);
+    error = member_check(group, member_id, SLICE_NULL, &member);
     if (error == ERROR_NONE && generation_id != group->generation_id)
         error = ERROR_ILLEGAL_GENERATION;
     return error;

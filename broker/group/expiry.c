@@ -4,6 +4,7 @@
 #include "group/state.h"
 
 #include "base/assertion.h"
+#include "group/epochs/inside.h"
 
 static bool offset_expired(const struct group *group, const struct stored_offset *offset,
                            int64_t now_ms)
@@ -55,12 +56,6 @@ static void removal_stored(struct group_write *write, enum error error)
     memory_free(removal);
 }
 
-/* While a partition is loaded its groups are not yet what they will be: all look empty. */
-static bool is_loaded(const struct group *group)
-{
-    return group->coordinator->shards.each[group->shard].state == SHARD_ACTIVE;
-}
-
 /* Writes tombstones for the offsets that `unwanted` picks, and with `group_too` for the group when
  * none stays. */
 static void remove_offsets(struct group *group,
@@ -85,7 +80,7 @@ static void remove_offsets(struct group *group,
             (struct removed_offset){entry, entry->committed.log_offset};
     }
     removal->group_too = group_too && removal->count == count && group->state == GROUP_EMPTY &&
-                         group->pending == NULL && is_loaded(group);
+                         group->pending == NULL && group_is_active(group);
     if (removal->group_too ? group_write_metadata(write, true) != ERROR_NONE : removal->count == 0)
         goto refused;
     write->context = removal;
@@ -105,7 +100,8 @@ static bool is_expired(const struct group *group, const struct group_offset_entr
     const int64_t *now_ms = context;
     /* What an open transaction commits may be newer. */
     return list_empty(&entry->pending) && offset_expired(group, &entry->committed, *now_ms) &&
-           (group->state == GROUP_EMPTY || !group_may_subscribe(group, slice_of(entry->topic)));
+           ((group->state == GROUP_EMPTY && group->epochs == NULL) ||
+            !group_may_subscribe(group, slice_of(entry->topic)));
 }
 
 /* Offsets go of groups without members, and of those whose members' topics are known (Kafka's
@@ -116,16 +112,31 @@ static bool may_expire(const struct group *group)
            (group->state == GROUP_STABLE && group_is_of_consumers(group));
 }
 
+/* The group itself goes in the round after its last offset. A share group never expires. */
+static void expire_with_epochs(struct group *group, int64_t now_ms)
+{
+    if (group->epochs->type->is_shared)
+        return;
+    if (group->offsets != NULL) {
+        remove_offsets(group, is_expired, &now_ms, false);
+    } else if (group->epochs->member_count == 0 && group->writes == 0) {
+        (void)epoch_group_delete(group->epochs); /* After a failure the next round tries again. */
+        group_drop_if_unused(group);
+    }
+}
+
 static void expire(struct group *first, int64_t now_ms)
 {
     for (struct group *group = first, *next; group != NULL; group = next) {
         next = group->hh.next;
         /* An empty group without offsets goes at once (Kafka: maybeDeleteGroup). */
         bool holds_something = group->offsets != NULL || group->generation_id > 0;
-        if (!is_loaded(group))
+        if (!group_is_active(group)) /* While a partition is loaded, all its groups look empty. */
             continue;
         group->emptied = false;
-        if (may_expire(group) && group->writes == 0 && holds_something)
+        if (group->epochs != NULL)
+            expire_with_epochs(group, now_ms);
+        else if (may_expire(group) && group->writes == 0 && holds_something)
             remove_offsets(group, is_expired, &now_ms, true);
         else
             group_drop_if_unused(group);

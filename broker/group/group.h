@@ -49,6 +49,8 @@ struct group_coordinator_options {
      * always the same. */
     struct slice (*topic_name)(void *context, struct slice kept);
     const struct group_catalog *catalog; /* Needed by all types but the classic. */
+    /* Tells the operator of a member that a group with epochs has lost. May be NULL. */
+    void (*member_removed)(struct slice group_id, struct slice member_id, const char *reason);
     void *context;
 };
 
@@ -197,6 +199,7 @@ struct group_commit {
     struct task task;
     struct slice group_id, member_id, instance_id;
     int32_t generation_id; /* -1: a consumer without membership. */
+    bool knows_epochs;     /* OffsetCommit v9+: generation_id may be a member epoch. */
     bool remove;           /* Tombstones: OffsetDelete's rules. */
     bool is_transactional; /* TxnOffsetCommit: invisible until the producer's transaction is
                               committed (group_transaction_ended). */
@@ -231,7 +234,8 @@ enum error group_offset_each_unsorted(struct group_coordinator *coordinator, str
                                       void (*each)(void *context,
                                                    const struct group_offset *offset),
                                       void *context);
-/* KIP-848's check of OffsetFetch v9 for classic members: UNKNOWN_MEMBER_ID, ILLEGAL_GENERATION. */
+/* The check of OffsetFetch v9: UNKNOWN_MEMBER_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH, or an
+ * error of group_coordinator_check. */
 enum error group_check_member(struct group_coordinator *coordinator, struct slice group_id,
                               struct slice member_id, int32_t generation_id);
 

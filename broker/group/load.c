@@ -2,6 +2,7 @@
 /* What a partition of __consumer_offsets says of groups when it is read back. */
 #include "group/state.h"
 
+#include "group/epochs/inside.h"
 #include "record/walk.h"
 
 static struct group_coordinator *coordinator_of(struct state_shards *shards)
@@ -29,6 +30,10 @@ static void member_sessions_start(struct group_coordinator *coordinator, int32_t
         next = group->hh.next;
         if (group->shard != shard)
             continue;
+        if (group->epochs != NULL) {
+            epoch_group_loaded(group->epochs);
+            continue;
+        }
         group_become(group, group->member_count > 0 ? GROUP_STABLE : GROUP_EMPTY);
         list_for_each(link, &group->members)
             member_session_restart(container_of(link, struct group_member, link));
@@ -43,6 +48,7 @@ static void leaving_members_forget(struct group_coordinator *coordinator, int32_
         next = group->hh.next;
         if (group->shard != shard)
             continue;
+        epoch_group_free(group->epochs);
         while (!list_empty(&group->members))
             member_free(container_of(group->members.next, struct group_member, link));
         group_drop_if_unused(group);

@@ -3,6 +3,7 @@
 #include "group/state.h"
 
 #include "base/assertion.h"
+#include "group/epochs/inside.h"
 #include "wire/consumer_protocol.h"
 #include "wire/reader.h"
 
@@ -32,6 +33,8 @@ static void commit_answer(struct group_coordinator *coordinator, struct group_co
 
 static enum error commit_check(struct group *group, const struct group_commit *commit)
 {
+    if (group->epochs != NULL)
+        return epoch_group_check_commit(group->epochs, commit);
     bool anonymous = commit->generation_id < 0 && commit->member_id.size == 0 &&
                      commit->instance_id.data == NULL;
     if (commit->generation_id < 0 && group->member_count == 0)
@@ -83,7 +86,9 @@ bool group_may_subscribe(const struct group *group, struct slice topic)
     if (options->topic_name != NULL)
         topic = options->topic_name(options->context, topic);
     if (slice_is_null(topic)) /* It may come back: nobody knows who would read it then. */
-        return true;
+        return group_member_count(group) > 0 || group->epochs == NULL;
+    if (group->epochs != NULL)
+        return group->epochs->member_count > 0 && epoch_group_topic(group->epochs, topic) != NULL;
     list_for_each(link, &group->members)
     {
         if (may_subscribe(container_of(link, struct group_member, link), group->protocol_name,
@@ -100,9 +105,11 @@ bool group_is_of_consumers(const struct group *group)
 
 static enum error remove_check(struct group *group, struct group_commit *commit)
 {
-    if (group->member_count == 0)
+    if (group->epochs != NULL && group->epochs->type->is_shared)
+        return ERROR_GROUP_ID_NOT_FOUND;
+    if (group_member_count(group) == 0)
         return ERROR_NONE;
-    if (!group_is_of_consumers(group))
+    if (group->epochs == NULL && !group_is_of_consumers(group))
         return ERROR_NON_EMPTY_GROUP;
     for (uint32_t i = 0; i < commit->offset_count; i++) {
         if (group_may_subscribe(group, commit->offsets[i].topic))
@@ -118,7 +125,7 @@ static void commit_apply(struct group *group, struct group_commit *commit, int64
                                    .expire_timestamp_ms = -1,
                                    .is_transactional = commit->is_transactional,
                                    .producer_id = commit->producer_id};
-    if (commit->offset_count == 0)
+    if (commit->offset_count == 0 && group->epochs == NULL)
         group->made = true;
     for (uint32_t i = 0; i < commit->offset_count; i++) {
         struct group_offset *offset = &commit->offsets[i];
@@ -148,7 +155,7 @@ static void commit_stored(struct group_write *write, enum error error)
 /* Whether a commit is of nothing, and nothing keeps the group yet. */
 static bool commit_makes(const struct group *group, const struct group_commit *commit)
 {
-    return commit->offset_count == 0 && !commit->remove && !group->made &&
+    return commit->offset_count == 0 && !commit->remove && !group->made && group->epochs == NULL &&
            group->generation_id == 0 && group->member_count == 0 && group->offsets == NULL;
 }
 
@@ -204,7 +211,7 @@ static enum error commit_now(struct group_coordinator *coordinator, struct group
     if (group == NULL && commit->remove)
         return ERROR_GROUP_ID_NOT_FOUND;
     if (group == NULL && commit->generation_id >= 0)
-        return ERROR_ILLEGAL_GENERATION;
+        return commit->knows_epochs ? ERROR_GROUP_ID_NOT_FOUND : ERROR_ILLEGAL_GENERATION;
     if (group == NULL)
         group = group_make(coordinator, commit->group_id);
     if (group == NULL)
@@ -344,13 +351,15 @@ static enum error delete_now(struct group_coordinator *coordinator, struct group
     struct group *group = group_find(coordinator, deletion->group_id);
     if (group == NULL)
         return ERROR_GROUP_ID_NOT_FOUND;
-    if (group->member_count > 0 || group->pending != NULL)
+    if (group_member_count(group) > 0 || group->pending != NULL)
         return ERROR_NON_EMPTY_GROUP;
     struct group_write *write = group_write_new(group);
     if (write == NULL)
         return ERROR_COORDINATOR_NOT_AVAILABLE;
     write->context = deletion;
     write->done = delete_stored;
+    if (group->epochs != NULL)
+        error = epoch_group_delete(group->epochs);
     for (struct group_offset_entry *entry = group->offsets; entry != NULL && error == ERROR_NONE;
          entry = entry->hh.next) {
         struct group_offset view = view_of(entry);

@@ -27,6 +27,8 @@ enum group_state {
 };
 
 struct group;
+struct group_call;
+struct writer;
 
 struct group_member {
     UT_hash_handle hh;
@@ -131,6 +133,7 @@ struct group {
     bool made;       /* By a commit of nothing, and stored: stays until it is deleted. */
     bool leaving;    /* In coordinator->leaving. */
     uint32_t writes; /* Records of this group on their way. */
+    struct list sequence; /* A barrier and the writes that wait for it: sequence.c. */
     char id[];
 };
 
@@ -147,13 +150,28 @@ struct group_coordinator {
     struct group *leaving;      /* Stored in a partition to which they do not belong: leaving.c. */
     struct state_shards shards; /* `complete`: by GROUP_RULE_MOVING it has taken over the groups
                                    that belong to it. */
-    struct timer expiry_timer;
+    struct timer expiry_timer, reload_timer;
     uint32_t writes;
     bool old_places; /* The groups were loaded by GROUP_RULE_OLD. */
     bool stopping;
 };
 
+/* False while its partition is loaded, and after this node has lost the partition. */
+static inline bool group_is_active(const struct group *group)
+{
+    return state_shards_look(&group->coordinator->shards, group->shard) == SHARD_ACTIVE;
+}
+
+static inline bool group_has_classic_record(const struct group *group)
+{
+    return group->generation_id > 0 || group->made;
+}
+
 /* ---- coordinator.c ---- */
+/* Drops the groups of a partition from memory. */
+void group_shard_forget(struct group_coordinator *coordinator, int32_t shard);
+/* Of either kind: classic ones, or those of its epochs. */
+uint32_t group_member_count(const struct group *group);
 enum group_rule group_rule(const struct group_coordinator *coordinator);
 /* The partition of __consumer_offsets where this node looks for the group. */
 int32_t group_place(const struct group_coordinator *coordinator, struct slice id);
@@ -217,6 +235,11 @@ struct group_write {
     int32_t generation_id;
     void *context;
     void (*done)(struct group_write *write, enum error error);
+    /* The rest belongs to sequence.c. */
+    struct list link;
+    struct list calls; /* Answered when it is committed. */
+    struct task task;
+    bool is_barrier, is_sealed, is_submitted;
 };
 
 struct group_write *group_write_new(struct group *group);
@@ -228,11 +251,32 @@ void group_write_in_transaction(struct group_write *write, int64_t producer_id,
 enum error group_write_offset(struct group_write *write, const struct group_offset *offset,
                               bool tombstone);
 enum error group_write_metadata(struct group_write *write, bool tombstone);
-/* Appends; takes the write. Errors come through done as a coordinator answers them. */
-void group_write_submit(struct group_write *write);
+/* Finishes both writers. `value` is NULL for a tombstone. */
+enum error group_write_record(struct group_write *write, struct arena *arena, struct writer *key,
+                              struct writer *value);
+/* Appends now. Without `is_wanted` the write ends with NOT_COORDINATOR instead. */
+void group_write_append(struct group_write *write, bool is_wanted);
+/* As if no classic member had ever joined. The offsets stay. */
+void group_forget_classic(struct group *group);
 /* Applies one record found in the log. Damaged or newer records are skipped and counted. */
 enum error group_store_apply(struct group_coordinator *coordinator, int32_t shard,
                              const struct record *record, const struct batch_header *header);
+
+/* ---- sequence.c ---- */
+
+/* Appends in the group's order; takes the write. Errors come through done as a coordinator answers
+ * them. */
+void group_write_submit(struct group_write *write);
+/* The barrier that takes the next records; the caller must add one. It is submitted by itself,
+ * after the caller has returned. NULL: out of memory. */
+struct group_write *group_sequence_tail(struct group *group);
+/* Posts the call's task once all barriers so far have ended. `call` may be NULL. */
+void group_sequence_end_change(struct group *group, struct group_call *call);
+/* All waiting writes and calls end with NOT_COORDINATOR. */
+void group_sequence_abandon(struct group *group);
+/* Memory has a change that the log will not get. The partition stops answering now, and is loaded
+ * again soon. Nothing is freed in this call. */
+void group_fail(struct group *group);
 
 /* ---- offset_table.c ---- */
 

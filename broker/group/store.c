@@ -4,6 +4,7 @@
 #include "group/state.h"
 
 #include "base/assertion.h"
+#include "group/epochs/inside.h"
 #include "wire/group_records.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
@@ -27,6 +28,9 @@ struct group_write *group_write_new(struct group *group)
     state_log_write_init(&write->log);
     write->coordinator = group->coordinator;
     write->group = group;
+    list_init(&write->link);
+    list_init(&write->calls);
+    list_init(&write->task.link);
     group->writes++;
     group->coordinator->writes++;
     return write;
@@ -53,8 +57,8 @@ void group_write_in_transaction(struct group_write *write, int64_t producer_id,
 }
 
 /* Both sides of a record are small messages behind an int16. */
-static enum error add_record(struct group_write *write, struct arena *arena, struct writer *key,
-                             struct writer *value)
+enum error group_write_record(struct group_write *write, struct arena *arena, struct writer *key,
+                              struct writer *value)
 {
     struct slice key_bytes = SLICE_NULL;
     struct slice value_bytes = SLICE_NULL;
@@ -93,7 +97,7 @@ enum error group_write_offset(struct group_write *write, const struct group_offs
         body.commit_timestamp = offset->commit_timestamp_ms;
         offset_commit_value_encode(&value, OFFSET_VALUE_VERSION, &body);
     }
-    enum error error = add_record(write, &arena, &key, tombstone ? NULL : &value);
+    enum error error = group_write_record(write, &arena, &key, tombstone ? NULL : &value);
     arena_done(&arena);
     return error;
 }
@@ -151,7 +155,7 @@ enum error group_write_metadata(struct group_write *write, bool tombstone)
             write_int16(&value, METADATA_VALUE_VERSION);
             group_metadata_value_encode(&value, METADATA_VALUE_VERSION, &body);
         }
-        error = add_record(write, &arena, &key, tombstone ? NULL : &value);
+        error = group_write_record(write, &arena, &key, tombstone ? NULL : &value);
     }
     arena_done(&arena);
     return error;
@@ -168,13 +172,14 @@ static void write_done(struct state_log_write *log, enum error error)
     group_write_free(write);
 }
 
-void group_write_submit(struct group_write *write)
+void group_write_append(struct group_write *write, bool is_wanted)
 {
     const struct group_coordinator_options *options = &write->coordinator->options;
     struct partition *partition =
         partition_table_find(options->partitions, slice_of(offsets_topic), write->group->shard);
     write->log.done = write_done;
-    state_log_write_submit(&write->log, options->executor, partition,
+    write->is_submitted = true;
+    state_log_write_submit(&write->log, options->executor, is_wanted ? partition : NULL,
                            options->config.commit_timeout_ms);
 }
 
@@ -255,8 +260,7 @@ static bool set_text(char **text, struct slice value)
     return copy != NULL || value.data == NULL;
 }
 
-/* Deleted: as if it had never been joined. Its offsets have tombstones of their own. */
-static void group_forget(struct group *group)
+void group_forget_classic(struct group *group)
 {
     forget_members(group);
     group->generation_id = 0;
@@ -274,9 +278,12 @@ static enum error apply_metadata(struct group_coordinator *coordinator, int32_t 
     if (error != ERROR_NONE)
         return error;
     struct group *group = group_stored_find(coordinator, shard, key.group);
+    /* A release that skipped the records of another type has used the group as a classic one. */
+    if (group != NULL)
+        epoch_group_free(group->epochs);
     if (value.data == NULL) {
         if (group != NULL)
-            group_forget(group);
+            group_forget_classic(group);
         return ERROR_NONE;
     }
     struct reader reader;
@@ -314,7 +321,7 @@ enum error group_store_apply(struct group_coordinator *coordinator, int32_t shar
     struct reader reader;
     reader_init(&reader, record->key);
     int16_t kind = read_int16(&reader);
-    enum error error = ERROR_UNSUPPORTED_VERSION;
+    enum error error;
     if (kind == RECORD_OFFSET_COMMIT || kind == RECORD_OFFSET_COMMIT_OLD) {
         struct offset_origin origin = {.log_offset = record->offset,
                                        .expire_timestamp_ms = -1,
@@ -323,6 +330,8 @@ enum error group_store_apply(struct group_coordinator *coordinator, int32_t shar
         error = apply_offset(coordinator, shard, &reader, &arena, record->value, &origin);
     } else if (kind == RECORD_GROUP_METADATA) {
         error = apply_metadata(coordinator, shard, &reader, &arena, record->value);
+    } else {
+        error = epoch_record_apply(coordinator, shard, kind, &reader, &arena, record->value);
     }
     arena_done(&arena);
     return error;

@@ -38,6 +38,75 @@ static enum group_rule rule_in_force(void *context)
     return ((struct node *)context)->rule;
 }
 
+static void settings_of(void *context, struct slice group_id, enum group_type type,
+                        struct group_settings *ret_settings)
+{
+    (void)group_id, (void)type;
+    *ret_settings = ((struct node *)context)->settings;
+}
+
+static bool topic_find(const struct node *node, struct slice name, const struct uuid *id,
+                       struct group_topic *ret_topic)
+{
+    for (int i = 0; i < TOPICS_MAX; i++) {
+        *ret_topic = node->topics[i];
+        if (ret_topic->partition_count > 0 &&
+            (id != NULL ? uuid_equals(id, &ret_topic->id) : slice_equals(name, ret_topic->name)))
+            return true;
+    }
+    return false;
+}
+
+static bool topic_by_name(void *context, struct slice name, struct group_topic *ret_topic)
+{
+    return topic_find(context, name, NULL, ret_topic);
+}
+
+static bool topic_by_id(void *context, const struct uuid *id, struct group_topic *ret_topic)
+{
+    return topic_find(context, SLICE_NULL, id, ret_topic);
+}
+
+static void topic_each(void *context, void (*each)(void *argument, const struct group_topic *topic),
+                       void *argument)
+{
+    const struct node *node = context;
+    for (int i = 0; i < TOPICS_MAX; i++) {
+        if (node->topics[i].partition_count > 0)
+            each(argument, &node->topics[i]);
+    }
+}
+
+static uint64_t topics_version(void *context)
+{
+    return ((struct node *)context)->topics_version;
+}
+
+static const struct group_catalog catalog = {.settings = settings_of,
+                                             .topic_by_name = topic_by_name,
+                                             .topic_by_id = topic_by_id,
+                                             .topic_each = topic_each,
+                                             .topics_version = topics_version};
+
+struct uuid node_set_topic(struct node *node, const char *name, uint32_t partition_count)
+{
+    struct group_topic *place = NULL;
+    for (int i = TOPICS_MAX - 1; i >= 0; i--) {
+        struct group_topic *topic = &node->topics[i];
+        if (topic->partition_count == 0 && (place == NULL || place->partition_count == 0))
+            place = topic;
+        else if (topic->partition_count > 0 && slice_equals_text(topic->name, name))
+            place = topic;
+    }
+    assert_non_null(place);
+    node->topics_version++;
+    if (place->partition_count == 0)
+        *place = (struct group_topic){.name = slice_of(name),
+                                      .id = {{1, (uint8_t)node->topics_version}}};
+    place->partition_count = partition_count;
+    return place->id;
+}
+
 void node_start(struct node *node)
 {
     assert_error(
@@ -65,6 +134,7 @@ void node_start(struct node *node)
                    .offset_metadata_max_bytes = OFFSET_METADATA_MAX_BYTES},
         .offsets_partition_count = partition_count,
         .rule = rule_in_force,
+        .catalog = &catalog,
         .context = node,
     };
     assert_error(group_coordinator_new(&groups, &node->coordinator), ERROR_NONE);
@@ -153,6 +223,11 @@ int node_setup(void **state)
     struct node *node = memory_allocate(sizeof *node);
     assert_non_null(node);
     fixture_init(&node->disk, 7);
+    node->settings = (struct group_settings){.session_timeout_ms = SESSION_MS,
+                                             .heartbeat_interval_ms = HEARTBEAT_MS,
+                                             .max_size = GROUP_MAX_SIZE,
+                                             .migration = GROUP_MAY_UPGRADE | GROUP_MAY_DOWNGRADE,
+                                             .assignors = "uniform,range"};
     node_start(node);
     node_lead(node);
     node_load(node);

@@ -18,6 +18,8 @@ enum {
     COMMIT_TIMEOUT_MS = 5000,
     GROUP_MAX_SIZE = 3,
     OFFSET_METADATA_MAX_BYTES = 16,
+    HEARTBEAT_MS = 2000,
+    TOPICS_MAX = 16,
 };
 
 struct node {
@@ -28,7 +30,14 @@ struct node {
     struct group_coordinator *coordinator;
     uint32_t partition_count; /* Of __consumer_offsets; 0: it is not there. */
     int creations;            /* How often its making was asked for. */
+    /* The catalog of groups with epochs. */
+    struct group_settings settings;
+    struct group_topic topics[TOPICS_MAX];
+    uint64_t topics_version;
 };
+
+/* Makes or resizes the topic, and with 0 partitions deletes it. `name` is borrowed. */
+struct uuid node_set_topic(struct node *node, const char *name, uint32_t partition_count);
 
 /* For cmocka_unit_test_setup_teardown: *state is a node that leads all of __consumer_offsets. */
 int node_setup(void **state);

@@ -1,4 +1,4 @@
-group_fixture = static_library('group_fixture', 'group_fixture.c', include_directories: include_directories('..'),
+group_fixture = static_library('group_fixture', 'group_fixture.c', 'consumer_fixture.c', include_directories: include_directories('..'),
     dependencies: [group_dep, log_fixture_dep])
 group_fixture_dep = declare_dependency(link_with: group_fixture, include_directories: include_directories('..'),
     dependencies: [group_dep, log_fixture_dep])

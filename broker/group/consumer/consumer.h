@@ -46,6 +46,9 @@ enum error consumer_member_set_protocols(struct consumer_member *member,
  * assignor when that is due. */
 enum error consumer_group_advance(struct consumer_group *group, bool subscription_changed);
 
+/* The name of the assignor that the group uses now. */
+const char *consumer_group_assignor(const struct epoch_group *group);
+
 /* ---- uniform.c, range.c ---- */
 
 group_assignor consumer_assign_uniform;

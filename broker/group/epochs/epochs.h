@@ -94,7 +94,10 @@ struct epoch_group {
     unsigned changed;
     uint64_t topics_version;
     bool topics_are_stale;
-    bool is_stored; /* Its EPOCH_RECORD_GROUP is in the log, or on its way. */
+    struct epoch_member *joining; /* Made by the request that is being served. */
+    bool is_stored;               /* It has records in the log, or on their way. */
+    bool is_indexed; /* The tables of topics, instances and holders follow the members. */
+    bool is_loading; /* Limits do not apply to what is stored. */
 };
 
 /* What differs between the types. A function that is marked "may be NULL" has no default. */
@@ -159,22 +162,30 @@ void epoch_group_commit(struct epoch_group *group, struct group_call *call, enum
 void epoch_call_end(struct group_coordinator *coordinator, struct group_call *call,
                     enum error error);
 
-/* Gives a classic group without members this type, and adds the tombstone of its classic record.
- * The group epoch is 1. NULL: out of memory. */
+/* Gives a classic group without members this type. Its first record will follow the tombstone of
+ * the classic one. The group epoch is 1. NULL: out of memory. */
 struct epoch_group *epoch_group_attach(struct group *base, const struct epoch_type *type);
 /* Adds the tombstones of all records, and frees `group`. Its base is an empty classic group then,
- * with its offsets. */
+ * with its offsets. To store classic members in the same batch, pass group_sequence_tail to
+ * group_write_metadata. */
 enum error epoch_group_delete(struct epoch_group *group);
 
-void epoch_group_raise(struct epoch_group *group); /* The group epoch. */
+/* Raises the group epoch, and follows the topics. */
+void epoch_group_raise(struct epoch_group *group);
 void epoch_group_mark(struct epoch_group *group, enum epoch_record record);
 /* "Empty", "Assigning", "Reconciling" or "Stable". */
 const char *epoch_group_state(const struct epoch_group *group);
+
+/* ---- records.c ---- */
 
 /* Adds an other_record to the next write. `second_key` follows the group's id in the key unless it
  * is null. `value` holds what follows the version, and is finished here; NULL for a tombstone. */
 enum error epoch_group_add_other(struct epoch_group *group, struct slice second_key,
                                  struct writer *value);
+
+/* For a record of any type. */
+enum error epoch_group_add_tombstone(struct epoch_group *group, int16_t type,
+                                     struct slice second_key);
 
 /* ---- topics.c ---- */
 
@@ -198,7 +209,7 @@ void epoch_member_set_target(struct epoch_member *member, struct units *target);
 /* All targets are set: the assignment epoch catches up. */
 void epoch_group_assigned(struct epoch_group *group);
 
-/* ---- member.c ---- */
+/* ---- admission.c ---- */
 
 /* Who a heartbeat says that it is from. */
 struct epoch_claim {
@@ -218,6 +229,13 @@ enum error epoch_member_admit(struct epoch_group *group, const struct epoch_clai
 enum error epoch_member_leave(struct epoch_group *group, const struct epoch_claim *claim,
                               struct group_call *call);
 
+void epoch_member_restart_session(struct epoch_member *member);
+/* The interval for the answer. It is short while the member waits for units, so that they stand
+ * still no longer than they must. */
+int32_t epoch_member_heartbeat_ms(const struct epoch_member *member);
+
+/* ---- member.c ---- */
+
 struct epoch_member *epoch_member_find(const struct epoch_group *group, struct slice id);
 struct epoch_member *epoch_member_find_instance(const struct epoch_group *group,
                                                 struct slice instance_id);
@@ -228,7 +246,6 @@ enum error epoch_member_rename(struct epoch_member *member, struct slice id);
 /* Adds its tombstones, frees it and raises the group epoch. */
 enum error epoch_member_remove(struct epoch_member *member, const char *reason);
 void epoch_member_mark(struct epoch_member *member, enum epoch_record record);
-void epoch_member_restart_session(struct epoch_member *member);
 
 /* Each of these marks EPOCH_RECORD_MEMBER if the value is another. `field` is a text of the member
  * or of the type's own struct, which frees its own with epoch_text_free. */
@@ -241,7 +258,16 @@ enum error epoch_member_set_topics(struct epoch_member *member, const struct sli
                                    uint32_t count, bool *ret_changed);
 /* The caller holds these topics in the group, and keeps them until they are replaced. */
 void epoch_member_set_matched(struct epoch_member *member, const struct names *matched);
+/* The client's id and host, and the rack unless that is null. */
+enum error epoch_member_set_client(struct epoch_member *member, const struct group_call *call,
+                                   struct slice rack_id);
 void epoch_text_free(struct slice *text);
+
+/* Kafka's "can't be empty": not null, and only blanks. */
+bool epoch_is_blank(struct slice text);
+/* Copies for an answer; null stays null. False and NULL: out of memory. */
+bool epoch_copy_text(struct arena *arena, struct slice text, struct slice *ret_copy);
+struct slice *epoch_copy_names(struct arena *arena, const struct names *names);
 
 /* ---- reconcile.c ---- */
 

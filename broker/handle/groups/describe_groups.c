@@ -50,6 +50,9 @@ static bool describe(struct request *request, struct slice group_id,
     enum error error = access_allowed(request, ACL_GROUP, group_id)
                            ? group_describe(request->broker->groups, group_id, &view)
                            : ERROR_GROUP_AUTHORIZATION_FAILED;
+    bool is_of_other_type = error == ERROR_NONE && view.type != GROUP_CLASSIC;
+    if (is_of_other_type)
+        error = ERROR_GROUP_ID_NOT_FOUND;
     bool is_dead = error == ERROR_GROUP_ID_NOT_FOUND; /* No error before version 6. */
     if (error != ERROR_NONE && (!is_dead || request->version >= 6)) {
         answer->error_code = error_to_kafka(error);
@@ -59,7 +62,8 @@ static bool describe(struct request *request, struct slice group_id,
         answer->group_state = slice_of("Dead");
         if (request->version >= 6)
             answer->error_message =
-                arena_format(arena, "Group %.*s not found.", SLICE_PRINT(group_id));
+                arena_format(arena, "Group %.*s %s.", SLICE_PRINT(group_id),
+                             is_of_other_type ? "is not a classic group" : "not found");
     }
     if (error != ERROR_NONE)
         return true;

@@ -38,7 +38,7 @@ static void add_one(void *context, const struct group_view *group)
     if (!listing->sees_all && !access_sees(listing->request, ACL_GROUP, group->group_id))
         return;
     if (!passes(body->states_filter, body->states_filter_count, group->state) ||
-        !passes(body->types_filter, body->types_filter_count, "classic"))
+        !passes(body->types_filter, body->types_filter_count, group_type_name(group->type)))
         return;
     struct arena *arena = &listing->request->arena;
     struct list_groups_response_listed_group *answer =
@@ -47,7 +47,7 @@ static void add_one(void *context, const struct group_view *group)
     answer->group_id = arena_copy(arena, group->group_id);
     answer->protocol_type = arena_copy(arena, group->protocol_type);
     answer->group_state = slice_of(group->state);
-    answer->group_type = slice_of("classic");
+    answer->group_type = slice_of(group_type_name(group->type));
     listing->failed =
         listing->failed || answer->group_id.data == NULL || answer->protocol_type.data == NULL;
 }

@@ -119,6 +119,7 @@ void handle_offset_commit(struct request *request)
         .member_id = body->member_id,
         .instance_id = body->group_instance_id,
         .generation_id = body->generation_id_or_member_epoch,
+        .knows_epochs = request->version >= 9,
         .done = commit_done,
     };
     if (!lay_out(state)) {

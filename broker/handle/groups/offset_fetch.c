@@ -168,10 +168,8 @@ static bool fetch_groups(struct request *request, struct offset_fetch_response *
         offset_fetch_response_group_init(answer);
         answer->group_id = group->group_id;
         answer->topics = WIRE_EMPTY;
-        enum error error = group->member_id.data == NULL || group->member_epoch < 0
-                               ? ERROR_NONE
-                               : group_check_member(request->broker->groups, group->group_id,
-                                                    group->member_id, group->member_epoch);
+        enum error error = group_check_member(request->broker->groups, group->group_id,
+                                              group->member_id, group->member_epoch);
         if (!access_allowed(request, ACL_GROUP, group->group_id))
             error = ERROR_GROUP_AUTHORIZATION_FAILED;
         if (error != ERROR_NONE) {

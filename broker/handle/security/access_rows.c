@@ -5,6 +5,7 @@
 #include "wire/api_add_offsets_to_txn.h"
 #include "wire/api_add_raft_voter.h"
 #include "wire/api_alter_partition_reassignments.h"
+#include "wire/api_consumer_group_heartbeat.h"
 #include "wire/api_describe_acls.h"
 #include "wire/api_describe_client_quotas.h"
 #include "wire/api_describe_log_dirs.h"
@@ -81,6 +82,9 @@ const struct access_row access_rows[] = {
     NAMED(API_JOIN_GROUP, ACL_GROUP, ACL_READ, join_group, group_id),
     NAMED(API_SYNC_GROUP, ACL_GROUP, ACL_READ, sync_group, group_id),
     NAMED(API_HEARTBEAT, ACL_GROUP, ACL_READ, heartbeat, group_id),
+    NAMED(API_CONSUMER_GROUP_HEARTBEAT, ACL_GROUP, ACL_READ, consumer_group_heartbeat, group_id),
+    EACH(API_CONSUMER_GROUP_HEARTBEAT, ACL_TOPIC, ACL_DESCRIBE),
+    EACH(API_CONSUMER_GROUP_DESCRIBE, ACL_GROUP, ACL_DESCRIBE),
     NAMED(API_LEAVE_GROUP, ACL_GROUP, ACL_READ, leave_group, group_id),
     NAMED(API_OFFSET_DELETE, ACL_GROUP, ACL_DELETE, offset_delete, group_id),
     EACH(API_OFFSET_DELETE, ACL_TOPIC, ACL_READ),

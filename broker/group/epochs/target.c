@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The target assignment: when it is computed, the assignor's input, and its result. */
+#include "group/epochs/inside.h"
+
+#include <stdlib.h>
+
+bool epoch_group_assignment_is_due(const struct epoch_group *group)
+{
+    if (group->epoch <= group->assignment_epoch)
+        return false;
+    int64_t age_ms =
+        executor_wall_clock_ms(epoch_options(group)->executor) - group->assignment_timestamp_ms;
+    /* Below 0, the clock was set back or was another node's. */
+    return age_ms < 0 || age_ms >= group->settings.assignment_interval_ms;
+}
+
+void epoch_member_set_target(struct epoch_member *member, struct units *target)
+{
+    units_sort(target);
+    if (units_equal(target, &member->target)) {
+        units_free(target);
+        return;
+    }
+    units_free(&member->target);
+    member->target = *target;
+    *target = (struct units){0};
+    epoch_member_mark(member, EPOCH_RECORD_TARGET);
+}
+
+void epoch_group_assigned(struct epoch_group *group)
+{
+    group->assignment_epoch = group->epoch;
+    group->assignment_timestamp_ms = executor_wall_clock_ms(epoch_options(group)->executor);
+    epoch_group_mark(group, EPOCH_RECORD_TARGET_EPOCH);
+}
+
+static int by_topic_id(const void *a, const void *b)
+{
+    return memcmp(&((const struct assignor_topic *)a)->id, &((const struct assignor_topic *)b)->id,
+                  UUID_BYTES);
+}
+
+static int by_member_id(const void *a, const void *b)
+{
+    return slice_compare(((const struct assignor_member *)a)->id,
+                         ((const struct assignor_member *)b)->id);
+}
+
+static int by_index(const void *a, const void *b)
+{
+    uint32_t first = *(const uint32_t *)a;
+    uint32_t second = *(const uint32_t *)b;
+    return (first > second) - (first < second);
+}
+
+static bool list_topics(const struct epoch_group *group, struct arena *arena,
+                        struct assignor_input *input)
+{
+    struct assignor_topic *topics =
+        arena_allocate_array(arena, HASH_COUNT(group->topics), sizeof *topics);
+    if (topics == NULL)
+        return false;
+    for (const struct epoch_topic *topic = group->topics; topic != NULL; topic = topic->hh.next) {
+        uint32_t count = topic->partition_count;
+        if (count > 0 && group->type->assignable != NULL)
+            count = group->type->assignable(group, topic);
+        if (count > 0)
+            topics[input->topic_count++] = (struct assignor_topic){topic->id, count};
+    }
+    qsort(topics, input->topic_count, sizeof *topics, by_topic_id);
+    input->topics = topics;
+    return true;
+}
+
+static uint32_t add_indexes(const struct epoch_group *group, const struct assignor_input *input,
+                            const struct names *names, const struct names *except,
+                            uint32_t *indexes)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < names->count; i++) {
+        const struct epoch_topic *topic = epoch_group_topic(group, names->items[i]);
+        if (topic == NULL || topic->partition_count == 0 || names_contain(except, topic->name))
+            continue;
+        struct assignor_topic key = {.id = topic->id};
+        const struct assignor_topic *found =
+            bsearch(&key, input->topics, input->topic_count, sizeof key, by_topic_id);
+        if (found != NULL)
+            indexes[count++] = (uint32_t)(found - input->topics);
+    }
+    return count;
+}
+
+static bool list_subscription(const struct epoch_member *member, struct arena *arena,
+                              const struct assignor_input *input, struct assignor_member *listed)
+{
+    const struct names none = {0};
+    const struct names *matched = member->matched != NULL ? member->matched : &none;
+    uint32_t *indexes =
+        arena_allocate_array(arena, (size_t)member->topics.count + matched->count, sizeof *indexes);
+    if (indexes == NULL)
+        return false;
+    uint32_t count = add_indexes(member->group, input, &member->topics, &none, indexes);
+    count += add_indexes(member->group, input, matched, &member->topics, indexes + count);
+    qsort(indexes, count, sizeof *indexes, by_index);
+    listed->topics = indexes;
+    listed->topic_count = count;
+    return true;
+}
+
+static bool list_members(const struct epoch_group *group, struct arena *arena,
+                         struct assignor_input *input)
+{
+    input->members = arena_allocate_array(arena, group->member_count, sizeof *input->members);
+    if (input->members == NULL)
+        return false;
+    const struct epoch_member *before = NULL;
+    for (const struct epoch_member *member = group->members; member != NULL;
+         member = member->hh.next) {
+        struct assignor_member *listed = &input->members[input->member_count++];
+        *listed = (struct assignor_member){
+            .id = member->id, .instance_id = member->instance_id, .previous = &member->target};
+        /* Most groups have one subscription, and their members share one list. */
+        if (before != NULL && before->matched == member->matched &&
+            names_equal(&before->topics, &member->topics)) {
+            listed->topics = listed[-1].topics;
+            listed->topic_count = listed[-1].topic_count;
+        } else if (!list_subscription(member, arena, input, listed)) {
+            return false;
+        }
+        before = member;
+    }
+    qsort(input->members, input->member_count, sizeof *input->members, by_member_id);
+    return true;
+}
+
+enum error epoch_group_assign(struct epoch_group *group, group_assignor *assignor)
+{
+    struct arena arena;
+    arena_init(&arena, EPOCH_ARENA_BYTES);
+    struct assignor_input input = {0};
+    enum error error = list_topics(group, &arena, &input) && list_members(group, &arena, &input)
+                           ? assignor(&input)
+                           : ERROR_OUT_OF_MEMORY;
+    for (uint32_t i = 0; i < input.member_count; i++) {
+        struct assignor_member *listed = &input.members[i];
+        if (error == ERROR_NONE)
+            epoch_member_set_target(epoch_member_find(group, listed->id), &listed->target);
+        units_free(&listed->target);
+    }
+    if (error == ERROR_NONE)
+        epoch_group_assigned(group);
+    arena_done(&arena);
+    return error;
+}
