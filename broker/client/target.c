@@ -4,6 +4,7 @@
 
 #include "handle/broker.h"
 #include "handle/groups/group_moves.h"
+#include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
 #include "handle/transactions/coordination.h"
 
@@ -26,6 +27,13 @@ static int32_t group_coordinator(const struct broker *broker, struct slice group
     int32_t index = group_partition_of(group_id, topic->partition_count, group_rule_of(broker));
     return catalog_partition_find(broker->catalog, topic, index, &partition) ? partition.leader
                                                                              : -1;
+}
+
+static int32_t share_coordinator(struct broker *broker, const struct client_target *target)
+{
+    struct catalog_partition partition;
+    struct state_key key = {target->key, target->topic_id, target->partition};
+    return share_state_place(broker, &key, &partition) ? partition.leader : -1;
 }
 
 static enum error leader_find(const struct broker *broker, const struct client_target *target,
@@ -62,6 +70,9 @@ enum error client_target_find(struct broker *broker, const struct client_target 
         if (transactions_topic_partitions(broker, false) > 0)
             ret_route->node_id = transaction_coordinator_node(broker, target->key);
         break;
+    case CLIENT_TO_SHARE_STATE:
+        ret_route->node_id = share_coordinator(broker, target);
+        break;
     }
     return ret_route->node_id < 0 ? ERROR_COORDINATOR_NOT_AVAILABLE : ERROR_NONE;
 }
@@ -72,4 +83,6 @@ void client_target_provide(struct broker *broker, const struct client_target *ta
         (void)offsets_topic_partitions(broker, true);
     else if (target->kind == CLIENT_TO_TRANSACTION)
         (void)transactions_topic_partitions(broker, true);
+    else if (target->kind == CLIENT_TO_SHARE_STATE)
+        (void)share_topic_partitions(broker, true);
 }

@@ -15,6 +15,7 @@ enum client_target_kind {
     CLIENT_TO_LEADER,
     CLIENT_TO_GROUP,
     CLIENT_TO_TRANSACTION,
+    CLIENT_TO_SHARE_STATE,
 };
 
 struct client_target {
@@ -45,6 +46,16 @@ static inline struct client_target client_to_group(struct slice group_id)
 static inline struct client_target client_to_transaction(struct slice transactional_id)
 {
     return (struct client_target){.kind = CLIENT_TO_TRANSACTION, .key = transactional_id};
+}
+
+/* The share coordinator of one partition in one share group. */
+static inline struct client_target client_to_share_state(struct slice group_id,
+                                                         struct uuid topic_id, int32_t partition)
+{
+    return (struct client_target){.kind = CLIENT_TO_SHARE_STATE,
+                                  .key = group_id,
+                                  .topic_id = topic_id,
+                                  .partition = partition};
 }
 
 struct client_route {

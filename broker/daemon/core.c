@@ -12,6 +12,7 @@
 #include "handle/groups/offset_names.h"
 #include "handle/nodes/replica_session.h"
 #include "handle/records/fetch_session.h"
+#include "handle/share/share_state.h"
 #include "handle/topics/catch_up.h"
 #include "handle/topics/topic_creation.h"
 #include "handle/topics/trash.h"
@@ -108,6 +109,8 @@ static enum error parts_make(struct core *core)
         error = groups_make(core);
     if (error == ERROR_NONE)
         error = transactions_make(broker);
+    if (error == ERROR_NONE)
+        error = share_state_make(broker, core->options.reporter);
     if (error == ERROR_NONE)
         error = fetch_sessions_new(
             broker->executor,
@@ -233,6 +236,7 @@ void core_stop_requests(struct core *core)
         group_coordinator_stop(core->broker.groups);
     if (core->broker.transactions != NULL && !core->stopping)
         transaction_coordinator_stop(core->broker.transactions);
+    share_state_stop(&core->broker);
     enrolments_stop(&core->broker);
     marker_deliveries_stop(&core->broker);
     replica_sessions_stop(core->broker.replica_sessions);
@@ -273,7 +277,7 @@ bool core_quiet(const struct core *core)
            enrolments_idle(&core->broker) && marker_deliveries_idle(&core->broker) &&
            (core->route == NULL || route_idle(core->route)) &&
            catch_up_idle(core->broker.catch_up) && audit_log_idle(core->broker.audit) &&
-           core->broker.page_waiters == 0;
+           share_state_quiet(&core->broker) && core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)
@@ -311,8 +315,10 @@ static bool coordinators_end(struct core *core)
     if (broker->groups == NULL && broker->transactions == NULL)
         return true;
     if ((broker->groups != NULL && !group_coordinator_idle(broker->groups)) ||
-        (broker->transactions != NULL && !transaction_coordinator_idle(broker->transactions)))
+        (broker->transactions != NULL && !transaction_coordinator_idle(broker->transactions)) ||
+        !share_state_idle(broker))
         return false;
+    share_state_free(broker);
     group_coordinator_free(broker->groups);
     broker->groups = NULL;
     transaction_coordinator_free(broker->transactions);

@@ -11,6 +11,7 @@
 #include "handle/security/access.h"
 #include "handle/security/login.h"
 #include "handle/security/quotas.h"
+#include "handle/share/share_state.h"
 #include "record/codec.h"
 #include "transaction/transaction.h"
 
@@ -193,6 +194,9 @@ static void elect_coordinator(struct broker *broker, const struct catalog_topic 
     if (broker->transactions != NULL && strcmp(topic->name, "__transaction_state") == 0)
         (leads ? transaction_coordinator_elected
                : transaction_coordinator_resigned)(broker->transactions, index);
+    if (broker->share_state != NULL && strcmp(topic->name, SHARE_STATE_TOPIC) == 0)
+        (leads ? state_coordinator_elected
+               : state_coordinator_resigned)(broker->share_state->coordinator, index);
 }
 
 static struct partition_assignment assignment_of(const struct catalog_topic *topic,
@@ -252,7 +256,13 @@ static struct partition_config config_of(const struct broker *broker,
                                          const struct catalog_topic *topic)
 {
     struct partition_config config = broker_partition_config(broker, topic->config);
-    if (topic->deleted_ms != 0 || broker->only_reads) {
+    /* Only its coordinator knows which of its records are outdated, whatever an operator sets. */
+    bool is_share_state = strcmp(topic->name, SHARE_STATE_TOPIC) == 0;
+    if (is_share_state) {
+        config.compacted = config.log.compact_enabled = false;
+        config.log.delete_enabled = true;
+    }
+    if (topic->deleted_ms != 0 || broker->only_reads || is_share_state) {
         config.log.retention_ms = -1;
         config.log.retention_bytes = -1;
     }
@@ -299,6 +309,8 @@ static void topic_deleted(struct catalog_watcher *watcher, const struct catalog_
     }
     if (broker->groups != NULL)
         group_coordinator_topic_deleted(broker->groups, slice_of(topic->directory));
+    if (broker->share_state != NULL)
+        state_coordinator_topic_deleted(broker->share_state->coordinator);
 }
 
 /* Into the trash or out of it: replicas stay. */

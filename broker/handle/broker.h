@@ -32,6 +32,7 @@ struct quorum_describe;
 struct quotas;
 struct replica_sessions;
 struct request;
+struct share_state;
 struct transaction_coordinator;
 
 /* What the node measures the time of, for its metrics. */
@@ -53,6 +54,7 @@ struct broker {
     struct partition_table *partitions;
     struct group_coordinator *groups;
     struct transaction_coordinator *transactions; /* handle/transactions/coordination.h */
+    struct share_state *share_state;              /* handle/share/share_state.h */
     struct access *access;                        /* handle/security/access.h; NULL: everybody may
                                                      do everything. */
     struct audit *audit;                          /* handle/security/audit.h; NULL: none is kept. */
@@ -104,6 +106,7 @@ struct broker {
     struct list marker_calls;
     bool offsets_topic_pending; /* __consumer_offsets is being made. */
     bool transactions_topic_pending;
+    bool share_topic_pending;
     bool audit_topic_pending;
     const char *certificate_listener; /* Whose certificate ends first; NULL: no listener has TLS. */
     int64_t certificate_ends_ms;

@@ -6,6 +6,7 @@
 #include "handle/handlers.h"
 #include "handle/security/access.h"
 #include "handle/security/quotas.h"
+#include "handle/share/share_state.h"
 #include "handle/topics/catch_up.h"
 #include "wire/api_cluster_query.h"
 #include "wire/api_group_takeover.h"
@@ -77,6 +78,11 @@ static const struct handler_row rows[] = {
     {API_TXN_OFFSET_COMMIT, handle_txn_offset_commit, FOR_CLIENTS, 0},
     {API_DESCRIBE_TRANSACTIONS, handle_describe_transactions, FOR_CLIENTS, 0},
     {API_LIST_TRANSACTIONS, handle_list_transactions, FOR_CLIENTS, 0},
+    {API_INITIALIZE_SHARE_GROUP_STATE, handle_initialize_share_group_state, FOR_CLIENTS, 0},
+    {API_READ_SHARE_GROUP_STATE, handle_read_share_group_state, FOR_CLIENTS, 0},
+    {API_WRITE_SHARE_GROUP_STATE, handle_write_share_group_state, FOR_CLIENTS, 0},
+    {API_DELETE_SHARE_GROUP_STATE, handle_delete_share_group_state, FOR_CLIENTS, 0},
+    {API_READ_SHARE_GROUP_STATE_SUMMARY, handle_read_share_group_state_summary, FOR_CLIENTS, 0},
     {API_UNREGISTER_BROKER, handle_unregister_broker, FOR_CLIENTS, 0},
     {API_UPDATE_FEATURES, handle_update_features, FOR_CLIENTS, 0},
     {API_DESCRIBE_QUORUM, handle_describe_quorum, FOR_CLIENTS, 0},

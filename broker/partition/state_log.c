@@ -28,9 +28,13 @@ uint32_t state_log_hash(struct slice text)
 
 int32_t state_log_partition_of(struct slice name, uint32_t partition_count)
 {
+    return state_log_partition_of_hash(state_log_hash(name), partition_count);
+}
+
+int32_t state_log_partition_of_hash(uint32_t hash, uint32_t partition_count)
+{
     if (partition_count == 0)
         return 0;
-    uint32_t hash = state_log_hash(name);
     if (hash > INT32_MAX)
         hash = 0 - hash; /* What is left of the smallest integer goes below. */
     return (int32_t)((hash & INT32_MAX) % partition_count);

@@ -15,6 +15,7 @@ uint32_t state_log_hash(struct slice text);
 /* Which partition of a coordinator's topic a name belongs to: Kafka's Utils.abs(name.hashCode()) %
  * partitions, with 0 for the smallest integer. */
 int32_t state_log_partition_of(struct slice name, uint32_t partition_count);
+int32_t state_log_partition_of_hash(uint32_t hash, uint32_t partition_count);
 
 /* ---- reading ---- */
 

@@ -15,6 +15,15 @@ bool state_range_is_valid(const struct state_range *range)
     return range->first >= 0 && range->first <= range->last && range->last < INT64_MAX;
 }
 
+bool state_ranges_are_valid(const struct state_ranges *ranges)
+{
+    for (size_t i = 0; i < ranges->count; i++) {
+        if (!state_range_is_valid(&ranges->each[i]))
+            return false;
+    }
+    return true;
+}
+
 static int compare_progress(const struct state_range *a, const struct state_range *b)
 {
     if (a->delivery_count != b->delivery_count)

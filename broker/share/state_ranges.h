@@ -21,6 +21,25 @@ struct state_ranges {
 };
 
 bool state_range_is_valid(const struct state_range *range);
+/* Looks at each range alone: for ranges from outside, which may be in any order. */
+bool state_ranges_are_valid(const struct state_ranges *ranges);
+
+/* Each of Kafka's messages has its own struct for a range, all with the same fields. */
+#define STATE_RANGES_TO_WIRE(to, from, count)                                                      \
+    for (size_t i_ = 0; i_ < (count); i_++)                                                        \
+        (to)[i_] = (__typeof__(*(to)))                                                             \
+        {                                                                                          \
+            .first_offset = (from)[i_].first, .last_offset = (from)[i_].last,                      \
+            .delivery_state = (from)[i_].delivery_state,                                           \
+            .delivery_count = (from)[i_].delivery_count                                            \
+        }
+#define STATE_RANGES_FROM_WIRE(to, from, count)                                                    \
+    for (size_t i_ = 0; i_ < (count); i_++)                                                        \
+        (to)[i_] = (struct state_range)                                                            \
+        {                                                                                          \
+            (from)[i_].first_offset, (from)[i_].last_offset, (from)[i_].delivery_count,            \
+                (from)[i_].delivery_state                                                          \
+        }
 
 /* Gives the union of `stored` and `added`, without the offsets below `start_offset`. The added
  * ranges are valid, in any order, and may overlap. Where ranges overlap, the higher delivery count

@@ -14,6 +14,7 @@
 #include "handle/groups/group_catalog.h"
 #include "handle/groups/group_moves.h"
 #include "handle/records/fetch_session.h"
+#include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
 #include "handle/transactions/coordination.h"
 #include "log/directory.h"
@@ -143,6 +144,7 @@ static void make_parts(struct host *host, const char *data_directory)
     must(partition_table_new(&table, &broker->partitions), "make the partition table");
     make_groups(broker);
     must(transactions_make(broker), "make the transaction coordinator");
+    must(share_state_make(broker, NULL), "make the share coordinator");
     must(fetch_sessions_new(broker->executor, 100, &broker->fetch_sessions), "fetch sessions");
     must(broker_follow_catalog(broker, &host->follower), "follow the catalog");
 }

@@ -9,6 +9,7 @@
 #include "handle/groups/group_moves.h"
 #include "handle/nodes/replica_session.h"
 #include "handle/records/fetch_session.h"
+#include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
 #include "handle/transactions/coordination.h"
 #include "record/build.h"
@@ -150,6 +151,7 @@ static void make_parts(struct broker_fixture *f)
     groups.partitions = broker->partitions;
     assert_int_equal(group_coordinator_new(&groups, &broker->groups), ERROR_NONE);
     assert_int_equal(transactions_make(broker), ERROR_NONE);
+    assert_int_equal(share_state_make(broker, NULL), ERROR_NONE);
     assert_int_equal(fetch_sessions_new(broker->executor, 100, &broker->fetch_sessions),
                      ERROR_NONE);
     assert_int_equal(
@@ -198,7 +200,7 @@ static bool coordinators_idle(void *context)
 {
     const struct broker *broker = context;
     return group_coordinator_idle(broker->groups) &&
-           transaction_coordinator_idle(broker->transactions);
+           transaction_coordinator_idle(broker->transactions) && share_state_idle(broker);
 }
 
 int broker_fixture_teardown(void **state)
@@ -209,9 +211,11 @@ int broker_fixture_teardown(void **state)
     simulated_executor_run_until_idle(f->executor);
     group_coordinator_stop(broker->groups);
     transaction_coordinator_stop(broker->transactions);
+    share_state_stop(broker);
     assert_true(simulated_executor_run_until(f->executor, coordinators_idle, broker, 100000));
     group_coordinator_free(broker->groups);
     transaction_coordinator_free(broker->transactions);
+    share_state_free(broker);
     fetch_sessions_free(broker->fetch_sessions);
     replica_sessions_stop(broker->replica_sessions);
     replica_sessions_free(broker->replica_sessions);

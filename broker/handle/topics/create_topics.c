@@ -186,7 +186,8 @@ static enum error take_configs(struct request *request,
         pairs[count++] = (struct catalog_pair){asked->configs[i].name, asked->configs[i].value};
     }
     /* Retention by age or size would delete the offsets of groups. */
-    if (!has_policy && topic_is_internal(asked->name) && !topic_is_audit(asked->name))
+    if (!has_policy && topic_is_internal(asked->name) && !topic_is_audit(asked->name) &&
+        !slice_equals_text(asked->name, "__share_group_state"))
         pairs[count++] = (struct catalog_pair){slice_of("cleanup.policy"), slice_of("compact")};
     creation->pairs = pairs;
     creation->pair_count = count;

@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "catalog/placement.h"
+#include "handle/groups/group_catalog.h"
 #include "handle/handlers.h"
 #include "handle/security/audit.h"
 
@@ -193,6 +194,7 @@ void topic_creation_start(struct broker *broker, struct topic_creation *creation
 struct state_topic {
     const char *name, *partitions_key, *factor_key, *segment_bytes_key;
     const char *min_isr_key; /* NULL: as other topics. */
+    bool is_pruned;          /* By its coordinator; the others are compacted. */
 };
 
 static const struct state_topic groups_state = {
@@ -207,6 +209,14 @@ static const struct state_topic transactions_state = {
     .factor_key = "transaction.state.log.replication.factor",
     .segment_bytes_key = "transaction.state.log.segment.bytes",
     .min_isr_key = "transaction.state.log.min.isr",
+};
+static const struct state_topic share_groups_state = {
+    .name = share_topic,
+    .partitions_key = "share.coordinator.state.topic.num.partitions",
+    .factor_key = "share.coordinator.state.topic.replication.factor",
+    .segment_bytes_key = "share.coordinator.state.topic.segment.bytes",
+    .min_isr_key = "share.coordinator.state.topic.min.isr",
+    .is_pruned = true,
 };
 
 struct state_topic_creation {
@@ -243,12 +253,14 @@ static void state_topic_create(struct broker *broker, const struct state_topic *
     arena_init(&made->arena, 1 << 20);
     int64_t factor = factor_of(broker, topic);
     const char *segment_bytes = config_node_value(broker->config, topic->segment_bytes_key, NULL);
-    struct catalog_pair pairs[4] = {
-        {slice_of("cleanup.policy"), slice_of("compact")},
+    struct catalog_pair pairs[5] = {
+        {slice_of("cleanup.policy"), slice_of(topic->is_pruned ? "delete" : "compact")},
         {slice_of("compression.type"), slice_of("producer")},
         {slice_of("segment.bytes"), slice_of(segment_bytes)},
     };
     uint32_t pair_count = 3;
+    if (topic->is_pruned)
+        pairs[pair_count++] = (struct catalog_pair){slice_of("retention.ms"), slice_of("-1")};
     char min_isr[24];
     if (topic->min_isr_key != NULL) {
         int64_t wanted = config_node_number(broker->config, topic->min_isr_key);
@@ -298,4 +310,12 @@ uint32_t transactions_topic_partitions(struct broker *broker, bool create)
         return 0;
     return state_topic_partitions(broker, &transactions_state, create,
                                   &broker->transactions_topic_pending);
+}
+
+uint32_t share_topic_partitions(struct broker *broker, bool create)
+{
+    uint32_t count = state_topic_partitions(broker, &share_groups_state, false, NULL);
+    if (count > 0 || !create || !broker_serves_groups(broker, GROUP_SHARE))
+        return count;
+    return state_topic_partitions(broker, &share_groups_state, true, &broker->share_topic_pending);
 }

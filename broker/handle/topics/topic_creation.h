@@ -65,5 +65,7 @@ void topic_creation_start(struct broker *broker, struct topic_creation *creation
 uint32_t offsets_topic_partitions(struct broker *broker, bool create);
 /* The same of __transaction_state; 0 also until every node of the cluster knows transactions. */
 uint32_t transactions_topic_partitions(struct broker *broker, bool create);
+/* The same of __share_group_state, which is made only while share groups are served. */
+uint32_t share_topic_partitions(struct broker *broker, bool create);
 
 #endif

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The five operations on the state of a key, and the epochs that fence them. */
+#include "share/state_internal.h"
+
+static enum error refuse(struct state_request *request, enum error error, const char *message)
+{
+    request->message = message;
+    return error;
+}
+
+static enum error initialize(struct state_store *store, struct state_entry *entry,
+                             struct state_request *request)
+{
+    const struct state_value *asked = &request->value;
+    if (asked->start_offset < -1)
+        return refuse(request, ERROR_INVALID_REQUEST, "The start offset is below -1.");
+    if (entry != NULL && asked->state_epoch != -1) {
+        if (asked->state_epoch < entry->value.state_epoch)
+            return ERROR_FENCED_STATE_EPOCH;
+        /* A late repetition must not undo what consumers have done since. */
+        if (asked->state_epoch == entry->value.state_epoch)
+            return ERROR_NONE;
+    }
+    bool is_new = entry == NULL;
+    if (is_new && (entry = state_entry_add(store, &request->key)) == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    struct state_value value = {.state_epoch = asked->state_epoch != -1 ? asked->state_epoch
+                                                                        : entry->value.state_epoch,
+                                .leader_epoch = -1,
+                                .start_offset = asked->start_offset,
+                                .completed_count = asked->start_offset == -1 ? -1 : 0};
+    enum error error = state_entry_snapshot(store, entry, &value);
+    if (error != ERROR_NONE && is_new)
+        state_entry_free(store, entry);
+    return error;
+}
+
+static enum error read_state(struct state_store *store, struct state_entry *entry,
+                             struct state_request *request)
+{
+    int32_t leader_epoch = request->value.leader_epoch;
+    if (entry == NULL)
+        return refuse(request, ERROR_INVALID_REQUEST, "The share partition is not initialized.");
+    if (leader_epoch != -1 && leader_epoch < entry->value.leader_epoch)
+        return ERROR_FENCED_LEADER_EPOCH;
+    if (leader_epoch > entry->value.leader_epoch) {
+        struct state_value change = entry->value;
+        change.leader_epoch = leader_epoch;
+        change.ranges.count = 0;
+        enum error error = state_entry_update(store, entry, &change);
+        if (error != ERROR_NONE)
+            return error;
+    }
+    request->value = entry->value;
+    return ERROR_NONE;
+}
+
+static enum error check_write(const struct state_entry *entry, struct state_request *request)
+{
+    const struct state_value *asked = &request->value;
+    if (entry == NULL)
+        return refuse(request, ERROR_INVALID_REQUEST, "The share partition is not initialized.");
+    if (asked->leader_epoch != -1 && asked->leader_epoch < entry->value.leader_epoch)
+        return ERROR_FENCED_LEADER_EPOCH;
+    /* A group that was deleted and made again counts its epochs from the start. A leader that has
+     * kept a window of the old group may so have a higher state epoch, or the same. */
+    if (asked->state_epoch != -1 && asked->state_epoch != entry->value.state_epoch)
+        return ERROR_FENCED_STATE_EPOCH;
+    if (asked->leader_epoch != -1 && entry->value.leader_epoch == -1)
+        return refuse(request, ERROR_FENCED_STATE_EPOCH,
+                      "The state was initialized after this leader read it.");
+    if (asked->ranges.count > STATE_RANGES_MAX)
+        return ERROR_TOO_LARGE;
+    if (asked->start_offset < -1 || !state_ranges_are_valid(&asked->ranges))
+        return refuse(request, ERROR_INVALID_REQUEST, "An offset or a range is not valid.");
+    return ERROR_NONE;
+}
+
+/* Writes may overtake each other, so the start offset never moves back. */
+static enum error write_state(struct state_store *store, struct state_entry *entry,
+                              struct state_request *request)
+{
+    enum error error = check_write(entry, request);
+    if (error != ERROR_NONE)
+        return error;
+    const struct state_value *asked = &request->value;
+    struct state_value change = entry->value;
+    change.ranges = asked->ranges;
+    if (asked->leader_epoch > change.leader_epoch)
+        change.leader_epoch = asked->leader_epoch;
+    bool is_same_start = asked->start_offset == -1 || asked->start_offset == change.start_offset;
+    if (asked->start_offset > change.start_offset ||
+        (is_same_start && asked->completed_count > change.completed_count))
+        change.completed_count = asked->completed_count;
+    if (asked->start_offset > change.start_offset)
+        change.start_offset = asked->start_offset;
+    return state_entry_update(store, entry, &change);
+}
+
+static enum error carry_out(struct state_store *store, struct state_request *request)
+{
+    const struct state_coordinator_options *options = &store->coordinator->options;
+    struct state_entry *entry = state_entry_find(store, &request->key);
+    if (request->operation == STATE_DELETE && entry != NULL)
+        return state_entry_delete(store, entry);
+    if ((uint32_t)request->key.partition >=
+        options->topic_partitions(options->context, &request->key.topic_id))
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    switch (request->operation) {
+    case STATE_INITIALIZE:
+        return initialize(store, entry, request);
+    case STATE_READ:
+        return read_state(store, entry, request);
+    case STATE_WRITE:
+        return write_state(store, entry, request);
+    case STATE_SUMMARIZE:
+        request->value = entry != NULL
+                             ? entry->value
+                             : (struct state_value){.start_offset = -1, .completed_count = -1};
+        if (request->value.leader_epoch < 0) /* As Kafka has it. */
+            request->value.leader_epoch = 0;
+        break;
+    case STATE_DELETE:
+        break;
+    }
+    return ERROR_NONE;
+}
+
+bool state_request_start(struct state_coordinator *coordinator, struct state_request *request)
+{
+    const struct state_key *key = &request->key;
+    struct state_store *store = NULL;
+    request->message = NULL;
+    if (key->group_id.size == 0 || key->group_id.size > READER_STRING_MAX)
+        request->error = refuse(request, ERROR_INVALID_REQUEST, "The group id is not valid.");
+    else if (key->partition < 0)
+        request->error = refuse(request, ERROR_INVALID_REQUEST, "The partition is negative.");
+    else
+        request->error = state_store_find(coordinator, key, &store);
+    if (request->error != ERROR_NONE)
+        return false;
+    request->error = carry_out(store, request);
+    if (request->error == ERROR_OUT_OF_MEMORY)
+        request->error = ERROR_COORDINATOR_NOT_AVAILABLE;
+    if (request->error == ERROR_TOO_LARGE)
+        request->error = refuse(request, ERROR_INVALID_REQUEST, "More than 16384 ranges.");
+    /* A refusal waits too: the change that it rests on may still fail. */
+    return state_batch_await(store, request);
+}
