@@ -4,6 +4,7 @@ group_fixture_dep = declare_dependency(link_with: group_fixture, include_directo
     dependencies: [group_dep, log_fixture_dep])
 foreach name : [
     'assignor_test',
+    'consumer_test',
     'coordinator_test',
     'expiry_test',
     'leaving_test',
