@@ -37,6 +37,8 @@ static void member_sessions_start(struct group_coordinator *coordinator, int32_t
         group_become(group, group->member_count > 0 ? GROUP_STABLE : GROUP_EMPTY);
         list_for_each(link, &group->members)
             member_session_restart(container_of(link, struct group_member, link));
+        if (group_is_downgraded(group)) /* The partitions of the member that left have no owner. */
+            group_rebalance_prepare(group);
         group_drop_if_unused(group);
     }
 }

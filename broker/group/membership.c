@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/uuid.h"
+#include "group/consumer/classic_members.h"
 
 enum { MEMBER_METADATA_BYTES_MAX = 1 << 20 }; /* Of all its protocols. */
 
@@ -205,7 +206,7 @@ static void pending_expired(struct timer *timer)
     group_drop_if_unused(group);
 }
 
-static enum error hand_out_id(struct group *group, struct group_join *join, struct slice id)
+enum error pending_hand_out(struct group *group, struct group_join *join, struct slice id)
 {
     struct group_pending *pending = memory_allocate(sizeof *pending + id.size + 1);
     if (pending == NULL)
@@ -243,7 +244,7 @@ static enum error join_unknown(struct group *group, struct group_join *join)
     if (group_full(group))
         return ERROR_GROUP_MAX_SIZE_REACHED;
     if (join->require_known_member_id)
-        return hand_out_id(group, join, id);
+        return pending_hand_out(group, join, id);
     return join_as_new(group, join, id);
 }
 
@@ -285,6 +286,18 @@ static enum error join_known(struct group *group, struct group_join *join)
     return ERROR_UNKNOWN_MEMBER_ID;
 }
 
+/* An empty consumer or streams group turns classic, unless the join is refused anyway. */
+static enum error join_classic(struct group *group, struct group_join *join)
+{
+    bool is_new = join->member_id.size == 0;
+    if (group->epochs != NULL && (is_new || pending_find(group, join->member_id) != NULL)) {
+        enum error error = classic_group_reclaim(group);
+        if (error != ERROR_NONE)
+            return error;
+    }
+    return is_new ? join_unknown(group, join) : join_known(group, join);
+}
+
 static enum error join_now(struct group_coordinator *coordinator, struct group_join *join)
 {
     const struct group_config *config = &coordinator->options.config;
@@ -305,10 +318,10 @@ static enum error join_now(struct group_coordinator *coordinator, struct group_j
         error = ERROR_INVALID_REQUEST;
     else if (!protocols_fit(group, join))
         error = ERROR_INCONSISTENT_GROUP_PROTOCOL;
-    else if (join->member_id.size == 0)
-        error = join_unknown(group, join);
+    else if (group->epochs != NULL && !classic_group_is_reclaimable(group))
+        return classic_member_join(group, join);
     else
-        error = join_known(group, join);
+        error = join_classic(group, join);
     group_drop_if_unused(group);
     return error;
 }
@@ -386,11 +399,15 @@ static enum error sync_now(struct group_coordinator *coordinator, struct group_s
     struct group_member *member;
     if (group == NULL)
         return ERROR_UNKNOWN_MEMBER_ID;
+    if (group->epochs != NULL)
+        return classic_member_sync(group, sync);
     error = member_check(group, sync->member_id, sync->instance_id, &member);
     if (error != ERROR_NONE)
         return error;
     if (sync->generation_id != group->generation_id)
         return ERROR_ILLEGAL_GENERATION;
+    if (group_is_downgraded(group)) /* Its members have each been told their own protocol. */
+        return ERROR_REBALANCE_IN_PROGRESS;
     if (names_differ(sync->protocol_type, group->protocol_type) ||
         names_differ(sync->protocol_name, group->protocol_name))
         return ERROR_INCONSISTENT_GROUP_PROTOCOL;
@@ -449,6 +466,8 @@ enum error group_heartbeat(struct group_coordinator *coordinator, struct slice g
     struct group_member *member;
     if (group == NULL)
         return ERROR_UNKNOWN_MEMBER_ID;
+    if (group->epochs != NULL)
+        return classic_member_heartbeat(group, member_id, instance_id, generation_id);
     error = member_check(group, member_id, instance_id, &member);
     if (error != ERROR_NONE)
         return error;
@@ -476,6 +495,8 @@ enum error group_leave(struct group_coordinator *coordinator, struct slice group
         group_drop_if_unused(group);
         return ERROR_NONE;
     }
+    if (group->epochs != NULL)
+        return classic_member_leave(group, member_id, instance_id);
     struct group_member *member = NULL;
     if (instance_id.data != NULL && member_id.size == 0) {
         member = member_find_instance(group, instance_id);

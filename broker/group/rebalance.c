@@ -329,6 +329,22 @@ void group_member_remove(struct group_member *member, enum error error)
     }
 }
 
+void group_dismiss_classic(struct group *group)
+{
+    list_for_each_safe(link, &group->members)
+    {
+        struct group_member *member = container_of(link, struct group_member, link);
+        member_join_answer(member, ERROR_REBALANCE_IN_PROGRESS);
+        member_sync_answer(member, ERROR_REBALANCE_IN_PROGRESS);
+        member_free(member);
+    }
+    while (group->pending != NULL)
+        pending_free(group, group->pending);
+    executor_timer_stop(executor_of(group), &group->rebalance_timer);
+    group->initial_delay = false;
+    group->state = GROUP_EMPTY;
+}
+
 /* The leader's assignment is on its way to the log; meanwhile everything may have changed. */
 static void assignment_stored(struct group_write *write, enum error error)
 {

@@ -150,6 +150,7 @@ struct group_coordinator {
     struct group *leaving;      /* Stored in a partition to which they do not belong: leaving.c. */
     struct state_shards shards; /* `complete`: by GROUP_RULE_MOVING it has taken over the groups
                                    that belong to it. */
+    struct topic_matcher *matcher; /* NULL while no group has a regular expression. */
     struct timer expiry_timer, reload_timer;
     uint32_t writes;
     bool old_places; /* The groups were loaded by GROUP_RULE_OLD. */
@@ -160,6 +161,12 @@ struct group_coordinator {
 static inline bool group_is_active(const struct group *group)
 {
     return state_shards_look(&group->coordinator->shards, group->shard) == SHARD_ACTIVE;
+}
+
+/* It was a consumer group, and has not chosen a leader since. */
+static inline bool group_is_downgraded(const struct group *group)
+{
+    return group->member_count > 0 && group->protocol_name != NULL && group->leader_id == NULL;
 }
 
 static inline bool group_has_classic_record(const struct group *group)
@@ -214,10 +221,16 @@ enum error member_check(struct group *group, struct slice member_id, struct slic
 void pending_free(struct group *group, struct group_pending *pending);
 struct group_pending *pending_find(struct group *group, struct slice id);
 
+/* ---- membership.c ---- */
+/* Notes the id as pending and puts it into the answer. MEMBER_ID_REQUIRED or OUT_OF_MEMORY. */
+enum error pending_hand_out(struct group *group, struct group_join *join, struct slice id);
+
 /* ---- rebalance.c ---- */
 void group_rebalance_prepare(struct group *group);
 void group_rebalance_try_complete(struct group *group);
 void group_member_remove(struct group_member *member, enum error error);
+/* Ends the classic rebalance and frees the members, for a group that takes another type. */
+void group_dismiss_classic(struct group *group);
 /* Stores the group's members as they are now; a failure is made good by the next change. */
 void group_store(struct group *group);
 /* Answers a waiting join with the current generation. */

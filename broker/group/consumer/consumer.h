@@ -14,6 +14,7 @@ struct consumer_member {
     /* With core.classic_session_timeout_ms: the protocols of its JoinGroup, in one block. */
     struct group_protocol *protocols;
     uint32_t protocol_count;
+    int64_t step_due_ms; /* A classic member must join or sync by then. 0: it need not. */
 };
 
 struct consumer_group {
@@ -56,13 +57,20 @@ group_assignor consumer_assign_range;
 
 /* ---- regex.c: record 16 and the members' `matched` ---- */
 
-/* Gives the member another pattern; an empty one is none. INVALID_REGULAR_EXPRESSION, with a
- * message, changes nothing. `ret_changed` is set if the member's topics may be others now, and is
- * left as it is otherwise. */
+/* Whether that member may take the pattern. `base` may be NULL or of any type.
+ * INVALID_REGULAR_EXPRESSION has a message. */
+enum error consumer_regex_check(const struct group *base, struct slice member_id,
+                                struct slice pattern, struct group_call *call);
+/* Gives the member a checked pattern; an empty one is none. In both functions `ret_changed` is set
+ * if a member's topics may be others now, and is left as it is otherwise. */
 enum error consumer_regex_subscribe(struct consumer_member *member, struct slice pattern,
-                                    struct group_call *call, bool *ret_changed);
-/* At each heartbeat: brings the results of the group's patterns up to date, now or later. */
-enum error consumer_regex_refresh(struct consumer_group *group, struct group_call *call);
+                                    bool *ret_changed);
+/* At each heartbeat: brings the result of the member's pattern up to date, now or later.
+ * INVALID_REGULAR_EXPRESSION, with a message: the result is beyond a limit. */
+enum error consumer_regex_refresh(struct consumer_member *member, struct group_call *call,
+                                  bool *ret_changed);
+/* The member's pattern has no result yet. */
+bool consumer_regex_is_pending(const struct epoch_member *member);
 /* These have the meaning of the entries of struct epoch_type. */
 enum error consumer_regex_decode(struct epoch_group *group, struct reader *key, struct arena *arena,
                                  struct reader *value);
@@ -74,8 +82,9 @@ void consumer_regex_clear(struct epoch_group *group);
 /* ---- migration.c ---- */
 
 /* Turns a classic group with members into a consumer group. GROUP_ID_NOT_FOUND, with a message,
- * changes nothing. After NONE the caller opens the group and commits it. */
-enum error consumer_group_upgrade(struct group *base, struct group_call *call);
+ * changes nothing. After NONE the group is open, as after epoch_group_open. */
+enum error consumer_group_upgrade(struct group *base, struct group_call *call,
+                                  struct epoch_group **ret_group);
 /* The type's before_commit: a group whose members are all classic turns classic. */
 enum error consumer_group_downgrade_if_due(struct epoch_group *group);
 

@@ -11,6 +11,7 @@ static const struct {
 } assignors[] = {{"uniform", consumer_assign_uniform}, {"range", consumer_assign_range}};
 
 enum { ASSIGNOR_COUNT = sizeof assignors / sizeof assignors[0] };
+enum { MATCHING_WAIT_MS = 500 }; /* Only a heartbeat can take a pattern's first result. */
 
 /* The assignor's place in the node's list; negative if it is not there. */
 static ptrdiff_t assignor_rank(const struct group_settings *settings, size_t index)
@@ -130,6 +131,8 @@ static enum error update(struct consumer_member *member, struct group_call *call
     if (request->subscribed_topic_names != NULL || joins)
         error = epoch_member_set_topics(core, request->subscribed_topic_names,
                                         request->subscribed_topic_names_count, ret_changed);
+    if (error == ERROR_NONE && (!slice_is_null(request->subscribed_topic_regex) || joins))
+        error = consumer_regex_subscribe(member, request->subscribed_topic_regex, ret_changed);
     if (error == ERROR_NONE && (!slice_is_null(request->server_assignor) || joins))
         error = update_assignor(member, request->server_assignor, ret_changed);
     if (error == ERROR_NONE)
@@ -141,7 +144,7 @@ static enum error update(struct consumer_member *member, struct group_call *call
         epoch_member_restart_session(core);
         error = consumer_member_set_protocols(member, NULL, 0);
     }
-    return error;
+    return error == ERROR_NONE ? consumer_regex_refresh(member, call, ret_changed) : error;
 }
 
 static enum error answer(const struct epoch_member *member, struct group_call *call,
@@ -149,6 +152,8 @@ static enum error answer(const struct epoch_member *member, struct group_call *c
 {
     response->member_epoch = member->epoch;
     response->heartbeat_interval_ms = epoch_member_heartbeat_ms(member);
+    if (consumer_regex_is_pending(member) && response->heartbeat_interval_ms > MATCHING_WAIT_MS)
+        response->heartbeat_interval_ms = MATCHING_WAIT_MS;
     if (!with_assignment)
         return ERROR_NONE;
     response->assignment = arena_allocate(call->arena, sizeof *response->assignment);
@@ -204,19 +209,35 @@ static enum error prepare(struct group_coordinator *coordinator, struct group_ca
     return ERROR_NONE;
 }
 
+/* A bad pattern is refused first, so that it does not disturb a classic group. */
+static enum error open_group(struct group_coordinator *coordinator, struct group_call *call,
+                             const struct consumer_group_heartbeat_request *request,
+                             struct epoch_group **ret_group)
+{
+    bool joins = request->member_epoch == EPOCH_JOIN;
+    enum error error = group_coordinator_check_named(coordinator, request->group_id);
+    struct group *base = group_find(coordinator, request->group_id);
+    if (error == ERROR_NONE && request->member_epoch >= EPOCH_JOIN)
+        error =
+            consumer_regex_check(base, request->member_id, request->subscribed_topic_regex, call);
+    if (error != ERROR_NONE)
+        return error;
+    if (joins && base != NULL && base->member_count > 0)
+        return consumer_group_upgrade(base, call, ret_group);
+    return epoch_group_open(coordinator, &consumer_type, request->group_id, joins, call, ret_group);
+}
+
 void consumer_heartbeat_start(struct group_coordinator *coordinator, struct group_call *call,
                               const struct consumer_group_heartbeat_request *request,
                               struct consumer_group_heartbeat_response *response)
 {
     struct units owned = {0};
     struct epoch_group *group = NULL;
-    bool joins = request->member_epoch == EPOCH_JOIN;
     enum error error = check(coordinator, call, request);
     if (error == ERROR_NONE)
         error = prepare(coordinator, call, request, response, &owned);
     if (error == ERROR_NONE)
-        error =
-            epoch_group_open(coordinator, &consumer_type, request->group_id, joins, call, &group);
+        error = open_group(coordinator, call, request, &group);
     struct epoch_claim claim = {.member_id = response->member_id,
                                 .instance_id = request->instance_id,
                                 .epoch = request->member_epoch,

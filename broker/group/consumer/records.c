@@ -274,14 +274,16 @@ static enum error decode(struct epoch_group *group, struct epoch_member *member,
 /* A log of Kafka 4.0 may hold a record 4, which nothing else removes. */
 static enum error delete_others(struct epoch_group *group)
 {
-    return epoch_group_add_tombstone(group, RECORD_OBSOLETE_TOPICS, SLICE_NULL);
+    enum error error = consumer_regex_delete_all(group);
+    return error == ERROR_NONE
+               ? epoch_group_add_tombstone(group, RECORD_OBSOLETE_TOPICS, SLICE_NULL)
+               : error;
 }
 
-static enum error decode_other(struct epoch_group *group, struct reader *key, struct arena *arena,
-                               struct reader *value)
+static enum error member_leaves(struct epoch_member *member)
 {
-    (void)group, (void)key, (void)arena, (void)value;
-    return ERROR_UNSUPPORTED_VERSION;
+    consumer_group_of(member->group)->member_left = true;
+    return consumer_regex_member_leaves(member);
 }
 
 static void member_clear(struct epoch_member *core)
@@ -304,7 +306,11 @@ const struct epoch_type consumer_type = {
     .other_record = RECORD_REGEX,
     .encode = encode,
     .decode = decode,
-    .decode_other = decode_other,
+    .decode_other = consumer_regex_decode,
     .delete_others = delete_others,
+    .loaded = consumer_regex_loaded,
     .member_clear = member_clear,
+    .group_clear = consumer_regex_clear,
+    .member_leaves = member_leaves,
+    .before_commit = consumer_group_downgrade_if_due,
 };

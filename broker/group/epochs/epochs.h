@@ -165,6 +165,9 @@ void epoch_call_end(struct group_coordinator *coordinator, struct group_call *ca
 /* Gives a classic group without members this type. Its first record will follow the tombstone of
  * the classic one. The group epoch is 1. NULL: out of memory. */
 struct epoch_group *epoch_group_attach(struct group *base, const struct epoch_type *type);
+/* The same for a group with classic members. The caller copies them, and then either calls
+ * group_dismiss_classic or deletes the new group. */
+struct epoch_group *epoch_group_prepare(struct group *base, const struct epoch_type *type);
 /* Adds the tombstones of all records, and frees `group`. Its base is an empty classic group then,
  * with its offsets. To store classic members in the same batch, pass group_sequence_tail to
  * group_write_metadata. */

@@ -104,20 +104,24 @@ void epoch_group_stop_timers(struct epoch_group *group)
     }
 }
 
-struct epoch_group *epoch_group_attach(struct group *base, const struct epoch_type *type)
+struct epoch_group *epoch_group_prepare(struct group *base, const struct epoch_type *type)
 {
-    ASSERT(base->member_count == 0);
     struct epoch_group *group = epoch_group_new(base, type);
     if (group == NULL)
         return NULL;
-    while (base->pending != NULL)
-        pending_free(base, base->pending);
-    executor_timer_stop(base->coordinator->options.executor, &base->rebalance_timer);
-    base->state = GROUP_EMPTY;
     group->is_indexed = true;
     epoch_group_read_settings(group);
     epoch_group_mark(group, EPOCH_RECORD_GROUP);
     epoch_group_mark(group, EPOCH_RECORD_TARGET_EPOCH);
+    return group;
+}
+
+struct epoch_group *epoch_group_attach(struct group *base, const struct epoch_type *type)
+{
+    ASSERT(base->member_count == 0);
+    struct epoch_group *group = epoch_group_prepare(base, type);
+    if (group != NULL)
+        group_dismiss_classic(base);
     return group;
 }
 
