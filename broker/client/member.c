@@ -131,9 +131,12 @@ static void assignment_take(struct client_member *member, struct slice bytes, st
         count = assignment.assigned_partitions[i].partitions_count;
     }
     int32_t before = member->assigned_generation;
-    bool continues =
-        member->has_former_id ||
-        (before >= 0 && (member->generation == before || member->generation - 1 == before));
+    /* In a consumer group the generation is an epoch, which may rise by more than one. There a
+     * partition goes to another member only through a JoinGroup of this one. */
+    bool is_next = member->generation == before || member->generation - 1 == before ||
+                   (member->has_no_leader && member->unsynced_joins == 1);
+    bool continues = member->has_former_id || (before >= 0 && is_next);
+    member->unsynced_joins = 0;
     member->has_former_id = false;
     member->assigned_generation = member->generation;
     member->assigned(member, partitions, count, continues);
@@ -229,7 +232,9 @@ static void joined(struct client_request *request)
     if (has_id && !id_set(member, response->member_id))
         error = ERROR_INVALID_REQUEST;
     bool has_joined = error == ERROR_NONE && !member->is_ending;
+    member->unsynced_joins += has_joined + request->maybe_applied;
     if (has_joined) {
+        member->has_no_leader = response->leader.size == 0;
         member->generation = response->generation_id;
         sync_group(member, response);
     }

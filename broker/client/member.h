@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A member of a consumer group, for one topic, in Kafka's classic protocol.
+/* A member of a consumer group, for one topic, in Kafka's classic protocol. It can be a member
+ * beside consumers of the newer protocol (KIP-848).
  *
  *   start --> JoinGroup --> SyncGroup --> `assigned` --> Heartbeat ... --leave--> LeaveGroup
  *                 ^  the leader assigns                     |
@@ -35,6 +36,8 @@ struct client_member {
     /* The implementation's own. */
     char id_bytes[MEMBER_ID_BYTES_MAX];
     int32_t assigned_generation; /* -1: none, or the group has dropped the member since. */
+    uint32_t unsynced_joins;     /* That may have taken effect since the last assignment. */
+    bool has_no_leader;          /* The coordinator assigns: it is a consumer group (KIP-848). */
     bool has_former_id;
     bool is_ending;
     bool leaves;
