@@ -2,7 +2,6 @@
 /* Fetch and ListOffsets for one partition, and the decoding of its batches. */
 #include "client/consumer.h"
 
-#include "base/assertion.h"
 #include "base/memory.h"
 #include "handle/broker.h"
 #include "record/codec.h"
@@ -81,29 +80,36 @@ static bool is_aborted(struct decoder *decoder, const struct batch_header *heade
     return false;
 }
 
-/* The owner's line for the record. It lies in decoder->line. */
-static struct slice line_of(struct decoder *decoder, const struct record *record)
+struct client_record *client_record_make(const struct record_place *place,
+                                         const struct record *record, client_line_writer write_line,
+                                         struct text *scratch)
 {
-    decoder->line.size = 0;
-    decoder->consumer->write_line(&decoder->at, record, &decoder->line);
-    return slice_from(decoder->line.bytes, decoder->line.size);
-}
-
-static enum error record_add(struct decoder *decoder, const struct record *record)
-{
-    bool is_value = decoder->consumer->write_line == NULL;
-    struct slice line = is_value ? record->value : line_of(decoder, record);
+    bool is_value = write_line == NULL;
+    struct slice line = record->value;
+    if (!is_value) {
+        scratch->size = 0;
+        write_line(place, record, scratch);
+        line = slice_from(scratch->bytes, scratch->size);
+    }
     size_t size = line.size + is_value; /* write_line ends its lines itself. */
-    struct client_record *made =
-        decoder->line.failed ? NULL : memory_allocate_raw(sizeof *made + size);
+    struct client_record *made = scratch->failed ? NULL : memory_allocate_raw(sizeof *made + size);
     if (made == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        return NULL;
     *made = (struct client_record){
         .offset = record->offset, .timestamp = record->timestamp, .size = size};
     if (line.size > 0)
         memcpy(made->line, line.data, line.size);
     if (is_value)
         made->line[line.size] = '\n';
+    return made;
+}
+
+static enum error record_add(struct decoder *decoder, const struct record *record)
+{
+    struct client_record *made =
+        client_record_make(&decoder->at, record, decoder->consumer->write_line, &decoder->line);
+    if (made == NULL)
+        return ERROR_OUT_OF_MEMORY;
     list_push(&decoder->consumer->decoded, &made->link);
     decoder->count++;
     decoder->size += made->size;
@@ -160,23 +166,32 @@ static enum error batches_decode(struct decoder *decoder, struct slice bytes)
     return error;
 }
 
-/* The records of a local Fetch lie in the log's files. */
-static enum error bytes_gather(const struct records *records, struct buffer **ret_buffer,
-                               struct slice *ret_bytes)
+enum error client_records_gather(const struct records *records, struct buffer **ret_buffer,
+                                 struct slice *ret_bytes)
 {
+    size_t size = records->data.size;
     *ret_buffer = NULL;
     *ret_bytes = records->data;
     if (records->parts_count == 0)
         return ERROR_NONE;
-    ASSERT(records->parts_count == 1);
-    const struct records_part *part = &records->parts[0];
-    struct buffer *buffer = buffer_new(part->size);
+    for (uint32_t i = 0; i < records->parts_count; i++)
+        size += records->parts[i].size;
+    struct buffer *buffer = *ret_buffer = buffer_new(size);
     if (buffer == NULL)
         return ERROR_OUT_OF_MEMORY;
-    size_t got;
-    enum error error = storage_read(part->file, part->position, buffer->data, part->size, &got);
-    *ret_buffer = buffer;
-    *ret_bytes = slice_from(buffer->data, got);
+    size = records->data.size;
+    if (size > 0)
+        memcpy(buffer->data, records->data.data, size);
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; i < records->parts_count && error == ERROR_NONE; i++) {
+        const struct records_part *part = &records->parts[i];
+        size_t got = 0;
+        error = storage_read(part->file, part->position, buffer->data + size, part->size, &got);
+        size += got;
+        if (got < part->size)
+            break;
+    }
+    *ret_bytes = slice_from(buffer->data, size);
     return error;
 }
 
@@ -196,7 +211,7 @@ static void decode_run(struct work *work)
     decoder.aborting = memory_allocate_array(aborted + 1, sizeof *decoder.aborting);
     enum error error = decoder.aborting == NULL
                            ? ERROR_OUT_OF_MEMORY
-                           : bytes_gather(&decoder.data->records, &buffer, &bytes);
+                           : client_records_gather(&decoder.data->records, &buffer, &bytes);
     if (error == ERROR_NONE)
         error = batches_decode(&decoder, bytes);
     consumer->decode_error = error;

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "client/request.h"
 #include "record/record.h"
+#include "wire/records.h"
 
 /* One record, as a line. Its holder frees it with memory_free. */
 struct client_record {
@@ -21,6 +22,20 @@ struct client_record {
     size_t size;
     uint8_t line[];
 };
+
+/* Adds a record's line. NULL: the line is the value and a '\n'. */
+typedef void (*client_line_writer)(const struct record_place *place, const struct record *record,
+                                   struct text *line);
+
+/* Any thread. NULL: out of memory. */
+struct client_record *client_record_make(const struct record_place *place,
+                                         const struct record *record, client_line_writer write_line,
+                                         struct text *scratch);
+
+/* The bytes of fetched records; those of a local fetch lie in the log's files. The caller releases
+ * the buffer, which may be NULL. Outside the monitor. */
+enum error client_records_gather(const struct records *records, struct buffer **ret_buffer,
+                                 struct slice *ret_bytes);
 
 struct client_consumer {
     void *owner;
@@ -33,9 +48,7 @@ struct client_consumer {
     int64_t next;        /* The offset to fetch from; -1: the log's start. */
     int64_t end;         /* Records from this offset on are not wanted; INT64_MAX: all are. */
     int32_t fetch_bytes; /* The size of one Fetch. */
-    /* Adds a record's line, on a thread of the pool. NULL: the line is the value and a '\n'. */
-    void (*write_line)(const struct record_place *place, const struct record *record,
-                       struct text *line);
+    client_line_writer write_line; /* Runs on a thread of the pool. */
     /* There are records now, or an error, or `end` is reached. Never from inside a call. */
     void (*arrived)(struct client_consumer *consumer);
     /* After client_consumer_end: nothing is under way, and the owner may free it. */
