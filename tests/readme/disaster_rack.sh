@@ -75,6 +75,10 @@ for rack in a b c; do
     check "with rack $rack back all is well" wait_for "$patience" health_says "$survivor" '^ok$'
 done
 
+# Nodes are fenced up to a session apart, and the writes above waited only for those that hold a replica.
+for number in ${members[c]}; do
+    check "node $number is seen to be down" wait_for 20 health_says 1 "^node down: node $number "
+done
 type_block 1 1
 check_equal 'health names the three nodes' 3 "$(grep -c '^node down' "$TYPED")"
 type_block 2 1
