@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The quick start works, works again while its node runs, and again after a stop; without a network.
+# The quick start works, works again while its node runs, and again after a stop and after kill -9; without a network.
 limit_seconds=900
 . "$(dirname "$0")/../harness.sh"
 
@@ -25,11 +25,14 @@ examples/quickstart.sh > "$2/second" 2>&1; echo $? > "$2/second.status"
 stop_and_wait; echo $? > "$2/stop.status"
 examples/quickstart.sh > "$2/third" 2>&1; echo $? > "$2/third.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.third"
+pid=$(cat /var/lib/topicfs/topicfs.pid) && kill -9 "$pid" && timeout 20 tail --pid="$pid" -f /dev/null
+examples/quickstart.sh > "$2/fourth" 2>&1; echo $? > "$2/fourth.status"
+cat /mnt/kafka/greetings/0 > "$2/greetings.fourth"
 stop_and_wait
 INSIDE
 unshare --mount --net --pid --fork --kill-child --mount-proc \
     bash "$TEST_DIR/machine.sh" "$source_root" "$TEST_DIR" < /dev/null
-for run in first second third; do
+for run in first second third fourth; do
     check_equal "the $run run" 0 "$(cat "$TEST_DIR/$run.status")"
     [ "$(cat "$TEST_DIR/$run.status")" = 0 ] || tail -n 15 "$TEST_DIR/$run"
     check "the $run run says how to look around" grep -q '^Look around:  ls /mnt/kafka' "$TEST_DIR/$run"
@@ -45,4 +48,5 @@ check_equal 'the first run left three greetings' 3 "$(wc -l < "$TEST_DIR/greetin
 check_equal 'what was there before the stop is there after it' "$(cat "$TEST_DIR/greetings.first")" \
     "$(head -n 3 "$TEST_DIR/greetings.third")"
 check_equal 'and each run added its three' 9 "$(wc -l < "$TEST_DIR/greetings.third")"
+check_equal 'a run after kill -9 finds them, and adds three' 12 "$(wc -l < "$TEST_DIR/greetings.fourth")"
 finish
