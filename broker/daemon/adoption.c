@@ -22,8 +22,8 @@ struct adoption {
     struct adopted_topic *next;
     uint32_t partition_count_most;
     struct catalog_assignment *assignments; /* One a partition, all alike. */
-    struct catalog_pair compacted;
-    struct failure *failure; /* While the directories are looked at. */
+    struct catalog_pair setting;            /* Of an internal topic. */
+    struct failure *failure;                /* While the directories are looked at. */
     enum error error;
     struct work work;
     void (*done)(void *context, enum error error);
@@ -145,7 +145,11 @@ bool adoption_next(struct adoption *adoption, int32_t node_id, struct catalog_co
     for (uint32_t i = 0; i < topic->partition_count; i++)
         adoption->assignments[i] =
             (struct catalog_assignment){.replicas = {node_id}, .replica_count = 1};
-    adoption->compacted = (struct catalog_pair){slice_of("cleanup.policy"), slice_of("compact")};
+    /* The state of a share group is a snapshot and all later updates, which share one key. */
+    if (strcmp(topic->name, "__share_group_state") == 0)
+        adoption->setting = (struct catalog_pair){slice_of("retention.ms"), slice_of("-1")};
+    else
+        adoption->setting = (struct catalog_pair){slice_of("cleanup.policy"), slice_of("compact")};
     *ret_command = (struct catalog_command){
         .kind = CATALOG_TOPIC_CREATE,
         .topic_name = slice_of(topic->name),
@@ -153,7 +157,7 @@ bool adoption_next(struct adoption *adoption, int32_t node_id, struct catalog_co
         .leader_epoch = topic->leader_epoch,
         .assignments = adoption->assignments,
         .assignment_count = topic->partition_count,
-        .pairs = &adoption->compacted,
+        .pairs = &adoption->setting,
         .pair_count = topic_name_internal(slice_of(topic->name)) ? 1 : 0,
     };
     return true;

@@ -7,7 +7,7 @@
  *   adoption_end        Kafka's metadata log gets another name: it is done once
  *
  * A crash in between does no harm: the next start goes on. Kafka's metadata log is not read, so
- * that configurations of topics have to be set again; until then everything is kept. */
+ * that configurations of topics and groups have to be set again; until then everything is kept. */
 #ifndef BROKER_DAEMON_ADOPTION_H
 #define BROKER_DAEMON_ADOPTION_H
 

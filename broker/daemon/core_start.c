@@ -237,11 +237,11 @@ static void adoption_ended(void *context, enum error error)
         tell_started(core, error, "rename Apache Kafka's metadata log");
         return;
     }
-    report(
-        REPORT_WARNING, "apache_kafka_taken_over", "",
-        "topics=%u lost=\"configurations of topics\" do=\"set them again: until then their records "
-        "are kept for ever\"",
-        adoption_topic_count(core->options.adoption));
+    report(REPORT_WARNING, "apache_kafka_taken_over", "",
+           "topics=%u lost=\"configurations of topics and groups\" do=\"set them again: until then "
+           "records "
+           "are kept for ever\"",
+           adoption_topic_count(core->options.adoption));
     take_up(core);
 }
 

@@ -142,9 +142,29 @@ static void a_replica_in_sync_has_arrived(void **state)
     assert_false(broker_replica_arrives(&f->broker, "orders", 0));
 }
 
+/* An earlier release set this when it took over a directory of Apache Kafka. */
+static void the_state_of_share_groups_is_neither_compacted_nor_expired(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct catalog_pair pairs[] = {{slice_of("cleanup.policy"), slice_of("compact")},
+                                   {slice_of("retention.ms"), slice_of("5")}};
+    struct catalog_command set = {.kind = CATALOG_CONFIG_SET,
+                                  .resource = CATALOG_RESOURCE_TOPIC,
+                                  .resource_name = slice_of("__share_group_state"),
+                                  .pairs = pairs,
+                                  .pair_count = 2};
+    (void)fixture_topic(f, "__share_group_state", 1);
+    assert_int_equal(fixture_propose(f, &set).error, ERROR_NONE);
+    const struct partition_config *config =
+        partition_config(partition_table_find(f->broker.partitions, set.resource_name, 0));
+    assert_false(config->log.compact_enabled);
+    assert_int_equal(config->log.retention_ms, -1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        WITH_BROKER(the_state_of_share_groups_is_neither_compacted_nor_expired),
         cmocka_unit_test_setup_teardown(a_replica_follows_the_leader_the_catalog_names,
                                         broker_fixture_setup, broker_fixture_teardown),
         cmocka_unit_test_setup_teardown(a_partition_that_was_moved_away_leaves,
