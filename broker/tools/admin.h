@@ -8,8 +8,14 @@
 #include "wire/api_describe_configs.h"
 #include "wire/api_metadata.h"
 
-enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
-enum { SOURCE_TOPIC = 1, SOURCE_BROKER = 2, SOURCE_ALL_BROKERS = 3, SOURCE_DEFAULT = 5 };
+enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
+enum {
+    SOURCE_TOPIC = 1,
+    SOURCE_BROKER = 2,
+    SOURCE_ALL_BROKERS = 3,
+    SOURCE_DEFAULT = 5,
+    SOURCE_GROUP = 8
+};
 
 struct admin {
     struct tool *tool;
@@ -48,7 +54,8 @@ const char *admin_address(struct admin *admin, const struct metadata_response *m
                           int32_t id);
 const char *admin_join_address(struct admin *admin, struct slice host, int32_t port);
 
-/* The settings of a topic or a broker, sorted by name. The caller checks the error code. */
+/* The settings of a topic, a broker or a group, sorted by name. The caller checks the error code.
+ */
 const struct describe_configs_response_describe_configs_result *
 admin_configs(struct admin *admin, const char *address, int8_t type, struct slice name);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* kafka-configs: the settings of topics and brokers, and the SCRAM passwords of users. */
+/* kafka-configs: the settings of topics, brokers and groups, and the SCRAM passwords of users. */
 #include "tools/commands.h"
 
 #include "base/typed_text.h"
@@ -10,7 +10,7 @@
 enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
 
 struct entity {
-    const char *type; /* "topic", "broker" or "user". */
+    const char *type; /* "topic", "broker", "group" or "user". */
     const char *name; /* NULL: all. "": the default of all brokers. */
 };
 
@@ -52,17 +52,24 @@ static struct incremental_alter_configs_request_alterable_config *changes_read(s
     return changes;
 }
 
-/* ---- topics and brokers ---- */
+/* ---- topics, brokers and groups ---- */
 
 static bool is_topic(struct entity entity)
 {
     return strcmp(entity.type, "topic") == 0;
 }
 
+static int8_t resource_of(struct entity entity)
+{
+    if (strcmp(entity.type, "group") == 0)
+        return RESOURCE_GROUP;
+    return is_topic(entity) ? RESOURCE_TOPIC : RESOURCE_BROKER;
+}
+
 /* Only a broker itself knows its settings. NULL: any broker will do. */
 static const char *entity_address(struct admin *admin, struct entity entity)
 {
-    if (is_topic(entity) || entity.name[0] == '\0')
+    if (resource_of(entity) != RESOURCE_BROKER || entity.name[0] == '\0')
         return NULL;
     int64_t id = tool_parse_number(admin->tool, "the name of a broker", entity.name, INT32_MAX);
     const char *address = admin_address(admin, admin_metadata(admin, false), (int32_t)id);
@@ -74,8 +81,7 @@ static const char *entity_address(struct admin *admin, struct entity entity)
 static void settings_alter(struct admin *admin, struct entity entity)
 {
     struct incremental_alter_configs_request_alter_configs_resource resource = {
-        .resource_type = is_topic(entity) ? RESOURCE_TOPIC : RESOURCE_BROKER,
-        .resource_name = slice_of(entity.name)};
+        .resource_type = resource_of(entity), .resource_name = slice_of(entity.name)};
     const struct incremental_alter_configs_request request = {.resources = &resource,
                                                               .resources_count = 1};
     const struct incremental_alter_configs_response_alter_configs_resource_response *result;
@@ -101,14 +107,17 @@ setting_print(const struct describe_configs_response_describe_configs_resource_r
                                           "DYNAMIC_BROKER_CONFIG",
                                           "DYNAMIC_DEFAULT_BROKER_CONFIG",
                                           "STATIC_BROKER_CONFIG",
-                                          "DEFAULT_CONFIG"};
+                                          "DEFAULT_CONFIG",
+                                          "DYNAMIC_BROKER_LOGGER_CONFIG",
+                                          "DYNAMIC_CLIENT_METRICS_CONFIG",
+                                          "DYNAMIC_GROUP_CONFIG"};
     tool_print("  %.*s=%.*s sensitive=%s synonyms={", SLICE_PRINT(config->name),
                SLICE_PRINT(or_null(config->value)), config->is_sensitive ? "true" : "false");
     for (uint32_t i = 0; i < config->synonyms_count; i++) {
         uint8_t source = (uint8_t)config->synonyms[i].source;
-        tool_print(
-            "%s%s:%.*s=%.*s", i > 0 ? ", " : "", sources[source > SOURCE_DEFAULT ? 0 : source],
-            SLICE_PRINT(config->synonyms[i].name), SLICE_PRINT(or_null(config->synonyms[i].value)));
+        tool_print("%s%s:%.*s=%.*s", i > 0 ? ", " : "", sources[source > SOURCE_GROUP ? 0 : source],
+                   SLICE_PRINT(config->synonyms[i].name),
+                   SLICE_PRINT(or_null(config->synonyms[i].value)));
     }
     tool_print("}\n");
 }
@@ -118,9 +127,10 @@ static void settings_describe(struct admin *admin, struct entity entity)
     bool shows_all = tool_has(admin->tool, "all"), is_default = entity.name[0] == '\0';
     int source =
         is_default ? SOURCE_ALL_BROKERS : (is_topic(entity) ? SOURCE_TOPIC : SOURCE_BROKER);
-    const struct describe_configs_response_describe_configs_result *result =
-        admin_configs(admin, entity_address(admin, entity),
-                      is_topic(entity) ? RESOURCE_TOPIC : RESOURCE_BROKER, slice_of(entity.name));
+    if (resource_of(entity) == RESOURCE_GROUP)
+        source = SOURCE_GROUP;
+    const struct describe_configs_response_describe_configs_result *result = admin_configs(
+        admin, entity_address(admin, entity), resource_of(entity), slice_of(entity.name));
     if (error_from_kafka(result->error_code) == ERROR_UNKNOWN_TOPIC_OR_PARTITION) {
         tool_print("The topic '%s' doesn't exist and doesn't have dynamic config.\n", entity.name);
         return;
@@ -139,6 +149,8 @@ static void settings_describe(struct admin *admin, struct entity entity)
 
 static void settings_describe_all(struct admin *admin, struct entity entity)
 {
+    if (resource_of(entity) == RESOURCE_GROUP)
+        tool_fail(admin->tool, "--entity-type groups needs --entity-name");
     const struct metadata_response *metadata = admin_metadata(admin, is_topic(entity));
     for (uint32_t i = 0; i < metadata->topics_count; i++) {
         entity.name = tool_format(admin->tool, "%.*s", SLICE_PRINT(metadata->topics[i].name));
@@ -264,11 +276,11 @@ static void users_describe(struct admin *admin, const char *name)
 
 static struct entity entity_read(struct tool *tool)
 {
-    static const char *const types[] = {"topic", "broker", "user"};
-    const char *option = tool_action(tool, "entity-type topic broker user broker-defaults");
+    static const char *const types[] = {"topic", "broker", "group", "user"};
+    const char *option = tool_action(tool, "entity-type topic broker group user broker-defaults");
     const char *value = tool_value(tool, option), *name = tool_value(tool, "entity-name");
-    tool_exclude(tool, "entity-name", "entity-default topic broker user broker-defaults");
-    tool_exclude(tool, "entity-default", "topic broker user broker-defaults");
+    tool_exclude(tool, "entity-name", "entity-default topic broker group user broker-defaults");
+    tool_exclude(tool, "entity-default", "topic broker group user broker-defaults");
     if (strcmp(option, "broker-defaults") == 0)
         return (struct entity){"broker", ""};
     if (value[0] == '\0' || (name != NULL && name[0] == '\0'))
@@ -281,7 +293,8 @@ static struct entity entity_read(struct tool *tool)
         if (strcmp(value, tool_format(tool, "%ss", types[i])) == 0)
             return (struct entity){types[i], tool_has(tool, "entity-default") ? "" : name};
     }
-    tool_fail(tool, "--entity-type %s is not supported: only topics, brokers and users are", value);
+    tool_fail(tool, "--entity-type %s is not supported: only topics, brokers, groups and users are",
+              value);
 }
 
 void configs_run(struct admin *admin)

@@ -2,6 +2,7 @@
 /* kafka-consumer-groups: lists, describes and deletes groups. */
 #include "tools/commands.h"
 
+#include "wire/api_consumer_group_describe.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_describe_groups.h"
 #include "wire/api_find_coordinator.h"
@@ -18,6 +19,8 @@ struct group {
     const char *coordinator;
     int32_t coordinator_id;
     const struct describe_groups_response_described_group *description;
+    /* The members of a group of the consumer protocol, in the same order. NULL: it is classic. */
+    const struct consumer_group_describe_response_member *consumers;
 };
 
 /* A line of the table of offsets. */
@@ -122,11 +125,30 @@ static void *coordinator_call(struct admin *admin, struct group *group, enum api
 }
 
 static struct consumer_protocol_assignment
+assignment_convert(struct tool *tool, const struct consumer_group_describe_response_member *member)
+{
+    const struct consumer_group_describe_response_topic_partitions *from =
+        member->assignment.topic_partitions;
+    uint32_t count = member->assignment.topic_partitions_count;
+    struct consumer_protocol_assignment_topic_partition *topics =
+        tool_allocate(tool, count, sizeof *topics);
+    for (uint32_t i = 0; i < count; i++)
+        topics[i] = (struct consumer_protocol_assignment_topic_partition){
+            .topic = from[i].topic_name,
+            .partitions = from[i].partitions,
+            .partitions_count = from[i].partitions_count};
+    return (struct consumer_protocol_assignment){.assigned_partitions = topics,
+                                                 .assigned_partitions_count = count};
+}
+
+static struct consumer_protocol_assignment
 assignment_of(struct tool *tool, const struct group *group,
               const struct describe_groups_response_described_group_member *member)
 {
     struct consumer_protocol_assignment assignment = {0};
     struct reader reader;
+    if (group->consumers != NULL)
+        return assignment_convert(tool, &group->consumers[member - group->description->members]);
     if (member->member_assignment.size < 2 ||
         !slice_equals_text(group->description->protocol_type, "consumer"))
         return assignment;
@@ -302,6 +324,40 @@ static void state_print(struct tool *tool, const struct group *group)
     tool_print("%u\n", description->members_count);
 }
 
+/* Replaces the description if the group uses the consumer protocol. */
+static void consumers_describe(struct admin *admin, struct group *group)
+{
+    const struct consumer_group_describe_request request = {.group_ids = &group->name,
+                                                            .group_ids_count = 1};
+    const struct consumer_group_describe_response_described_group *told;
+    if (connection_version(&admin->other, API_CONSUMER_GROUP_DESCRIBE) < 0)
+        return;
+    do {
+        const struct consumer_group_describe_response *response =
+            coordinator_call(admin, group, API_CONSUMER_GROUP_DESCRIBE, &request);
+        told = ADMIN_ONLY(admin, response->groups);
+    } while (admin_retries(admin, told->error_code));
+    enum error error = error_from_kafka(told->error_code);
+    if (error == ERROR_GROUP_ID_NOT_FOUND || error == ERROR_UNSUPPORTED_VERSION)
+        return;
+    tool_check(admin->tool, told->error_code, told->error_message);
+    struct describe_groups_response_described_group *description =
+        tool_allocate(admin->tool, 1, sizeof *description);
+    *description = (struct describe_groups_response_described_group){
+        .group_state = told->group_state,
+        .protocol_data = told->assignor_name,
+        .members = tool_allocate(admin->tool, told->members_count, sizeof *description->members),
+        .members_count = told->members_count};
+    for (uint32_t i = 0; i < told->members_count; i++)
+        description->members[i] = (struct describe_groups_response_described_group_member){
+            .member_id = told->members[i].member_id,
+            .group_instance_id = told->members[i].instance_id,
+            .client_id = told->members[i].client_id,
+            .client_host = told->members[i].client_host};
+    group->description = description;
+    group->consumers = told->members;
+}
+
 static void group_describe(struct admin *admin, struct slice name)
 {
     struct tool *tool = admin->tool;
@@ -312,6 +368,8 @@ static void group_describe(struct admin *admin, struct slice name)
             coordinator_call(admin, &group, API_DESCRIBE_GROUPS, &request);
         group.description = ADMIN_ONLY(admin, response->groups);
     } while (admin_retries(admin, group.description->error_code));
+    if (error_from_kafka(group.description->error_code) == ERROR_GROUP_ID_NOT_FOUND)
+        consumers_describe(admin, &group);
     int16_t code = group.description->error_code;
     if (error_from_kafka(code) == ERROR_GROUP_ID_NOT_FOUND) { /* Kafka's tool ends with 0. */
         tool_print("\nError: Executing consumer group command failed due to %s\n",

@@ -26,7 +26,7 @@ static const struct command {
     {"kafka-cluster", cluster_run, NULL, true, "bootstrap-server|b= command-config|config|c="},
     {"kafka-configs", configs_run, NULL, false,
      ADMIN "describe alter all entity-type= entity-name= entity-default topic= broker= user= "
-           "broker-defaults add-config= delete-config="},
+           "group= broker-defaults add-config= delete-config="},
     {"kafka-console-consumer", NULL, console_consumer_run, false,
      "bootstrap-server= command-config|consumer.config= command-property|consumer-property= "
      "topic= include|whitelist= group= from-beginning partition= offset= max-messages= "
