@@ -29,6 +29,14 @@ static const group_offsets *offsets_at(const struct client_request *fetch, uint3
     return offsets->error_code == 0 && slice_equals(offsets->group_id, group_id) ? offsets : NULL;
 }
 
+static enum group_type type_named(struct slice name)
+{
+    enum group_type type = GROUP_STREAMS;
+    while (type != GROUP_CLASSIC && !slice_equals_text(name, group_type_name(type)))
+        type--;
+    return type;
+}
+
 static int compare_groups(const void *left, const void *right)
 {
     const struct client_group *a = left;
@@ -55,9 +63,9 @@ static enum error answers_merge(struct client_group_list *list)
         const struct list_groups_response *listing = listing_of(request);
         for (uint32_t i = 0; listing != NULL && i < listing->groups_count; i++) {
             struct slice id = listing->groups[i].group_id;
-            list->groups[count++] =
-                (struct client_group){id, listing->groups[i].group_state,
-                                      offsets_at(request->context, i, id), request->target.node_id};
+            list->groups[count++] = (struct client_group){
+                id, listing->groups[i].group_state, type_named(listing->groups[i].group_type),
+                offsets_at(request->context, i, id), request->target.node_id};
         }
     }
     qsort(list->groups, count, sizeof *list->groups, compare_groups);

@@ -10,6 +10,7 @@
 struct client_group {
     struct slice id;
     struct slice state;
+    enum group_type type;
     const group_offsets *offsets; /* NULL: not requested, or not answered. */
     int32_t node_id;              /* The coordinator that listed it. */
 };

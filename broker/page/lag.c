@@ -77,7 +77,8 @@ static enum error ask_leaders(struct picture *picture, struct monitor *monitor,
     return error;
 }
 
-/* Calls `each` for every committed offset whose partition there is. */
+/* Calls `each` for every committed offset whose partition exists and whose lag is to be computed.
+ */
 static void each_read(struct picture *picture,
                       void (*each)(struct picture_offset *, struct picture_partition *))
 {
@@ -86,7 +87,7 @@ static void each_read(struct picture *picture,
             struct picture_offset *offset = &picture->groups[i].offsets[k];
             struct picture_partition *partition =
                 picture_partition_find(picture, offset->topic, offset->partition);
-            if (partition != NULL)
+            if (partition != NULL && !offset->is_lag_given)
                 each(offset, partition);
         }
     }

@@ -13,6 +13,7 @@ page_library = static_library('page', files(
     'routes.c',
     'sampler.c',
     'series.c',
+    'shares.c',
     'status/frame.c',
     'status/groups.c',
     'status/listing.c',

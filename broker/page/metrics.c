@@ -156,17 +156,17 @@ static void add_partitions(struct text *text, const struct picture *picture)
 
 /* ---- groups ---- */
 
-struct group_topic {
+struct offset_sum {
     int64_t committed, lag;
     bool lag_known;
 };
 
 /* Adds up the offsets of the topic at `first`; gives where the next topic begins. */
 static uint32_t topic_sum(const struct picture_group *group, uint32_t first,
-                          struct group_topic *ret_sum)
+                          struct offset_sum *ret_sum)
 {
     uint32_t i = first;
-    *ret_sum = (struct group_topic){.lag_known = true};
+    *ret_sum = (struct offset_sum){.lag_known = true};
     for (; i < group->offset_count &&
            slice_equals(group->offsets[i].topic, group->offsets[first].topic);
          i++) {
@@ -177,7 +177,14 @@ static uint32_t topic_sum(const struct picture_group *group, uint32_t first,
     return i;
 }
 
-enum group_value { GROUP_OFFSET, GROUP_LAG, GROUP_OFFSET_SUM, GROUP_LAG_SUM, GROUP_MEMBERS };
+enum group_value {
+    GROUP_OFFSET,
+    GROUP_LAG,
+    GROUP_OFFSET_SUM,
+    GROUP_LAG_SUM,
+    GROUP_MEMBERS,
+    GROUP_EPOCH
+};
 
 static void add_group_sample(struct text *text, const char *name, const struct picture_group *group,
                              const struct picture_offset *offset, bool of_partition, int64_t value)
@@ -200,10 +207,13 @@ static void add_group_sample(struct text *text, const char *name, const struct p
 static void add_group(struct text *text, const char *name, enum group_value kind,
                       const struct picture_group *group)
 {
-    struct group_topic sum;
+    struct offset_sum sum;
     switch (kind) {
     case GROUP_MEMBERS:
         add_group_sample(text, name, group, NULL, false, group->member_count);
+        break;
+    case GROUP_EPOCH:
+        add_group_sample(text, name, group, NULL, false, group->epoch < 0 ? 0 : group->epoch);
         break;
     case GROUP_OFFSET:
     case GROUP_LAG:
@@ -234,7 +244,10 @@ static void add_groups(struct text *text, const struct picture *picture)
         enum group_value kind;
     } families[] = {
         {"kafka_consumergroup_members", "gauge", "Members of the group.", GROUP_MEMBERS},
-        {"kafka_consumergroup_current_offset", "gauge", "Offset that the group has committed.",
+        {"topicfs_group_rebalances_total", "counter",
+         "The generation or epoch of the group, which rises with each rebalance.", GROUP_EPOCH},
+        {"kafka_consumergroup_current_offset", "gauge",
+         "Offset that the group has committed, or the start offset of a share group.",
          GROUP_OFFSET},
         {"kafka_consumergroup_lag", "gauge", "Committed records that the group has not read.",
          GROUP_LAG},
@@ -247,6 +260,28 @@ static void add_groups(struct text *text, const struct picture *picture)
         series_begin(text, families[f].name, families[f].type, families[f].help);
         for (uint32_t i = 0; i < picture->group_count; i++)
             add_group(text, families[f].name, families[f].kind, &picture->groups[i]);
+    }
+}
+
+/* Every state has a sample, so that a series does not end when its last group leaves. */
+static void add_group_counts(struct text *text, const struct picture *picture)
+{
+    static const char *const states[GROUP_TYPE_COUNT][6] = {
+        [GROUP_CLASSIC] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable"},
+        [GROUP_CONSUMER] = {"Empty", "Assigning", "Reconciling", "Stable"},
+        [GROUP_SHARE] = {"Empty", "Stable"},
+        [GROUP_STREAMS] = {"Empty", "NotReady", "Assigning", "Reconciling", "Stable"},
+    };
+    series_begin(text, "topicfs_groups", "gauge", "Groups that this node coordinates.");
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        for (const char *const *state = states[type]; *state != NULL; state++) {
+            uint32_t count = 0;
+            for (uint32_t i = 0; i < picture->group_count; i++)
+                count += picture->groups[i].type == type &&
+                         strcmp(picture->groups[i].state, *state) == 0;
+            text_add(text, "topicfs_groups{type=\"%s\",state=\"%s\"} %u\n", group_type_name(type),
+                     *state, count);
+        }
     }
 }
 
@@ -365,6 +400,7 @@ void metrics_write(struct text *text, const struct picture *picture, const struc
     add_quorum(text, picture);
     add_cluster(text, picture);
     add_latencies(text, broker);
+    add_group_counts(text, picture);
     add_groups(text, picture);
     add_partitions(text, picture);
 }

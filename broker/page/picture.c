@@ -14,6 +14,7 @@
 #include "page/history.h"
 #include "page/lag.h"
 #include "page/remote.h"
+#include "page/shares.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -147,7 +148,9 @@ static void add_group(void *context, const struct group_view *group)
         return;
     picture->groups[picture->group_count++] =
         (struct picture_group){.name = arena_copy(&picture->arena, group->group_id),
+                               .type = group->type,
                                .state = group->state,
+                               .epoch = group->generation_id,
                                .coordinator = picture->node_id,
                                .member_count = group->member_count};
 }
@@ -221,11 +224,14 @@ static bool take_group(struct picture *picture, struct broker *broker, struct pi
     if (slice_is_null(group->name))
         return false;
     group->lacks_offsets =
+        group->type == GROUP_SHARE ||
         group_offset_each_unsorted(broker->groups, group->name, add_offset, &taking) != ERROR_NONE;
     if (!picture->scope.with_details || group->member_count == 0)
         return !taking.failed;
     group->member_count = 0; /* Members may have come or gone since the groups were listed. */
-    group->lacks_members = group_describe(broker->groups, group->name, &view) != ERROR_NONE;
+    /* The members of the other types come with remote_members_take. */
+    group->lacks_members = group->type != GROUP_CLASSIC ||
+                           group_describe(broker->groups, group->name, &view) != ERROR_NONE;
     if (group->lacks_members)
         return !taking.failed;
     group->members =
@@ -530,6 +536,10 @@ enum error picture_take(struct monitor *monitor, struct broker *broker, struct p
         error = take_offsets(picture, monitor, broker);
     if (error == ERROR_NONE && scope.whole && !scope.without_groups)
         error = remote_groups_take(picture, monitor, broker);
+    if (error == ERROR_NONE && scope.with_details)
+        error = remote_members_take(picture, monitor, broker);
+    if (error == ERROR_NONE)
+        error = shares_take(picture, monitor, broker);
     if (error == ERROR_NONE)
         error = take_topics(picture, monitor, broker);
     if (error != ERROR_NONE)

@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/uuid.h"
 #include "catalog/config.h"
+#include "group/types.h"
 #include "handle/cluster/cluster_view.h"
 
 struct broker;
@@ -77,6 +78,7 @@ struct picture_offset {
     int32_t partition;
     int64_t committed;
     int64_t lag;                            /* -1: the end is not known. */
+    bool is_lag_given;                      /* By the coordinator of a share group. */
     const struct picture_partition *probed; /* Set while its lag is checked with the leader. */
 };
 
@@ -102,7 +104,9 @@ struct picture_reading {
 
 struct picture_group {
     struct slice name;
+    enum group_type type;
     const char *state;
+    int32_t epoch; /* Or generation. Only for the groups of this node. */
     uint32_t member_count;
     struct picture_offset *offsets; /* By topic and partition. */
     uint32_t offset_count;
@@ -154,7 +158,7 @@ struct picture {
     uint32_t setting_count;
 };
 
-/* Waits for other nodes, a second for each of six requests at most: outside the monitor, on a
+/* Waits for other nodes, a second for each of seven requests at most: outside the monitor, on a
  * thread that may. `monitor` NULL: there is nobody else (in tests). CLOSING, OUT_OF_MEMORY. Call
  * picture_done in any case. */
 enum error picture_take(struct monitor *monitor, struct broker *broker, struct picture_scope scope,

@@ -99,37 +99,45 @@ bool remote_member_copy(struct arena *arena, const struct group_member_view *mem
                       &ret_member->assignment);
 }
 
-static bool awaits_members(const struct picture_group *group, int32_t node_id)
+static bool awaits_members(const struct picture_group *group, int32_t node_id, enum group_type type)
 {
-    return group->lacks_members && group->coordinator == node_id;
+    return group->lacks_members && group->coordinator == node_id && group->type == type;
+}
+
+static bool describe_type(struct client_gather *gather, const struct picture *picture,
+                          int32_t node_id, enum group_type type)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < picture->group_count; i++)
+        count += awaits_members(&picture->groups[i], node_id, type);
+    if (count == 0)
+        return true;
+    const struct client_describe_api *api = &client_describe_apis[type];
+    struct client_request *request = client_gather_add(gather, api->key, api->version);
+    struct slice *names =
+        request == NULL ? NULL : arena_allocate_array(&request->arena, count, sizeof *names);
+    if (names == NULL)
+        return false;
+    client_describe_name(request, names, count);
+    for (uint32_t i = 0; i < picture->group_count; i++) {
+        if (awaits_members(&picture->groups[i], node_id, type))
+            *names++ = picture->groups[i].name;
+    }
+    request->target = client_to_node(node_id);
+    request->channel = CALL_READ;
+    client_gather_send(request, REMOTE_WAIT_MS);
+    return true;
 }
 
 static bool describe_send(struct client_gather *gather, void *context)
 {
     const struct picture *picture = context;
     for (uint32_t n = 0; n < picture->node_count; n++) {
-        int32_t node_id = picture->nodes[n].id;
-        uint32_t count = 0;
-        for (uint32_t i = 0; i < picture->group_count; i++)
-            count += awaits_members(&picture->groups[i], node_id);
-        if (count == 0 || picture->nodes[n].is_silent)
-            continue;
-        struct client_request *request =
-            client_gather_add(gather, API_DESCRIBE_GROUPS, DESCRIBE_GROUPS_VERSION);
-        if (request == NULL)
-            return false;
-        struct describe_groups_request *body = request->body;
-        struct slice *names = arena_allocate_array(&request->arena, count, sizeof *names);
-        if (names == NULL)
-            return false;
-        body->groups = names;
-        for (uint32_t i = 0; i < picture->group_count; i++) {
-            if (awaits_members(&picture->groups[i], node_id))
-                names[body->groups_count++] = picture->groups[i].name;
+        for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+            if (!picture->nodes[n].is_silent &&
+                !describe_type(gather, picture, picture->nodes[n].id, type))
+                return false;
         }
-        request->target = client_to_node(node_id);
-        request->channel = CALL_READ;
-        client_gather_send(request, REMOTE_WAIT_MS);
     }
     return true;
 }
@@ -152,31 +160,45 @@ static bool members_copy(struct picture *picture, struct picture_group *group,
                                            .client_host = told->client_host,
                                            .assignment = told->member_assignment};
         if (!remote_member_copy(&picture->arena, &member,
-                                slice_equals_text(described->protocol_type, "consumer"),
+                                group->type != GROUP_CLASSIC ||
+                                    slice_equals_text(described->protocol_type, "consumer"),
                                 &group->members[group->member_count++]))
             return false;
     }
     return true;
 }
 
-static enum error members_take(struct picture *picture, struct monitor *monitor,
+static enum error answer_copy(struct picture *picture, struct client_request *request)
+{
+    for (uint32_t i = 0, at = 0; i < picture->group_count; i++) {
+        struct picture_group *group = &picture->groups[i];
+        group_description described;
+        if (!awaits_members(group, request->target.node_id, client_group_type(request)))
+            continue;
+        enum error error = client_described_at(request, at++, &described);
+        if (error == ERROR_OUT_OF_MEMORY ||
+            (error == ERROR_NONE && !members_copy(picture, group, &described)))
+            return ERROR_OUT_OF_MEMORY;
+    }
+    return ERROR_NONE;
+}
+
+enum error remote_members_take(struct picture *picture, struct monitor *monitor,
                                struct broker *broker)
 {
     struct remote_gather requests;
+    bool is_needed = false;
+    for (uint32_t i = 0; i < picture->group_count; i++)
+        is_needed = is_needed || picture->groups[i].lacks_members;
+    if (!is_needed)
+        return ERROR_NONE;
     enum error error = remote_gather_take(&requests, monitor, broker, describe_send, picture);
     list_for_each(link, &requests.gather.requests)
     {
-        const struct client_request *request = container_of(link, struct client_request, link);
-        const struct describe_groups_response *response = request->response;
+        struct client_request *request = container_of(link, struct client_request, link);
         remote_note_failure(picture, request->target.node_id, request->error);
-        if (error != ERROR_NONE || request->error != ERROR_NONE)
-            continue;
-        for (uint32_t i = 0, at = 0; i < picture->group_count && at < response->groups_count; i++) {
-            struct picture_group *group = &picture->groups[i];
-            if (awaits_members(group, request->target.node_id) &&
-                !members_copy(picture, group, &response->groups[at++]))
-                error = ERROR_OUT_OF_MEMORY;
-        }
+        if (error == ERROR_NONE && request->error == ERROR_NONE)
+            error = answer_copy(picture, request);
     }
     client_gather_done(&requests.gather);
     return error;
@@ -225,9 +247,11 @@ static enum error groups_copy(struct picture *picture, const struct client_group
         *group = (struct picture_group){.name = name,
                                         .state = (const char *)state.data,
                                         .coordinator = list->groups[i].node_id,
-                                        .lacks_offsets = list->groups[i].offsets == NULL,
+                                        .type = list->groups[i].type,
+                                        .lacks_offsets = list->groups[i].offsets == NULL ||
+                                                         list->groups[i].type == GROUP_SHARE,
                                         .lacks_members = !slice_equals_text(state, "Empty")};
-        if (list->groups[i].offsets != NULL)
+        if (!group->lacks_offsets)
             error = offsets_copy(picture, group, list->groups[i].offsets);
     }
     return error;
@@ -254,8 +278,6 @@ enum error remote_groups_take(struct picture *picture, struct monitor *monitor,
         remote_note_failure(picture, request->target.node_id, request->error);
     }
     client_group_list_done(&list);
-    if (error == ERROR_NONE && picture->scope.with_details)
-        error = members_take(picture, monitor, broker);
     return error;
 }
 

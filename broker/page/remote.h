@@ -13,6 +13,10 @@
 enum error remote_groups_take(struct picture *picture, struct monitor *monitor,
                               struct broker *broker);
 
+/* Adds the members of each group that lacks them. */
+enum error remote_members_take(struct picture *picture, struct monitor *monitor,
+                               struct broker *broker);
+
 /* Runs stats that are initialised and filled. */
 enum error remote_stats_take(struct client_stats *stats, struct monitor *monitor,
                              struct broker *broker);

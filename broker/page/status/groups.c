@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table of consumer groups, and the page of one. */
+/* The table of groups, and the page of one. */
 #include "page/names.h"
 #include "page/readings.h"
 #include "page/status/listing.h"
@@ -29,8 +29,11 @@ static const struct listing_kind topic_groups = {.id = "groups",
 
 static void add_state(struct view *view, const struct picture_group *group)
 {
-    if (strstr(group->state, "Rebalance") != NULL)
+    if (strstr(group->state, "Rebalance") != NULL || strcmp(group->state, "Assigning") == 0 ||
+        strcmp(group->state, "Reconciling") == 0)
         view_badge(view, TONE_WARN, "Rebalancing");
+    else if (strcmp(group->state, "NotReady") == 0)
+        view_badge(view, TONE_WARN, "Not ready");
     else
         view_badge(view, strcmp(group->state, "Stable") == 0 ? TONE_GOOD : TONE_PLAIN,
                    group->state);
@@ -64,6 +67,8 @@ static void add_row(struct listing *listing, const struct picture_group *group,
     view_group_link(view, group->name);
     listing_cell(listing);
     add_state(view, group);
+    if (group->type != GROUP_CLASSIC)
+        view_add(view, " <span class=\"dim\">%s</span>", group_type_name(group->type));
     listing_cell(listing);
     view_number(view, group->member_count, group->lacks_members);
     listing_cell(listing);
@@ -144,29 +149,14 @@ void page_groups(struct view *view)
 /* The group's part in a partition. An array of these is parallel to the picture's partitions. */
 struct place {
     const struct picture_offset *offset;
-    const struct picture_member *member;
+    const struct picture_member *member; /* The last one. */
+    uint32_t member_count;               /* A share group may have several. */
 };
 
 struct member_sum {
     uint32_t partitions, unknown;
     int64_t lag;
 };
-
-static void places_assign(const struct picture *picture, const struct picture_member *member,
-                          struct place *places)
-{
-    const struct consumer_protocol_assignment *assigned = member->assigned;
-    for (uint32_t i = 0; assigned != NULL && i < assigned->assigned_partitions_count; i++) {
-        const struct consumer_protocol_assignment_topic_partition *topic =
-            &assigned->assigned_partitions[i];
-        for (uint32_t k = 0; k < topic->partitions_count; k++) {
-            const struct picture_partition *partition =
-                picture_partition_find(picture, topic->topic, topic->partitions[k]);
-            if (partition != NULL)
-                places[partition - picture->partitions].member = member;
-        }
-    }
-}
 
 static struct place *places_find(struct view *view, const struct picture_group *group)
 {
@@ -179,8 +169,6 @@ static struct place *places_find(struct view *view, const struct picture_group *
         if (partition != NULL)
             places[partition - picture->partitions].offset = offset;
     }
-    for (uint32_t i = 0; places != NULL && i < group->member_count; i++)
-        places_assign(picture, &group->members[i], places);
     return places;
 }
 
@@ -192,8 +180,33 @@ static int64_t place_lag(const struct view *view, const struct picture_group *gr
     return group->lacks_offsets ? -1 : picture_partition_records(&view->picture.partitions[index]);
 }
 
-static void add_members(struct view *view, const struct picture_group *group,
-                        const struct place *places)
+/* Enters the member into the places of its partitions, and adds them up. */
+static struct member_sum places_assign(const struct view *view, const struct picture_group *group,
+                                       const struct picture_member *member, struct place *places)
+{
+    const struct consumer_protocol_assignment *assigned = member->assigned;
+    struct member_sum sum = {.partitions = 0};
+    for (uint32_t i = 0; assigned != NULL && i < assigned->assigned_partitions_count; i++) {
+        const struct consumer_protocol_assignment_topic_partition *topic =
+            &assigned->assigned_partitions[i];
+        for (uint32_t k = 0; k < topic->partitions_count; k++) {
+            const struct picture_partition *partition =
+                picture_partition_find(&view->picture, topic->topic, topic->partitions[k]);
+            uint32_t at = partition == NULL ? 0 : (uint32_t)(partition - view->picture.partitions);
+            if (partition == NULL || places[at].member == member)
+                continue;
+            int64_t lag = place_lag(view, group, places, at);
+            places[at].member = member;
+            places[at].member_count++;
+            sum.partitions++;
+            sum.unknown += lag < 0;
+            sum.lag = saturated_sum(sum.lag, lag < 0 ? 0 : lag);
+        }
+    }
+    return sum;
+}
+
+static void add_members(struct view *view, const struct picture_group *group, struct place *places)
 {
     enum { PARTITIONS = 3, MEMBER_LAG = 4 };
     static const struct listing_kind kind = {.id = "members",
@@ -209,17 +222,9 @@ static void add_members(struct view *view, const struct picture_group *group,
     if (sums == NULL || group->lacks_members ||
         !listing_init(&listing, view, &kind, group->member_count))
         return;
-    for (uint32_t i = 0; i < view->picture.partition_count; i++) {
-        if (places[i].member == NULL)
-            continue;
-        struct member_sum *sum = &sums[places[i].member - group->members];
-        int64_t lag = place_lag(view, group, places, i);
-        sum->partitions++;
-        sum->unknown += lag < 0;
-        sum->lag = saturated_sum(sum->lag, lag < 0 ? 0 : lag);
-    }
     for (uint32_t i = 0; i < group->member_count; i++) {
         struct row *row = listing_row(&listing, SLICE_EMPTY, &group->members[i]);
+        sums[i] = places_assign(view, group, &group->members[i], places);
         row->values[PARTITIONS] = sums[i].partitions;
         row->values[MEMBER_LAG] = sums[i].lag;
     }
@@ -249,6 +254,8 @@ static void add_place(struct listing *listing, const struct picture_group *group
     listing_cell(listing);
     if (place->member == NULL)
         view_number(view, -1, false);
+    else if (place->member_count > 1)
+        view_add(view, "%u members", place->member_count);
     else
         view_name(view, place->member->client_id);
     listing_cell(listing);
@@ -324,6 +331,11 @@ static const struct picture_group *group_find(const struct view *view)
 
 void page_group(struct view *view)
 {
+    static const char *const titles[GROUP_TYPE_COUNT] = {[GROUP_CLASSIC] = "Consumer group",
+                                                         [GROUP_CONSUMER] =
+                                                             "Consumer group, consumer protocol",
+                                                         [GROUP_SHARE] = "Share group",
+                                                         [GROUP_STREAMS] = "Streams group"};
     const struct picture_group *group = group_find(view);
     view->section = "Groups";
     if (group == NULL) {
@@ -339,7 +351,7 @@ void page_group(struct view *view)
     view_name(view, group->name);
     view_add(view, " ");
     add_state(view, group);
-    view_add(view, "</h1>\n<p class=\"dim\">Consumer group · coordinator: ");
+    view_add(view, "</h1>\n<p class=\"dim\">%s · coordinator: ", titles[group->type]);
     view_node_link(view, group->coordinator);
     view_add(view, "</p>\n");
     view_figures_begin(view, "Lag");
@@ -354,7 +366,7 @@ void page_group(struct view *view)
     view_number(view, group->reading_count, group->lacks_offsets);
     view_figures_end(view);
     add_plot(view, group);
-    const struct place *places = places_find(view, group);
+    struct place *places = places_find(view, group);
     if (places == NULL)
         return;
     add_members(view, group, places);

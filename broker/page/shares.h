@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The start offsets and lags of share groups. They are not kept with the group, so its coordinator
+ * is asked for them, also if that is this node. */
+#ifndef BROKER_PAGE_SHARES_H
+#define BROKER_PAGE_SHARES_H
+
+#include "page/picture.h"
+
+/* Outside the monitor. A group that gets no complete answer keeps `lacks_offsets`. */
+enum error shares_take(struct picture *picture, struct monitor *monitor, struct broker *broker);
+
+#endif
