@@ -28,6 +28,7 @@ ENVIRONMENT = "parts of one translation: tests/daemon/environment_test.c"
 RECOVERY = "needs a cluster that lost its majority: tests/cluster/recovery.sh, tests/readme/disaster_majority.sh"
 RECOVERY_STEPS = "one test goes from the old log to the new: tests/replicate/recovery_test.c"
 TOOLS = "commands that talk to a node: tests/kafka/tools.sh, tests/node/tools.sh, tests/cluster/commands.sh"
+GROUP_VIEWS = "needs groups of every type with members: tests/clients/group_types.sh"
 TESTED_ELSEWHERE = {
     "broker/tools/acls.c": TOOLS,
     "broker/tools/admin.c": TOOLS,
@@ -38,6 +39,10 @@ TESTED_ELSEWHERE = {
     "broker/tools/console_consumer.c": TOOLS,
     "broker/tools/console_producer.c": TOOLS,
     "broker/tools/groups.c": TOOLS,
+    "broker/catalog/config_group.c": "through the requests that set the keys: tests/handle/group_catalog_test.c",
+    "broker/page/shares.c": GROUP_VIEWS,
+    "fs/kinds/groups/group_config.c": GROUP_VIEWS,
+    "fs/kinds/groups/group_share.c": GROUP_VIEWS,
     "broker/tools/login.c": TOOLS,
     "broker/tools/main.c": TOOLS,
     "broker/tools/properties.c": TOOLS,

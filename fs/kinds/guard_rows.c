@@ -48,6 +48,9 @@ const struct guard_row guard_rows[] = {
     {"group",
      {ON(GROUP, DESCRIBE), ON(GROUP, DESCRIBE), ON(GROUP, DESCRIBE), ON(GROUP, READ),
       ON(GROUP, READ)}},
+    {"group-configs",
+     {ON(GROUP, DESCRIBE), ON(GROUP, DESCRIBE), ON(GROUP, DESCRIBE_CONFIGS),
+      ON(GROUP, ALTER_CONFIGS), ON(GROUP, ALTER_CONFIGS)}},
     /* Records, but for the committed offsets. */
     {"group-topic",
      {BOTH(DESCRIBE, DESCRIBE), BOTH(DESCRIBE, DESCRIBE), BOTH(READ, READ), BOTH(READ, READ),

@@ -113,6 +113,7 @@ static void every_row_is_of_a_file(void **state)
                                         "orders/.config/replication.factor",
                                         ".groups",
                                         ".groups/billing",
+                                        ".groups/billing/.config",
                                         ".groups/billing/orders",
                                         ".groups/billing/orders/0",
                                         ".users",

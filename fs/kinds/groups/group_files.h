@@ -11,8 +11,9 @@
 #include "handle/broker.h"
 
 extern const struct inode_class group_class;
-extern const struct inode_class group_topic_class; /* fs/kinds/groups/group_offsets.c */
-extern const struct inode_class group_lag_class;   /* fs/kinds/groups/group_lag.c */
+extern const struct inode_class group_topic_class;  /* fs/kinds/groups/group_offsets.c */
+extern const struct inode_class group_lag_class;    /* fs/kinds/groups/group_lag.c */
+extern const struct inode_class group_config_class; /* fs/kinds/groups/group_config.c */
 
 /* The group that an inode inside its directory belongs to. */
 struct slice group_id_of(const struct inode *inode);
@@ -35,6 +36,15 @@ void group_fetch(struct node_op *op, struct slice id, struct slice topic, int32_
                  void (*answered)(struct node_op *op));
 /* The result, without topics if nothing is committed. NULL: it failed, and the op is complete. */
 const group_offsets *group_fetched(struct node_op *op);
+
+/* Fails the op, because a group's offsets cannot be set while it has members. */
+void group_refuse_members(struct node_op *op);
+
+/* For the file TOPIC/N: sets the start offset of a share group to op->value, or forgets it with -1.
+ * Any other group is not found. Completes the op (fs/kinds/groups/group_share.c). */
+void share_start_set(struct node_op *op);
+/* rmdir of a topic in a share group. */
+void share_topic_remove(struct node_op *op);
 
 /* `ls .groups` (fs/kinds/groups/group_list.c). */
 void groups_list(struct node_op *op);

@@ -98,30 +98,41 @@ static bool assignments_read(struct assignments *all, const group_description *g
 
 /* ---- lines ---- */
 
-static void add_line(const struct tree *tree, struct text *text, struct slice topic,
-                     const struct offset_fetch_response_partitions *committed,
-                     const struct client_stat *stat, const struct assignments *all)
+/* A partition of a share group may have several. */
+static void add_members(struct text *text, const struct assignments *all, struct assigned wanted)
 {
-    char member[256] = "-";
-    struct assigned wanted = {.topic = topic, .partition = committed->partition_index};
+    char member[256];
     const struct assigned *found = all->count == 0 ? NULL
                                                    : bsearch(&wanted, all->each, all->count,
                                                              sizeof *all->each, compare_assigned);
-    if (found != NULL)
-        (void)report_escape(found->member.data, found->member.size, member, sizeof member);
-    text_add(text, "%.*s\t%d\t%lld", SLICE_PRINT(topic), committed->partition_index,
-             (long long)committed->committed_offset);
+    if (found == NULL) {
+        text_add(text, "\t-\n");
+        return;
+    }
+    while (found > all->each && compare_assigned(found - 1, &wanted) == 0)
+        found--;
+    for (const struct assigned *one = found;
+         one < all->each + all->count && compare_assigned(one, &wanted) == 0; one++)
+        text_add(text, "%c%s", one == found ? '\t' : ',',
+                 report_escape(one->member.data, one->member.size, member, sizeof member));
+    text_add(text, "\n");
+}
+
+/* `share_lag` is the lag that the coordinator has given, or -1. */
+static void add_lag(const struct tree *tree, struct text *text, int64_t committed,
+                    const struct client_stat *stat, int64_t share_lag)
+{
     if (stat->answer == NULL) {
-        text_add(text, "\t-\t-\t%s\n", member);
+        text_add(text, "\t-\t-");
         return;
     }
     /* A client may commit what is no offset: then all of it is to come. */
     int64_t end =
         tree_end_offset(tree, stat->answer->high_watermark, stat->answer->last_stable_offset);
-    int64_t lag = end - (committed->committed_offset < 0 ? 0 : committed->committed_offset);
+    int64_t lag = share_lag >= 0 ? share_lag : end - (committed < 0 ? 0 : committed);
     if (lag < 0 || client_stat_is_read_up(stat))
         lag = 0;
-    text_add(text, "\t%lld\t%lld\t%s\n", (long long)end, (long long)lag, member);
+    text_add(text, "\t%lld\t%lld", (long long)end, (long long)lag);
 }
 
 static void ends_known(struct node_op *op)
@@ -129,11 +140,21 @@ static void ends_known(struct node_op *op)
     const group_offsets *offsets = group_fetched(op);
     const struct assignments *all = node_op_state(op, &assignments_class);
     const struct client_stat *stat = leader_stats_of(op)->each;
+    const int64_t *share_lag =
+        offsets->topics_count == 0 ? NULL : client_group_share_lags(&op->request);
     text_add(&op->text, "topic\tpartition\tcommitted\tend\tlag\tmember\n");
     for (uint32_t i = 0; i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
-        for (uint32_t k = 0; k < topic->partitions_count; k++)
-            add_line(op->op.tree, &op->text, topic->name, &topic->partitions[k], stat++, all);
+        for (uint32_t k = 0; k < topic->partitions_count; k++) {
+            int32_t index = topic->partitions[k].partition_index;
+            int64_t committed = topic->partitions[k].committed_offset;
+            text_add(&op->text, "%.*s\t%d\t%lld", SLICE_PRINT(topic->name), index,
+                     (long long)committed);
+            add_lag(op->op.tree, &op->text, committed, stat++,
+                    share_lag == NULL ? -1 : *share_lag++);
+            add_members(&op->text, all,
+                        (struct assigned){.topic = topic->name, .partition = index});
+        }
     }
     node_op_done(op, ERROR_NONE);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .groups/GROUP/TOPIC/PARTITION: the committed offset, read and written; `none` forgets it. A
- * file is there when the group has committed an offset; writing to a new one commits the first.
+ * file is there when the group has committed an offset; writing to a new one commits the first. For
+ * a share group the file is the start offset.
  *
  *   write: what the text means --> committed so far (+N, -N) --> the partition's leader: start,
  * end, time --> commit, the same number until it is answered */
@@ -49,7 +50,7 @@ static void offset_render(struct node_op *op)
 
 /* ---- committing: op->value is the offset ---- */
 
-static void refuse_members(struct node_op *op)
+void group_refuse_members(struct node_op *op)
 {
     node_op_fail(op, ERROR_NON_EMPTY_GROUP,
                  "the group has members: they commit its offsets, see .members");
@@ -68,7 +69,9 @@ static void offset_committed(struct node_op *op)
     enum error error = op->request.error;
     if (error == ERROR_UNKNOWN_MEMBER_ID || error == ERROR_ILLEGAL_GENERATION ||
         error == ERROR_REBALANCE_IN_PROGRESS)
-        refuse_members(op);
+        group_refuse_members(op);
+    else if (error == ERROR_GROUP_ID_NOT_FOUND) /* A commit makes a group that is really missing. */
+        share_start_set(op);
     else
         node_op_done(op, error);
 }
@@ -78,7 +81,7 @@ static void offset_check_looked(struct node_op *op)
 {
     enum error error = op->request.error;
     if (error == ERROR_NONE && client_group_description(&op->request)->members_count > 0)
-        refuse_members(op);
+        group_refuse_members(op);
     else
         node_op_done(op, error == ERROR_GROUP_ID_NOT_FOUND ? ERROR_NONE : error);
 }
@@ -223,7 +226,11 @@ static enum error removal_error(struct client_request *request)
 
 static void offset_removed(struct node_op *op)
 {
-    node_op_done(op, op->request.error);
+    op->value = -1;
+    if (op->request.error == ERROR_GROUP_ID_NOT_FOUND)
+        share_start_set(op);
+    else
+        node_op_done(op, op->request.error);
 }
 
 static void offset_forget_looked(struct node_op *op)

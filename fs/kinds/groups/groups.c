@@ -122,6 +122,7 @@ static const struct inode_class coordinator_class = {
 
 /* Not listed: who copies a group has its offsets, and can put them back. */
 static const struct fixed_entry group_entries[] = {
+    {".config", &group_config_class, true},
     {".coordinator", &coordinator_class, true},
     {".lag", &group_lag_class, true},
     {".members", &members_class, true},
@@ -196,6 +197,7 @@ const struct inode_class group_class = {
     .lookup = group_lookup,
     .list = group_list,
     .make_directory = group_make_directory,
+    .remove_directory = share_topic_remove,
 };
 
 /* ---- .groups/ ---- */

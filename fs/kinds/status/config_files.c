@@ -56,52 +56,15 @@ static void key_altered(struct node_op *op)
 }
 
 /* People type "7d" and "10GB": Kafka's protocol takes plain numbers. SLICE_NULL without memory. */
-static struct slice value_as_typed(struct arena *arena, const char *key, struct slice value)
+static struct slice value_as_typed(struct arena *arena, const struct config_row *row,
+                                   struct slice value)
 {
     char number[CONFIG_HUMAN_BYTES];
-    const struct config_row *row = config_find(CONFIG_TOPIC, key);
     struct slice text = arena_copy(arena, value);
-    if (row == NULL || text.data == NULL)
+    if (text.data == NULL)
         return text;
     const char *meant = config_from_human(row, (const char *)text.data, number);
     return meant == number ? arena_copy(arena, slice_of(number)) : text;
-}
-
-/* IncrementalAlterConfigs of one key; the op completes with its answer. */
-static void key_alter(struct node_op *op, const char *key, int8_t operation, struct slice value)
-{
-    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
-    if (topic == NULL) {
-        node_op_done(op, ERROR_STALE);
-        return;
-    }
-    if (!node_op_request(op, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION))
-        return;
-    struct arena *arena = &op->request.arena;
-    struct incremental_alter_configs_request *body = op->request.body;
-    body->resources = arena_allocate_array(arena, 1, sizeof body->resources[0]);
-    struct incremental_alter_configs_request_alterable_config *config =
-        arena_allocate(arena, sizeof *config);
-    struct slice name = arena_copy(arena, slice_of(topic->name));
-    struct slice key_copy = arena_copy(arena, slice_of(key));
-    struct slice typed = slice_is_null(value) ? SLICE_NULL : value_as_typed(arena, key, value);
-    if (body->resources == NULL || config == NULL || slice_is_null(name) ||
-        slice_is_null(key_copy) || slice_is_null(typed) != slice_is_null(value)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    incremental_alter_configs_request_alter_configs_resource_init(&body->resources[0]);
-    incremental_alter_configs_request_alterable_config_init(config);
-    config->name = key_copy;
-    config->config_operation = operation;
-    config->value = typed;
-    body->resources[0].resource_type = CATALOG_RESOURCE_TOPIC;
-    body->resources[0].resource_name = name;
-    body->resources[0].configs = config;
-    body->resources[0].configs_count = 1;
-    body->resources_count = 1;
-    body->validate_only = op->only_checks;
-    node_op_start(op, key_altered);
 }
 
 /* The word for the default; no key takes it as a value. Removing the file does not put it back:
@@ -112,18 +75,50 @@ static bool means_default(const struct config_row *row, struct slice input)
     return slice_equals_text(input, "default") || (input.size == 0 && row->default_text == NULL);
 }
 
+void config_key_store(struct node_op *op, const struct config_row *row, struct slice owner)
+{
+    bool resets = means_default(row, op->input);
+    if (!node_op_request(op, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION))
+        return;
+    struct arena *arena = &op->request.arena;
+    struct incremental_alter_configs_request *body = op->request.body;
+    body->resources = arena_allocate_array(arena, 1, sizeof body->resources[0]);
+    struct incremental_alter_configs_request_alterable_config *config =
+        arena_allocate(arena, sizeof *config);
+    struct slice name = arena_copy(arena, owner);
+    struct slice typed = resets ? SLICE_NULL : value_as_typed(arena, row, op->input);
+    if (body->resources == NULL || config == NULL || slice_is_null(name) ||
+        (!resets && slice_is_null(typed) && !slice_is_null(op->input))) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    incremental_alter_configs_request_alter_configs_resource_init(&body->resources[0]);
+    incremental_alter_configs_request_alterable_config_init(config);
+    config->name = slice_of(row->key);
+    config->config_operation = resets ? OPERATION_DELETE : OPERATION_SET;
+    config->value = typed;
+    body->resources[0].resource_type =
+        row->scope == CONFIG_TOPIC ? CATALOG_RESOURCE_TOPIC : CATALOG_RESOURCE_GROUP;
+    body->resources[0].resource_name = name;
+    body->resources[0].configs = config;
+    body->resources[0].configs_count = 1;
+    body->resources_count = 1;
+    body->validate_only = op->only_checks;
+    node_op_start(op, key_altered);
+}
+
 static void key_store(struct node_op *op)
 {
-    const char *key = op->op.inode->name;
     const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    if (topic == NULL) {
+        node_op_done(op, ERROR_STALE);
+        return;
+    }
     /* A copy that is put back has the defaults too: they stay the defaults. */
-    if (op->by_maker && topic != NULL &&
-        slice_equals_text(op->input, key_value(op->op.tree, topic, op->op.inode)))
+    if (op->by_maker && slice_equals_text(op->input, key_value(op->op.tree, topic, op->op.inode)))
         node_op_done(op, ERROR_NONE);
-    else if (means_default(config_find(CONFIG_TOPIC, key), op->input))
-        key_alter(op, key, OPERATION_DELETE, SLICE_NULL);
     else
-        key_alter(op, key, OPERATION_SET, op->input);
+        config_key_store(op, config_find(CONFIG_TOPIC, op->op.inode->name), slice_of(topic->name));
 }
 
 static const struct inode_class key_class = {

@@ -16,4 +16,8 @@ extern const struct inode_class errors_class;
 extern const struct inode_class own_errors_class;
 extern const struct inode_class brokers_class;
 
+struct config_row;
+/* Sets a key of a topic or a group to op->input, or resets it, and completes the op. */
+void config_key_store(struct node_op *op, const struct config_row *row, struct slice owner);
+
 #endif

@@ -143,7 +143,7 @@ RECIPES: dict[str, list[Sample]] = {
                needs_leader=False),
         Writer(".brokers/1/.ctl", replace("undrain\n"), needs_rules=True,
                truth=shows_last(".brokers/1/state", "online\n"), needs_leader=False),
-        text("$P/.config/cleanup.policy"), text(OFFSET, GROUP),
+        text("$P/.config/cleanup.policy"), text(OFFSET, GROUP), text(".groups/$P/.config/share.isolation.level", GROUP),
     ],
     "report": [
         text("$P/.info"), text(".help"), text(".metrics"), text(".groups/$P/.lag", GROUP),

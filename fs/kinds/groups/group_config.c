@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* .groups/GROUP/.config/KEY: the value in force. Writing sets it, and `default` resets it. */
+#include "catalog/config_group.h"
+#include "fs/kinds/groups/group_files.h"
+#include "fs/kinds/status/status.h"
+
+static const char *key_value(const struct tree *tree, const struct inode *inode)
+{
+    const struct broker *broker = tree->broker;
+    const struct config_set *own =
+        catalog_resource_config(broker->catalog, CATALOG_RESOURCE_GROUP, group_id_of(inode));
+    return config_group_value(broker->config, own, inode->name);
+}
+
+static size_t key_size(struct tree *tree, const struct inode *inode)
+{
+    return strlen(key_value(tree, inode)) + 1;
+}
+
+static void key_render(struct node_op *op)
+{
+    text_add(&op->text, "%s\n", key_value(op->op.tree, op->op.inode));
+    node_op_done(op, ERROR_NONE);
+}
+
+static void key_store(struct node_op *op)
+{
+    config_key_store(op, config_find(CONFIG_GROUP, op->op.inode->name), group_id_of(op->op.inode));
+}
+
+static const struct inode_class key_class = {
+    .name = "group-config",
+    .mode = S_IFREG | 0666,
+    .file = &value_file_ops,
+    .size = key_size,
+    .render = key_render,
+    .needs_controller = true,
+    .store = key_store,
+};
+
+static struct inode *keys_entry(struct tree *tree, struct inode *directory, const char *name)
+{
+    return config_find(CONFIG_GROUP, name) == NULL ? NULL
+                                                   : inode_fixed(tree, directory, &key_class, name);
+}
+
+static void keys_lookup(struct node_op *op)
+{
+    if (config_find(CONFIG_GROUP, op->name) == NULL)
+        node_op_done(op, ERROR_NOT_FOUND);
+    else
+        node_op_found(op, keys_entry(op->op.tree, op->op.inode, op->name));
+}
+
+static void keys_list(struct node_op *op)
+{
+    for (uint32_t i = 0; i < config_row_count; i++) {
+        if (config_rows[i].scope == CONFIG_GROUP)
+            listing_add(&op->listing, false, config_rows[i].key);
+    }
+    node_op_done(op, ERROR_NONE);
+}
+
+static void keys_make_file(struct node_op *op)
+{
+    if (config_find(CONFIG_GROUP, op->name) == NULL)
+        node_op_fail(op, ERROR_INVALID_CONFIG, "a group has no such key; the nearest is %s",
+                     config_nearest(CONFIG_GROUP, op->name));
+    else
+        keys_lookup(op);
+}
+
+static void keys_remove_file(struct node_op *op)
+{
+    node_op_fail(op, ERROR_NOT_PERMITTED,
+                 "rm resets nothing: echo default > %s puts the default back", op->name);
+}
+
+const struct inode_class group_config_class = {
+    .name = "group-configs",
+    .mode = S_IFDIR | 0777,
+    .lookup = keys_lookup,
+    .list = keys_list,
+    .entry = keys_entry,
+    .make_file = keys_make_file,
+    .remove_file = keys_remove_file,
+};
