@@ -266,6 +266,22 @@ enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_l
 enum error log_slice_bytes(struct log *log, const struct log_slice *slice,
                            struct log_lookup *lookup, struct slice *ret_bytes);
 
+/* One batch of a slice, by its header. */
+struct log_batch_place {
+    int64_t base_offset;
+    int64_t last_offset;
+    int64_t producer_id; /* -1 unless the batch belongs to a transaction. */
+    uint32_t position;   /* From the beginning of the slice. */
+    uint32_t size;
+};
+enum { LOG_BATCH_PLACES_MAX = 4096 };
+
+/* The whole batches of a slice that is not empty, up to the one that reaches `last_offset`: at
+ * least one and at most LOG_BATCH_PLACES_MAX. They are valid until the lookup ends. */
+enum error log_slice_batches(struct log *log, const struct log_slice *slice, int64_t last_offset,
+                             struct log_lookup *lookup, const struct log_batch_place **ret_batches,
+                             uint32_t *ret_count);
+
 void log_slice_release(struct log_slice *slice);
 struct segment *segment_ref(struct segment *segment);
 void segment_unref(struct segment *segment);

@@ -228,6 +228,29 @@ enum error log_slice_bytes(struct log *log, const struct log_slice *slice,
     return error;
 }
 
+enum error log_slice_batches(struct log *log, const struct log_slice *slice, int64_t last_offset,
+                             struct log_lookup *lookup, const struct log_batch_place **ret_batches,
+                             uint32_t *ret_count)
+{
+    ASSERT(lookup != NULL);
+    struct answer answer;
+    struct question question = {.kind = QUESTION_PLACES,
+                                .value = (int64_t)slice->position,
+                                .limit = slice->position + slice->size,
+                                .limit_offset = last_offset};
+    enum error error = log_ask(log, slice->segment, question, lookup, &answer);
+    if (error != ERROR_NONE)
+        return error;
+    *ret_batches = (const struct log_batch_place *)(const void *)answer.bytes.data;
+    *ret_count = (uint32_t)(answer.bytes.size / sizeof **ret_batches);
+    /* The answer may be that of an earlier attempt, which had a longer slice. */
+    while (*ret_count > 1 &&
+           (*ret_batches)[*ret_count - 1].position + (*ret_batches)[*ret_count - 1].size >
+               slice->size)
+        (*ret_count)--;
+    return ERROR_NONE;
+}
+
 void log_slice_release(struct log_slice *slice)
 {
     segment_unref(slice->segment);

@@ -296,6 +296,41 @@ static enum error bytes_read(struct segment *segment, uint64_t position, uint64_
     return storage_read(segment->file, position, bytes, (size_t)(end - position), &ret_bytes->size);
 }
 
+static enum error places_read(struct segment *segment, const struct question *question,
+                              struct slice *ret_bytes)
+{
+    uint64_t from = (uint64_t)question->value, position;
+    struct log_batch_place *places = NULL;
+    uint32_t count = 0, capacity = 0;
+    struct segment_scan scan;
+    struct batch_header header;
+    segment_scan_init(&scan, segment, from, segment->size_bytes, segment->place.base_offset);
+    do {
+        enum error error = segment_scan_next(&scan, &header, &position);
+        if (error != ERROR_NONE)
+            return error == ERROR_NOT_FOUND ? ERROR_CORRUPT_MESSAGE : error;
+        if (count > 0 && position + header.size > question->limit)
+            break;
+        if (count == capacity) {
+            capacity = capacity == 0 ? 16 : 4 * capacity;
+            places = memory_resize(places, capacity * sizeof *places);
+            if (places == NULL)
+                return ERROR_OUT_OF_MEMORY;
+            ret_bytes->data = (const uint8_t *)places;
+        }
+        places[count++] = (struct log_batch_place){
+            .base_offset = header.base_offset,
+            .last_offset = batch_last_offset(&header),
+            .producer_id = batch_is_transactional(&header) ? header.producer_id : -1,
+            .position = (uint32_t)(position - from),
+            .size = (uint32_t)header.size,
+        };
+        ret_bytes->size = count * sizeof *places;
+    } while (count < LOG_BATCH_PLACES_MAX && position + header.size < question->limit &&
+             batch_last_offset(&header) < question->limit_offset);
+    return ERROR_NONE;
+}
+
 enum error question_answer(struct segment *segment, const struct question *question,
                            struct answer *ret_answer)
 {
@@ -308,6 +343,8 @@ enum error question_answer(struct segment *segment, const struct question *quest
         return transaction_index_wake(&segment->aborted, &segment->place);
     case QUESTION_BYTES:
         return bytes_read(segment, (uint64_t)value, question->limit, &ret_answer->bytes);
+    case QUESTION_PLACES:
+        return places_read(segment, question, &ret_answer->bytes);
     case QUESTION_BATCH:
         return segment_find_offset(segment, value, question->limit, &ret_answer->header,
                                    &ret_answer->position);

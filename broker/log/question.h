@@ -12,6 +12,7 @@ enum question_kind {
     QUESTION_FILE,          /* None: the .log file is open afterwards. */
     QUESTION_ABORTED,       /* None: the aborted transactions are in memory afterwards. */
     QUESTION_BYTES,         /* A position: `bytes` from there to the limit. Needs a lookup. */
+    QUESTION_PLACES,        /* A position: `bytes` are the log_batch_places up to the limits. */
     QUESTION_BATCH,         /* An offset: `header` and `position` of segment_find_offset. */
     QUESTION_BEGINNING,     /* A position: `position` of segment_find_beginning. */
     QUESTION_BATCH_AT,      /* A position: `header` of the first batch that reaches it. */
