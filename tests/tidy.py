@@ -41,7 +41,7 @@ MAY_INCLUDE = {
     "secure": {"base", "catalog"},
     "handle": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure"},
-    "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "handle"},
+    "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "share", "handle"},
     # Each loop owns the codec contexts its connections decompress with.
     "net": {"base", "record", "wire", "secure", "handle"},
     "http": {"base"},

@@ -18,6 +18,7 @@ client_library = static_library('client', files(
     'share_member.c',
     'share_peer.c',
     'share_records.c',
+    'share_link.c',
     'stats.c',
     'target.c',
     'transaction.c',

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "client/audit_log.h"
 #include "client/group_moves.h"
+#include "client/share_link.h"
 #include "group/group.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/groups/group_catalog.h"
@@ -125,6 +126,8 @@ static enum error parts_make(struct core *core)
     if (error == ERROR_NONE)
         error = audit_log_new(broker, &broker->audit);
     if (error == ERROR_NONE)
+        error = share_link_new(broker, core->options.reporter);
+    if (error == ERROR_NONE)
         error = trash_keeper_new(broker, &core->trash_keeper);
     return error;
 }
@@ -241,6 +244,7 @@ void core_stop_requests(struct core *core)
     marker_deliveries_stop(&core->broker);
     replica_sessions_stop(core->broker.replica_sessions);
     audit_log_stop(core->broker.audit);
+    share_link_stop(&core->broker);
     core->stopping = true;
 }
 
@@ -277,7 +281,8 @@ bool core_quiet(const struct core *core)
            enrolments_idle(&core->broker) && marker_deliveries_idle(&core->broker) &&
            (core->route == NULL || route_idle(core->route)) &&
            catch_up_idle(core->broker.catch_up) && audit_log_idle(core->broker.audit) &&
-           share_state_quiet(&core->broker) && core->broker.page_waiters == 0;
+           share_state_quiet(&core->broker) && share_link_idle(&core->broker) &&
+           core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)
@@ -299,6 +304,7 @@ void core_stop(struct core *core)
     core_stop_requests(core);
     core_stop_cluster(core);
     cluster_parts_free(core);
+    share_link_free(&core->broker);
     audit_log_free(core->broker.audit);
     core->broker.audit = NULL;
     broker_follow_stop(core->follower);

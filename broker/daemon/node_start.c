@@ -107,7 +107,7 @@ static enum error port_open(struct node *node)
     struct net_options options = {
         .monitor = node->control.monitor,
         .broker = &node->core.broker,
-        .handler = {handle_supports, gate_admit, handle_prepare, gate_start},
+        .handler = {handle_supports, gate_admit, handle_prepare, gate_start, handle_disconnect},
         .listeners = listeners,
         .listener_count = settings->listener_count,
         .limits = settings->limits,

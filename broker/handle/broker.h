@@ -32,6 +32,7 @@ struct quorum_describe;
 struct quotas;
 struct replica_sessions;
 struct request;
+struct share_leader;
 struct share_state;
 struct transaction_coordinator;
 
@@ -61,6 +62,7 @@ struct broker {
     struct quotas *quotas;                        /* handle/security/quotas.h */
     struct fetch_sessions *fetch_sessions;        /* handle/fetch_session.h */
     struct replica_sessions *replica_sessions;    /* handle/replica_session.h; NULL: no replicas. */
+    struct share_leader *share_leader;            /* share/leader.h; NULL: no share groups. */
     struct producer_ids *producer_ids; /* handle/producer_ids.h; made by broker_follow_catalog. */
     /* The node's configuration in force: static, and over it what was altered while running. Given
      * by the owner as the static one; broker_follow_catalog keeps it up to date. */

@@ -9,6 +9,8 @@
 
 void handle_produce(struct request *request);
 void handle_fetch(struct request *request);
+void handle_share_fetch(struct request *request);
+void handle_share_acknowledge(struct request *request);
 void handle_list_offsets(struct request *request);
 void handle_metadata(struct request *request);
 void handle_api_versions(struct request *request);

@@ -39,6 +39,8 @@ struct handler_row {
 static const struct handler_row rows[] = {
     {API_PRODUCE, handle_produce, FOR_CLIENTS, 0},
     {API_FETCH, handle_fetch, FOR_CLIENTS, 0},
+    {API_SHARE_FETCH, handle_share_fetch, FOR_CLIENTS, 0},
+    {API_SHARE_ACKNOWLEDGE, handle_share_acknowledge, FOR_CLIENTS, 0},
     {API_LIST_OFFSETS, handle_list_offsets, FOR_CLIENTS, 0},
     {API_METADATA, handle_metadata, FOR_CLIENTS, 0},
     {API_API_VERSIONS, handle_api_versions, FOR_CLIENTS, 0},

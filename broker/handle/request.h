@@ -116,6 +116,9 @@ void request_cancel(struct request *request);
 void handle_start(struct request *request);
 bool handle_supports(int16_t api_key);
 
+/* A connection that has sent a ShareFetch is closed: its share sessions end. Inside the monitor. */
+void handle_disconnect(struct broker *broker, uint64_t connection_id);
+
 /* Answers with CLUSTER_AUTHORIZATION_FAILED and closes a request that only nodes may make, from
  * somebody else. `error_code_at` is where the error code is in the API's response. */
 void request_refuse_stranger(struct request *request, size_t error_code_at);

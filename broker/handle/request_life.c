@@ -46,9 +46,10 @@ static void run_done(struct task *task)
 static void request_measure(const struct request *request)
 {
     struct broker *broker = request->broker;
-    enum timed kind = request->api->key == API_PRODUCE ? TIMED_PRODUCE
-                      : request->api->key == API_FETCH ? TIMED_FETCH
-                                                       : TIMED_REQUEST;
+    enum api_key key = request->api->key;
+    enum timed kind = key == API_PRODUCE                           ? TIMED_PRODUCE
+                      : key == API_FETCH || key == API_SHARE_FETCH ? TIMED_FETCH
+                                                                   : TIMED_REQUEST;
     latency_add(&broker->latencies[kind],
                 executor_monotonic_ns(broker->executor) - request->started_ns);
 }

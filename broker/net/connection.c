@@ -165,6 +165,16 @@ static void client_end(struct connection *connection)
     connection->counted_by_ip = false;
 }
 
+static void share_sessions_end(const struct connection *connection)
+{
+    struct net *net = connection->loop->net;
+    if (!connection->has_share_fetched || net->handler.disconnect == NULL)
+        return;
+    monitor_enter(net->monitor);
+    net->handler.disconnect(net->broker, connection->id);
+    monitor_leave(net->monitor);
+}
+
 /* CLOSED, but for the socket. */
 static void connection_end(struct connection *connection)
 {
@@ -182,6 +192,7 @@ static void connection_end(struct connection *connection)
     connection->descriptor = -1;
     exchanges_drop(connection);
     connection_cancel(connection, true);
+    share_sessions_end(connection);
 }
 
 void connection_close(struct connection *connection)

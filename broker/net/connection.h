@@ -47,6 +47,7 @@ struct connection {
     struct peer_door *door;              /* From the first PeerHello on; owned. */
     int64_t door_ms;                     /* When that came. */
     bool retries_for_long;               /* It has sent ApiVersions, and is not sarama. */
+    bool has_share_fetched;              /* It may have opened share sessions. */
     uint32_t requests_max;               /* Under way at a time. */
     struct login *login;  /* Of listeners with SASL; owned. NULL: nobody asks who it is. */
     bool login_under_way; /* A message of SASL is being answered: nothing is read meanwhile. */

@@ -249,6 +249,8 @@ void exchange_start(struct exchange *exchange)
     ASSERT(exchange->state == EXCHANGE_WAITING);
     exchange->state = EXCHANGE_STARTED;
     exchange->connection->holds++;
+    if (exchange->request.api->key == API_SHARE_FETCH)
+        exchange->connection->has_share_fetched = true;
     exchange->loop->net->handler.start(&exchange->request);
     if (exchange->request.throttle_ms > 0) /* Before more is read that would have to wait. */
         connection_mute(exchange->connection, exchange->request.throttle_ms);

@@ -108,6 +108,7 @@ struct net_handler {
     bool (*admit)(struct request *request);
     void (*prepare)(struct request *request, struct codec_context *context);
     void (*start)(struct request *request);
+    void (*disconnect)(struct broker *broker, uint64_t connection_id); /* May be NULL. */
 };
 
 struct net_options {

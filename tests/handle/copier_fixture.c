@@ -20,7 +20,8 @@ void copiers_begin(struct broker_fixture *f)
 {
     fixture_set(f, "transaction.state.log.num.partitions", "1");
     fixture_raise_level(f);
-    fixture_topic(f, "orders", 1);
+    if (catalog_topic_find(f->broker.catalog, slice_of("orders")) == NULL)
+        fixture_topic(f, "orders", 1);
     assert_true(simulated_executor_run_until(f->executor, coordinates, f, 10000));
 }
 

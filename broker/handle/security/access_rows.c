@@ -19,6 +19,8 @@
 #include "wire/api_list_partition_reassignments.h"
 #include "wire/api_offset_delete.h"
 #include "wire/api_remove_raft_voter.h"
+#include "wire/api_share_acknowledge.h"
+#include "wire/api_share_fetch.h"
 #include "wire/api_sync_group.h"
 #include "wire/api_unregister_broker.h"
 #include "wire/api_update_features.h"
@@ -54,6 +56,10 @@ const struct access_row access_rows[] = {
     EACH(API_PRODUCE, ACL_TOPIC, ACL_WRITE),
     EACH(API_PRODUCE, ACL_TRANSACTIONAL_ID, ACL_WRITE),
     EACH(API_FETCH, ACL_TOPIC, ACL_READ),
+    NAMED(API_SHARE_FETCH, ACL_GROUP, ACL_READ, share_fetch, group_id),
+    EACH(API_SHARE_FETCH, ACL_TOPIC, ACL_READ),
+    NAMED(API_SHARE_ACKNOWLEDGE, ACL_GROUP, ACL_READ, share_acknowledge, group_id),
+    EACH(API_SHARE_ACKNOWLEDGE, ACL_TOPIC, ACL_READ),
     EACH(API_LIST_OFFSETS, ACL_TOPIC, ACL_DESCRIBE),
     EACH(API_OFFSET_FOR_LEADER_EPOCH, ACL_TOPIC, ACL_DESCRIBE),
     EACH(API_DELETE_RECORDS, ACL_TOPIC, ACL_DELETE),

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "handle/security/quota_entity.h"
 #include "wire/api_fetch.h"
+#include "wire/api_share_fetch.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -275,15 +276,29 @@ static void charge_time(struct quotas *quotas, struct request *request)
     make_wait(request, ms < quotas->window_ns / NS_PER_MS ? ms : quotas->window_ns / NS_PER_MS);
 }
 
+static uint64_t records_bytes(const struct records *records)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < records->parts_count; i++)
+        bytes += records->parts[i].size;
+    return bytes;
+}
+
+static uint64_t share_fetched_bytes(const struct share_fetch_response *response)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < response->responses_count; i++)
+        for (uint32_t j = 0; j < response->responses[i].partitions_count; j++)
+            bytes += records_bytes(&response->responses[i].partitions[j].records);
+    return bytes;
+}
+
 static uint64_t fetched_bytes(const struct fetch_response *response)
 {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < response->responses_count; i++)
-        for (uint32_t j = 0; j < response->responses[i].partitions_count; j++) {
-            const struct records *records = &response->responses[i].partitions[j].records;
-            for (uint32_t k = 0; k < records->parts_count; k++)
-                bytes += records->parts[k].size;
-        }
+        for (uint32_t j = 0; j < response->responses[i].partitions_count; j++)
+            bytes += records_bytes(&response->responses[i].partitions[j].records);
     return bytes;
 }
 
@@ -315,6 +330,9 @@ void quotas_charge(struct request *request)
     struct quotas *quotas = request->broker->quotas;
     if (request->api->key == API_FETCH && request->response != NULL)
         charge(quotas, request, QUOTA_CONSUMER_BYTES, (double)fetched_bytes(request->response));
+    if (request->api->key == API_SHARE_FETCH && request->response != NULL)
+        charge(quotas, request, QUOTA_CONSUMER_BYTES,
+               (double)share_fetched_bytes(request->response));
     charge_time(quotas, request);
     if (request->throttle_ms > 0 && request->response != NULL && request->api->throttle_at >= 0)
         memcpy((uint8_t *)request->response + request->api->throttle_at, &request->throttle_ms,

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The start and the end of the leader's side. */
+#include "share/leader.h"
+
+#include "share/persist.h"
+#include "share/session.h"
+
+void share_leader_init(struct share_leader *leader)
+{
+    list_init(&leader->due);
+    list_init(&leader->flush.link);
+    leader->flush.run = persist_flush;
+}
+
+void share_leader_stop(struct share_leader *leader)
+{
+    leader->is_stopped = true;
+    while (leader->share_partitions != NULL)
+        share_partition_fail(leader->share_partitions, ERROR_NOT_LEADER_OR_FOLLOWER);
+    while (leader->sessions != NULL)
+        share_session_end(leader->sessions);
+    list_remove(&leader->flush.link);
+}
+
+bool share_leader_idle(const struct share_leader *leader)
+{
+    return leader->alive_count == 0 && leader->session_count == 0;
+}
+
+struct share_backlog share_leader_backlog(const struct share_leader *leader)
+{
+    struct share_backlog backlog = {0};
+    for (const struct share_partition *share = leader->share_partitions; share != NULL;
+         share = share->hh.next) {
+        int64_t count = window_archiving(&share->window);
+        backlog.waiting += count;
+        backlog.stuck += share->letter_failures > 0 ? count : 0;
+    }
+    return backlog;
+}

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A share session: one member of one group at this node. It numbers the member's requests, lists
+ * the partitions that it fetches, and owns its locks. Its end releases them. Inside the monitor. */
+#ifndef BROKER_SHARE_SESSION_H
+#define BROKER_SHARE_SESSION_H
+
+#include "share/share_partition.h"
+
+enum {
+    SHARE_EPOCH_OPEN = 0,
+    SHARE_EPOCH_CLOSE = -1,
+    SHARE_MEMBER_ID_BYTES_MAX = 36,
+    SHARE_ENTRIES_MAX = 1000000, /* Partitions over all sessions of a node. */
+    /* A session of a mount ends when it has been idle this much longer than a lock lasts. */
+    SHARE_SESSION_IDLE_MS = 60000,
+};
+
+struct share_place {
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+struct share_entry {
+    UT_hash_handle hh;
+    struct list link;
+    struct share_place place;
+    struct share_partition *share; /* Counted; NULL: none yet. */
+    uint64_t read;                 /* Of persist_verify; 0: the state has to be read again. */
+    bool is_forgotten;             /* It is not fetched, and stays only while it has locks. */
+};
+
+/* The session's fetch that is under way. */
+struct share_session_fetch {
+    /* The session has ended or has a newer fetch. The fetch must not use the session any more. */
+    void (*detach)(struct share_session_fetch *fetch);
+};
+
+struct share_session {
+    UT_hash_handle hh;
+    struct share_leader *leader;
+    struct slice group_id;
+    uint64_t owner;
+    uint64_t connection_id; /* Of the request that opened it; 0: this node's mount. */
+    int32_t epoch;          /* Of the next request. */
+    struct share_entry *entries;
+    struct list order; /* The entry that gave records last is at the end. */
+    struct share_session_fetch *fetch;
+    bool expires;
+    struct timer idle_timer;
+    uint8_t name[]; /* The member's id, its size, the group's id. */
+};
+
+struct share_opening {
+    struct slice group_id;
+    struct slice member_id; /* At most SHARE_MEMBER_ID_BYTES_MAX. */
+    uint64_t connection_id;
+    bool expires; /* The connection may outlive the member. */
+    uint32_t sessions_max;
+};
+
+/* Opens a session, or empties the one that the member has. The member keeps its locks.
+ * SHARE_SESSION_LIMIT_REACHED, OUT_OF_MEMORY. */
+enum error share_session_open(struct share_leader *leader, const struct share_opening *opening,
+                              struct share_session **ret_session);
+
+/* Finds the session and counts the request. SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH,
+ * OUT_OF_MEMORY. */
+enum error share_session_continue(struct share_leader *leader, struct slice group_id,
+                                  struct slice member_id, int32_t epoch,
+                                  struct share_session **ret_session);
+
+void share_session_end(struct share_session *session);
+
+/* Ends the sessions that this connection opened last. */
+void share_sessions_disconnect(struct share_leader *leader, uint64_t connection_id);
+
+/* Detaches the fetch before it. */
+void share_session_set_fetch(struct share_session *session, struct share_session_fetch *fetch);
+
+/* SHARE_SESSION_LIMIT_REACHED, OUT_OF_MEMORY. */
+enum error share_session_add(struct share_session *session, const struct share_place *place);
+void share_session_forget(struct share_session *session, const struct share_place *place);
+struct share_entry *share_session_entry(struct share_session *session,
+                                        const struct share_place *place);
+
+/* Frees forgotten entries that have no locks, and lets go of failed share partitions. */
+void share_session_sweep(struct share_session *session);
+
+/* Gives the entry a share partition and a read number. This node leads `partition`. OUT_OF_MEMORY.
+ */
+enum error share_entry_attach(struct share_session *session, struct share_entry *entry,
+                              struct partition *partition);
+
+#endif
