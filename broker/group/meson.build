@@ -31,6 +31,13 @@ group_sources = files(
     'offsets.c',
     'rebalance.c',
     'sequence.c',
+    'share/describe.c',
+    'share/heartbeat.c',
+    'share/job.c',
+    'share/offsets.c',
+    'share/records.c',
+    'share/simple.c',
+    'share/topics.c',
     'store.c',
 )
 group_library = static_library('group', group_sources, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep])

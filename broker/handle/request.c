@@ -6,6 +6,7 @@
 #include "handle/handlers.h"
 #include "handle/security/access.h"
 #include "handle/security/quotas.h"
+#include "handle/share/share_groups.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/catch_up.h"
 #include "wire/api_cluster_query.h"
@@ -80,6 +81,11 @@ static const struct handler_row rows[] = {
     {API_TXN_OFFSET_COMMIT, handle_txn_offset_commit, FOR_CLIENTS, 0},
     {API_DESCRIBE_TRANSACTIONS, handle_describe_transactions, FOR_CLIENTS, 0},
     {API_LIST_TRANSACTIONS, handle_list_transactions, FOR_CLIENTS, 0},
+    {API_SHARE_GROUP_HEARTBEAT, handle_share_group_heartbeat, FOR_CLIENTS, 0},
+    {API_SHARE_GROUP_DESCRIBE, handle_share_group_describe, FOR_CLIENTS, 0},
+    {API_DESCRIBE_SHARE_GROUP_OFFSETS, handle_describe_share_group_offsets, FOR_CLIENTS, 0},
+    {API_ALTER_SHARE_GROUP_OFFSETS, handle_alter_share_group_offsets, FOR_CLIENTS, 0},
+    {API_DELETE_SHARE_GROUP_OFFSETS, handle_delete_share_group_offsets, FOR_CLIENTS, 0},
     {API_INITIALIZE_SHARE_GROUP_STATE, handle_initialize_share_group_state, FOR_CLIENTS, 0},
     {API_READ_SHARE_GROUP_STATE, handle_read_share_group_state, FOR_CLIENTS, 0},
     {API_WRITE_SHARE_GROUP_STATE, handle_write_share_group_state, FOR_CLIENTS, 0},

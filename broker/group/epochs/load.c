@@ -5,10 +5,12 @@
 #include "group/epochs/inside.h"
 
 #include "group/consumer/consumer.h"
+#include "group/share/share.h"
 #include "wire/reader.h"
 
 static const struct epoch_type *const types[] = {
     &consumer_type,
+    &share_type,
 };
 
 /* EPOCH_RECORD_COUNT stands for the type's other record. */

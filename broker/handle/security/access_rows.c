@@ -5,7 +5,9 @@
 #include "wire/api_add_offsets_to_txn.h"
 #include "wire/api_add_raft_voter.h"
 #include "wire/api_alter_partition_reassignments.h"
+#include "wire/api_alter_share_group_offsets.h"
 #include "wire/api_consumer_group_heartbeat.h"
+#include "wire/api_delete_share_group_offsets.h"
 #include "wire/api_describe_acls.h"
 #include "wire/api_describe_client_quotas.h"
 #include "wire/api_describe_log_dirs.h"
@@ -21,6 +23,7 @@
 #include "wire/api_remove_raft_voter.h"
 #include "wire/api_share_acknowledge.h"
 #include "wire/api_share_fetch.h"
+#include "wire/api_share_group_heartbeat.h"
 #include "wire/api_sync_group.h"
 #include "wire/api_unregister_broker.h"
 #include "wire/api_update_features.h"
@@ -119,6 +122,17 @@ const struct access_row access_rows[] = {
     EACH(API_LIST_TRANSACTIONS, ACL_TRANSACTIONAL_ID, ACL_DESCRIBE),
     EACH(API_WRITE_TXN_MARKERS, ACL_CLUSTER, ACL_CLUSTER_ACTION), /* Or ALTER (KIP-1037). */
 
+    NAMED(API_SHARE_GROUP_HEARTBEAT, ACL_GROUP, ACL_READ, share_group_heartbeat, group_id),
+    EACH(API_SHARE_GROUP_HEARTBEAT, ACL_TOPIC, ACL_DESCRIBE),
+    EACH(API_SHARE_GROUP_DESCRIBE, ACL_GROUP, ACL_DESCRIBE),
+    EACH(API_SHARE_GROUP_DESCRIBE, ACL_TOPIC, ACL_DESCRIBE),
+    EACH(API_DESCRIBE_SHARE_GROUP_OFFSETS, ACL_GROUP, ACL_DESCRIBE),
+    EACH(API_DESCRIBE_SHARE_GROUP_OFFSETS, ACL_TOPIC, ACL_DESCRIBE),
+    NAMED(API_ALTER_SHARE_GROUP_OFFSETS, ACL_GROUP, ACL_READ, alter_share_group_offsets, group_id),
+    EACH(API_ALTER_SHARE_GROUP_OFFSETS, ACL_TOPIC, ACL_READ),
+    NAMED(API_DELETE_SHARE_GROUP_OFFSETS, ACL_GROUP, ACL_DELETE, delete_share_group_offsets,
+          group_id),
+    EACH(API_DELETE_SHARE_GROUP_OFFSETS, ACL_TOPIC, ACL_READ),
     EACH(API_INITIALIZE_SHARE_GROUP_STATE, ACL_CLUSTER, ACL_CLUSTER_ACTION),
     EACH(API_READ_SHARE_GROUP_STATE, ACL_CLUSTER, ACL_CLUSTER_ACTION),
     EACH(API_WRITE_SHARE_GROUP_STATE, ACL_CLUSTER, ACL_CLUSTER_ACTION),
