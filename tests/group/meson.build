@@ -1,9 +1,11 @@
-group_fixture = static_library('group_fixture', 'group_fixture.c', 'consumer_fixture.c', include_directories: include_directories('..'),
+group_fixture = static_library('group_fixture', 'group_fixture.c', 'consumer_fixture.c', 'classic_fixture.c',
+    include_directories: include_directories('..'),
     dependencies: [group_dep, log_fixture_dep])
 group_fixture_dep = declare_dependency(link_with: group_fixture, include_directories: include_directories('..'),
     dependencies: [group_dep, log_fixture_dep])
 foreach name : [
     'assignor_test',
+    'consumer_regex_test',
     'consumer_test',
     'coordinator_test',
     'expiry_test',
@@ -11,6 +13,7 @@ foreach name : [
     'load_test',
     'member_test',
     'membership_test',
+    'migration_test',
     'offset_table_test',
     'offsets_test',
     'rebalance_test',

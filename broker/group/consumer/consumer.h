@@ -81,10 +81,11 @@ void consumer_regex_clear(struct epoch_group *group);
 
 /* ---- migration.c ---- */
 
-/* Turns a classic group with members into a consumer group. GROUP_ID_NOT_FOUND, with a message,
- * changes nothing. After NONE the group is open, as after epoch_group_open. */
-enum error consumer_group_upgrade(struct group *base, struct group_call *call,
-                                  struct epoch_group **ret_group);
+/* Turns a classic group with members into a consumer group, for a join with that instance id.
+ * An error changes nothing; GROUP_ID_NOT_FOUND and GROUP_MAX_SIZE_REACHED have a message. After
+ * NONE the group is open, as after epoch_group_open. */
+enum error consumer_group_upgrade(struct group *base, struct slice instance_id,
+                                  struct group_call *call, struct epoch_group **ret_group);
 /* The type's before_commit: a group whose members are all classic turns classic. */
 enum error consumer_group_downgrade_if_due(struct epoch_group *group);
 

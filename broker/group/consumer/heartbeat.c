@@ -223,7 +223,7 @@ static enum error open_group(struct group_coordinator *coordinator, struct group
     if (error != ERROR_NONE)
         return error;
     if (joins && base != NULL && base->member_count > 0)
-        return consumer_group_upgrade(base, call, ret_group);
+        return consumer_group_upgrade(base, request->instance_id, call, ret_group);
     return epoch_group_open(coordinator, &consumer_type, request->group_id, joins, call, ret_group);
 }
 

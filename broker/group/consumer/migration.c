@@ -123,8 +123,8 @@ static enum error convert(struct group *base, struct group_call *call,
     return ERROR_NONE;
 }
 
-enum error consumer_group_upgrade(struct group *base, struct group_call *call,
-                                  struct epoch_group **ret_group)
+enum error consumer_group_upgrade(struct group *base, struct slice instance_id,
+                                  struct group_call *call, struct epoch_group **ret_group)
 {
     const struct group_coordinator_options *options = &base->coordinator->options;
     struct group_settings settings;
@@ -135,6 +135,12 @@ enum error consumer_group_upgrade(struct group *base, struct group_call *call,
         return refuse_upgrade(base, call, "the group does not use the consumer embedded protocol");
     if ((int64_t)base->member_count > settings.max_size)
         return refuse_upgrade(base, call, "the group size exceeds the consumer group maximum size");
+    if ((int64_t)base->member_count == settings.max_size &&
+        member_find_instance(base, instance_id) == NULL)
+        return group_call_refuse(
+            call, ERROR_GROUP_MAX_SIZE_REACHED,
+            "The consumer group has reached its maximum capacity of %d members.",
+            settings.max_size);
     struct arena arena;
     arena_init(&arena, MIGRATION_ARENA_BYTES);
     struct decoded_member *decoded =
