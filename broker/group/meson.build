@@ -39,6 +39,16 @@ group_sources = files(
     'share/simple.c',
     'share/topics.c',
     'store.c',
+    'streams/checks.c',
+    'streams/describe.c',
+    'streams/endpoints.c',
+    'streams/heartbeat.c',
+    'streams/layout.c',
+    'streams/member.c',
+    'streams/records.c',
+    'streams/sticky.c',
+    'streams/tasks.c',
+    'streams/topology.c',
 )
-group_library = static_library('group', group_sources, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep])
-group_dep = declare_dependency(link_with: group_library, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep])
+group_library = static_library('group', group_sources, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, catalog_dep])
+group_dep = declare_dependency(link_with: group_library, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, catalog_dep])

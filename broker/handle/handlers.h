@@ -21,6 +21,8 @@ void handle_sync_group(struct request *request);
 void handle_heartbeat(struct request *request);
 void handle_consumer_group_heartbeat(struct request *request);
 void handle_consumer_group_describe(struct request *request);
+void handle_streams_group_heartbeat(struct request *request);
+void handle_streams_group_describe(struct request *request);
 void handle_leave_group(struct request *request);
 void handle_offset_commit(struct request *request);
 void handle_offset_fetch(struct request *request);

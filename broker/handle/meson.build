@@ -37,6 +37,8 @@ handle_library = static_library('handle', files(
     'groups/offset_delete.c',
     'groups/offset_fetch.c',
     'groups/offset_names.c',
+    'groups/streams_group_describe.c',
+    'groups/streams_group_heartbeat.c',
     'groups/sync_group.c',
     'nodes/node_heartbeat.c',
     'nodes/node_join.c',

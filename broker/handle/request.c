@@ -52,6 +52,8 @@ static const struct handler_row rows[] = {
     {API_HEARTBEAT, handle_heartbeat, FOR_CLIENTS, 0},
     {API_CONSUMER_GROUP_HEARTBEAT, handle_consumer_group_heartbeat, FOR_CLIENTS, 0},
     {API_CONSUMER_GROUP_DESCRIBE, handle_consumer_group_describe, FOR_CLIENTS, 0},
+    {API_STREAMS_GROUP_HEARTBEAT, handle_streams_group_heartbeat, FOR_CLIENTS, 0},
+    {API_STREAMS_GROUP_DESCRIBE, handle_streams_group_describe, FOR_CLIENTS, 0},
     {API_LEAVE_GROUP, handle_leave_group, FOR_CLIENTS, 0},
     {API_OFFSET_COMMIT, handle_offset_commit, FOR_CLIENTS, 0},
     {API_OFFSET_FETCH, handle_offset_fetch, FOR_CLIENTS, 0},

@@ -24,6 +24,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'segment_fuzz': log_fixture_dep,
         'tls_store_fuzz': secure_dep,
         'token_fuzz': secure_dep,
+        'topology_fuzz': group_dep,
         'typed_text_fuzz': secure_dep,
         'voters_fuzz': daemon_dep,
     }
@@ -40,4 +41,5 @@ if meson.get_compiler('c').get_id() == 'clang'
     executable('journal_seeds', 'journal_seeds.c', dependencies: log_fixture_dep)
     executable('node_request_seeds', 'node_request_seeds.c', dependencies: wire_samples_dep)
     executable('segment_seeds', 'segment_seeds.c', dependencies: log_fixture_dep)
+    executable('topology_seeds', 'topology_seeds.c', dependencies: group_fixture_dep)
 endif

@@ -1,4 +1,5 @@
 group_fixture = static_library('group_fixture', 'group_fixture.c', 'consumer_fixture.c', 'classic_fixture.c',
+    'streams_fixture.c', 'topology_text.c',
     include_directories: include_directories('..'),
     dependencies: [group_dep, log_fixture_dep])
 group_fixture_dep = declare_dependency(link_with: group_fixture, include_directories: include_directories('..'),
@@ -17,7 +18,10 @@ foreach name : [
     'offset_table_test',
     'offsets_test',
     'rebalance_test',
+    'sticky_test',
     'store_test',
+    'streams_test',
+    'topology_test',
 ]
     test(name, executable(name, name + '.c', dependencies: group_fixture_dep), suite: 'unit')
 endforeach

@@ -81,3 +81,5 @@ foreach name : ['cluster_cause_test', 'cluster_events_test', 'cluster_partition_
 endforeach
 test('login_test', executable('login_test', 'login_test.c', dependencies: [handle_fixture_dep, secure_fixture_dep]),
     suite: 'unit')
+test('streams_requests_test', executable('streams_requests_test', 'streams_requests_test.c', '../group/topology_text.c',
+    dependencies: handle_fixture_dep), suite: 'unit')

@@ -6,11 +6,13 @@
 
 #include "group/consumer/consumer.h"
 #include "group/share/share.h"
+#include "group/streams/streams.h"
 #include "wire/reader.h"
 
 static const struct epoch_type *const types[] = {
     &consumer_type,
     &share_type,
+    &streams_type,
 };
 
 /* EPOCH_RECORD_COUNT stands for the type's other record. */

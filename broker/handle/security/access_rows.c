@@ -24,6 +24,7 @@
 #include "wire/api_share_acknowledge.h"
 #include "wire/api_share_fetch.h"
 #include "wire/api_share_group_heartbeat.h"
+#include "wire/api_streams_group_heartbeat.h"
 #include "wire/api_sync_group.h"
 #include "wire/api_unregister_broker.h"
 #include "wire/api_update_features.h"
@@ -95,6 +96,9 @@ const struct access_row access_rows[] = {
     NAMED(API_CONSUMER_GROUP_HEARTBEAT, ACL_GROUP, ACL_READ, consumer_group_heartbeat, group_id),
     EACH(API_CONSUMER_GROUP_HEARTBEAT, ACL_TOPIC, ACL_DESCRIBE),
     EACH(API_CONSUMER_GROUP_DESCRIBE, ACL_GROUP, ACL_DESCRIBE),
+    NAMED(API_STREAMS_GROUP_HEARTBEAT, ACL_GROUP, ACL_READ, streams_group_heartbeat, group_id),
+    EACH(API_STREAMS_GROUP_HEARTBEAT, ACL_TOPIC, ACL_DESCRIBE),
+    EACH(API_STREAMS_GROUP_DESCRIBE, ACL_GROUP, ACL_DESCRIBE),
     NAMED(API_LEAVE_GROUP, ACL_GROUP, ACL_READ, leave_group, group_id),
     NAMED(API_OFFSET_DELETE, ACL_GROUP, ACL_DELETE, offset_delete, group_id),
     EACH(API_OFFSET_DELETE, ACL_TOPIC, ACL_READ),
