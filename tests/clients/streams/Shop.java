@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // A Kafka Streams application in exactly_once_v2: word count, windowed sums and a join. Runs until it is killed.
+// Shop ADDRESS PREFIX DIRECTORY [KEY=VALUE...] keeps the file DIRECTORY/tasks up to date.
 
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Map;
@@ -9,6 +14,7 @@ import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.KeyValue;
 import org.apache.kafka.streams.StreamsBuilder;
+import org.apache.kafka.streams.ThreadMetadata;
 import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.KStream;
 import org.apache.kafka.streams.kstream.TimeWindows;
@@ -17,7 +23,18 @@ public final class Shop {
     private Shop() {
     }
 
-    public static void main(String[] arguments) {
+    /** A line for each task, and for each endpoint of the application that this instance knows. */
+    private static String describe(KafkaStreams streams) {
+        StringBuilder text = new StringBuilder();
+        for (ThreadMetadata thread : streams.metadataForLocalThreads()) {
+            thread.activeTasks().forEach(task -> text.append("active " + task.taskId() + "\n"));
+            thread.standbyTasks().forEach(task -> text.append("standby " + task.taskId() + "\n"));
+        }
+        streams.metadataForAllStreamsClients().forEach(one -> text.append("endpoint " + one.port() + "\n"));
+        return text.toString();
+    }
+
+    public static void main(String[] arguments) throws IOException, InterruptedException {
         String prefix = arguments[1] + ".";
         StreamsBuilder builder = new StreamsBuilder();
 
@@ -43,6 +60,14 @@ public final class Shop {
             "default.key.serde", Serdes.StringSerde.class, "default.value.serde", Serdes.StringSerde.class,
             "statestore.cache.max.bytes", 0, // Every update is a record: the checks count them.
             "consumer.session.timeout.ms", 6000));
-        new KafkaStreams(builder.build(), settings).start();
+        for (String setting : Arrays.copyOfRange(arguments, 3, arguments.length)) {
+            settings.put(setting.split("=")[0], setting.split("=")[1]);
+        }
+        KafkaStreams streams = new KafkaStreams(builder.build(), settings);
+        streams.start();
+        for (; streams.state().isRunningOrRebalancing(); Thread.sleep(100)) {
+            Path next = Files.writeString(Path.of(arguments[2], "tasks.next"), describe(streams));
+            Files.move(next, Path.of(arguments[2], "tasks"), StandardCopyOption.ATOMIC_MOVE);
+        }
     }
 }

@@ -29,10 +29,11 @@ class Shop:
         self.address, self.prefix = address, prefix
         self.expected: dict[str, Records] = {name: collections.defaultdict(list)
                                              for name in ("counts", "sums", "joined")}
-        KafkaAdminClient(bootstrap_servers=address).create_topics({
+        self.admin = KafkaAdminClient(bootstrap_servers=address.split(","))
+        self.admin.create_topics({
             f"{prefix}.{name}": {"num_partitions": 2, "replication_factor": -1}
             for name in ("lines", "orders", "users", *self.expected)})
-        self.producer = KafkaProducer(bootstrap_servers=address)
+        self.producer = KafkaProducer(bootstrap_servers=address.split(","))
 
     def send(self, topic: str, key: str, value: str, timestamp: int) -> None:
         """One record."""
@@ -64,7 +65,7 @@ class Shop:
 
     def read(self) -> dict[str, Records]:
         """Everything that is committed so far, by topic and key."""
-        consumer = KafkaConsumer(bootstrap_servers=self.address, isolation_level="read_committed",
+        consumer = KafkaConsumer(bootstrap_servers=self.address.split(","), isolation_level="read_committed",
                                  auto_offset_reset="earliest")
         places = [TopicPartition(f"{self.prefix}.{name}", partition) for name in self.expected for partition in (0, 1)]
         consumer.assign(places)
@@ -90,6 +91,17 @@ class Shop:
                 return found
             time.sleep(0.2)
 
+    def compare(self, found: dict[str, Records]) -> bool:
+        """One outcome for each topic."""
+        passed = True
+        for name, words in (("counts", "every word is counted once"),
+                            ("sums", "every order is in its minute's sum once"),
+                            ("joined", "every order is joined with its user once")):
+            wrong = [f"{key}: {len(found[name][key])} records {found[name][key][:5]}, not {len(values)} {values[:5]}"
+                     for key, values in self.expected[name].items() if found[name][key] != values]
+            passed = check(words, "; ".join(wrong[:3])) and passed
+        return passed
+
 
 def main() -> None:
     """The first half, a kill, the second half, the comparison."""
@@ -112,12 +124,8 @@ def main() -> None:
         finally:
             program.kill()
             program.wait()
-    for name, words in (("counts", "every word is counted once"), ("sums", "every order is in its minute's sum once"),
-                        ("joined", "every order is joined with its user once")):
-        wrong = [f"{key}: {len(found[name][key])} records {found[name][key][:5]}, not {len(values)} {values[:5]}"
-                 for key, values in shop.expected[name].items() if found[name][key] != values]
-        passed = check(words, "; ".join(wrong[:3])) and passed
-    sys.exit(0 if passed else 1)
+    sys.exit(0 if shop.compare(found) and passed else 1)
 
 
-main()
+if __name__ == "__main__":
+    main()
