@@ -37,6 +37,12 @@ level() {
 level_is_raised() {
     [ "$(level "$1")" -gt "$old_level" ]
 }
+group_features() {
+    grep -cE '^(group|share|streams)\.version\s+1\s' "$(mount_of "$1")/.cluster/features"
+}
+limit_deliveries() {
+    /bin/echo 3 > "$(mount_of 2)/.groups/my-group/.config/share.delivery.count.limit"
+}
 transaction() {
     timeout "$1" kcat -P -b "$BOOTSTRAP" -t once -X transactional.id=upgrade <<< "$2" 2>> "$TEST_DIR/transactions"
 }
@@ -60,6 +66,10 @@ for number in 2 3 1; do
     fi
     TOPICFS=$new member_start "$number" || finish
     [ "$number" = 1 ] || check_equal "the level waits for all after node $number" "$old_level" "$(level "$number")"
+    if [ "$number" = 2 ] && [ "$old_level" -lt 8 ]; then
+        check_equal 'the new types of group wait too' 0 "$(group_features 2)"
+        check_not 'and so do the settings of groups' limit_deliveries 2> /dev/null
+    fi
     if [ "$number" = 3 ] && [ "$old_level" = 0 ]; then
         check_not 'no transaction begins while a node does not know them' transaction 3 early
     elif [ "$number" = 3 ]; then
@@ -71,6 +81,8 @@ for number in 2 3 1; do
     offsets_stand "with node $number upgraded"
 done
 for number in "${NODES[@]}"; do check "node $number has the new level" wait_for 20 level_is_raised "$number"; done
+for number in "${NODES[@]}"; do check_equal "node $number has the new types of group" 3 "$(group_features "$number")"; done
+check 'a group takes a setting' limit_deliveries
 check 'transactions are served' transaction 30 late
 check_equal 'and committed records are read' "$committed" "$(once)"
 clients_work 1000 'on the new release'
