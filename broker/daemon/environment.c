@@ -190,13 +190,6 @@ static const char *unescape(struct translation *translation, const char *name, c
 
 /* ---- variables that are keys ---- */
 
-/* Apache Kafka 4 is often given its new group protocols. Clients of the classic one still work. */
-static bool asks_for_more_protocols(const char *key, const char *value)
-{
-    return strcmp(key, "group.coordinator.rebalance.protocols") == 0 &&
-           strstr(value, "classic") != NULL && strchr(value, ',') != NULL;
-}
-
 static void put_variable(struct translation *translation, const char *name, char *key,
                          const char *value)
 {
@@ -204,7 +197,7 @@ static void put_variable(struct translation *translation, const char *name, char
     if (begins_with(key, listener_prefix))
         own_key = restore_listener(translation->config, key);
     const char *meant = own_key == NULL ? NULL : misspelt_key(own_key);
-    if (matches_any(keys_without_effect, key) || asks_for_more_protocols(key, value))
+    if (matches_any(keys_without_effect, key))
         translation_without_effect(translation, name);
     else if (fnmatch("*.command", key, 0) == 0)
         translation_refuse(translation, name, "no command is run here: give the value itself");

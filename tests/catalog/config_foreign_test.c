@@ -18,7 +18,7 @@ static void what_protects_nothing_is_passed_over(void **state)
     is("ssl.provider", "SunJSSE", CONFIG_FOREIGN_UNUSED);
     is("listener.name.external.sasl.enabled.mechanisms", "PLAIN", CONFIG_FOREIGN_UNUSED);
     is("zookeeper.connect", "localhost:2181", CONFIG_FOREIGN_UNUSED);
-    is("group.share.max.size", "5", CONFIG_FOREIGN_UNUSED);
+    is("group.share.enable", "true", CONFIG_FOREIGN_UNUSED);
     is("port", "9092", CONFIG_FOREIGN_UNUSED);
 }
 

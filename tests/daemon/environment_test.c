@@ -130,7 +130,7 @@ static void names_become_keys(void **state)
     expect("listeners", "A://:29092,B://:9092");
     accept_all(LIST("KAFKA_KRAFT_CLUSTER_ID=abcdefghijklmnopqrstuv", "KAFKA_KRAFT_MODE=true",
                     "KAFKA_GROUP_COORDINATOR_REBALANCE_PROTOCOLS=classic,consumer,share"));
-    expect("KAFKA_GROUP_COORDINATOR_REBALANCE_PROTOCOLS", "");
+    expect("group.coordinator.rebalance.protocols", "classic,consumer,share");
     expect("cluster.id", "abcdefghijklmnopqrstuv");
 }
 
