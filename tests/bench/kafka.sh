@@ -35,6 +35,8 @@ log.dirs=$dir/$id
 offsets.topic.replication.factor=$nodes
 transaction.state.log.replication.factor=$nodes
 transaction.state.log.min.isr=$((nodes / 2 + 1))
+share.coordinator.state.topic.replication.factor=$nodes
+share.coordinator.state.topic.min.isr=$((nodes / 2 + 1))
 ${KAFKA_EXTRA:-}
 SETTINGS
 }

@@ -13,6 +13,7 @@ bench_programs = [
     executable('drive_port', 'drive_port.c', link_with: [bench_load, bench_measure], dependencies: bench_load_uses),
     executable('drive_transactions', 'drive_transactions.c', link_with: [bench_load, bench_measure],
         dependencies: bench_load_uses),
+    executable('drive_shares', 'drive_shares.c', link_with: [bench_load, bench_measure], dependencies: bench_load_uses),
     executable('drive_handshakes', 'drive_handshakes.c', link_with: [bench_load, bench_measure],
         dependencies: bench_load_uses),
     executable('drive_crowd', 'drive_crowd.c', link_with: [bench_load, bench_measure], dependencies: bench_load_uses),

@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""Measures share groups of topicfs beside those of Apache Kafka, both with their default settings,
+and prints Markdown. Without --kafka it measures topicfs alone. See README.md."""
+
+import argparse
+import functools
+import json
+import time
+
+import contenders
+import table
+from figures import latency
+from table import Bench, Contender, Result
+
+RECORD_BYTES = 100
+BATCH_RECORDS = 150  # As many as a Java producer puts into its batch of 16 KiB.
+RECORDS = 4_800_000
+WARM_SECONDS = 30
+CPU_PER_MILLION = table.Unit("CPU ms per million records", False)
+
+# Title, consumers, partitions.
+WORKS = {
+    "one": ("1 consumer", 1, 1),
+    "sixteen": ("16 consumers of 1 partition", 16, 1),
+    "wide": ("16 consumers of 16 partitions", 16, 16),
+}
+
+
+def fill(bench: Bench, side: Contender, partitions: int) -> int:
+    """Makes the topic for this number of partitions, and returns its records."""
+    topic = f"jobs-{partitions}"
+    batches = max(1, int(RECORDS * bench.scale) // BATCH_RECORDS // partitions) * partitions
+    contenders.create_replicated(side, topic, partitions, 1, {})
+    side.drive("produce", "--topic", topic, "--partitions", partitions, "--in-flight", 5, "--acks", -1,
+               "--record-bytes", RECORD_BYTES, "--batch-bytes", RECORD_BYTES * BATCH_RECORDS,
+               "--requests", batches)
+    return batches * BATCH_RECORDS
+
+
+def consume(bench: Bench, consumers: int, partitions: int, records: int, side: Contender) -> Result:
+    """A new group reads the whole topic."""
+    before = contenders.cpu_seconds(side.pid)
+    result: Result = json.loads(table.output_of(
+        bench.program("drive_shares"), "127.0.0.1", side.port, f"group-{time.monotonic_ns()}",
+        f"jobs-{partitions}", partitions, consumers, records))
+    result["cpu_ms"] = (contenders.cpu_seconds(side.pid) - before) * 1e9 / result["records"]
+    return result
+
+
+def measure_all(bench: Bench) -> None:
+    arguments = bench.arguments
+    ours = contenders.Topicfs(bench, port=arguments.port)
+    kafkas = [contenders.Kafka(bench, arguments.kafka, 1, arguments.kafka_port)] if arguments.kafka else []
+    sides = [ours, *kafkas]
+    works = [WORKS[name] for name in arguments.names]
+    table.print_head("work", " ".join(["topicfs", *(f"`{setting}`" for setting in arguments.set)]),
+                     *(("Apache Kafka", "ratio", "goal") if kafkas else ()))
+    with bench.attempt("share groups"), table.stopped_afterwards(*sides):
+        ours.start(durability=None, extra=arguments.set)
+        for kafka in kafkas:
+            kafka.start()
+        records = {partitions: min(fill(bench, side, partitions) for side in sides)
+                   for partitions in sorted({work[2] for work in works})}
+        for title, consumers, partitions in works:
+            measure = functools.partial(consume, bench, consumers, partitions, records[partitions])
+            measure(ours)  # The first group makes the coordinators' topics.
+            warm_until = time.monotonic() + WARM_SECONDS * bench.scale / len(works)
+            while kafkas and time.monotonic() < warm_until:
+                measure(kafkas[0])
+            results = bench.take_turns(sides, measure)
+            table.print_row(title, results, latency("records_per_second"), table.RECORDS_PER_SECOND, 1)
+            table.print_row("the same: the broker's CPU", results, latency("cpu_ms"), CPU_PER_MILLION, 0.5)
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE",
+                        help="a setting of topicfs; may be repeated")
+    parser.add_argument("--kafka-port", type=int, default=19092, help="the first of 2 free ports")
+
+
+if __name__ == "__main__":
+    table.main(__doc__, WORKS, add_options, measure_all)
