@@ -48,7 +48,7 @@ MAY_INCLUDE = {
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle"},
     # Looks at everything below it and changes nothing. Leaders elsewhere are asked in wire's structs.
-    "page": {"base", "wire", "partition", "catalog", "group", "handle", "client", "http"},
+    "page": {"base", "wire", "partition", "catalog", "group", "share", "handle", "client", "http"},
     # A file operation is the handler call a request would be, with the request's own structs; reads of
     # committed bytes go to the log without a loop.
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",

@@ -12,6 +12,7 @@
 #include "handle/cluster/quorum_describe.h"
 #include "page/rack_loss.h"
 #include "page/token_change.h"
+#include "share/leader.h"
 
 /* ---- this node ---- */
 
@@ -152,6 +153,15 @@ static void look_at_partition(void *context, struct partition *partition)
     find_hanging(own->hanging, partition);
 }
 
+static void add_dead_letters(struct text *text, const struct broker *broker)
+{
+    int64_t count = share_leader_figures(broker->share_leader).letters_stuck;
+    if (count > 0)
+        text_add(text,
+                 "dead letters: %lld record%s of share groups cannot be copied: .errors says why\n",
+                 (long long)count, count == 1 ? "" : "s");
+}
+
 static void add_own_health(struct text *text, struct broker *broker, uint32_t partitions_max,
                            struct hanging *hanging)
 {
@@ -174,6 +184,7 @@ static void add_own_health(struct text *text, struct broker *broker, uint32_t pa
         text_add(text, "degraded: %u partition%s on this node cannot be opened: .errors says why\n",
                  own.replicas.offline, own.replicas.offline == 1 ? "" : "s");
     add_certificate(text, broker);
+    add_dead_letters(text, broker);
     if (broker->has_set_aside)
         add_set_aside(text, broker, broker->node_id);
     token_change_health(text, broker);

@@ -371,6 +371,37 @@ static void add_latencies(struct text *text, const struct broker *broker)
                            &broker->latencies[operations[i].kind]);
 }
 
+static void add_shares(struct text *text, const struct share_figures *shares)
+{
+    static const char name[] = "topicfs_share_records_total";
+    const struct window_counts *records = &shares->counts.records;
+    const struct {
+        const char *labels;
+        uint64_t count;
+    } events[] = {
+        {"{event=\"acquired\"}", records->acquired},
+        {"{event=\"accepted\"}", records->accepted},
+        {"{event=\"released\"}", records->released},
+        {"{event=\"rejected\"}", records->rejected},
+        {"{event=\"lock_expired\"}", records->expired},
+        {"{event=\"delivery_limit\"}", records->exhausted},
+        {"{event=\"dead_letter\"}", shares->counts.dead_letters},
+    };
+    series_begin(text, name, "counter", "Records of share groups in the partitions led here.");
+    for (size_t i = 0; i < sizeof events / sizeof *events; i++)
+        series_add(text, name, slice_of(events[i].labels), (int64_t)events[i].count);
+    series_one(text, "topicfs_share_sessions", "gauge", "Share sessions at this node.",
+               shares->sessions);
+    series_one(text, "topicfs_share_state_writes_total", "counter",
+               "Requests that store the state of share groups.",
+               (int64_t)shares->counts.state_writes);
+    series_one(text, "topicfs_share_dead_letters_waiting", "gauge",
+               "Records whose dead letter is not written yet.", shares->letters_waiting);
+    series_one(text, "topicfs_share_dead_letter_failures_total", "counter",
+               "Attempts to write dead letters that failed.",
+               (int64_t)shares->counts.dead_letter_failures);
+}
+
 static void add_node(struct text *text, const struct picture *picture)
 {
     uint32_t lacking = 0;
@@ -400,6 +431,7 @@ void metrics_write(struct text *text, const struct picture *picture, const struc
     add_quorum(text, picture);
     add_cluster(text, picture);
     add_latencies(text, broker);
+    add_shares(text, &picture->shares);
     add_group_counts(text, picture);
     add_groups(text, picture);
     add_partitions(text, picture);

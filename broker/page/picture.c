@@ -112,6 +112,7 @@ static enum error take_cluster(struct picture *picture, struct broker *broker)
     picture->applied_index = catalog_applied_index(catalog);
     picture->taken_ms = executor_wall_clock_ms(broker->executor);
     picture->history_bytes = broker->history == NULL ? 0 : history_bytes(broker->history);
+    picture->shares = share_leader_figures(broker->share_leader);
     picture->voters = 1;
     if (broker->quorum_describe != NULL)
         picture->voters =

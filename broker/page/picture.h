@@ -15,6 +15,7 @@
 #include "catalog/config.h"
 #include "group/types.h"
 #include "handle/cluster/cluster_view.h"
+#include "share/leader.h"
 
 struct broker;
 struct consumer_protocol_assignment;
@@ -141,6 +142,7 @@ struct picture {
     uint64_t disk_total_bytes, disk_free_bytes; /* 0: not known. */
     int64_t taken_ms;                           /* Wall clock. */
     size_t history_bytes;
+    struct share_figures shares;
     struct text health; /* See health.h. */
     struct text notes;  /* Lines shown with the health that are no faults. */
     struct text events; /* The last ones, a line each, newest first. */

@@ -97,9 +97,12 @@ static void job_end(struct letter_job *job, enum error error, const char *reason
     log_lookup_end(&job->lookup);
     log_slice_release(&job->letters.slice);
     buffer_unref(job->letters.batch);
+    /* Otherwise the write of the archived records, or the timer, starts the next job. */
+    bool has_new_window = job->is_cancelled;
     memory_free(job);
     share->job = NULL;
-    /* The write of the archived records starts the next job. */
+    if (has_new_window)
+        dead_letters_consider(share);
     share_partition_changed(share);
 }
 

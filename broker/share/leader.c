@@ -27,14 +27,16 @@ bool share_leader_idle(const struct share_leader *leader)
     return leader->alive_count == 0 && leader->session_count == 0;
 }
 
-struct share_backlog share_leader_backlog(const struct share_leader *leader)
+struct share_figures share_leader_figures(const struct share_leader *leader)
 {
-    struct share_backlog backlog = {0};
+    if (leader == NULL)
+        return (struct share_figures){0};
+    struct share_figures figures = {.counts = leader->counts, .sessions = leader->session_count};
     for (const struct share_partition *share = leader->share_partitions; share != NULL;
          share = share->hh.next) {
         int64_t count = window_archiving(&share->window);
-        backlog.waiting += count;
-        backlog.stuck += share->letter_failures > 0 ? count : 0;
+        figures.letters_waiting += count;
+        figures.letters_stuck += share->letter_failures > 0 ? count : 0;
     }
-    return backlog;
+    return figures;
 }

@@ -17,6 +17,13 @@ struct share_counts {
     uint64_t state_writes;         /* Requests to a share coordinator. */
 };
 
+struct share_figures {
+    struct share_counts counts;
+    uint32_t sessions;
+    int64_t letters_waiting; /* Records whose dead letter is not written yet. */
+    int64_t letters_stuck;   /* Those among them whose last attempt failed. */
+};
+
 struct share_leader {
     /* Borrowed, and set by the owner before share_leader_init. */
     struct executor *executor;
@@ -42,11 +49,7 @@ void share_leader_init(struct share_leader *leader);
 void share_leader_stop(struct share_leader *leader);
 bool share_leader_idle(const struct share_leader *leader);
 
-/* The number of records that wait for their dead letter, and of those whose last attempt failed. */
-struct share_backlog {
-    int64_t waiting;
-    int64_t stuck;
-};
-struct share_backlog share_leader_backlog(const struct share_leader *leader);
+/* All zero for NULL. */
+struct share_figures share_leader_figures(const struct share_leader *leader);
 
 #endif

@@ -159,7 +159,7 @@ static void letters_wait_for_their_topic_through_a_change_of_leader(void **state
     topic_set(rig, "errors.deadletterqueue.group.enable", "true");
     expect(letters(rig), "");
     expect_report(rig, "error=INVALID_RECORD reason=\"the dead letter topic did not take");
-    assert_int_equal(share_leader_backlog(rig->f->broker.share_leader).stuck, 1);
+    assert_int_equal(share_leader_figures(rig->f->broker.share_leader).letters_stuck, 1);
     expect_state(rig, "0 0-0x1=3 1-1x1=2");
 
     rig_new_leader(rig);
@@ -235,6 +235,39 @@ static void a_marker_gets_no_letter(void **state)
     expect_state(rig, "3");
 }
 
+/* The leader stops at each event from the rejection to the end of its letter. */
+static void a_letter_is_written_wherever_the_leader_stops(void **state)
+{
+    int repeated = 0;
+    bool is_over = false;
+    for (int events = 0; !is_over; events++) {
+        assert_int_equal(share_rig_setup(state), 0);
+        struct share_rig *rig = *state;
+        struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
+        dead_letters_enable(rig);
+        APPEND(rig, CODEC_NONE, "a");
+        expect(member_fetch(&ann), "0:0-0x1");
+        member_note(&ann, 0, 0, 0, ACKNOWLEDGE_REJECT);
+        ann.epoch = -1;
+        member_start(&ann, API_SHARE_ACKNOWLEDGE);
+        for (int i = 0; i < events; i++)
+            assert_true(simulated_executor_step(rig->f->executor));
+        is_over = share_leader_idle(rig->f->broker.share_leader);
+        rig_new_leader(rig);
+        bool is_confirmed = member_answer(&ann)[0] == '\0';
+        if (member_fetch(&bob)[0] != '\0') {
+            assert_false(is_confirmed);
+            expect(member_ack(&bob, 0, 0, ACKNOWLEDGE_REJECT), "");
+        }
+        const char *text = letters(rig);
+        assert_non_null(strstr(text, "k=a orders 0 0 g 1 " REJECTED));
+        repeated += strstr(text, "\nk=a") != NULL;
+        expect_state(rig, "1");
+        assert_int_equal(share_rig_teardown(state), 0);
+    }
+    assert_true(repeated > 0); /* Some stops fell between the letter and its write. */
+}
+
 /* ---- memory ---- */
 
 /* Accepts offset 0, rejects offset 1 and releases offset 2. After an error it reconnects. */
@@ -297,6 +330,7 @@ int main(void)
         WITH_SHARES(waiting_letters_are_dropped_with_a_report_when_the_key_is_removed),
         WITH_SHARES(a_deleted_or_oversized_record_gets_a_letter_without_its_value),
         WITH_SHARES(a_marker_gets_no_letter),
+        cmocka_unit_test(a_letter_is_written_wherever_the_leader_stops),
         cmocka_unit_test(no_record_is_lost_when_an_allocation_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
