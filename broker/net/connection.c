@@ -118,7 +118,6 @@ static void connection_poll_closed(uv_handle_t *handle)
 
 void connection_cancel(struct connection *connection, bool all)
 {
-    struct monitor *monitor = connection->loop->net->monitor;
     bool inside = false;
     list_for_each(link, &connection->exchanges)
     {
@@ -126,12 +125,12 @@ void connection_cancel(struct connection *connection, bool all)
         if (exchange->state != EXCHANGE_STARTED || (!all && exchange_outlives_sender(exchange)))
             continue;
         if (!inside)
-            monitor_enter(monitor);
+            monitor_enter(connection->loop->net->monitor);
         inside = true;
         request_cancel(&exchange->request);
     }
     if (inside)
-        monitor_leave(monitor);
+        monitor_leave(connection->loop->net->monitor);
 }
 
 /* Drops every answer not sent, and requests not started. */
@@ -165,16 +164,6 @@ static void client_end(struct connection *connection)
     connection->counted_by_ip = false;
 }
 
-static void share_sessions_end(const struct connection *connection)
-{
-    struct net *net = connection->loop->net;
-    if (!connection->has_share_fetched || net->handler.disconnect == NULL)
-        return;
-    monitor_enter(net->monitor);
-    net->handler.disconnect(net->broker, connection->id);
-    monitor_leave(net->monitor);
-}
-
 /* CLOSED, but for the socket. */
 static void connection_end(struct connection *connection)
 {
@@ -192,7 +181,7 @@ static void connection_end(struct connection *connection)
     connection->descriptor = -1;
     exchanges_drop(connection);
     connection_cancel(connection, true);
-    share_sessions_end(connection);
+    exchanges_disconnect(connection);
 }
 
 void connection_close(struct connection *connection)

@@ -295,6 +295,16 @@ void exchange_free(struct exchange *exchange)
     loop_exchange_give(exchange->loop, exchange);
 }
 
+void exchanges_disconnect(const struct connection *connection)
+{
+    struct net *net = connection->loop->net;
+    if (!connection->has_share_fetched || net->handler.disconnect == NULL)
+        return;
+    monitor_enter(net->monitor);
+    net->handler.disconnect(net->broker, connection->id);
+    monitor_leave(net->monitor);
+}
+
 bool exchange_outlives_sender(const struct exchange *exchange)
 {
     return exchange->request.api->key == API_PRODUCE;

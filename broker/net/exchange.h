@@ -64,4 +64,8 @@ void exchange_free(struct exchange *exchange);
  * for it whether it listens or not, but a wait for news does not. */
 bool exchange_outlives_sender(const struct exchange *exchange);
 
+/* The connection is closed: ends the share sessions that its requests opened. Outside the monitor.
+ */
+void exchanges_disconnect(const struct connection *connection);
+
 #endif
