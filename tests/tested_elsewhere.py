@@ -29,7 +29,18 @@ RECOVERY = "needs a cluster that lost its majority: tests/cluster/recovery.sh, t
 RECOVERY_STEPS = "one test goes from the old log to the new: tests/replicate/recovery_test.c"
 TOOLS = "commands that talk to a node: tests/kafka/tools.sh, tests/node/tools.sh, tests/cluster/commands.sh"
 GROUP_VIEWS = "needs groups of every type with members: tests/clients/group_types.sh"
+SHARE_LEADER = "through the requests: tests/handle/share_fetch_test.c and tests/share/dead_letters_test.c"
 TESTED_ELSEWHERE = {
+    "broker/client/share_link.c": SHARE_LEADER,
+    "broker/handle/share/share_acknowledge.c": SHARE_LEADER,
+    "broker/handle/share/share_exchange.c": SHARE_LEADER,
+    "broker/handle/share/share_fetch_response.c": SHARE_LEADER,
+    "broker/share/acquire.c": SHARE_LEADER,
+    "broker/share/leader.c": SHARE_LEADER,
+    "broker/share/letter_batch.c": SHARE_LEADER,
+    "broker/share/persist.c": SHARE_LEADER,
+    "broker/share/session.c": SHARE_LEADER,
+    "broker/share/share_partition.c": SHARE_LEADER,
     "broker/tools/acls.c": TOOLS,
     "broker/tools/admin.c": TOOLS,
     "broker/tools/cluster.c": TOOLS,

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ShareFetch and ShareAcknowledge as members see them, with the real share coordinator. */
 #include "handle/copier_fixture.h"
+#include "secure/acl.h"
 #include "share/member_fixture.h"
 #include "share/session.h"
+#include "wire/api_alter_client_quotas.h"
+#include "wire/api_create_acls.h"
+#include "wire/api_store_batch.h"
 
 #include <cmocka.h>
 
@@ -375,6 +379,47 @@ static void the_window_follows_the_start_of_the_log(void **state)
     expect_state(rig, "150");
 }
 
+/* A batch at offsets of its own choice, as compaction leaves them. */
+static void store_at(struct share_rig *rig, int64_t base_offset, int count)
+{
+    struct exchange exchange;
+    struct buffer *batch = batch_make(count, SIMULATED_WALL_CLOCK_MS);
+    int64_t end = base_offset == 0 ? 0 : fixture_end_offset(rig->f, "orders", 0);
+    struct store_batch_request *body = exchange_begin(rig->f, &exchange, API_STORE_BATCH, 0);
+    batch_set_base_offset(batch->data, base_offset);
+    body->topic_id = rig->topic_id;
+    body->acks = -1;
+    body->timeout_ms = 1000;
+    body->keeps_offsets = true;
+    body->end_expected = end;
+    body->records.data = slice_from(batch->data, batch->size);
+    exchange.request.requester.peer_node_id = 2;
+    const struct store_batch_response *answer = exchange_run(rig->f, &exchange);
+    assert_kafka_error(answer->error_code, ERROR_NONE);
+    exchange_done(&exchange);
+    buffer_unref(batch);
+}
+
+static void holes_are_gaps_between_batches_and_archived_before_them(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1);
+    store_at(rig, 0, 10);
+    store_at(rig, 20, 10);
+    store_at(rig, 2000000000, 10);
+    ann.asked.max_records = 25;
+    expect(member_fetch(&ann), "0:0-29x1");
+    assert_int_equal(ann.records, 20);
+    member_note(&ann, 0, 0, 9, ACCEPT);
+    member_note(&ann, 0, 10, 24, RELEASE);
+    member_note(&ann, 0, 25, 29, ACCEPT);
+    ann.asked.max_records = 1;
+    expect(member_fetch(&ann), "0:20-24x2");
+    expect_state(rig, "20 20-24x1=0 25-29x1=2");
+    member_note(&ann, 0, 20, 24, ACCEPT);
+    expect(member_fetch(&ann), "0:2000000000-2000000009x1");
+}
+
 static void aborted_records_are_archived_for_a_reader_of_committed_ones(void **state)
 {
     struct share_rig *rig = *state;
@@ -440,6 +485,62 @@ static void a_former_leader_names_the_new_one(void **state)
     assert_int_equal(ann.endpoint_id, 2);
 }
 
+/* ---- rights and quotas ---- */
+
+static void allow_reading(struct share_rig *rig, int8_t resource, const char *name)
+{
+    struct exchange exchange;
+    struct create_acls_request *body = exchange_begin(rig->f, &exchange, API_CREATE_ACLS, 3);
+    body->creations =
+        &(struct create_acls_request_acl_creation){.resource_type = resource,
+                                                   .resource_name = slice_of(name),
+                                                   .resource_pattern_type = ACL_LITERAL,
+                                                   .principal = slice_of("User:ann"),
+                                                   .host = slice_of("*"),
+                                                   .operation = ACL_READ,
+                                                   .permission_type = ACL_ALLOW};
+    body->creations_count = 1;
+    const struct create_acls_response *answer = exchange_run(rig->f, &exchange);
+    assert_kafka_error(answer->results[0].error_code, ERROR_NONE);
+    exchange_done(&exchange);
+}
+
+static void a_member_needs_read_on_the_group_and_the_topic(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1);
+    append(rig, 0, 1, 10);
+    fixture_set(rig->f, "authorizer.class.name",
+                "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    expect(member_fetch(&ann), "GROUP_AUTHORIZATION_FAILED");
+    expect(member_ack(&ann, 0, 0, ACCEPT), "GROUP_AUTHORIZATION_FAILED");
+    allow_reading(rig, ACL_GROUP, "g");
+    ann.epoch = 0;
+    expect(member_fetch(&ann), "0:TOPIC_AUTHORIZATION_FAILED");
+    expect(member_ack(&ann, 0, 0, ACCEPT), "0:ack=TOPIC_AUTHORIZATION_FAILED");
+    allow_reading(rig, ACL_TOPIC, "orders");
+    expect(member_fetch(&ann), "0:0-9x1");
+    expect(member_ack(&ann, 0, 9, ACCEPT), "");
+}
+
+static void records_count_against_the_consumers_quota(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1);
+    struct exchange exchange;
+    struct alter_client_quotas_request_entity_data user = {slice_of("user"), slice_of("ann")};
+    struct alter_client_quotas_request_op_data rate = {slice_of("consumer_byte_rate"), 100, false};
+    struct alter_client_quotas_request *body =
+        exchange_begin(rig->f, &exchange, API_ALTER_CLIENT_QUOTAS, 1);
+    body->entries = &(struct alter_client_quotas_request_entry_data){&user, 1, &rate, 1};
+    body->entries_count = 1;
+    (void)exchange_run(rig->f, &exchange);
+    exchange_done(&exchange);
+    append(rig, 0, 2, 100);
+    expect(member_fetch(&ann), "0:0-99x1"); /* One batch is all that ten seconds allow. */
+    assert_true(ann.exchange.request.throttle_ms > 1000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -459,9 +560,12 @@ int main(void)
         WITH_SHARES(an_administrators_change_replaces_the_window),
         WITH_SHARES(the_three_resets_place_the_start_once),
         WITH_SHARES(the_window_follows_the_start_of_the_log),
+        WITH_SHARES(holes_are_gaps_between_batches_and_archived_before_them),
         WITH_SHARES(aborted_records_are_archived_for_a_reader_of_committed_ones),
         WITH_SHARES(a_topic_in_the_trash_keeps_its_state),
         WITH_SHARES(a_former_leader_names_the_new_one),
+        WITH_SHARES(a_member_needs_read_on_the_group_and_the_topic),
+        WITH_SHARES(records_count_against_the_consumers_quota),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
