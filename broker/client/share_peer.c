@@ -201,12 +201,18 @@ static void refused(struct client_share *share, struct client_delivery *delivery
         delivery->lock = LOCK_LOST;
 }
 
+/* A new leader may not have loaded the group's window yet, or the offset may lie beyond it. */
+static bool means_no_lock(enum error error)
+{
+    return error == ERROR_INVALID_RECORD_STATE || error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ||
+           error == ERROR_INVALID_REQUEST;
+}
+
 static void delivery_answered(struct share_peer *peer, struct client_delivery *delivery,
                               enum error error)
 {
     struct client_share *share = peer->share;
-    /* An offset beyond the window of a new leader makes the request invalid. */
-    bool is_refused = error == ERROR_INVALID_RECORD_STATE || error == ERROR_INVALID_REQUEST;
+    bool is_refused = means_no_lock(error);
     bool came_again = delivery->came_again;
     delivery->sent_on = NULL;
     delivery->came_again = false;
@@ -217,7 +223,8 @@ static void delivery_answered(struct share_peer *peer, struct client_delivery *d
                (came_again && !delivery->is_sent_renew && delivery->outcome == CLIENT_RELEASE)) {
         share_delivery_end(share, delivery, ERROR_NONE);
     } else if (is_refused && !came_again) {
-        if (went_alone(peer->request.body, delivery->partition))
+        if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ||
+            went_alone(peer->request.body, delivery->partition))
             refused(share, delivery);
         else
             delivery->goes_alone = true;
@@ -243,8 +250,7 @@ static void acknowledged(struct client_request *request)
             continue;
         enum error error =
             whole != ERROR_NONE ? whole : partition_error(response, delivery->partition);
-        if (error != ERROR_NONE && error != ERROR_INVALID_RECORD_STATE &&
-            error != ERROR_INVALID_REQUEST)
+        if (error != ERROR_NONE && !means_no_lock(error))
             trouble = error;
         delivery_answered(peer, delivery, error);
     }
