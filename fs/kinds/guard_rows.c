@@ -51,6 +51,13 @@ const struct guard_row guard_rows[] = {
     {"group-configs",
      {ON(GROUP, DESCRIBE), ON(GROUP, DESCRIBE), ON(GROUP, DESCRIBE_CONFIGS),
       ON(GROUP, ALTER_CONFIGS), ON(GROUP, ALTER_CONFIGS)}},
+    {"group-type",
+     {ON(GROUP, DESCRIBE),
+      ON(GROUP, DESCRIBE),
+      ON(GROUP, DESCRIBE),
+      {{.resource = ACL_GROUP, .operation = ACL_DELETE},
+       {.resource = ACL_GROUP, .operation = ACL_ALTER_CONFIGS}},
+      FREE}},
     /* Records, but for the committed offsets. */
     {"group-topic",
      {BOTH(DESCRIBE, DESCRIBE), BOTH(DESCRIBE, DESCRIBE), BOTH(READ, READ), BOTH(READ, READ),

@@ -50,6 +50,7 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
         return error;
     }
     list_init(&state->transactions);
+    list_init(&state->queues);
     remotes_init(tree);
     return ERROR_NONE;
 }

@@ -152,9 +152,20 @@ struct kept_work {
     uint64_t begin;     /* The record's position in the file, */
     uint64_t given;     /* and how much of its line was read. */
     uint8_t is_partial; /* The line was not read to its end. */
+    uint64_t
+        is_shared; /* The group is a share group. Wide, so that it lies in no former padding. */
 };
 
-enum kept_offset_kind { KEPT_GIVEN_TO = 1, KEPT_CONFIRMED, KEPT_CLAIMED };
+enum kept_offset_kind {
+    KEPT_GIVEN_TO = 1,
+    KEPT_CONFIRMED,
+    KEPT_CLAIMED,
+    /* In a share group: a record, and the outcome that is not stored yet. */
+    KEPT_HELD,
+    KEPT_ACCEPTED,
+    KEPT_RELEASED,
+    KEPT_REJECTED,
+};
 
 /* It has no size, and grows by new kinds. */
 struct kept_offset {

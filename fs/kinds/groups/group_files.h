@@ -14,6 +14,7 @@ extern const struct inode_class group_class;
 extern const struct inode_class group_topic_class;  /* fs/kinds/groups/group_offsets.c */
 extern const struct inode_class group_lag_class;    /* fs/kinds/groups/group_lag.c */
 extern const struct inode_class group_config_class; /* fs/kinds/groups/group_config.c */
+extern const struct inode_class group_type_class;   /* fs/kinds/groups/group_type.c */
 
 /* The group that an inode inside its directory belongs to. */
 struct slice group_id_of(const struct inode *inode);
@@ -45,6 +46,9 @@ void group_refuse_members(struct node_op *op);
 void share_start_set(struct node_op *op);
 /* rmdir of a topic in a share group. */
 void share_topic_remove(struct node_op *op);
+
+/* DeleteGroups. `answered` finds the result in op->request.error. */
+void group_delete(struct node_op *op, struct slice name, void (*answered)(struct node_op *op));
 
 /* `ls .groups` (fs/kinds/groups/group_list.c). */
 void groups_list(struct node_op *op);

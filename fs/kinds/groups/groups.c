@@ -128,6 +128,7 @@ static const struct fixed_entry group_entries[] = {
     {".members", &members_class, true},
     {".protocol", &protocol_class, true},
     {".state", &state_class, true},
+    {".type", &group_type_class, true},
     {NULL, NULL, false},
 };
 
@@ -321,17 +322,8 @@ static void group_deleted(struct node_op *op)
     node_op_done(op, op->request.error);
 }
 
-/* DeleteGroups, EBUSY while the group has members. */
-static void groups_remove_directory(struct node_op *op)
+void group_delete(struct node_op *op, struct slice name, void (*answered)(struct node_op *op))
 {
-    char id[FILE_NAME_BYTES_MAX + 1];
-    struct slice name;
-    if (!group_id_parse(op, ERROR_NOT_FOUND, id, &name))
-        return;
-    if (!client_groups_exist(op->op.tree->broker)) {
-        node_op_done(op, ERROR_GROUP_ID_NOT_FOUND);
-        return;
-    }
     if (!node_op_request(op, API_DELETE_GROUPS, DELETE_GROUPS_VERSION))
         return;
     struct arena *arena = &op->request.arena;
@@ -346,7 +338,20 @@ static void groups_remove_directory(struct node_op *op)
     body->groups_names_count = 1;
     op->request.target = client_to_group(copy);
     op->request.error_of = deletion_error;
-    group_send(op, group_deleted);
+    group_send(op, answered);
+}
+
+/* EBUSY while the group has members. */
+static void groups_remove_directory(struct node_op *op)
+{
+    char id[FILE_NAME_BYTES_MAX + 1];
+    struct slice name;
+    if (!group_id_parse(op, ERROR_NOT_FOUND, id, &name))
+        return;
+    if (client_groups_exist(op->op.tree->broker))
+        group_delete(op, name, group_deleted);
+    else
+        node_op_done(op, ERROR_GROUP_ID_NOT_FOUND);
 }
 
 const struct inode_class groups_class = {

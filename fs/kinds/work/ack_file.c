@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The kind "ack": .groups/GROUP/TOPIC/ack. Each line acknowledges a record that a reader of `claim`
- * on this node holds. The writer needs no descriptor of that reader, and is no member. */
+ * on this node holds, or in a share group releases or rejects it. The writer needs no descriptor of
+ * that reader, and is no member. */
 #include "base/memory.h"
 #include "base/typed_text.h"
 #include "fs/kinds/work/worker_state.h"
@@ -20,10 +21,11 @@ enum {
 struct ack_op {
     struct op op;
     size_t size;
-    struct list waits; /* struct ack_wait: one for each partition that is being committed. */
+    struct list waits; /* struct ack_wait: one for each partition or record being stored. */
     enum error error;  /* The error of the first line that failed. */
     char reason[ACK_REASON_BYTES];
-    bool is_reading; /* More lines may add waits. */
+    bool is_repeated; /* The program before has applied its lines. */
+    bool is_reading;  /* More lines may add waits. */
 };
 
 struct ack_wait {
@@ -59,12 +61,28 @@ static void wait_over(struct commit_wait *commit, enum error error)
     struct ack_wait *wait = container_of(commit, struct ack_wait, commit);
     struct ack_op *ack = wait->ack;
     if (error != ERROR_NONE && ack_fails(ack, error) && error == ERROR_STALE)
-        (void)snprintf(ack->reason, sizeof ack->reason,
-                       "the reader of claim lost the partition before the group's offset was "
-                       "stored: the record may be given again");
+        (void)snprintf(ack->reason, sizeof ack->reason, "%s",
+                       commit->delivery != NULL
+                           ? LOCK_LOST_REASON
+                           : "the reader of claim lost the partition before the group's offset was "
+                             "stored: the record may be given again");
     list_remove(&wait->link);
     memory_free(wait);
     ack_end_if_over(ack);
+}
+
+static void wait_add(struct ack_op *ack, struct worker *worker, struct commit_wait commit)
+{
+    struct ack_wait *wait = memory_allocate(sizeof *wait);
+    if (wait == NULL) {
+        (void)ack_fails(ack, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    wait->ack = ack;
+    wait->commit = commit;
+    wait->commit.done = wait_over;
+    list_push(&ack->waits, &wait->link);
+    worker_await_commit(worker, &wait->commit);
 }
 
 static void ack_await(struct ack_op *ack, struct worker *worker, const struct assigned *partition)
@@ -77,16 +95,21 @@ static void ack_await(struct ack_op *ack, struct worker *worker, const struct as
             return;
         }
     }
-    struct ack_wait *wait = memory_allocate(sizeof *wait);
-    if (wait == NULL) {
-        (void)ack_fails(ack, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    wait->ack = ack;
-    wait->commit = (struct commit_wait){
-        .partition = partition, .offset = partition->confirmed, .done = wait_over};
-    list_push(&ack->waits, &wait->link);
-    worker_await_commit(worker, &wait->commit);
+    wait_add(ack, worker,
+             (struct commit_wait){.partition = partition, .offset = partition->confirmed});
+}
+
+static void ack_settle(struct ack_op *ack, struct worker *worker, struct client_delivery *delivery,
+                       enum client_outcome outcome)
+{
+    if (delivery->outcome == CLIENT_RENEW)
+        worker_queue_settle(worker, delivery, outcome);
+    if (delivery->outcome == outcome)
+        wait_add(ack, worker, (struct commit_wait){.delivery = delivery});
+    else if (ack_fails(ack, ERROR_STALE))
+        (void)snprintf(ack->reason, sizeof ack->reason,
+                       "an earlier line has settled %" PRId32 ":%" PRId64 " in another way",
+                       delivery->partition, delivery->offset);
 }
 
 /* ---- lines ---- */
@@ -116,15 +139,50 @@ static bool id_parse(struct slice text, struct record_id *ret_id)
     return number_take(&text, &ret_id->offset) && text.size == 0;
 }
 
+/* An id, or "ack", "release" or "reject" and an id. */
+static bool line_parse(struct slice text, enum client_outcome *ret_outcome,
+                       struct record_id *ret_id)
+{
+    struct slice rest = text;
+    *ret_outcome = outcome_of_word(typed_word(&rest));
+    if (*ret_outcome != CLIENT_RENEW)
+        return id_parse(rest, ret_id);
+    *ret_outcome = CLIENT_ACCEPT;
+    return id_parse(text, ret_id);
+}
+
+/* NULL: the open file is no reader of the same group and topic. */
+static struct worker *reader_beside(struct list *link, const struct inode *ack)
+{
+    struct worker *worker = queue_file_worker(container_of(link, struct open_file, link));
+    bool is_beside = worker != NULL && uuid_equals(&worker->topic_id, &ack->topic_id) &&
+                     slice_equals(worker->member.group, inode_name(ack->parent->parent));
+    return is_beside ? worker : NULL;
+}
+
+/* A reader of a share group forgets a record once its outcome is stored. The program before may
+ * have done that for this write, and only its answer was lost. */
+static bool was_settled_before(const struct ack_op *ack)
+{
+    if (!ack->is_repeated)
+        return false;
+    list_for_each(link, &ack->op.tree->open_files)
+    {
+        const struct worker *worker = reader_beside(link, ack->op.inode);
+        if (worker != NULL && worker->shared.queue != NULL)
+            return true;
+    }
+    return false;
+}
+
 /* The reader that holds the record, or else one that knows it to be done. */
 static struct worker *reader_find(struct tree *tree, const struct inode *ack, struct record_id id)
 {
     struct worker *found = NULL;
     list_for_each(link, &tree->open_files)
     {
-        struct worker *worker = queue_file_worker(container_of(link, struct open_file, link));
-        if (worker == NULL || !uuid_equals(&worker->topic_id, &ack->topic_id) ||
-            !slice_equals(worker->member.group, inode_name(ack->parent->parent)))
+        struct worker *worker = reader_beside(link, ack);
+        if (worker == NULL)
             continue;
         enum claim_state state = worker_claim_state(worker, id);
         if (state == CLAIM_HELD)
@@ -138,11 +196,13 @@ static struct worker *reader_find(struct tree *tree, const struct inode *ack, st
 static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
 {
     struct record_id id;
+    enum client_outcome outcome;
     struct slice head = slice_from(line->head, line->size);
     struct slice text = typed_trim(typed_without_mark(head));
     if (text.size == 0 ? !line->is_skipping : text.data[0] == '#')
         return;
-    if (line->size == sizeof line->head || !id_parse(typed_without_comment(text), &id)) {
+    if (line->size == sizeof line->head ||
+        !line_parse(typed_without_comment(text), &outcome, &id)) {
         if (ack_fails(ack, ERROR_INVALID_REQUEST))
             (void)snprintf(
                 ack->reason, sizeof ack->reason, "%s",
@@ -153,14 +213,22 @@ static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
         return;
     }
     struct worker *worker = reader_find(ack->op.tree, ack->op.inode, id);
-    if (worker != NULL)
+    if (worker == NULL) {
+        if (!was_settled_before(ack) && ack_fails(ack, ERROR_STALE))
+            (void)snprintf(
+                ack->reason, sizeof ack->reason,
+                "no reader of claim on this mount holds %" PRId32 ":%" PRId64
+                ": its reader has ended or lost the partition, or it was never given or is "
+                "settled. Keep claim open until its records are acknowledged",
+                id.partition, id.offset);
+    } else if (worker->shared.queue != NULL) {
+        ack_settle(ack, worker, worker_queue_find(worker, id), outcome);
+    } else if (outcome == CLIENT_ACCEPT) {
         ack_await(ack, worker, worker_acknowledge(worker, id));
-    else if (ack_fails(ack, ERROR_STALE))
+    } else if (ack_fails(ack, ERROR_INVALID_REQUEST)) {
         (void)snprintf(ack->reason, sizeof ack->reason,
-                       "no reader of claim on this mount holds %" PRId32 ":%" PRId64
-                       ": its reader has ended or lost the partition, or it was never given. "
-                       "Keep claim open until its records are acknowledged",
-                       id.partition, id.offset);
+                       "release and reject need a share group: see .type in the group's directory");
+    }
 }
 
 /* A tab ends the id, so that a whole line of `claim` can be written back. */
@@ -210,7 +278,8 @@ static bool ack_reply(struct op *op)
 static void write_apply(struct ack_op *ack, struct open_file *file, struct slice bytes)
 {
     struct kept_ack *state = state_of(file);
-    if (ack->op.request == 0 || ack->op.request != state->request)
+    ack->is_repeated = ack->op.request != 0 && ack->op.request == state->request;
+    if (!ack->is_repeated)
         state->before = state->line;
     state->request = ack->op.request;
     state->line = state->before;

@@ -45,6 +45,13 @@ static void records_arrived(struct client_consumer *consumer)
     worker_serve(consumer->owner);
 }
 
+client_line_writer worker_line_writer(const struct worker *worker)
+{
+    if (worker->format != NULL)
+        return worker->format->write;
+    return worker->mode == WORKER_CLAIM ? claim_line_write : NULL;
+}
+
 void worker_consumer_init(struct worker *worker, struct client_consumer *consumer, int32_t index)
 {
     client_consumer_init(consumer, worker->tree->broker, worker->member.user);
@@ -52,11 +59,10 @@ void worker_consumer_init(struct worker *worker, struct client_consumer *consume
     consumer->topic_id = worker->topic_id;
     consumer->topic = worker->member.topic;
     consumer->partition = index;
-    consumer->read_uncommitted = worker->tree->options.read_uncommitted;
-    if (worker->format != NULL)
-        consumer->write_line = worker->format->write;
-    else if (worker->mode == WORKER_CLAIM)
-        consumer->write_line = claim_line_write;
+    /* In a share group the leader has chosen the record, by the group's isolation level. */
+    consumer->read_uncommitted =
+        worker->tree->options.read_uncommitted || worker->shared.queue != NULL;
+    consumer->write_line = worker_line_writer(worker);
     consumer->arrived = records_arrived;
     worker->holds++;
 }
@@ -141,10 +147,19 @@ static void assigned(struct client_member *member, const int32_t *indexes, uint3
 
 /* ---- opening and closing ---- */
 
+/* A share group refuses JoinGroup with this error. So no open(2) has to ask for the type. */
 static void member_failed(struct client_member *member, enum error error)
 {
     struct worker *worker = container_of(member, struct worker, member);
-    worker_fail(worker, error);
+    bool has_read = !list_empty(&worker->partitions) || worker->current.record != NULL ||
+                    worker->current.fetching != NULL;
+    if (error == ERROR_INCONSISTENT_GROUP_PROTOCOL && worker->mode != WORKER_TX && !has_read &&
+        !worker->is_closing) {
+        error = worker_queue_join(worker, SLICE_EMPTY);
+        worker_note(worker);
+    }
+    if (error != ERROR_NONE)
+        worker_fail(worker, error);
     worker_serve(worker);
 }
 
@@ -170,6 +185,8 @@ static struct worker *worker_new(struct tree *tree, struct inode *inode, struct 
     worker->names = names;
     worker->holds = 1;
     list_init(&worker->partitions);
+    list_init(&worker->shared.hunger);
+    list_init(&worker->shared.held);
     list_init(&worker->reads);
     list_init(&worker->acks);
     list_init(&worker->commit_waits);
@@ -200,11 +217,14 @@ enum error worker_open(struct tree *tree, struct open_file *file, enum worker_mo
     worker->format = inode->class->format;
     enum error error =
         is_resumed ? worker_resume(worker, file->kernel_number, &member_id) : ERROR_NONE;
+    if (!is_resumed && worker_queue_is_known(worker))
+        error = worker_queue_join(worker, SLICE_EMPTY);
     if (error != ERROR_NONE) {
         worker_leave(worker);
         return error;
     }
-    client_member_start(&worker->member, member_id);
+    if (worker->shared.queue == NULL)
+        client_member_start(&worker->member, member_id);
     *ret_worker = worker;
     return ERROR_NONE;
 }
@@ -213,6 +233,7 @@ void worker_leave(struct worker *worker)
 {
     executor_timer_stop(tree_executor(worker->tree), &worker->timer);
     worker_current_drop(worker);
+    worker_queue_leave(worker);
     while (!list_empty(&worker->partitions))
         partition_give_up(worker, container_of(worker->partitions.next, struct assigned, link));
     client_member_end(&worker->member, !worker->stays_member);

@@ -6,8 +6,10 @@
  *   take   a record is committed before it is given
  *   claim  a record is confirmed when its id is written to the file `ack`, in any order
  *
- * A close confirms nothing: a reader that is killed at its work closes the file too. Inside the
- * monitor, except where said. */
+ * A close confirms nothing: a reader that is killed at its work closes the file too.
+ *
+ * In a share group the files are the same, but records are given out one by one and can also be
+ * released or rejected: worker_queue.c. Inside the monitor, except where said. */
 #ifndef FS_WORK_WORKER_H
 #define FS_WORK_WORKER_H
 

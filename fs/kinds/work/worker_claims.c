@@ -45,6 +45,9 @@ static uint32_t claim_find(const struct worker *worker, struct record_id id)
 enum claim_state worker_claim_state(const struct worker *worker, struct record_id id)
 {
     const struct assigned *partition = worker_partition_find(worker, id.partition);
+    const struct client_delivery *delivery = worker_queue_find(worker, id);
+    if (worker->mode == WORKER_CLAIM && delivery != NULL)
+        return delivery->outcome == CLIENT_RENEW ? CLAIM_HELD : CLAIM_ACKNOWLEDGED;
     if (worker->mode != WORKER_CLAIM || partition == NULL)
         return CLAIM_UNKNOWN;
     if (claim_find(worker, id) < worker->claim_count)

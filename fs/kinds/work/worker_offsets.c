@@ -27,6 +27,8 @@ void worker_waits_check(struct worker *worker, const struct assigned *lost)
     list_for_each_safe(link, &worker->commit_waits)
     {
         struct commit_wait *wait = container_of(link, struct commit_wait, link);
+        if (wait->delivery != NULL) /* It ends when the delivery is settled. */
+            continue;
         enum error error = lost != NULL && wait->partition == lost ? ERROR_STALE : worker->error;
         bool is_committed = wait->partition == NULL ? dirty_count(worker) == 0
                                                     : wait->partition->committed >= wait->offset;

@@ -9,9 +9,11 @@
 /* A read(2) or a write(2). */
 struct worker_op {
     struct op op;
+    struct worker *worker;
     struct commit_wait wait; /* The worker's other lists use wait.link too. */
     size_t size;
-    uint64_t position; /* The rest is for reads. */
+    enum client_outcome outcome; /* For a write. */
+    uint64_t position;           /* The rest is for reads. */
     uint8_t *bytes;
     bool would_wait; /* And the file is open with O_NONBLOCK. */
 };
@@ -40,9 +42,12 @@ void worker_current_drop(struct worker *worker)
 static void current_confirm(struct worker *worker)
 {
     struct assigned *from = worker->current.from;
+    struct client_delivery *delivery = worker->current.delivery;
     if (worker->mode != WORKER_CLAIM && from != NULL && from->confirmed <= worker->current.offset)
         from->confirmed = worker->current.offset + 1;
     worker_current_drop(worker);
+    if (delivery != NULL && worker->mode == WORKER_NEXT)
+        worker_queue_settle(worker, delivery, CLIENT_ACCEPT);
     worker_offsets_go_on(worker);
 }
 
@@ -77,7 +82,11 @@ static bool current_is_back(struct worker *worker)
     } else if (client_consumer_is_over(fetching)) { /* Retention or compaction has removed it. */
         if (current->was_given && current->is_partial)
             worker->error = ERROR_STALE; /* The reader must not take half a line for a record. */
+        struct client_delivery *delivery = current->delivery;
+        bool is_claimed = worker->mode == WORKER_CLAIM && current->was_given;
         worker_current_drop(worker);
+        if (delivery != NULL && delivery->outcome == CLIENT_RENEW && !is_claimed)
+            worker_queue_settle(worker, delivery, CLIENT_RELEASE);
     }
     return current->fetching == NULL;
 }
@@ -102,6 +111,8 @@ static struct assigned *partition_with_record(struct worker *worker)
 /* False: there is no record. */
 static bool current_take(struct worker *worker)
 {
+    if (worker->shared.queue != NULL)
+        return worker_queue_take(worker);
     struct assigned *from = partition_with_record(worker);
     if (from == NULL)
         return false;
@@ -125,16 +136,20 @@ static bool current_take(struct worker *worker)
 }
 
 /* A record that is not given yet, and whose partition is lost, is the other member's. */
-static bool current_is_lost(const struct current *current)
+static bool current_is_lost(const struct worker *worker)
 {
-    return current->record != NULL && !current->was_given && current->from == NULL;
+    const struct current *current = &worker->current;
+    return current->record != NULL && !current->was_given && current->from == NULL &&
+           worker->shared.queue == NULL;
 }
 
 static bool current_may_be_given(const struct worker *worker)
 {
     const struct current *current = &worker->current;
-    return worker->mode != WORKER_TAKE || current->was_given ||
-           current->from->committed > current->offset;
+    if (worker->mode != WORKER_TAKE || current->was_given)
+        return true;
+    return worker->shared.queue != NULL ? current->delivery == NULL
+                                        : current->from->committed > current->offset;
 }
 
 /* ---- giving ---- */
@@ -149,7 +164,7 @@ static bool read_prepare(struct worker *worker, uint64_t position)
         position < current->begin + current->given)
         current->given = (size_t)(position - current->begin);
     worker_confirm(worker);
-    if (current_is_lost(current))
+    if (current_is_lost(worker))
         worker_current_drop(worker);
     return (current->record != NULL || current_take(worker)) && current_may_be_given(worker);
 }
@@ -181,20 +196,64 @@ static bool is_ready(struct worker *worker)
         return true;
     if (current->fetching != NULL)
         return false;
-    if (current->record != NULL && !is_given_whole(current) && !current_is_lost(current))
+    if (current->record != NULL && !is_given_whole(current) && !current_is_lost(worker))
         return current_may_be_given(worker);
-    return partition_with_record(worker) != NULL;
+    return worker->shared.ahead != NULL || partition_with_record(worker) != NULL;
+}
+
+/* In a share group only acquiring a record tells that there is one. The next read gets it. */
+static void record_await(struct worker *worker)
+{
+    const struct current *current = &worker->current;
+    if (current->fetching == NULL && (current->record == NULL || is_given_whole(current)))
+        worker->shared.is_awaited = worker->shared.ahead == NULL;
+    worker_queue_ask(worker);
 }
 
 bool worker_poll(struct worker *worker, struct open_file *file)
 {
     worker->polled = file;
-    return is_ready(worker);
+    if (is_ready(worker))
+        return true;
+    record_await(worker);
+    return false;
+}
+
+enum client_outcome outcome_of_word(struct slice word)
+{
+    if (slice_equals_text(word, "release"))
+        return CLIENT_RELEASE;
+    if (slice_equals_text(word, "reject"))
+        return CLIENT_REJECT;
+    return slice_equals_text(word, "ack") ? CLIENT_ACCEPT : CLIENT_RENEW;
 }
 
 static void ack_committed(struct commit_wait *wait, enum error error)
 {
-    op_complete(&container_of(wait, struct worker_op, wait)->op, error, NULL);
+    op_complete(&container_of(wait, struct worker_op, wait)->op, error,
+                error == ERROR_STALE && wait->delivery != NULL ? LOCK_LOST_REASON : NULL);
+}
+
+/* A line that was written to the file. It is about the record read last. */
+static void line_apply(struct worker *worker, struct worker_op *line)
+{
+    struct current *current = &worker->current;
+    struct client_delivery *delivery =
+        worker->mode == WORKER_NEXT && current->was_given ? current->delivery : NULL;
+    line->wait.done = ack_committed;
+    if (line->outcome == CLIENT_ACCEPT) {
+        worker_confirm(worker);
+    } else if (delivery != NULL) {
+        worker_current_drop(worker);
+        worker_queue_settle(worker, delivery, line->outcome);
+    } else if (!line->op.is_again) {
+        op_complete(&line->op, ERROR_INVALID_REQUEST,
+                    "release and reject need a share group, and a record that was read from this "
+                    "descriptor of next: exec 3<> next; read job <&3; echo release >&3");
+        return;
+    }
+    line->wait.delivery = worker_queue_last_settled(worker);
+    worker_await_commit(worker, &line->wait);
 }
 
 void worker_serve(struct worker *worker)
@@ -203,12 +262,11 @@ void worker_serve(struct worker *worker)
         return;
     for (struct worker_op *ack; (ack = first_of(&worker->acks)) != NULL;) {
         list_remove(&ack->wait.link);
-        worker_confirm(worker);
-        ack->wait.done = ack_committed;
-        worker_await_commit(worker, &ack->wait);
+        line_apply(worker, ack);
     }
     for (struct worker_op *read; (read = first_of(&worker->reads)) != NULL;) {
-        if (worker->error == ERROR_NONE && !read_prepare(worker, read->position))
+        bool is_prepared = worker->error == ERROR_NONE && read_prepare(worker, read->position);
+        if (!is_prepared && worker->error == ERROR_NONE)
             break;
         list_remove(&read->wait.link);
         if (worker->error != ERROR_NONE)
@@ -216,6 +274,7 @@ void worker_serve(struct worker *worker)
         else
             give(worker, read);
     }
+    worker_queue_ask(worker);
     if (worker->polled != NULL && worker->polled->poll_handle != NULL && is_ready(worker))
         open_file_wake(worker->tree, worker->polled);
 }
@@ -225,6 +284,7 @@ void worker_serve(struct worker *worker)
 static void worker_op_cancel(struct op *op)
 {
     list_remove(&worker_op_of(op)->wait.link);
+    worker_queue_ask(worker_op_of(op)->worker);
     op_complete(op, ERROR_INTERRUPTED, NULL);
 }
 
@@ -265,6 +325,7 @@ static struct worker_op *worker_op_new(struct worker *worker, struct fuse_req *r
     one->op.reply = reply;
     one->op.cancel = worker_op_cancel;
     one->op.release = worker_op_release;
+    one->worker = worker;
     one->size = size;
     list_init(&one->wait.link);
     return one;
@@ -284,6 +345,7 @@ void worker_read(struct tree *tree, struct fuse_req *request, struct worker *wor
     worker_serve(worker);
     if (!waits && !read->op.complete) {
         read->would_wait = true;
+        record_await(worker);
         worker_op_cancel(&read->op);
     }
     monitor_leave(tree->monitor);
@@ -298,9 +360,11 @@ void worker_write(struct tree *tree, struct fuse_req *request, struct worker *wo
         return;
     monitor_enter(tree->monitor);
     op_enter(&ack->op);
-    if (!slice_equals_text(typed_trim(typed_without_mark(bytes)), "ack")) {
+    ack->outcome = outcome_of_word(typed_trim(typed_without_mark(bytes)));
+    if (ack->outcome == CLIENT_RENEW) {
         op_complete(&ack->op, ERROR_INVALID_REQUEST,
-                    "only the line ack can be written here: it commits the record read last");
+                    "only the line ack can be written here: it commits the record read last. A "
+                    "share group also takes release and reject");
     } else {
         list_push(&worker->acks, &ack->wait.link);
         worker_serve(worker);

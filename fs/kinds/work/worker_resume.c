@@ -13,6 +13,24 @@ static void offset_note(struct worker *worker, int32_t partition, enum kept_offs
     text_add_bytes(&worker->notes, &value, sizeof value);
 }
 
+static const enum kept_offset_kind kind_of_outcome[] = {[CLIENT_ACCEPT] = KEPT_ACCEPTED,
+                                                        [CLIENT_RELEASE] = KEPT_RELEASED,
+                                                        [CLIENT_REJECT] = KEPT_REJECTED,
+                                                        [CLIENT_RENEW] = KEPT_HELD};
+
+/* The next program lacks the bytes of a record that no read has begun, so it releases that one. */
+static void deliveries_note(struct worker *worker)
+{
+    list_for_each(link, &worker->shared.held)
+    {
+        const struct client_delivery *delivery = container_of(link, struct client_delivery, link);
+        offset_note(worker, delivery->partition,
+                    delivery == worker->shared.ahead ? KEPT_RELEASED
+                                                     : kind_of_outcome[delivery->outcome],
+                    delivery->offset);
+    }
+}
+
 static void offsets_note(struct worker *worker)
 {
     struct text *notes = &worker->notes;
@@ -28,6 +46,7 @@ static void offsets_note(struct worker *worker)
     }
     for (uint32_t i = 0; i < worker->claim_count; i++)
         offset_note(worker, worker->claims[i].partition, KEPT_CLAIMED, worker->claims[i].offset);
+    deliveries_note(worker);
     if (notes->failed) /* The next program goes on at the group's offsets. */
         text_done(notes);
     if (notes->size > 0)
@@ -40,11 +59,12 @@ void worker_note(struct worker *worker)
 {
     const struct current *current = &worker->current;
     struct kept *kept = worker->tree->kept;
-    struct kept_work value = {.size = sizeof value, .partition = -1};
+    bool is_shared = worker->shared.queue != NULL;
+    struct kept_work value = {.size = sizeof value, .partition = -1, .is_shared = is_shared};
     if (worker->file == 0)
         return;
     if (current->fetching != NULL ||
-        (current->record != NULL && (current->from != NULL || current->was_given))) {
+        (current->record != NULL && (current->from != NULL || current->was_given || is_shared))) {
         value.partition = current->partition;
         value.offset = current->offset;
         value.begin = current->begin;
@@ -53,7 +73,8 @@ void worker_note(struct worker *worker)
             current->record == NULL ? current->is_partial : current->given < current->record->size;
     }
     ledger_begin(kept_ledger(kept));
-    kept_put_with(kept, KEPT_WORK, worker->file, &value, sizeof value, worker->member.member_id);
+    kept_put_with(kept, KEPT_WORK, worker->file, &value, sizeof value,
+                  is_shared ? worker_queue_member_id(worker) : worker->member.member_id);
     offsets_note(worker);
     ledger_end(kept_ledger(kept));
 }
@@ -85,6 +106,23 @@ static enum error offsets_resume(struct worker *worker, struct slice values)
     return ERROR_NONE;
 }
 
+static enum error deliveries_resume(struct worker *worker, struct slice member_id,
+                                    struct slice values)
+{
+    struct kept_offset value;
+    enum error error = worker_queue_join(worker, member_id);
+    for (size_t at = 0; error == ERROR_NONE && at + sizeof value <= values.size;
+         at += sizeof value) {
+        memcpy(&value, values.data + at, sizeof value);
+        for (enum client_outcome outcome = CLIENT_ACCEPT; outcome <= CLIENT_RENEW; outcome++) {
+            if (kind_of_outcome[outcome] == value.kind)
+                error = worker_queue_adopt(
+                    worker, (struct record_id){value.partition, value.offset}, outcome);
+        }
+    }
+    return error;
+}
+
 static void fetching_ended(struct client_consumer *consumer)
 {
     struct worker *worker = consumer->owner;
@@ -97,7 +135,7 @@ static enum error current_resume(struct worker *worker, const struct kept_work *
     struct assigned *from = worker_partition_find(worker, was->partition);
     /* It is committed, or the previous program did not keep offsets. But `claim` has lost the
      * partition then, and must not skip the records before this one. */
-    if (from == NULL && worker->mode != WORKER_CLAIM) {
+    if (from == NULL && worker->mode != WORKER_CLAIM && !was->is_shared) {
         from = worker_partition_add(worker, was->partition);
         if (from == NULL)
             return ERROR_OUT_OF_MEMORY;
@@ -114,6 +152,8 @@ static enum error current_resume(struct worker *worker, const struct kept_work *
                                        .given = was->given,
                                        .is_partial = was->is_partial,
                                        .was_given = was->given > 0};
+    worker->current.delivery =
+        worker_queue_find(worker, (struct record_id){was->partition, was->offset});
     worker_consumer_init(worker, consumer, was->partition);
     consumer->next = was->offset;
     consumer->end = was->offset + 1;
@@ -131,6 +171,8 @@ enum error worker_resume(struct worker *worker, uint64_t file, struct slice *ret
         return ERROR_NONE;
     *ret_member_id = member_id;
     worker->is_resumed = true;
-    enum error error = offsets_resume(worker, kept_left(kept, KEPT_OFFSETS, file));
+    struct slice offsets = kept_left(kept, KEPT_OFFSETS, file);
+    enum error error = was.is_shared ? deliveries_resume(worker, member_id, offsets)
+                                     : offsets_resume(worker, offsets);
     return error == ERROR_NONE && was.partition >= 0 ? current_resume(worker, &was) : error;
 }

@@ -5,6 +5,7 @@
 
 #include "client/consumer.h"
 #include "client/member.h"
+#include "client/share_member.h"
 #include "fs/formats/format.h"
 #include "fs/kinds/work/worker.h"
 
@@ -32,12 +33,26 @@ struct current {
     struct client_record *record; /* NULL: there is none, or `fetching` has not brought it yet. */
     struct client_consumer *fetching; /* Fetches it again after a restart; else NULL. */
     struct assigned *from;            /* NULL once the partition is another member's. */
+    struct client_delivery *delivery; /* In a share group, until the record is settled. */
     int32_t partition;
     int64_t offset;
     uint64_t begin;  /* The record's position in the file. */
     size_t given;    /* Bytes of its line. */
     bool is_partial; /* While `fetching`: the reader has only a part of it. */
     bool was_given;  /* The reader may have some of it. */
+};
+
+/* A worker's part in a share group. */
+struct worker_shared {
+    struct queue *queue; /* NULL: the group is not known to be one, or the file is closed. */
+    struct list link;
+    struct list hunger; /* Linked while the worker waits for a record. */
+    struct list held;   /* struct client_delivery: acquired, and its outcome is not stored yet. */
+    uint32_t held_count;
+    struct client_delivery *ahead; /* One of `held` that no read has begun; or NULL. */
+    bool is_awaited;               /* poll(2) or a read with O_NONBLOCK has found no record. */
+    const struct client_delivery *cautious_of;
+    struct timer caution; /* While it runs no further record is acquired. */
 };
 
 struct worker {
@@ -50,6 +65,7 @@ struct worker {
     const struct record_format *format; /* NULL: it gives values. */
     struct client_member member;
     struct list partitions; /* struct assigned, in the order of their turns. */
+    struct worker_shared shared;
     struct current current;
     struct record_id claims[CLAIMS_MAX]; /* Given by `claim`, and not acknowledged. */
     uint32_t claim_count;
@@ -69,7 +85,7 @@ struct worker {
     struct text notes; /* Scratch space for worker_note. */
     bool is_closing;
     bool stays_member; /* For the next program. */
-    uint32_t holds;    /* One for the member and for each consumer, until it has ended. */
+    uint32_t holds; /* One for the member, each consumer and each delivery, until it has ended. */
 };
 
 struct commit_wait {
@@ -77,7 +93,8 @@ struct commit_wait {
     /* NULL: it waits until nothing is left to commit. */
     const struct assigned *partition;
     int64_t offset;
-    /* STALE: the partition is another member's now. */
+    const struct client_delivery *delivery; /* Set in a share group, in place of those two. */
+    /* STALE: the partition or the record is another member's now. */
     void (*done)(struct commit_wait *wait, enum error error);
 };
 
@@ -91,6 +108,8 @@ static inline bool assigned_is_dirty(const struct assigned *partition)
 /* NULL: it is not the worker's; out of memory. */
 struct assigned *worker_partition_find(const struct worker *worker, int32_t index);
 struct assigned *worker_partition_add(struct worker *worker, int32_t index);
+
+client_line_writer worker_line_writer(const struct worker *worker);
 
 /* Prepares a consumer that holds the worker. Its `ended` calls worker_release. */
 void worker_consumer_init(struct worker *worker, struct client_consumer *consumer, int32_t index);
@@ -118,6 +137,12 @@ void worker_serve(struct worker *worker);
 /* A record that was given whole counts as done. */
 void worker_confirm(struct worker *worker);
 
+/* The outcome that "ack", "release" or "reject" stands for. CLIENT_RENEW: it is another word. */
+enum client_outcome outcome_of_word(struct slice word);
+
+#define LOCK_LOST_REASON                                                                           \
+    "the record's lock was lost, as in a restart or an election: it may be given again"
+
 /* Forgets the current record. */
 void worker_current_drop(struct worker *worker);
 
@@ -135,6 +160,37 @@ enum claim_state worker_claim_state(const struct worker *worker, struct record_i
 
 /* For a record that is not CLAIM_UNKNOWN. Returns its partition, whose commit is under way. */
 const struct assigned *worker_acknowledge(struct worker *worker, struct record_id id);
+
+/* ---- worker_queue.c ---- */
+
+/* Whether other workers of this node have found the group to be a share group. */
+bool worker_queue_is_known(const struct worker *worker);
+
+/* `former_id` is as for client_share_start. OUT_OF_MEMORY. */
+enum error worker_queue_join(struct worker *worker, struct slice former_id);
+
+/* Releases the records that are not settled. These two accept a worker of a classic group. */
+void worker_queue_leave(struct worker *worker);
+
+/* Tells the member whether the worker wants a record. Follows every change of that. */
+void worker_queue_ask(struct worker *worker);
+
+/* Makes the acquired record the current one. False: there is none, or worker->error is set. */
+bool worker_queue_take(struct worker *worker);
+
+/* The record, if it was given and its outcome is not stored yet; else NULL. */
+struct client_delivery *worker_queue_find(const struct worker *worker, struct record_id id);
+
+/* The newest record whose outcome is being stored; NULL: none. */
+const struct client_delivery *worker_queue_last_settled(const struct worker *worker);
+
+void worker_queue_settle(struct worker *worker, struct client_delivery *delivery,
+                         enum client_outcome outcome);
+
+/* For the hand-over. */
+struct slice worker_queue_member_id(const struct worker *worker);
+enum error worker_queue_adopt(struct worker *worker, struct record_id id,
+                              enum client_outcome outcome);
 
 /* ---- queue_file.c ---- */
 

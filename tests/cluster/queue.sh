@@ -1,0 +1,61 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Readers on three nodes share a queue, and lose no job when a leader is killed.
+limit_seconds=180
+# shellcheck source=tests/harness.sh
+. "$(dirname "$0")/../harness.sh"
+# shellcheck source=tests/cluster/cluster.sh
+. "$(dirname "$0")/cluster.sh"
+
+cluster_open 3
+cluster_start offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
+cd "$TEST_DIR" || exit 1
+one=$(mount_of 1)
+queue_at() { echo "$(mount_of "$1")/.groups/work/$2"; }
+is_everywhere() { for number in 1 2 3; do [ -e "$(mount_of "$number")/$1" ] || return 1; done; }
+has_lines() { [ "$(sort -u done.* | wc -l)" -ge "$1" ]; }
+make_queue() { echo share 2> /dev/null > "$one/.groups/work/.type"; }
+
+mkdir "$one"/{wide,jobs} "$one/.groups/work"
+echo 3 > "$one/wide/.config/partitions"
+check 'a group becomes a queue' wait_for 30 make_queue
+wait_for 10 is_everywhere wide/2 && wait_for 10 is_everywhere jobs/0
+
+# With two deliveries a record, acquiring one too many at each leader would soon drop records.
+echo 2 > "$one/.groups/work/.config/share.delivery.count.limit"
+for partition in 0 1 2; do seq -f "$partition-%g" 6 >> "$one/wide/$partition"; done
+exec 5< "$(queue_at 1 wide)/next"
+for round in $(seq 18); do timeout 20 head -n 1 "$(queue_at $((round % 2 + 2)) wide)/take"; done > taken
+check_equal 'short readers take every record of three leaders, beside an idle member' \
+    "$(sort "$one/wide/.all")" "$(sort taken)"
+exec 5<&-
+echo default > "$one/.groups/work/.config/share.delivery.count.limit"
+
+wait_for 20 isr_is_full jobs 0 3
+leader=$(settled leader_of jobs 0)
+near=$((leader % 3 + 1)) far=$(((leader + 1) % 3 + 1))
+seq 300 >> "$(mount_of "$near")/jobs/0"
+exec 5<> "$(queue_at "$near" jobs)/next"
+read -r -u 5 held
+workers=()
+for number in 1 2 3; do
+    : > "done.$number"
+    while read -r job; do echo "$job" >> "done.$number"; done < "$(queue_at "$number" jobs)/next" 5<&- &
+    workers+=($!)
+done
+check 'readers on all nodes share one partition' wait_for 30 has_lines 299
+check_equal 'each job goes to one' "$(seq 2 300)" "$(sort -n done.*)"
+seq 301 1200 >> "$(mount_of "$near")/jobs/0"
+wait_for 30 has_lines 400
+member_kill "$leader"
+check 'they go on when the leader is killed' wait_for 60 has_lines 1199
+echo "$held" > done.held
+echo ack >&5 2> ack.err || check 'a lost lock is named' grep -q 'lock was lost' "$(mount_of "$near")/.errors"
+all_settled() { [ "$(cat "$(queue_at "$far" jobs)/0" 2> /dev/null)" = 1200 ]; }
+check 'every job is settled' wait_for 60 all_settled
+check_equal 'and none is lost' "$(seq 1200)" "$(sort -nu done.*)"
+check 'few are done twice' test "$(cat done.* | wc -l)" -le 1250
+exec 5>&-
+kill -KILL "${workers[@]}" 2> /dev/null
+wait "${workers[@]}" 2> /dev/null
+finish

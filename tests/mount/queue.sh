@@ -1,0 +1,174 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# In a share group, next, take and claim give each record of one partition to one of any number of readers.
+# shellcheck disable=SC2016 # Inner shells expand them.
+# shellcheck source=tests/harness.sh
+. "$(dirname "$0")/../harness.sh"
+needs kcat jq dash
+
+settings=(offsets.topic.num.partitions=1 share.coordinator.state.topic.num.partitions=1
+    group.initial.rebalance.delay.ms=0 group.share.min.record.lock.duration.ms=1000)
+start_node "${settings[@]}"
+cd "$TEST_DIR" || exit 1
+
+# A queue NAME with a topic of that name, which has the lines of standard input.
+use_queue() {
+    group=$MOUNT/.groups/$1 topic=$MOUNT/$1 queue=$MOUNT/.groups/$1/$1
+    mkdir "$group" "$topic" && echo share > "$group/.type" && cat >> "$topic/0"
+}
+start_is() { [ "$(cat "$queue/0" 2> /dev/null)" = "$1" ]; }
+has_lines() { [ "$(wc -l < "$1")" -ge "$2" ]; }
+has_no_member() { [ "$(wc -l < "$group/.members")" -eq 1 ]; }
+first() { timeout 20 head -n 1 "$queue/$1" && wait_for 20 has_no_member; }
+ack() { printf '%b' "$1" > "$queue/ack"; }
+put() { printf '%b' "$2" > "$1"; }
+has_error() { grep -q "$1" "$MOUNT/.errors"; }
+is_readable() { read -r -t 0 -u "$1"; }
+ended() { kill -KILL "$@" && wait "$@" 2> /dev/null; }
+
+# ---- .type ----
+group=$MOUNT/.groups/typed
+mkdir "$group" "$MOUNT/.groups/used" "$MOUNT/plain"
+echo one >> "$MOUNT/plain/0"
+check_equal 'mkdir makes a classic group' classic "$(cat "$group/.type")"
+check 'its own type can be written' put "$group/.type" 'classic\n'
+check_error 'no other but share' 'Invalid argument' put "$group/.type" 'streams\n'
+check 'with a reason' has_error 'typed/.type.*only share can be written'
+check 'share, as an editor saves it' put "$group/.type" '\xef\xbb\xbfshare\r\n'
+check_equal 'makes a queue that reads as files do' 'share earliest read_committed' \
+    "$(cat "$group"/{.type,.config/share.auto.offset.reset,.config/share.isolation.level} | paste -s -d ' ')"
+check 'a second time changes nothing' put "$group/.type" 'share\n'
+check_error 'there is no way back' 'Invalid argument' put "$group/.type" 'classic\n'
+group=$MOUNT/.groups/used queue=$MOUNT/.groups/used/plain
+exec 5<> "$queue/next" 6< "$MOUNT/.groups/typed/plain/claim"
+read -r -u 5 job
+check_error 'a group with members stays as it is' 'busy' put "$group/.type" 'share\n'
+check 'with a reason' has_error 'used/.type.*has members'
+check_error 'and has no release' 'Invalid argument' bash -c 'echo release >&5'
+check 'with a reason' has_error 'used/plain/next.*need a share group'
+echo ack >&5
+exec 5>&- 6<&-
+wait_for 20 has_no_member
+check_error 'so does one with offsets' 'busy' put "$group/.type" 'share\n'
+check_equal 'which it keeps' 'classic 1' "$(cat "$group/.type" "$queue/0" | paste -s -d ' ')"
+
+# ---- next and take ----
+use_queue single < <(seq 9)
+check_equal 'take gives each record once' '1 2' "$(first take) $(first take)"
+check_equal 'a close releases the record of next' '3 3' "$(first next) $(first next)"
+exec 5<> "$queue/next" 6<> "$queue/next"
+read -r -u 5 a && read -r -u 6 b
+check_equal 'two readers of one partition' '3 4' "$a $b"
+check_equal 'are one member' 2 "$(wc -l < "$group/.members")"
+echo release >&5
+echo reject >&6
+read -r -u 6 b && read -r -u 5 a
+check_equal 'a released record comes again, a rejected one does not' '3 5' "$b $a"
+echo ack >&6
+check 'the start offset stays at the record that is held' start_is 4
+read -r -u 5 a
+check 'the next read accepts it' wait_for 10 start_is 5
+check_error 'release needs a record' 'Invalid argument' bash -c 'echo release >&6'
+exec 5>&- 6>&-
+wait_for 20 has_no_member
+check_equal 'next.json gives what .json shows' "$(cat "$topic/.json/0@5:6")" "$(first next.json)"
+check_equal 'dash reads byte by byte' '6 7' "$(dash -c 'read -r a; read -r b; echo $a $b' < "$queue/next")"
+check 'which accepts only the first' wait_for 10 start_is 6
+wait_for 20 has_no_member
+for _ in 2 3 4 5; do first next; done > got
+check_equal 'a record is given five times' '7 7 7 7 8' "$(paste -s -d ' ' got) $(first take)"
+check 'and its end is reported' wait_for 10 has_error 'share_delivery_limit.*single'
+
+use_queue odd < <(head -c 100000 /dev/zero | tr '\0' x; echo)
+printf 'two\nlines|' | kcat -P -b "$BOOTSTRAP" -t odd -p 0 -D '|' -z zstd
+printf '%s\n' '{"topic":"odd","payload":"aborted"}' abort '{"topic":"odd","payload":"committed"}' commit > "$MOUNT/.tx"
+check_equal 'long records, two lines, and no aborted record or marker' '100000 two lines committed' \
+    "$(timeout 20 bash -c 'read -r a; read -r b; read -r c; read -r d; echo ${#a} $b $c $d' < "$queue/next")"
+
+# ---- poll(2), signals, a deleted topic ----
+use_queue quiet < /dev/null
+exec 5< "$queue/take"
+check_not 'without a record the file is not readable' is_readable 5
+echo one >> "$topic/0"
+check 'with one it is' wait_for 20 is_readable 5
+exec 5<&-
+check_equal 'and the record is not taken' one "$(first take)"
+check_error 'O_NONBLOCK does not wait' 'temporarily unavailable' dd if="$queue/next" iflag=nonblock status=none
+timeout 0.2 cat "$queue/next"
+check_equal 'a signal ends the wait' 124 $?
+exec 5< "$queue/next"
+rmdir "$topic"
+check_error 'so does the deletion of the topic' 'Stale file handle' bash -c 'read -r job <&5'
+exec 5<&-
+
+# ---- a lock lasts as long as its reader ----
+use_queue slow < <(seq 300)
+echo 1000 > "$group/.config/share.record.lock.duration.ms"
+echo 100 > "$group/.config/share.partition.max.record.locks"
+: > slow.got
+(read -r job && echo "$job" > slow.held && exec tail -f /dev/null) < "$queue/next" &
+holder=$!
+wait_for 20 test -s slow.held
+cat "$queue/take" >> slow.got &
+reader=$!
+check 'another reader goes on to the end of the window' wait_for 20 has_lines slow.got 99
+check '.errors names the record that holds it up' has_error 'record 0:0 is still held'
+PATIENCE=1 check_not 'which stays locked for three durations' wait_for 3 has_lines slow.got 100
+ended "$holder"
+check 'and is given at once when its reader is killed' wait_for 10 has_lines slow.got 300
+check_equal 'each record once' "$(seq 2 100; echo 1; seq 101 300)" "$(cat slow.got)"
+ended "$reader"
+
+# ---- claim and ack ----
+use_queue piped < <(seq -f 'job %g' 0 299)
+: > got
+cat "$queue/claim" >> got &
+reader=$!
+check 'a pipe reads 100 records ahead' wait_for 20 has_lines got 100
+ack '0:1\nack 0:2\r\nreject 0:3\tjob 3\n'
+check 'the start offset stays at a record that is not acknowledged' start_is 0
+wait_for 20 has_lines got 103
+ack 'release 0:0\n'
+wait_for 20 has_lines got 104
+check_equal 'a released record comes again' $'0:0\tjob 0' "$(tail -n 1 got)"
+ack '0:0\n'
+check 'and the start offset moves over all that are settled' start_is 4
+check_error 'a record that is not held is refused' 'Stale file handle' ack '0:200\n'
+check_error 'so is another word' 'Invalid argument' ack 'retry 0:4\n'
+wait_for 20 has_lines got 105
+for signal in KILL USR2; do
+    kill "-$signal" "$NODE_PID"
+    wait "$NODE_PID" 2> /dev/null
+    start_node "${settings[@]}"
+done
+check 'claims outlive the program' ack "$(seq -f '0:%g' 4 103)\n"
+check 'and count' start_is 104
+wait_for 20 has_lines got 205
+check_equal 'no other record came twice' "$(echo 'job 0'; seq -f 'job %g' 0 203)" "$(cut -f 2 got | sort -k 2n)"
+ended "$reader"
+for round in 2 3 4 5; do
+    wait_for 20 has_no_member
+    : > got
+    cat "$queue/claim" >> got &
+    wait_for 20 has_lines got $((round < 4 ? 100 : 1))
+    ended $!
+done
+wait_for 20 has_no_member
+check_equal 'five killed pipes use up the deliveries of their first record only' '0:105' \
+    "$(first claim.json | jq -r '"\(.partition):\(.offset)"')"
+
+# ---- more readers than a group has members ----
+use_queue crowd < <(seq 300)
+echo 3 > "$topic/.config/partitions"
+files=()
+for _ in $(seq 300); do exec {file}< "$queue/next" && files+=("$file"); done
+for file in "${files[@]}"; do read -r -u "$file" job && echo "$job"; done > got
+check_equal '300 readers hold a record each' "$(seq 300)" "$(sort -n got)"
+echo late >> "$topic/2"
+check_equal 'a new partition is read from its start' late "$(timeout 20 head -n 1 "$queue/take")"
+check_error 'their group cannot be deleted' busy rmdir "$group"
+for file in "${files[@]}"; do exec {file}<&-; done
+wait_for 20 has_no_member
+check 'until they have ended' rmdir "$group"
+stop_node
+finish
