@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Four shells share the jobs of one partition. One is killed at its work, and another does that job.
+set -e && cd "${1:-/mnt/kafka}"
+
+mkdir chores started finished .groups/queue-demo
+echo share > .groups/queue-demo/.type
+seq -f 'job %g' 200 >> chores/0
+next=.groups/queue-demo/chores/next
+while read -r job; do echo "$job" >> started/0 && kill -STOP $BASHPID; done < $next &
+echo "the first shell hangs in $(head -n 1 started/.follow/0@start)"
+for _ in 2 3 4; do
+    while read -r job; do echo "$job" >> finished/0; done < $next &
+done
+echo "the others do $(head -n 199 finished/.follow/0@start | sort -u | wc -l) jobs"
+kill -9 %1
+echo "after kill -9 they do $(head -n 1 finished/.follow/0@199)"
+kill %2 %3 %4
+wait
+until rmdir .groups/queue-demo 2> /dev/null; do sleep 0.1; done
+rmdir chores started finished
+
+# It prints:
+# the first shell hangs in job 1
+# the others do 199 jobs
+# after kill -9 they do job 1
