@@ -236,6 +236,8 @@ static enum error positions_error(struct client_request *request)
         has_none = asked == NULL ? offsets->topics_count == 0
                                  : offsets->topics[0].partitions[0].committed_offset < 0;
     }
+    /* Only a classic group can have the empty id. */
+    has_none = has_none && request->target.key.size > 0;
     return has_none && client_share_state_exists(request->broker)
                ? start_offsets_ask(request, asked)
                : error;

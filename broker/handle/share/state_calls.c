@@ -272,6 +272,12 @@ static void item_route(struct rounds *rounds, struct state_item *item)
             item->error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
         return;
     }
+    /* An offline partition may stay so for long, and only its own lag depends on it. */
+    if (to_leader && place.leader < 0) {
+        item_end(rounds, item, ERROR_NONE);
+        item->error = ERROR_LEADER_NOT_AVAILABLE;
+        return;
+    }
     struct state_key key = {rounds->call->group_id, item->topic_id, item->partition};
     if (!to_leader && !share_state_place(broker, &key, &place))
         place.leader = -1;
