@@ -92,8 +92,7 @@ NODE_WORD("group.consumer.migration.policy", "bidirectional",
           "Whether a classic group with members may become a consumer group (upgrade), and the "
           "reverse (downgrade)."),
 NODE_NUMBER(INT, "group.consumer.regex.refresh.interval.ms", "600000", 10000, INT32_MAX, FIXED,
-            "Milliseconds after which a pattern is matched against all topics and access rules "
-            "again."),
+            ACCEPTED("patterns follow new topics at once, and access rules within ten minutes.")),
 NODE_NUMBER(INT, "group.share.session.timeout.ms", "45000", 1, INT32_MAX, FIXED,
             "Milliseconds without a heartbeat after which a member of a share group is removed."),
 NODE_NUMBER(INT, "group.share.min.session.timeout.ms", "45000", 1, INT32_MAX, FIXED,
@@ -137,8 +136,7 @@ NODE_NUMBER(INT, "group.share.max.partition.max.record.locks", "4000", 2000, 100
 NODE_TEXT(LIST, "group.share.assignors", "simple", "simple," ASSIGNORS "SimpleAssignor", FIXED,
           ACCEPTED("share groups have only the assignor simple.")),
 NODE_NUMBER(INT, "group.share.initialize.retry.interval.ms", "30000", 1, INT32_MAX, FIXED,
-            "Milliseconds after which a share group tries again to set up the state of a "
-            "partition."),
+            NO_EFFECT),
 NODE_NUMBER(INT, "group.share.max.share.sessions", "2000", 1, INT32_MAX, FIXED,
             "Share sessions that a node keeps at most. Each member has one at each node that it "
             "reads from."),

@@ -21,15 +21,7 @@ import schema  # noqa: E402
 # The APIs that a broker of Apache Kafka 4.3 offers for features that began without a handler here.
 # One that gets a handler leaves the page's list. tests/wire/facts_test.py compares the page with Kafka's jars.
 FEATURES = {
-    "delegation tokens": {38: "CreateDelegationToken", 39: "RenewDelegationToken", 40: "ExpireDelegationToken",
-                          41: "DescribeDelegationToken"},
-    "the consumer group protocol": {68: "ConsumerGroupHeartbeat", 69: "ConsumerGroupDescribe"},
     "client metrics": {71: "GetTelemetrySubscriptions", 72: "PushTelemetry"},
-    "share groups": {76: "ShareGroupHeartbeat", 77: "ShareGroupDescribe", 78: "ShareFetch", 79: "ShareAcknowledge",
-                     83: "InitializeShareGroupState", 84: "ReadShareGroupState", 85: "WriteShareGroupState",
-                     86: "DeleteShareGroupState", 87: "ReadShareGroupStateSummary", 90: "DescribeShareGroupOffsets",
-                     91: "AlterShareGroupOffsets", 92: "DeleteShareGroupOffsets"},
-    "the streams group protocol": {88: "StreamsGroupHeartbeat", 89: "StreamsGroupDescribe"},
 }
 
 
