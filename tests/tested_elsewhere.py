@@ -30,6 +30,8 @@ RECOVERY_STEPS = "one test goes from the old log to the new: tests/replicate/rec
 TOOLS = "commands that talk to a node: tests/kafka/tools.sh, tests/node/tools.sh, tests/cluster/commands.sh"
 GROUP_VIEWS = "needs groups of every type with members: tests/clients/group_types.sh"
 SHARE_LEADER = "through the requests: tests/handle/share_fetch_test.c and tests/share/dead_letters_test.c"
+STREAMS = "through heartbeats and descriptions: tests/group/streams_test.c"
+STREAMS_REQUESTS = "one test goes through both requests: tests/handle/streams_requests_test.c"
 TESTED_ELSEWHERE = {
     "broker/client/share_link.c": SHARE_LEADER,
     "broker/handle/share/share_acknowledge.c": SHARE_LEADER,
@@ -181,6 +183,15 @@ TESTED_ELSEWHERE = {
     "broker/handle/groups/offset_commit.c": GROUPS,
     "broker/handle/groups/offset_delete.c": GROUPS,
     "broker/handle/groups/offset_fetch.c": GROUPS,
+    "broker/handle/groups/streams_group_describe.c": STREAMS_REQUESTS,
+    "broker/handle/groups/streams_group_heartbeat.c": STREAMS_REQUESTS,
+    "broker/group/streams/checks.c": STREAMS,
+    "broker/group/streams/describe.c": STREAMS,
+    "broker/group/streams/endpoints.c": STREAMS,
+    "broker/group/streams/heartbeat.c": STREAMS,
+    "broker/group/streams/records.c": STREAMS,
+    "broker/group/streams/tasks.c": STREAMS,
+    "broker/group/streams/layout.c": "with the topology that it fits: tests/group/topology_test.c",
     "broker/handle/records/producer_ids.c": "tests/handle/init_producer_id_test.c",
     "broker/handle/request.c": "its table: tests/handle/api_versions_test.c",
     "broker/handle/groups/sync_group.c": GROUPS,

@@ -538,6 +538,28 @@ static bool live_without(long allocation)
     return fired;
 }
 
+/* The member never comes back, and no task may stay without an owner. */
+static void a_join_without_room_for_its_answer_keeps_no_tasks(void **state)
+{
+    struct node *node = *state;
+    struct stream_thread both[2], *b = &both[1];
+    make_topics(node, 2);
+    thread_init(&both[0], node, "a", "p", counting);
+    threads_settle(both, 1);
+    for (size_t room = 0;; room += 16) {
+        thread_init(b, node, "b", "q", counting);
+        struct streams_group_heartbeat_request request = thread_request(b);
+        b->arena.limit_bytes = b->arena.used_bytes + room;
+        enum error error = thread_ask(b, &request);
+        thread_done(b);
+        if (error == ERROR_NONE)
+            break;
+        threads_settle(both, 1);
+        assert_int_equal(both[0].assigned.active[0] & both[0].assigned.active[1], 3);
+    }
+    thread_done(&both[0]);
+}
+
 static void every_allocation_may_fail(void **state)
 {
     (void)state;
@@ -562,6 +584,7 @@ int main(void)
         WITH_NODE(a_refused_join_leaves_no_group),
         WITH_NODE(a_refused_heartbeat_changes_nothing),
         WITH_NODE(an_empty_group_changes_its_type),
+        WITH_NODE(a_join_without_room_for_its_answer_keeps_no_tasks),
         cmocka_unit_test(every_allocation_may_fail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

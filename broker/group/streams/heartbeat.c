@@ -351,8 +351,13 @@ static enum error stay(struct heartbeat *beat)
         return error;
     if (tasks_changed && !slice_is_null(beat->member->host))
         streams_endpoints_changed(group);
-    /* The group is sound if only the answer lacks memory, so it is not loaded again. */
-    return answer(beat, tasks_changed) ? ERROR_NONE : ERROR_COORDINATOR_NOT_AVAILABLE;
+    if (answer(beat, tasks_changed))
+        return ERROR_NONE;
+    /* Only the answer lacks memory, so the group is not loaded again. But the core drops a new
+     * member whose join fails, and the tasks of its target need other owners. */
+    if (beat->claim.epoch == EPOCH_JOIN)
+        epoch_group_raise(&group->core);
+    return ERROR_COORDINATOR_NOT_AVAILABLE;
 }
 
 static enum error leave(struct heartbeat *beat)

@@ -44,7 +44,7 @@ class Instance:
         self.program.wait()
 
 
-def comes_true(words: str, instances: list[Instance], condition: Callable[[], bool]) -> bool:
+def wait_until(words: str, instances: list[Instance], condition: Callable[[], bool]) -> bool:
     """One outcome, as soon as the condition holds or an instance has ended."""
     deadline = time.monotonic() + LIMIT_S
     while not condition():
@@ -67,11 +67,11 @@ def run(shop: Shop, first: Instance, second: Instance) -> list[bool]:
     """A third of the records before the kill, a third during it, and a third after it."""
     both = [first, second]
     kill_coordinator = os.environ.get("KILL_COORDINATOR")
-    outcomes = [comes_true(
+    outcomes = [wait_until(
         "each stateful task is active in one instance and a standby in the other", both,
         lambda: sorted(first.has("active") + second.has("active")) == TASKS and len(second.has("active")) == 2 and all(
             sorted({*one.has("active"), *one.has("standby")} - {"0_0", "0_1"}) == STATEFUL for one in both))]
-    outcomes.append(comes_true("both instances know both endpoints", both,
+    outcomes.append(wait_until("both instances know both endpoints", both,
                                lambda: all({*one.has("endpoint")} == {"1", "2"} for one in both)))
     if not all(outcomes):
         return outcomes
@@ -84,7 +84,7 @@ def run(shop: Shop, first: Instance, second: Instance) -> list[bool]:
     second.kill()
     if kill_coordinator:
         outcomes.append(check("the coordinator is killed", subprocess.getoutput(kill_coordinator)))
-    outcomes.append(comes_true("the other instance takes over the tasks of a killed one", [first],
+    outcomes.append(wait_until("the other instance takes over the tasks of a killed one", [first],
                                lambda: first.has("active") == TASKS and not first.has("standby")))
     shop.write(2 * LINES // 3, LINES)
     shop.expect_counts()
@@ -101,9 +101,7 @@ def administer(shop: Shop, first: Instance) -> list[bool]:
     """The rest of Kafka's tool. The killed instance's members leave when their sessions end."""
     outcomes = [tool("shows the offsets", ["--describe", "--group", GROUP], rf"{PREFIX}\.orders +1 +0\b")]
     first.kill()
-    deadline = time.monotonic() + LIMIT_S
-    while group_state(shop) != "Empty" and time.monotonic() < deadline:
-        time.sleep(0.2)
+    outcomes.append(wait_until("the group becomes empty", [], lambda: group_state(shop) == "Empty"))
     outcomes.append(tool("lists the group", ["--list", "--state"], rf"{GROUP} +Empty"))
     outcomes.append(tool("resets offsets", ["--reset-offsets", "--group", GROUP, "--all-input-topics", "--to-earliest",
                                             "--execute"], rf"{PREFIX}\.lines +1 +0\b"))
