@@ -22,6 +22,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'sasl_fuzz': secure_dep,
         'schema_fuzz': fs_dep,
         'segment_fuzz': log_fixture_dep,
+        'share_ranges_fuzz': share_dep,
         'tls_store_fuzz': secure_dep,
         'token_fuzz': secure_dep,
         'topology_fuzz': group_dep,

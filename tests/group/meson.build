@@ -19,6 +19,7 @@ foreach name : [
     'offsets_test',
     'rebalance_test',
     'sticky_test',
+    'simple_test',
     'store_test',
     'streams_test',
     'topology_test',

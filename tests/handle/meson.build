@@ -57,6 +57,8 @@ foreach name : [
     'replica_fetch_test',
     'replica_throttle_test',
     'request_life_test',
+    'share_groups_test',
+    'share_state_test',
     'store_batch_test',
     'text_read_test',
     'text_stat_test',
