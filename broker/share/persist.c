@@ -21,6 +21,7 @@ enum {
 struct persist_slot {
     struct share_partition *share; /* NULL once its answer is applied. */
     int64_t start;                 /* As it is written. */
+    int64_t end;                   /* Behind its last range. */
 };
 
 struct persist_call {
@@ -141,6 +142,7 @@ static enum error state_load(struct share_partition *share,
     int32_t delivery_limit = share_partition_rules(share, NULL).delivery_limit;
     share->state_epoch = state->state_epoch;
     share->stored_start = state->start_offset;
+    share->stored_end = -1;
     share->loaded_ms = executor_wall_clock_ms(share->leader->executor);
     if (state->start_offset < 0) {
         share->phase = SHARE_UNPLACED;
@@ -151,6 +153,7 @@ static enum error state_load(struct share_partition *share,
         const struct read_share_group_state_response_state_batch *batch = &state->state_batches[i];
         struct window_range range = {batch->first_offset, batch->last_offset, batch->delivery_count,
                                      (uint8_t)batch->delivery_state};
+        share->stored_end = batch->last_offset + 1;
         enum error error = window_load(&share->window, &range, delivery_limit);
         if (error != ERROR_NONE) {
             window_done(&share->window);
@@ -162,13 +165,14 @@ static enum error state_load(struct share_partition *share,
 }
 
 /* A group that was deleted and made again may have the same state epoch as before. Then the start
- * offset shows it: a failed write aside, only this leader moves it. */
+ * offset shows it, which only this leader moves, or the lack of the ranges that it has stored. */
 static enum error state_take(struct share_partition *share,
                              const struct read_share_group_state_response_partition_result *state)
 {
     bool is_ours = share->phase == SHARE_READY && state->state_epoch == share->state_epoch &&
                    state->start_offset >= share->stored_start &&
-                   state->start_offset <= share->window.start;
+                   state->start_offset <= share->window.start &&
+                   (state->state_batches_count > 0 || share->stored_end <= state->start_offset);
     enum error error = is_ours ? ERROR_NONE : state_load(share, state);
     if (error == ERROR_NONE)
         share->reads_done = share->reads_begun;
@@ -207,6 +211,8 @@ static void write_answered(struct persist_call *call,
                 continue;
             if (result->error_code == 0) {
                 slot->share->stored_start = slot->start;
+                if (slot->end > slot->share->stored_end)
+                    slot->share->stored_end = slot->end;
                 window_write_committed(&slot->share->window);
             }
             slot_end(slot, error_from_kafka(result->error_code));
@@ -283,6 +289,7 @@ static bool write_part(struct persist_call *call, struct persist_slot *slot,
         const struct window_run *run = &window->runs[i];
         if (window_run_is_stored(window, run))
             continue;
+        slot->end = run->last + 1;
         batches[part->state_batches_count++] = (struct write_share_group_state_request_state_batch){
             .first_offset = run->first,
             .last_offset = run->last,

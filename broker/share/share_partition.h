@@ -57,6 +57,7 @@ struct share_partition {
     uint64_t reads_wanted, reads_begun, reads_done;
     bool has_just_read;
     int64_t stored_start; /* As the coordinator last confirmed it. */
+    int64_t stored_end;   /* Behind the last range that it has confirmed. */
 
     /* dead_letters.c */
     struct letter_job *job; /* NULL: none is under way. */

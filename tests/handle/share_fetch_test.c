@@ -341,6 +341,19 @@ static void an_administrators_change_replaces_the_window(void **state)
     expect(member_fetch(&dan), "0:UNKNOWN_SERVER");
 }
 
+static void a_new_group_with_the_old_epoch_and_start_gets_all_records(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1), bob = member_of(rig, "bob", 2);
+    append(rig, 0, 1, 10);
+    rig_initialize(rig, 0, 2, 0);
+    expect(member_fetch(&ann), "0:0-9x1");
+    expect(member_ack(&ann, 1, 9, ACCEPT), "");
+    rig_delete_state(rig, 0);
+    rig_initialize(rig, 0, 2, 0);
+    expect(member_fetch(&bob), "0:0-9x1");
+}
+
 static void the_three_resets_place_the_start_once(void **state)
 {
     static const char *const resets[][3] = {{"latest", "", "20"},
@@ -558,6 +571,7 @@ int main(void)
         WITH_SHARES(a_write_is_repeated_until_the_coordinator_is_back),
         WITH_SHARES(a_new_leader_goes_on_from_the_stored_state),
         WITH_SHARES(an_administrators_change_replaces_the_window),
+        WITH_SHARES(a_new_group_with_the_old_epoch_and_start_gets_all_records),
         WITH_SHARES(the_three_resets_place_the_start_once),
         WITH_SHARES(the_window_follows_the_start_of_the_log),
         WITH_SHARES(holes_are_gaps_between_batches_and_archived_before_them),
