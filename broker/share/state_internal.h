@@ -54,6 +54,7 @@ struct state_store {
     int64_t cut_offset, durable_offset; /* The round's records lie between these two. */
     int64_t new_bytes;                  /* Loaded or written since the last round. */
     int64_t round_bytes;                /* Written during the last round. */
+    uint32_t cuts;                      /* Under way. */
     struct timer prune_timer;
 };
 

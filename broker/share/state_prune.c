@@ -37,6 +37,14 @@ static void cut_done(struct partition_deletion *deletion)
 {
     struct state_cut *cut = container_of(deletion, struct state_cut, deletion);
     struct state_store *store = cut->coordinator->stores[cut->shard];
+    if (store != NULL && store->cuts == 0) {
+        /* This store was loaded during the cut. It may have read a snapshot and missed its
+         * tombstone. */
+        state_store_reload(store, ERROR_COORDINATOR_LOAD_IN_PROGRESS);
+        store = NULL;
+    }
+    if (store != NULL)
+        store->cuts--;
     if (deletion->error != ERROR_NONE && store != NULL) {
         store->new_bytes++;
         if (!error_is_retriable(deletion->error) && deletion->error != ERROR_CLOSING) {
@@ -65,6 +73,7 @@ static bool cut_start(struct state_store *store, struct partition *partition)
     *cut = (struct state_cut){.deletion = {.offset = store->cut_offset, .done = cut_done},
                               .coordinator = store->coordinator,
                               .shard = store->shard};
+    store->cuts++;
     store->coordinator->under_way++;
     partition_delete_records(partition, &cut->deletion);
     return true;

@@ -342,6 +342,27 @@ static void many_bytes_bring_the_cut_forward(void **state)
     expect_summary(f, 1, start, 0);
 }
 
+static void a_load_at_any_step_of_a_round_finds_the_same_state(void **state)
+{
+    struct broker_fixture *f = *state;
+    open_partitions(f, 1);
+    for (int steps = 0; steps < 40; steps++) {
+        assert_int_equal(initialize(f, 1, 1, 0), ERROR_NONE);
+        assert_int_equal(delete_state(f, 1), ERROR_NONE);
+        int64_t log_end = state_offsets(f).log_end_offset;
+        struct partition_offsets now = {0};
+        while (partition_offsets(state_partition(f), &now) != ERROR_NONE ||
+               now.log_end_offset == log_end)
+            assert_true(simulated_executor_step(f->executor));
+        for (int i = 0; i < steps; i++)
+            assert_true(simulated_executor_step(f->executor));
+        reload(f);
+        simulated_executor_run_until_idle(f->executor);
+        assert_string_equal(read_state(f, 0, 0), "1 0");
+        assert_string_equal(read_state(f, 1, 0), "INVALID_REQUEST");
+    }
+}
+
 static void state_stays_in_the_trash_and_goes_with_its_topic(void **state)
 {
     struct broker_fixture *f = *state;
@@ -481,6 +502,7 @@ int main(void)
         WITH_BROKER(only_the_loaded_leader_answers),
         WITH_BROKER(the_log_is_cut_behind_new_snapshots),
         WITH_BROKER(many_bytes_bring_the_cut_forward),
+        WITH_BROKER(a_load_at_any_step_of_a_round_finds_the_same_state),
         WITH_BROKER(state_stays_in_the_trash_and_goes_with_its_topic),
         WITH_BROKER(keys_are_placed_as_in_kafka),
         WITH_BROKER(clients_need_the_right_of_nodes),
