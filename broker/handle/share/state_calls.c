@@ -12,7 +12,8 @@
 
 enum {
     TIMEOUT_MS = 10000,
-    CALL_TIMEOUT_MS = 4000, /* A node that fell silent is replaced sooner. */
+    END_OFFSET_TIMEOUT_MS = 1000, /* A partition without a leader only has no lag. */
+    CALL_TIMEOUT_MS = 4000,       /* A node that fell silent is replaced sooner. */
     PAUSE_MIN_MS = 5,
     PAUSE_MAX_MS = 200,
     ITEMS_MAX = 4096, /* In one request. */
@@ -325,7 +326,9 @@ enum error state_calls_start(struct state_service *service, struct state_call *c
     rounds->state = state;
     rounds->call = call;
     rounds->timer.fire = round_start;
-    rounds->deadline_ms = executor_monotonic_ms(executor) + TIMEOUT_MS;
+    rounds->deadline_ms =
+        executor_monotonic_ms(executor) +
+        (call->kind == STATE_CALL_END_OFFSET ? END_OFFSET_TIMEOUT_MS : TIMEOUT_MS);
     rounds->pause_ms = PAUSE_MIN_MS;
     list_init(&rounds->lanes);
     arena_init(&rounds->arena, REQUEST_ARENA_BYTES_MAX);
