@@ -32,7 +32,25 @@ GROUP_VIEWS = "needs groups of every type with members: tests/clients/group_type
 SHARE_LEADER = "through the requests: tests/handle/share_fetch_test.c and tests/share/dead_letters_test.c"
 STREAMS = "through heartbeats and descriptions: tests/group/streams_test.c"
 STREAMS_REQUESTS = "one test goes through both requests: tests/handle/streams_requests_test.c"
+SHARE_GROUPS = "through the requests: tests/handle/share_groups_test.c"
+SHARE_STATE = "through the requests: tests/handle/share_state_test.c and tests/cluster/share_state.sh"
 TESTED_ELSEWHERE = {
+    "broker/group/share/describe.c": SHARE_GROUPS,
+    "broker/group/share/heartbeat.c": SHARE_GROUPS,
+    "broker/group/share/job.c": SHARE_GROUPS,
+    "broker/group/share/records.c": SHARE_GROUPS,
+    "broker/group/share/topics.c": SHARE_GROUPS,
+    "broker/handle/share/change_share_offsets.c": SHARE_GROUPS,
+    "broker/handle/share/describe_share_offsets.c": SHARE_GROUPS,
+    "broker/handle/share/share_group_describe.c": SHARE_GROUPS,
+    "broker/handle/share/share_group_heartbeat.c": SHARE_GROUPS,
+    "broker/handle/share/state_calls.c": SHARE_GROUPS,
+    "broker/handle/share/state_requests.c": SHARE_STATE,
+    "broker/share/state_batch.c": SHARE_STATE,
+    "broker/share/state_coordinator.c": SHARE_STATE,
+    "broker/share/state_prune.c": SHARE_STATE,
+    "broker/share/state_records.c": SHARE_STATE,
+    "broker/share/state_request.c": SHARE_STATE,
     "broker/client/share_link.c": SHARE_LEADER,
     "broker/handle/share/share_acknowledge.c": SHARE_LEADER,
     "broker/handle/share/share_exchange.c": SHARE_LEADER,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Merges two sets of ranges in one walk along both. */
 #include "share/state_ranges.h"
 
 #include "base/assertion.h"

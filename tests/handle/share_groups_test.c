@@ -62,8 +62,6 @@ static enum error end(struct exchange *exchange, int16_t code)
     return error_from_kafka(code);
 }
 
-/* ---- members ---- */
-
 struct member {
     const char *id;
     int32_t epoch, interval_ms;
@@ -96,8 +94,7 @@ static enum error beat(struct broker_fixture *f, struct member *member)
         member->epoch = answer->member_epoch;
         member->interval_ms = answer->heartbeat_interval_ms;
     }
-    if (answer->assignment != NULL)
-        member->partitions = 0;
+    member->partitions = answer->assignment != NULL ? 0 : member->partitions;
     if (answer->assignment != NULL && answer->assignment->topic_partitions_count > 0) {
         for (uint32_t i = 0; i < answer->assignment->topic_partitions->partitions_count; i++)
             member->partitions |= 1U << answer->assignment->topic_partitions->partitions[i];
@@ -125,8 +122,6 @@ static void leave(struct broker_fixture *f, struct member *member)
     assert_int_equal(beat(f, member), ERROR_NONE);
     *member = (struct member){.id = member->id};
 }
-
-/* ---- administration ---- */
 
 /* Partition 1 of "jobs" is to start at 3. */
 static void fill_alter(struct broker_fixture *f, struct arena *arena, void *argument)
@@ -178,9 +173,7 @@ static void fill_delete(struct broker_fixture *f, struct arena *arena, void *arg
 static int16_t delete_error(const void *argument)
 {
     const struct delete_share_group_offsets_response *answer = argument;
-    if (answer->error_code != 0)
-        return answer->error_code;
-    return answer->responses->error_code;
+    return (int16_t)(answer->error_code != 0 ? answer->error_code : answer->responses->error_code);
 }
 
 static enum error delete_offsets(struct broker_fixture *f)
@@ -302,8 +295,6 @@ static int64_t stored_start(struct broker_fixture *f, int32_t index)
     assert_true(request.error == ERROR_NONE || request.error == ERROR_INVALID_REQUEST);
     return request.error == ERROR_NONE ? request.value.start_offset : -2;
 }
-
-/* ---- tests ---- */
 
 static void a_member_gets_partitions_soon_after_they_have_state(void **state)
 {
@@ -484,16 +475,10 @@ static void an_interrupted_change_is_finished_or_without_effect(void **state)
 static void allow(struct broker_fixture *f, int8_t resource, const char *name, int8_t operation)
 {
     struct exchange exchange;
+    struct create_acls_request_acl_creation rule = {
+        resource, slice_of(name), ACL_LITERAL, slice_of(user), slice_of("*"), operation, ACL_ALLOW};
     struct create_acls_request *body = exchange_begin(f, &exchange, API_CREATE_ACLS, 3);
-    body->creations =
-        &(struct create_acls_request_acl_creation){.resource_type = resource,
-                                                   .resource_name = slice_of(name),
-                                                   .resource_pattern_type = ACL_LITERAL,
-                                                   .principal = slice_of(user),
-                                                   .host = slice_of("*"),
-                                                   .operation = operation,
-                                                   .permission_type = ACL_ALLOW};
-    body->creations_count = 1;
+    *body = (struct create_acls_request){.creations = &rule, .creations_count = 1};
     const struct create_acls_response *answer = exchange_run(f, &exchange);
     assert_int_equal(end(&exchange, answer->results->error_code), ERROR_NONE);
 }
@@ -528,8 +513,6 @@ static void access_rules_apply(void **state)
     assert_int_equal(delete_offsets(f), ERROR_NONE);
 }
 
-/* ---- memory ---- */
-
 static void prepare_member(struct broker_fixture *f)
 {
     prepare_offsets(f);
@@ -551,22 +534,18 @@ static int16_t offsets_error(const void *answer)
     return ((const struct describe_share_group_offsets_response *)answer)->groups->error_code;
 }
 
+#define SWEEP(key, ...)                                                                            \
+    sweep_handler(&(struct swept){key, api_find(key)->version_max, false, false, __VA_ARGS__})
+
 static void requests_survive_each_refused_allocation(void **state)
 {
     (void)state;
-    static const struct swept all[] = {
-        {API_SHARE_GROUP_HEARTBEAT, 1, false, false, prepare_member, fill_join, heartbeat_error},
-        {API_SHARE_GROUP_DESCRIBE, 1, false, false, prepare_member, fill_describe, describe_error},
-        {API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, false, false, prepare_offsets, fill_offsets,
-         offsets_error},
-        {API_ALTER_SHARE_GROUP_OFFSETS, 0, false, false, prepare_offsets, fill_alter, alter_error},
-        {API_DELETE_SHARE_GROUP_OFFSETS, 0, false, false, prepare_offsets, fill_delete,
-         delete_error},
-        {API_DELETE_GROUPS, 2, false, false, prepare_offsets, fill_delete_group,
-         delete_group_error},
-    };
-    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
-        sweep_handler(&all[i]);
+    SWEEP(API_SHARE_GROUP_HEARTBEAT, prepare_member, fill_join, heartbeat_error);
+    SWEEP(API_SHARE_GROUP_DESCRIBE, prepare_member, fill_describe, describe_error);
+    SWEEP(API_DESCRIBE_SHARE_GROUP_OFFSETS, prepare_offsets, fill_offsets, offsets_error);
+    SWEEP(API_ALTER_SHARE_GROUP_OFFSETS, prepare_offsets, fill_alter, alter_error);
+    SWEEP(API_DELETE_SHARE_GROUP_OFFSETS, prepare_offsets, fill_delete, delete_error);
+    SWEEP(API_DELETE_GROUPS, prepare_offsets, fill_delete_group, delete_group_error);
 }
 
 /* The first join starts work that no request waits for; then the group is loaded. */

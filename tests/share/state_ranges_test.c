@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Ranges that touch, overlap or come in any order. */
 #include <cmocka.h>
 
 #include "base/memory.h"
