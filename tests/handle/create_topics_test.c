@@ -196,7 +196,10 @@ static void internal_topics_may_be_made_by_hand(void **state)
             catalog_topic_find(f->broker.catalog, slice_of(allowed[i]));
         assert_non_null(topic);
         assert_true(topic->internal);
-        assert_string_equal(config_set_get(topic->config, "cleanup.policy"), "compact");
+        /* The updates of a share partition all have one key, so their topic is not compacted. */
+        assert_string_equal(
+            config_topic_value(f->broker.config, topic->config, "cleanup.policy", NULL),
+            i == 1 ? "delete" : "compact");
     }
     assert_int_equal(offsets_topic_partitions(&f->broker, true), 3);
 }
