@@ -261,7 +261,8 @@ class Emitter:
                 out.add(f'{place}[i] = {self.read_value(field.type, flexible, "false")};')
             out.close(None)
         elif field.struct and field.nullable:
-            out.add(f'{place} = read_present(reader, arena, sizeof *{place});')
+            tagged = 'false' if field.tag is None else 'true'
+            out.add(f'{place} = read_present(reader, arena, {tagged}, sizeof *{place});')
             out.open(f'if ({place} != NULL)')
             out.add(f'read_{field.struct.c_name}(reader, version, arena, {place});')
             out.close(None)
@@ -353,7 +354,7 @@ class Emitter:
                 out.add(self.write_value(field.type, writer, f'{place}[i]', flexible, 'false'))
             out.close(None)
         elif field.struct and field.nullable:
-            out.add(f'write_int8({writer}, {place} == NULL ? -1 : 1);')
+            out.add(f'write_int8({writer}, {place} == NULL ? {-1 if field.tag is None else 0} : 1);')
             out.open(f'if ({place} != NULL)')
             out.add(f'write_{field.struct.c_name}({writer}, version, {place});')
             out.close(None)
@@ -381,10 +382,12 @@ class Emitter:
         return found
 
     def differs_field(self, field, at):
-        if field.is_array:
-            return f'{at} != NULL' if field.default == 'null' else f'{at}_count != 0'
-        if field.struct:
+        if field.default == 'null' and (field.is_array or field.struct):
             return f'{at} != NULL'
+        if field.is_array:
+            return f'{at} == NULL || {at}_count != 0' if field.nullable else f'{at}_count != 0'
+        if field.struct:
+            return 'true'  # Kafka takes an absent one for a struct of defaults, not for null.
         if field.type in ('string', 'bytes'):
             return f'{at}.data != NULL' if field.default == 'null' else f'{at}.size != 0'
         if field.type == 'uuid':

@@ -59,10 +59,10 @@ void *read_array(struct reader *reader, struct arena *arena, bool flexible, bool
     return elements;
 }
 
-void *read_present(struct reader *reader, struct arena *arena, size_t size)
+void *read_present(struct reader *reader, struct arena *arena, bool tagged, size_t size)
 {
     int8_t marker = read_int8(reader);
-    if (marker < 0 || !reader_good(reader))
+    if (marker < (tagged ? 1 : 0) || !reader_good(reader))
         return NULL;
     return allocate(reader, arena, 1, size);
 }

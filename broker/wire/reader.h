@@ -173,9 +173,9 @@ static inline struct slice read_bytes(struct reader *reader, bool flexible, bool
 void *read_array(struct reader *reader, struct arena *arena, bool flexible, bool nullable,
                  size_t wire_size, size_t size, uint32_t *ret_count);
 
-/* Zero-filled memory for a nullable struct that is present (its marker is not negative); NULL when
- * it is null or after a failure. */
-void *read_present(struct reader *reader, struct arena *arena, size_t size);
+/* Zero-filled memory for a nullable struct that is present; NULL when it is null or after a
+ * failure. The marker of null is negative, but 0 in a tagged field. */
+void *read_present(struct reader *reader, struct arena *arena, bool tagged, size_t size);
 
 /* A walk over a tag section (KIP-482):
  *

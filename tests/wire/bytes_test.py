@@ -46,7 +46,7 @@ class Encoder:
             return uvarint(0 if size is None else size + 1)
         return struct.pack('>h' if null_size == 2 else '>i', -1 if size is None else size)
 
-    def value(self, type_name, fields, nullable, flexible):
+    def value(self, type_name, fields, nullable, flexible, tagged=False):
         """(bytes, is the default of a field without a default attribute)"""
         if type_name in INTEGERS:
             number = self.random.choice([0, 1, -1, 5, 100])
@@ -70,7 +70,7 @@ class Encoder:
             return size + raw, 'x' if raw else ''
         if nullable:
             if self.random.randrange(3) == 0:
-                return b'\xff', 'null'
+                return b'\x00' if tagged else b'\xff', 'null'
             return b'\x01' + self.body(fields)[0], 'x'
         raw, is_default = self.body(fields)
         return raw, '' if is_default else 'x'
@@ -82,7 +82,7 @@ class Encoder:
         type_name = field['type'].removeprefix('[]')
         fields = field.get('fields') or self.common.get(type_name)
         if not field['type'].startswith('[]'):
-            return self.value(type_name, fields, nullable, flexible)
+            return self.value(type_name, fields, nullable, flexible, 'tag' in field)
         if nullable and self.random.randrange(4) == 0:
             return self.length(None, 4, flexible), 'null'
         count = self.random.randrange(4)
@@ -98,7 +98,7 @@ class Encoder:
             if not self.has(versions_of(field)):
                 continue
             raw, value = self.field(field)
-            default = str(field.get('default', '')).lower()
+            default = '' if field.get('default') is None else str(field['default']).lower()
             default = str(int(default, 16)) if default.startswith('0x') else default
             is_default = value == default or {value, default} <= {'', '0', 'false'}
             all_default = all_default and is_default
@@ -135,6 +135,13 @@ class Bytes(unittest.TestCase):
         for line, answer in zip(lines, answers):
             name, version, raw = line.split(' ')
             self.assertEqual(answer, raw, f'{name} version {version}')
+
+    def test_a_tagged_struct_has_the_bytes_that_kafkas_own_class_writes(self):
+        member = '010101010101ffffffff01'
+        for raw in (member + '01000100', member + '01000701000000070100'):  # Null, and present.
+            echo = subprocess.run(ECHO, input=f'ConsumerGroupMemberMetadataValue 0 {raw}\n', text=True,
+                                  capture_output=True, check=True)
+            self.assertEqual(echo.stdout, raw + '\n')
 
 
 if __name__ == '__main__':

@@ -219,10 +219,10 @@ static void a_nullable_struct_has_a_marker(void **state)
     struct arena arena;
     arena_init(&arena, 1000);
     struct reader reader = READER_OF(0xff, 1);
-    assert_null(read_present(&reader, &arena, 8));
-    assert_non_null(read_present(&reader, &arena, 8));
+    assert_null(read_present(&reader, &arena, false, 8));
+    assert_non_null(read_present(&reader, &arena, false, 8));
     assert_true(reader_good(&reader));
-    assert_null(read_present(&reader, &arena, 8));
+    assert_null(read_present(&reader, &arena, false, 8));
     assert_int_equal(reader.failure, ERROR_MALFORMED);
     arena_done(&arena);
 }
