@@ -181,6 +181,7 @@ static enum error stay(struct epoch_group *group, struct group_call *call,
         return error;
     }
     bool assignment_changed = false;
+    bool missed_answer = claim->epoch == EPOCH_JOIN || claim->epoch != member->epoch;
     error = consumer_group_advance(consumer_group_of(group), subscription_changed);
     if (error == ERROR_NONE)
         error = epoch_member_reconcile(member, claim->owned, &assignment_changed);
@@ -188,7 +189,7 @@ static enum error stay(struct epoch_group *group, struct group_call *call,
     bool is_full = request->rebalance_timeout_ms != -1 && claim->owned != NULL &&
                    (request->subscribed_topic_names != NULL ||
                     !slice_is_null(request->subscribed_topic_regex));
-    bool with_assignment = assignment_changed || is_full || claim->epoch != member->epoch;
+    bool with_assignment = assignment_changed || is_full || missed_answer;
     return error == ERROR_NONE ? answer(member, call, with_assignment, response) : error;
 }
 
