@@ -23,15 +23,8 @@ static uint32_t partition_count(const struct client_share *share)
 
 /* ---- the answer ---- */
 
-static uint32_t sought_count(const struct client_share *share)
-{
-    uint32_t count = 0;
-    list_for_each(each, &share->state->deliveries) count += delivery_of(each)->lock == LOCK_SOUGHT;
-    return count;
-}
-
 /* A leader gives the lowest free offsets first, and may give fewer than asked. So the search goes
- * on while it finds lost records. */
+ * on while it finds this member's records. */
 static void search_end(struct client_share *share, bool goes_on)
 {
     list_for_each(each, &share->state->deliveries)
@@ -44,7 +37,7 @@ static void search_end(struct client_share *share, bool goes_on)
 static void fetch_end(struct client_share *share, enum error error)
 {
     struct share_fetching *fetching = &share->state->fetching;
-    uint32_t sought = sought_count(share);
+    fetching->has_regained = false;
     for (uint32_t i = 0; i < fetching->part_count; i++) {
         struct share_fetched *part = &fetching->parts[i];
         enum error failure = fetching->decode_error;
@@ -63,7 +56,7 @@ static void fetch_end(struct client_share *share, enum error error)
         share_peer_rest(fetching->on, error);
     else
         fetching->on->backoff_ms = 0;
-    search_end(share, error != ERROR_NONE || sought_count(share) < sought);
+    search_end(share, error != ERROR_NONE || fetching->has_regained);
     fetching->empty_runs = fetching->part_count > 0 ? 0 : fetching->empty_runs + 1;
     fetching->part_count = 0;
     fetching->decode_error = ERROR_NONE;

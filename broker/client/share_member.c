@@ -107,12 +107,13 @@ static bool regain(struct client_share *share, struct client_delivery *known,
             share_delivery_end(share, known, ERROR_NONE);
         return false;
     }
+    share->state->fetching.has_regained = true;
     known->lock = LOCK_HELD;
     known->count = fresh->count;
     known->locked_ms = fresh->locked_ms;
     known->leader_epoch = fresh->leader_epoch;
     known->is_sure = true;
-    known->is_doubted = known->goes_alone = false;
+    known->is_doubted = known->goes_alone = known->may_be_stored = false;
     return true;
 }
 
@@ -297,14 +298,15 @@ struct client_delivery *client_share_take(struct client_share *share)
 }
 
 struct client_delivery *client_share_adopt(struct client_share *share, int32_t partition,
-                                           int64_t offset)
+                                           int64_t offset, enum client_outcome outcome)
 {
     struct client_delivery *delivery = memory_allocate(sizeof *delivery);
     if (delivery == NULL)
         return NULL;
     delivery->partition = partition;
     delivery->offset = delivery->last_offset = offset;
-    delivery->outcome = CLIENT_RENEW;
+    delivery->outcome = outcome;
+    delivery->may_be_stored = outcome != CLIENT_RENEW;
     delivery->acquired_ms = delivery->locked_ms = share_now_ms(share);
     delivery->is_taken = delivery->is_doubted = true;
     list_push(&share->state->deliveries, &delivery->in_member);

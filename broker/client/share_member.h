@@ -51,6 +51,7 @@ struct client_delivery {
     bool is_doubted;     /* The leader is to confirm the lock at once. */
     bool goes_alone;     /* One bad offset fails all acknowledgements of its partition. */
     bool is_sent_renew;  /* The acknowledgement under way is a renewal. */
+    bool may_be_stored;  /* An attempt to store the outcome has ended in doubt. */
     bool came_again;     /* It was acquired again while that acknowledgement was under way. */
     bool was_called_out; /* See `holds_up`. */
     uint8_t bytes[];
@@ -66,7 +67,8 @@ struct client_share {
     /* Records wait for client_share_take. Those that are not taken within a second are released. */
     void (*arrived)(struct client_share *share);
     /* Once for each delivery that was taken or adopted. STALE: the lock was lost, so another member
-     * may get the record or have had it. */
+     * may get the record or have had it. That is no error if an earlier attempt may have stored
+     * the outcome: no request tells the two cases apart. */
     void (*settled)(struct client_share *share, struct client_delivery *delivery, enum error error);
     /* The delivery is unsettled for so long that the partition's window may fill up behind it. At
      * most once a delivery; may be NULL. */
@@ -95,9 +97,9 @@ void client_share_want(struct client_share *share, uint32_t count);
 /* NULL: no record waits. */
 struct client_delivery *client_share_take(struct client_share *share);
 
-/* Goes on with a record that the previous program held. NULL: out of memory. */
+/* Goes on with a record that the previous program held, or had settled. NULL: out of memory. */
 struct client_delivery *client_share_adopt(struct client_share *share, int32_t partition,
-                                           int64_t offset);
+                                           int64_t offset, enum client_outcome outcome);
 
 /* Accepts, releases or rejects; once a delivery. */
 void client_share_settle(struct client_share *share, struct client_delivery *delivery,

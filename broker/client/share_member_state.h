@@ -57,6 +57,7 @@ struct share_fetching {
     uint64_t turns;
     uint32_t empty_runs; /* Fetches in a row that brought nothing. */
     bool waits;
+    bool has_regained; /* The last answer had a record that the member knew. */
     struct work work;
     struct share_fetched *parts;
     uint32_t part_count;

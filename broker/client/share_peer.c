@@ -196,7 +196,7 @@ static void refused(struct client_share *share, struct client_delivery *delivery
     if (delivery->outcome == CLIENT_RELEASE || (is_settled && !delivery->is_taken))
         share_delivery_end(share, delivery, ERROR_NONE);
     else if (delivery->lock == LOCK_GONE)
-        share_delivery_end(share, delivery, ERROR_STALE);
+        share_delivery_end(share, delivery, delivery->may_be_stored ? ERROR_NONE : ERROR_STALE);
     else
         delivery->lock = LOCK_LOST;
 }
@@ -229,6 +229,9 @@ static void delivery_answered(struct share_peer *peer, struct client_delivery *d
         else
             delivery->goes_alone = true;
     } else if (!is_refused) {
+        if (!delivery->is_sent_renew && client_error_leaves_doubt(error) &&
+            error != ERROR_SHARE_SESSION_NOT_FOUND)
+            delivery->may_be_stored = true;
         delivery->is_sure = false;
         if (share->state->is_ending && error != ERROR_SHARE_SESSION_NOT_FOUND)
             share_delivery_end(share, delivery, error);

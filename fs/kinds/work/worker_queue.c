@@ -79,9 +79,9 @@ void worker_queue_ask(struct worker *worker)
     if (queue == NULL)
         return;
     const struct current *current = &worker->current;
-    bool waits =
-        !list_empty(&worker->reads) && current->record == NULL && current->fetching == NULL;
-    bool is_hungry = (waits || shared->is_awaited) && has_room(worker);
+    bool is_free = current->record == NULL ? current->fetching == NULL : is_given_whole(current);
+    bool is_hungry =
+        (!list_empty(&worker->reads) || shared->is_awaited) && is_free && has_room(worker);
     if (is_hungry == !list_empty(&shared->hunger))
         return;
     if (is_hungry) {
@@ -110,7 +110,6 @@ static void arrived(struct client_share *share)
         struct worker *worker = container_of(queue->hungry.next, struct worker, shared.hunger);
         hold(worker, delivery);
         worker->shared.ahead = delivery;
-        worker->shared.is_awaited = false;
         worker_queue_ask(worker); /* It goes to the end of the line. */
         worker_serve(worker);
     }
@@ -327,12 +326,10 @@ enum error worker_queue_adopt(struct worker *worker, struct record_id id,
                               enum client_outcome outcome)
 {
     struct client_share *share = &worker->shared.queue->share;
-    struct client_delivery *delivery = client_share_adopt(share, id.partition, id.offset);
+    struct client_delivery *delivery = client_share_adopt(share, id.partition, id.offset, outcome);
     if (delivery == NULL)
         return ERROR_OUT_OF_MEMORY;
     hold(worker, delivery);
-    if (outcome != CLIENT_RENEW)
-        client_share_settle(share, delivery, outcome);
     return ERROR_NONE;
 }
 

@@ -51,11 +51,6 @@ static void current_confirm(struct worker *worker)
     worker_offsets_go_on(worker);
 }
 
-static bool is_given_whole(const struct current *current)
-{
-    return current->record != NULL && current->was_given && current->given == current->record->size;
-}
-
 void worker_confirm(struct worker *worker)
 {
     if (is_given_whole(&worker->current))
@@ -185,6 +180,7 @@ static void give(struct worker *worker, struct worker_op *read)
         current->begin = read->position;
     current->given += count;
     current->was_given = true;
+    worker->shared.is_awaited = false;
     worker_note(worker); /* Before the answer: a reader that has it goes on behind it. */
     op_complete(&read->op, ERROR_NONE, NULL);
 }
@@ -204,9 +200,7 @@ static bool is_ready(struct worker *worker)
 /* In a share group only acquiring a record tells that there is one. The next read gets it. */
 static void record_await(struct worker *worker)
 {
-    const struct current *current = &worker->current;
-    if (current->fetching == NULL && (current->record == NULL || is_given_whole(current)))
-        worker->shared.is_awaited = worker->shared.ahead == NULL;
+    worker->shared.is_awaited = true;
     worker_queue_ask(worker);
 }
 

@@ -103,6 +103,11 @@ static inline bool assigned_is_dirty(const struct assigned *partition)
     return partition->confirmed > partition->committed;
 }
 
+static inline bool is_given_whole(const struct current *current)
+{
+    return current->record != NULL && current->was_given && current->given == current->record->size;
+}
+
 /* ---- worker.c ---- */
 
 /* NULL: it is not the worker's; out of memory. */

@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A share member on the broker of the fixture, beside members that the test plays. */
+#include "client/share_member.h"
+
+#include "base/memory.h"
+#include "group/group.h"
+#include "share/member_fixture.h"
+
+#include <cmocka.h>
+#include <stdio.h>
+
+enum { HELD_MAX = 16, SOON_MS = 700, LOCK_MS = 30000 };
+
+struct owner {
+    struct client_share share;
+    struct share_rig *rig;
+    uint32_t wanted;
+    struct client_delivery *held[HELD_MAX]; /* In the order of arrival. */
+    uint32_t count;
+    char log[400]; /* "OFFSETxCOUNT" for an arrival, "OFFSET=ERROR" for an end. */
+    bool has_ended;
+};
+
+#define LOG(owner, ...)                                                                            \
+    (void)snprintf((owner)->log + strlen((owner)->log), sizeof(owner)->log - strlen((owner)->log), \
+                   __VA_ARGS__)
+
+static struct owner *owner_of(struct client_share *share)
+{
+    return container_of(share, struct owner, share);
+}
+
+static void arrived(struct client_share *share)
+{
+    struct owner *owner = owner_of(share);
+    struct client_delivery *delivery;
+    while (owner->wanted > 0 && (delivery = client_share_take(share)) != NULL) {
+        assert_true(owner->count < HELD_MAX);
+        assert_int_equal(delivery->record.offset, delivery->offset);
+        owner->held[owner->count++] = delivery;
+        client_share_want(share, --owner->wanted);
+        LOG(owner, " %ldx%d", delivery->offset, delivery->count);
+    }
+}
+
+static void settled(struct client_share *share, struct client_delivery *delivery, enum error error)
+{
+    LOG(owner_of(share), " %ld=%s%s", delivery->offset, error_name(error),
+        delivery->is_sure ? "" : "?");
+}
+
+static void holds_up(struct client_share *share, struct client_delivery *delivery)
+{
+    LOG(owner_of(share), " %ld!", delivery->offset);
+}
+
+static void failed(struct client_share *share)
+{
+    LOG(owner_of(share), " %s", error_name(share->error));
+}
+
+static void ended(struct client_share *share)
+{
+    owner_of(share)->has_ended = true;
+}
+
+static enum error owner_start(struct owner *owner, struct share_rig *rig, const char *id)
+{
+    *owner = (struct owner){.rig = rig,
+                            .share = {.broker = &rig->f->broker,
+                                      .user = SLICE_NULL,
+                                      .group = slice_of("g"),
+                                      .topic = slice_of("orders"),
+                                      .topic_id = rig->topic_id,
+                                      .arrived = arrived,
+                                      .settled = settled,
+                                      .holds_up = holds_up,
+                                      .failed = failed,
+                                      .ended = ended}};
+    return client_share_start(&owner->share, slice_of(id));
+}
+
+/* Lets time pass, and compares what has happened since the last call. */
+static void expect_after(struct owner *owner, int64_t ms, const char *expected)
+{
+    rig_run_for(owner->rig, ms);
+    assert_string_equal(owner->log + (owner->log[0] == ' '), expected);
+    owner->log[0] = '\0';
+}
+
+static void want(struct owner *owner, uint32_t count)
+{
+    client_share_want(&owner->share, owner->wanted = count);
+}
+
+static void settle(struct owner *owner, uint32_t index, enum client_outcome outcome)
+{
+    client_share_settle(&owner->share, owner->held[index], outcome);
+}
+
+static void owner_end(struct owner *owner, bool leaves, const char *expected)
+{
+    client_share_end(&owner->share, leaves);
+    expect_after(owner, SOON_MS, expected);
+    assert_true(owner->has_ended);
+}
+
+/* The owner holds the first three of ten records. */
+static void begin(struct owner *owner, struct share_rig *rig)
+{
+    fixture_append(rig->f, "orders", 0, 10, -1);
+    assert_int_equal(owner_start(owner, rig, "me"), ERROR_NONE);
+    want(owner, 3);
+    expect_after(owner, SOON_MS, "0x1 1x1 2x1");
+}
+
+static struct member other_member(struct share_rig *rig, int32_t max_records)
+{
+    struct member other = member_of(rig, "other", 1);
+    other.asked.share_acquire_mode = 1;
+    other.asked.max_records = max_records;
+    return other;
+}
+
+static void it_acquires_what_is_wanted_and_stores_each_outcome(void **state)
+{
+    struct owner owner;
+    struct member other = other_member(*state, 1);
+    begin(&owner, *state);
+    assert_string_equal(member_fetch(&other), "0:3-3x1");
+    settle(&owner, 0, CLIENT_ACCEPT);
+    settle(&owner, 1, CLIENT_RELEASE);
+    settle(&owner, 2, CLIENT_REJECT);
+    expect_after(&owner, SOON_MS, "0=NONE 1=NONE 2=NONE");
+    expect_state(*state, "1 1-1x1=0 2-2x1=4");
+    want(&owner, 2);
+    expect_after(&owner, SOON_MS, "1x2 4x1");
+    owner_end(&owner, true, "1=NONE 4=NONE");
+    expect_state(*state, "1 1-1x2=0 2-2x1=4 4-4x1=0");
+}
+
+static void a_fetch_that_nobody_waits_for_acquires_nothing(void **state)
+{
+    struct share_rig *rig = *state;
+    struct owner owner;
+    struct member other = other_member(rig, 1);
+    assert_int_equal(owner_start(&owner, rig, ""), ERROR_NONE);
+    want(&owner, 1);
+    expect_after(&owner, SOON_MS, "");
+    want(&owner, 0);
+    expect_after(&owner, 1, "");
+    fixture_append(rig->f, "orders", 0, 1, -1);
+    assert_string_equal(member_fetch(&other), "0:0-0x1");
+    owner_end(&owner, true, "");
+}
+
+static void locks_are_renewed_and_a_long_one_is_named(void **state)
+{
+    struct owner owner;
+    struct member other = other_member(*state, 1);
+    begin(&owner, *state);
+    settle(&owner, 1, CLIENT_ACCEPT);
+    settle(&owner, 2, CLIENT_ACCEPT);
+    expect_after(&owner, INT64_C(9) * LOCK_MS, "1=NONE 2=NONE");
+    expect_after(&owner, INT64_C(2) * LOCK_MS, "0!");
+    assert_string_equal(member_fetch(&other), "0:3-3x1");
+    settle(&owner, 0, CLIENT_ACCEPT);
+    owner_end(&owner, true, "0=NONE");
+}
+
+static void without_renewals_a_record_that_timed_out_is_fetched_back(void **state)
+{
+    struct owner owner;
+    rig_set(*state, "share.renew.acknowledge.enable", "false");
+    begin(&owner, *state);
+    expect_after(&owner, INT64_C(2) * LOCK_MS, "");
+    settle(&owner, 2, CLIENT_ACCEPT);
+    expect_after(&owner, SOON_MS, "2=NONE");
+    expect_state(*state, "0 0-1x1=0 2-2x2=2");
+    owner_end(&owner, true, "0=NONE 1=NONE");
+}
+
+static void after_a_new_leader_only_the_record_that_another_took_is_lost(void **state)
+{
+    struct owner owner;
+    struct member other = other_member(*state, 1);
+    begin(&owner, *state);
+    rig_new_leader(*state);
+    assert_string_equal(member_fetch(&other), "0:0-0x1");
+    settle(&owner, 0, CLIENT_ACCEPT);
+    settle(&owner, 2, CLIENT_ACCEPT);
+    expect_after(&owner, SOON_MS, "2=NONE 0=STALE?");
+    want(&owner, 1);
+    expect_after(&owner, SOON_MS, "3x1");
+    settle(&owner, 1, CLIENT_ACCEPT);
+    settle(&owner, 3, CLIENT_ACCEPT);
+    owner_end(&owner, true, "1=NONE 3=NONE");
+}
+
+static void the_next_program_goes_on_with_the_records(void **state)
+{
+    struct owner owner;
+    begin(&owner, *state);
+    settle(&owner, 1, CLIENT_ACCEPT);
+    expect_after(&owner, SOON_MS, "1=NONE");
+    owner_end(&owner, false, "0=CLOSING 2=CLOSING");
+    rig_new_leader(*state);
+    assert_int_equal(owner_start(&owner, *state, "me"), ERROR_NONE);
+    owner.held[owner.count++] = client_share_adopt(&owner.share, 0, 0, CLIENT_RENEW);
+    assert_non_null(client_share_adopt(&owner.share, 0, 1, CLIENT_ACCEPT));
+    assert_non_null(client_share_adopt(&owner.share, 0, 2, CLIENT_REJECT));
+    want(&owner, 1);
+    expect_after(&owner, SOON_MS, "3x1 2=NONE 1=NONE?");
+    settle(&owner, 0, CLIENT_ACCEPT);
+    settle(&owner, 1, CLIENT_ACCEPT);
+    owner_end(&owner, true, "0=NONE 3=NONE");
+    expect_state(*state, "4 4-4x1=0"); /* The search for offset 1 has acquired this one. */
+}
+
+static void a_full_group_still_gives_records(void **state)
+{
+    struct share_rig *rig = *state;
+    struct owner first, second;
+    fixture_set(rig->f, "group.share.max.size", "1");
+    begin(&first, rig);
+    assert_int_equal(owner_start(&second, rig, ""), ERROR_NONE);
+    want(&second, 1);
+    expect_after(&second, SOON_MS, "3x1");
+    owner_end(&second, true, "3=NONE");
+    owner_end(&first, true, "0=NONE 1=NONE 2=NONE");
+}
+
+static void the_deletion_of_the_topic_ends_it(void **state)
+{
+    struct share_rig *rig = *state;
+    struct owner owner;
+    begin(&owner, rig);
+    struct catalog_command command = {.kind = CATALOG_TOPIC_DELETE, .topic_id = rig->topic_id};
+    assert_int_equal(fixture_propose(rig->f, &command).error, ERROR_NONE);
+    expect_after(&owner, SOON_MS, "STALE");
+    owner_end(&owner, true, "0=STALE? 1=STALE? 2=STALE?");
+}
+
+/* A record whose answer was lost comes again when its lock has timed out. */
+static void every_allocation_may_fail(void **state)
+{
+    struct share_rig *rig = *state;
+    for (long countdown = 1, fired = 1; fired; countdown++) {
+        struct owner owner;
+        fixture_append(rig->f, "orders", 0, 2, -1);
+        memory_fault_arm(countdown);
+        if (owner_start(&owner, rig, "") != ERROR_NONE)
+            assert_int_equal(owner_start(&owner, rig, ""), ERROR_NONE);
+        want(&owner, 2);
+        for (int64_t ms = 0; owner.count < 2 && ms < INT64_C(2) * LOCK_MS; ms += SOON_MS)
+            rig_run_for(rig, SOON_MS);
+        assert_int_equal(owner.count, 2);
+        assert_int_equal(owner.held[0]->offset + owner.held[1]->offset, 4 * countdown - 3);
+        settle(&owner, 0, CLIENT_ACCEPT);
+        settle(&owner, 1, CLIENT_ACCEPT);
+        rig_run_for(rig, INT64_C(2) * SOON_MS);
+        client_share_end(&owner.share, true);
+        rig_run_for(rig, SOON_MS);
+        assert_true(owner.has_ended);
+        fired = memory_fault_fired();
+        memory_fault_arm(-1);
+    }
+}
+
+static int queue_setup(void **state)
+{
+    assert_int_equal(share_rig_setup(state), 0);
+    struct share_rig *rig = *state;
+    assert_true(group_coordinator_change_over(rig->f->broker.groups));
+    fixture_set(rig->f, "offsets.topic.num.partitions", "1");
+    for (int32_t i = 0; i < MEMBER_PARTITIONS_MAX; i++) /* The first join sets it up. */
+        rig_delete_state(rig, i);
+    rig_set(rig, "share.auto.offset.reset", "earliest");
+    (void)group_coordinator_check(rig->f->broker.groups, slice_of("g"));
+    rig_run_for(rig, SOON_MS);
+    return 0;
+}
+
+#define WITH_QUEUE(name) cmocka_unit_test_setup_teardown(name, queue_setup, share_rig_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_QUEUE(it_acquires_what_is_wanted_and_stores_each_outcome),
+        WITH_QUEUE(a_fetch_that_nobody_waits_for_acquires_nothing),
+        WITH_QUEUE(locks_are_renewed_and_a_long_one_is_named),
+        WITH_QUEUE(without_renewals_a_record_that_timed_out_is_fetched_back),
+        WITH_QUEUE(after_a_new_leader_only_the_record_that_another_took_is_lost),
+        WITH_QUEUE(the_next_program_goes_on_with_the_records),
+        WITH_QUEUE(a_full_group_still_gives_records),
+        WITH_QUEUE(the_deletion_of_the_topic_ends_it),
+        WITH_QUEUE(every_allocation_may_fail),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
