@@ -36,7 +36,7 @@ static const char others_part[] =
     "                                      @2026-08-23T10:00:00Z, @MILLISECONDS; none forgets it\n"
     "  mkdir, rmdir .groups/billing        make and delete a group\n"
     "  cat .groups/billing/.lag            lag and consumers; also .state, .members,\n"
-    "                                      .protocol, .coordinator; settings in .config/\n"
+    "                                      .protocol, .coordinator, .type; settings in .config/\n"
     "  cat order.avsc > .schemas/orders-value/new    the next version of an Avro schema, if it\n"
     "                                      fits the last one; cat .schemas/*/latest shows them\n"
     "  cat FILE > .users/ann/password      make a SASL user; rmdir removes the user\n"

@@ -3,7 +3,8 @@
 
 import os
 
-from .samples import Reader, Sample, Steps, Writer, counts, holds, holds_in_any_order, logs_in, matches, shows_last
+from .samples import (Reader, Sample, Steps, Writer, are_queues, counts, holds, holds_in_any_order, logs_in, matches,
+                      shows_last)
 
 # ---- the exceptions, in the words of fs/topicfs-files.7.md ----
 
@@ -14,10 +15,11 @@ UNSEEN_SIGNAL = "Any signal interrupts a call that waits: it fails with **EINTR*
 PASSWORD = "A password that is still being written is not kept"
 TRANSACTION = "aborts a transaction of **.tx** that was open, and refuses its lines"
 AT_MOST_ONCE = "At most once: a record counts as done before it is given"
+QUEUE_ORDER = "Records are given and done in any order"
 DELETED_ALL = "its files can be read and copied, except those that merge its partitions"
 OLD_KERNEL = "With a kernel before 6.9 what was being answered when the program ended fails"
 EXCEPTIONS = [APPENDERS, FOLLOWER, UNSEEN_CLOSE, UNSEEN_SIGNAL, PASSWORD, TRANSACTION, AT_MOST_ONCE, DELETED_ALL,
-              OLD_KERNEL]
+              QUEUE_ORDER, OLD_KERNEL]
 
 # ---- what the recipes share ----
 
@@ -27,6 +29,7 @@ BLOCKING = ("read",), READ
 POLLING = ("poll", "read"), ("open nonblocking",)
 OFFSET = ".groups/$P/$P/0"
 GROUP = ("mkdir .groups/$P", "fill $P/0", f"put {OFFSET} 0\n")
+QUEUE = ("mkdir .groups/$P", "put .groups/$P/.type share\n", "fill $P/0", f"put {OFFSET} 0\n")
 CLAIM = "join .groups/$P/$P/claim"
 COMMIT = "write commit\n"
 SCHEMA = '{"type":"fixed","name":"n","size":$N}\n'
@@ -57,10 +60,12 @@ def follower(path: str, same_as: str, polls: bool = False) -> Reader:
     return Reader(path, steps, opening, feed=RECORDS, same_as=same_as, ends_at_signal=FOLLOWER)
 
 
-def worker(name: str, may_miss: str = "", polls: bool = False) -> Reader:
+def worker(name: str, may_miss: str = "", polls: bool = False, group_type: str = "classic") -> Reader:
     steps, opening = POLLING if polls else BLOCKING
-    return Reader(f".groups/$P-{name}/$P/{name}", steps, opening, (f"mkdir .groups/$P-{name}",),
-                  feed=RECORDS, ends_at_signal=FOLLOWER, may_miss=may_miss)
+    group = f".groups/$P-{group_type}-{name}"
+    return Reader(f"{group}/$P/{name}", steps, opening, (f"mkdir {group}", f"put {group}/.type {group_type}\n"),
+                  feed=RECORDS, ends_at_signal=FOLLOWER, may_miss=may_miss,
+                  any_order=QUEUE_ORDER if group_type == "share" else "")
 
 
 def text(path: str, prepare: Steps = (), needs_rules: bool = False) -> Reader:
@@ -108,11 +113,17 @@ RECIPES: dict[str, list[Sample]] = {
         Writer(".groups/$P/$P/next", ("line", "write ack\n"), ("open both",), GROUP, truth=counts(OFFSET),
                needs_leader=False, before_stop=("open both", "line", "write ack\n"), ends_at_signal=FOLLOWER),
         worker("next"), worker("next.json", polls=True), worker("take", AT_MOST_ONCE),
+        Writer(".groups/$P/$P/next", ("line", "write ack\n"), ("open both",), QUEUE, truth=counts(OFFSET),
+               needs_leader=False, before_stop=("open both", "line", "write ack\n"), ends_at_signal=FOLLOWER),
+        worker("next", group_type="share"), worker("next.json", polls=True, group_type="share"),
+        worker("take", AT_MOST_ONCE, group_type="share"),
     ],
     "ack": [
         Writer(".groups/$P/$P/ack", ("claim", "write $I\n"), (CLAIM, *APPEND), GROUP, truth=counts(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
         Writer(".groups/$P/$P/ack", ("claim", *replace("$I")), (CLAIM,), GROUP, truth=counts(OFFSET),
+               needs_leader=False, ends_at_signal=FOLLOWER),
+        Writer(".groups/$P/$P/ack", ("claim", "write ack $I\n"), (CLAIM, *APPEND), QUEUE, truth=counts(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
     ],
     "transaction": [
@@ -144,6 +155,8 @@ RECIPES: dict[str, list[Sample]] = {
         Writer(".brokers/1/.ctl", replace("undrain\n"), needs_rules=True,
                truth=shows_last(".brokers/1/state", "online\n"), needs_leader=False),
         text("$P/.config/cleanup.policy"), text(OFFSET, GROUP), text(".groups/$P/.config/share.isolation.level", GROUP),
+        Writer("", ("mkdir .groups/$P-$N", "put .groups/$P-$N/.type share\n"), truth=are_queues, needs_leader=False,
+               may_be_lost_unseen=UNSEEN_CLOSE),
     ],
     "report": [
         text("$P/.info"), text(".help"), text(".metrics"), text(".groups/$P/.lag", GROUP),

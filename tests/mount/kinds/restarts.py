@@ -163,6 +163,8 @@ class Follower:
         found = items_in(self.got)
         if self.reader.path == ".errors":  # A request that the kernel repeats fails twice.
             found = list(dict.fromkeys(found))
+        if self.reader.any_order:
+            found.sort()
         missing = sorted(set(fed) - set(found))
         if self.reader.may_miss and len(missing) <= restarts and fed[-1] not in missing:
             fed = [number for number in fed if number not in missing]

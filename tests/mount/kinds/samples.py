@@ -63,6 +63,11 @@ def matches(path: str, pattern: str, has_items: bool = True) -> Truth:
     return truth
 
 
+def are_queues(node: Node, place: str, done: list[int]) -> tuple[object, object]:
+    """Each item is a share group."""
+    return done, [item for item in done if contents(node, f".groups/$P-{item}/.type", place) == b"share\n"]
+
+
 def logs_in(node: Node, place: str, done: list[int]) -> tuple[object, object]:
     """The password of the last item is in force, for both mechanisms."""
     options = ["security.protocol=SASL_PLAINTEXT", f"sasl.username={place}",
@@ -112,3 +117,4 @@ class Reader(Sample):
     same_as: str = ""  # A file that has the same bytes in the end.
     # Exceptions, as above.
     may_miss: str = ""  # One item for each restart.
+    any_order: str = ""
