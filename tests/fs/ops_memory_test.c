@@ -111,6 +111,7 @@ static int read_small_files(struct kernel *kernel)
                                         "orders/.info",
                                         "orders/.config/retention.ms",
                                         "orders/.config/partitions",
+                                        ".groups/billing/.config/share.isolation.level",
                                         ".groups/billing/.lag",
                                         ".groups/billing/.state",
                                         ".groups/billing/.members",

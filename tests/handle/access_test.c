@@ -19,6 +19,7 @@
 #include "wire/api_elect_leaders.h"
 #include "wire/api_end_txn.h"
 #include "wire/api_heartbeat.h"
+#include "wire/api_incremental_alter_configs.h"
 #include "wire/api_init_producer_id.h"
 #include "wire/api_list_offsets.h"
 #include "wire/api_metadata.h"
@@ -174,6 +175,30 @@ static void the_gate_refuses_whole_requests(void **state)
         exchange_done(&exchange);
         assert_int_equal(create_rule(f, "User:root", ACL_GROUP, "billing", "User:ann", ACL_READ),
                          ERROR_NONE);
+    }
+}
+
+static void the_settings_of_a_group_need_a_rule_on_it(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct incremental_alter_configs_request_alterable_config config = {
+        .name = slice_of("share.delivery.count.limit"), .value = slice_of("3")};
+    struct incremental_alter_configs_request_alter_configs_resource resource = {
+        .resource_type = CATALOG_RESOURCE_GROUP,
+        .resource_name = slice_of("jobs"),
+        .configs = &config,
+        .configs_count = 1};
+    for (int i = 0; i < 2; i++) {
+        struct exchange exchange;
+        allow(f, ACL_GROUP, "jobs", i == 0 ? ACL_READ : ACL_ALTER_CONFIGS);
+        struct incremental_alter_configs_request *body =
+            exchange_begin(f, &exchange, API_INCREMENTAL_ALTER_CONFIGS, 1);
+        body->resources = &resource;
+        body->resources_count = 1;
+        const struct incremental_alter_configs_response *answer = ask(f, &exchange, "User:ann");
+        assert_kafka_error(answer->responses[0].error_code,
+                           i == 0 ? ERROR_GROUP_AUTHORIZATION_FAILED : ERROR_NONE);
+        exchange_done(&exchange);
     }
 }
 
@@ -553,6 +578,7 @@ int main(void)
         GUARDED(only_some_may_make_rules),
         GUARDED(hidden_topics_are_left_out),
         GUARDED(the_gate_refuses_whole_requests),
+        GUARDED(the_settings_of_a_group_need_a_rule_on_it),
         GUARDED(a_strangers_transaction_is_left_alone),
         GUARDED(the_ids_of_mounts_are_closed_to_clients),
         GUARDED(a_stranger_makes_no_group),

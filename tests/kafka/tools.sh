@@ -92,6 +92,9 @@ records_scenario() {
     step console-consumer --include 'pl.in' --from-beginning --max-messages 1
     step consumer-groups --describe --group readers --state
     step consumer-groups --describe --group readers --members
+    step configs --alter --group readers --add-config share.delivery.count.limit=3
+    step configs --describe --entity-type groups --entity-name readers
+    step configs --alter --group readers --delete-config share.delivery.count.limit
     step consumer-groups --describe --group no
     step consumer-groups --delete --group no
     step consumer-groups --delete --group readers
