@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Seeds of simulated clusters.
  *
- *   simulate_cluster --seed N [--nodes 3..7] [--count K] [--steps M] [--twice] [--verbose] */
+ *   simulate_cluster --seed N [--nodes 3..7] [--count K] [--steps M] [--twice] [--verbose]
+ *                    [--reach]
+ *
+ * With --reach the seeds together must meet every situation that groups.h lists. */
 #include "sim/cluster.h"
 
 #include "base/assertion.h"
@@ -217,6 +220,7 @@ static void step(struct cluster *cluster)
         cluster_check(cluster);
 }
 
+/* Without `otherwise` the groups say what is missing. */
 static void settle(struct cluster *cluster, bool (*ended)(struct cluster *cluster),
                    const char *otherwise)
 {
@@ -225,7 +229,8 @@ static void settle(struct cluster *cluster, bool (*ended)(struct cluster *cluste
         if (cluster_now_ms(cluster) > end_ms) {
             if (cluster->verbose)
                 cluster_tell(cluster);
-            cluster_fail(cluster, "%s", otherwise);
+            cluster_fail(cluster, "%s",
+                         otherwise != NULL ? otherwise : cluster_groups_unfinished(cluster));
         }
         cluster_clients_act(cluster, true);
         cluster_run_for(cluster, 20);
@@ -244,6 +249,20 @@ static void lose_rack(struct cluster *cluster)
     settle(cluster, cluster_clients_idle, "without a rack not everything is answered");
 }
 
+static bool groups_finished(struct cluster *cluster)
+{
+    return cluster_groups_unfinished(cluster) == NULL;
+}
+
+static void finish_classic_groups(struct cluster *cluster)
+{
+    cluster_committers_finish(cluster);
+    settle(cluster, cluster_committers_finished,
+           "a group's offsets are not committed or cannot be asked for");
+    cluster_members_finish(cluster);
+    settle(cluster, cluster_members_finished, "a group's members do not share all partitions");
+}
+
 static void finish(struct cluster *cluster)
 {
     cluster_faults_end(cluster);
@@ -253,11 +272,10 @@ static void finish(struct cluster *cluster)
     if (cluster->disaster == DISASTER_RACK)
         lose_rack(cluster);
     settle(cluster, cluster_clients_quiet, "a reader has no answer");
-    cluster_committers_finish(cluster);
-    settle(cluster, cluster_committers_finished,
-           "a group's offsets are not committed or cannot be asked for");
-    cluster_members_finish(cluster);
-    settle(cluster, cluster_members_finished, "a group's members do not share all partitions");
+    if (cluster_has_groups(cluster))
+        settle(cluster, groups_finished, NULL);
+    else
+        finish_classic_groups(cluster);
     settle(cluster, cluster_copies_finished, "not every record is copied and committed");
     cluster_copies_read_all(cluster);
     settle(cluster, cluster_copies_finished, "not every committed copy can be read");
@@ -275,6 +293,8 @@ static enum cluster_disaster disaster_of(uint64_t seed)
 {
     static const enum cluster_disaster kinds[] = {
         DISASTER_OLD_DISK, DISASTER_OLD_DISK, DISASTER_OLD_DISK, DISASTER_MAJORITY, DISASTER_RACK};
+    if (seed >= CLUSTER_GROUP_SEEDS && seed % 13 != 0)
+        return DISASTER_NONE;
     return seed < CLUSTER_DISASTER_SEEDS ? DISASTER_NONE : kinds[seed % 5];
 }
 
@@ -296,7 +316,9 @@ static void cluster_open(struct cluster *cluster, uint64_t seed, uint32_t nodes,
                                               .wall_at_zero_ms = SIMULATED_WALL_CLOCK_MS};
     random_seed(&cluster->random, seed);
     static const uint32_t sizes[] = {3, 3, 3, 4, 5, 7};
-    cluster->founder_count = nodes != 0 ? nodes : sizes[random_below(&cluster->random, 6)];
+    static const uint32_t sizes_with_groups[] = {3, 3, 3, 3, 4, 5};
+    const uint32_t *choices = cluster_has_groups(cluster) ? sizes_with_groups : sizes;
+    cluster->founder_count = nodes != 0 ? nodes : choices[random_below(&cluster->random, 6)];
     cluster->node_count = cluster->founder_count;
     for (uint32_t i = 0; i < CLUSTER_NODE_IDS; i++)
         cluster->slots[i] = -1;
@@ -346,6 +368,8 @@ static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verb
     printf("seed %" PRIu64, seed);
     (void)fflush(stdout);
     cluster_open(cluster, seed, nodes, verbose);
+    if (cluster_has_groups(cluster)) /* Their clients do more in a step. */
+        steps = steps * 2 / 3;
     for (cluster->step = 0; cluster->step < steps; cluster->step++)
         step(cluster);
     finish(cluster);
@@ -363,18 +387,17 @@ static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verb
 
 int main(int count, char **words)
 {
-    static const struct option options[] = {{"seed", required_argument, NULL, 's'},
-                                            {"steps", required_argument, NULL, 'n'},
-                                            {"count", required_argument, NULL, 'c'},
-                                            {"nodes", required_argument, NULL, 'k'},
-                                            {"twice", no_argument, NULL, 't'},
-                                            {"verbose", no_argument, NULL, 'v'},
-                                            {NULL, 0, NULL, 0}};
+    static const struct option options[] = {
+        {"seed", required_argument, NULL, 's'},  {"steps", required_argument, NULL, 'n'},
+        {"count", required_argument, NULL, 'c'}, {"nodes", required_argument, NULL, 'k'},
+        {"twice", no_argument, NULL, 't'},       {"reach", no_argument, NULL, 'r'},
+        {"verbose", no_argument, NULL, 'v'},     {NULL, 0, NULL, 0}};
     uint64_t seed = 1;
     uint64_t seeds = 1;
     int64_t steps = STEPS_DEFAULT;
     uint32_t nodes = 0;
     bool twice = false;
+    bool reach = false;
     bool verbose = false;
     int option;
     while ((option = getopt_long(count, words, "", options, NULL)) != -1) {
@@ -388,6 +411,8 @@ int main(int count, char **words)
             nodes = (uint32_t)strtoul(optarg, NULL, 0);
         else if (option == 't')
             twice = true;
+        else if (option == 'r')
+            reach = true;
         else if (option == 'v')
             verbose = true;
         else
@@ -402,5 +427,5 @@ int main(int count, char **words)
             return 1;
         }
     }
-    return 0;
+    return reach && !cluster_groups_reached_all();
 }

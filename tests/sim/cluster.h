@@ -34,6 +34,7 @@ enum {
     CLUSTER_INDEXES = 1 << 16,
     CLUSTER_FIXED_ID_SEEDS = 90000, /* Up to the next: a node keeps its id when its disk is lost. */
     CLUSTER_DISASTER_SEEDS = 100000,
+    CLUSTER_GROUP_SEEDS = 10000000, /* From here on the clients are those of groups.h. */
 };
 
 struct cluster;
@@ -43,6 +44,7 @@ struct client_reader;
 struct client_admin;
 struct client_committer;
 struct client_group;
+struct client_groups;
 struct client_steward;
 struct client_copies;
 struct client_identities;
@@ -55,6 +57,7 @@ enum cluster_node_state { NODE_DOWN, NODE_FINDING, NODE_JOINING, NODE_STARTING, 
 struct cluster_node {
     struct cluster *cluster;
     uint32_t number; /* Of its address: "node<number>". */
+    uint32_t life;   /* Counts the processes at this address. */
     char host[16];
     char rack[2]; /* "": none. */
     struct simulated_storage *disk;
@@ -88,6 +91,7 @@ struct cluster_node {
     struct partition_reporter reporter;
     struct simulated_caller caller;
     struct simulated_served served;
+    uint64_t limits_reported; /* Records at their delivery limit, in this life. */
     /* Of cluster_health.c: since when its health has been silent about refused writes; 0: not. */
     int64_t silent_since_ms[CLUSTER_PARTITIONS + 1];
 };
@@ -181,6 +185,7 @@ struct cluster {
     bool compacted;  /* The topic is: records have keys, newer ones replace older. */
     bool replicated; /* Votes are for what is not synced: see cluster_can_crash. */
     uint64_t connections;
+    uint32_t lanes; /* That clients have taken. */
     struct simulated_executor *client_events;
     struct simulated_caller client;
     struct ledger *ledger;
@@ -189,6 +194,7 @@ struct cluster {
     struct client_admin *admin;
     struct client_committer *committers;
     struct client_group *group;
+    struct client_groups *groups; /* NULL below CLUSTER_GROUP_SEEDS. */
     struct client_steward *steward;
     struct client_copies *copies; /* NULL in most seeds. */
     struct cluster_facts *facts;
@@ -212,6 +218,11 @@ void cluster_run_for(struct cluster *cluster, int64_t ms);
 static inline bool cluster_has_fixed_ids(const struct cluster *cluster)
 {
     return cluster->seed >= CLUSTER_FIXED_ID_SEEDS && cluster->seed < CLUSTER_DISASTER_SEEDS;
+}
+
+static inline bool cluster_has_groups(const struct cluster *cluster)
+{
+    return cluster->seed >= CLUSTER_GROUP_SEEDS;
 }
 
 /* Starts every node that is down and was not removed. */
@@ -369,6 +380,21 @@ void cluster_members_act(struct cluster *cluster, bool finish);
 void cluster_members_finish(struct cluster *cluster);
 /* They share all partitions in one generation. */
 bool cluster_members_finished(struct cluster *cluster);
+
+/* ---- groups.c: consumer, share and streams groups ---- */
+
+void cluster_groups_init(struct cluster *cluster);
+void cluster_groups_done(struct cluster *cluster);
+void cluster_groups_act(struct cluster *cluster, bool finish);
+/* The node has applied a command. */
+void cluster_groups_applied(const struct cluster_node *node);
+/* The node has reported records at their delivery limit. */
+void cluster_groups_limit_reported(struct cluster_node *node, const char *topic, int32_t partition,
+                                   const char *detail);
+/* What is still to come after the faults have ended. NULL: nothing, and the clients stop. */
+const char *cluster_groups_unfinished(struct cluster *cluster);
+/* Prints how often the seeds so far have met each situation. False: one was never met. */
+bool cluster_groups_reached_all(void);
 
 /* ---- cluster_copies.c: transactional copiers and the readers of what they write ---- */
 

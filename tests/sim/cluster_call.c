@@ -20,7 +20,8 @@ void *client_call_open(struct client_call *call, int16_t key, int16_t version, i
 {
     const struct api *api = api_find(key);
     ASSERT(api != NULL);
-    call_init(&call->call, &call->cluster->client.base, api, node_id, channel, timeout_ms);
+    call_init(&call->call, &call->cluster->client.base, api, node_id,
+              call->lane != 0 ? call->lane : channel, timeout_ms);
     call->call.version = version;
     call->call.done = call_over;
     arena_init(&call->body, BODY_BYTES_MAX);
@@ -43,6 +44,23 @@ void client_call_start(struct client_call *call, void (*ended)(struct client_cal
     call->ended = ended;
     call->in_flight = true;
     call_start(simulated_executor_seam(call->cluster->client_events), &call->call);
+}
+
+enum call_channel cluster_lane(struct cluster *cluster)
+{
+    ASSERT(cluster->lanes < CALLER_LANES);
+    return (enum call_channel)(CALL_CHANNELS + cluster->lanes++);
+}
+
+uint64_t client_call_connection(const struct client_call *call, uint32_t slot)
+{
+    return call->cluster->client.connections[slot][call->lane];
+}
+
+void client_call_disconnect(struct client_call *call, uint32_t slot)
+{
+    if (client_call_connection(call, slot) != 0)
+        simulated_caller_disconnect(&call->cluster->client, client_call_connection(call, slot));
 }
 
 int64_t client_soon(struct cluster *cluster)

@@ -510,6 +510,8 @@ void cluster_tell(struct cluster *cluster)
             printf(" %d:%d", members[k].node_id, (int)members[k].role);
         printf("\n");
         catalog_node_each(node->catalog, tell_member, NULL);
+        uint32_t before = process_memory_select(i + 1); /* A look may open a partition. */
         catalog_held_each(node->catalog, tell_topic, node);
+        (void)process_memory_select(before);
     }
 }

@@ -27,7 +27,8 @@ enum {
     CREATE_VERSION = 7,
     RECORDS_MAX = 5,
     VALUE_BYTES = 16,
-    KEYS = 8, /* Of each producer, in turn. */
+    GROUPS_PAUSE_MS_MAX = 3000, /* Of a producer whose records the queue must deliver. */
+    KEYS = 8,                   /* Of each producer, in turn. */
 };
 
 static const char topic_name[] = "t";
@@ -170,6 +171,8 @@ static void produce_ended(struct client_call *call)
     struct client_producer *producer = container_of(call, struct client_producer, call);
     struct cluster *cluster = call->cluster;
     producer->next_ms = client_soon(cluster);
+    if (cluster_has_groups(cluster))
+        producer->next_ms += random_between(&cluster->random, 0, GROUPS_PAUSE_MS_MAX);
     if (call->call.error != ERROR_NONE)
         return; /* Sent again, the same. */
     const struct produce_response *response = call->call.response;
@@ -423,6 +426,7 @@ void cluster_clients_init(struct cluster *cluster)
     cluster_members_init(cluster);
     cluster_steward_init(cluster);
     cluster_copies_init(cluster);
+    cluster_groups_init(cluster);
     for (int32_t i = 0; i < CLUSTER_PARTITIONS; i++) {
         cluster->readers[i].call.cluster = cluster;
         cluster->readers[i].partition = i;
@@ -441,6 +445,7 @@ void cluster_clients_done(struct cluster *cluster)
     cluster_members_done(cluster);
     cluster_steward_done(cluster);
     cluster_copies_done(cluster);
+    cluster_groups_done(cluster);
 }
 
 void cluster_clients_act(struct cluster *cluster, bool finish)
@@ -449,10 +454,15 @@ void cluster_clients_act(struct cluster *cluster, bool finish)
     admin_act(cluster->admin);
     for (int i = 0; i < CLUSTER_PRODUCERS; i++)
         producer_act(&cluster->producers[i], finish);
+    /* The groups take the place of the other clients, and `t` is read only at the end. */
+    bool has_groups = cluster_has_groups(cluster);
     for (int i = 0; i < CLUSTER_PARTITIONS; i++)
-        reader_act(&cluster->readers[i]);
-    cluster_committers_act(cluster, finish);
-    if (!cluster->majority.gave_up_state) {
+        if (!has_groups || cluster->readers[i].whole)
+            reader_act(&cluster->readers[i]);
+    cluster_groups_act(cluster, finish);
+    if (!has_groups)
+        cluster_committers_act(cluster, finish);
+    if (!has_groups && !cluster->majority.gave_up_state) {
         cluster_members_act(cluster, finish);
         cluster_copies_act(cluster, finish);
     }
@@ -551,6 +561,7 @@ void cluster_read_all(struct cluster *cluster)
 {
     for (int32_t i = 0; i < CLUSTER_PARTITIONS; i++) {
         struct client_reader *reader = &cluster->readers[i];
+        reader->whole = true;
         reader->offset = 0;
         memset(reader->next_number, 0, sizeof reader->next_number);
     }

@@ -185,7 +185,7 @@ static void topic_make(struct client_copies *copies)
 
 void cluster_copies_init(struct cluster *cluster)
 {
-    if (cluster->seed % 4 != 1)
+    if (cluster->seed % 4 != 1 || cluster_has_groups(cluster))
         return;
     struct client_copies *copies = cluster->copies = simulation_allocate(sizeof *copies);
     copies->maker.cluster = cluster;

@@ -167,6 +167,9 @@ void cluster_faults_end(struct cluster *cluster)
         }
         node->disk_failed = false;
         disk_limit(node, false);
+        /* A node refuses the dead letters of one whose clock is more than an hour ahead. */
+        if (cluster_has_groups(cluster))
+            simulated_executor_skew(node->events, 0);
     }
     cluster->spared += spared;
     cluster->faults.moments = false;

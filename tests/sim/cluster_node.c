@@ -48,6 +48,40 @@ void cluster_node_failed(struct cluster_node *node, enum error error, const char
 
 /* ---- its core ---- */
 
+static void config_put(struct cluster_node *node, const char *const (*rows)[2], size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        char reason[CONFIG_REASON_BYTES];
+        if (config_set_put(node->config, CONFIG_NODE, rows[i][0], rows[i][1], reason) != ERROR_NONE)
+            cluster_fail(node->cluster, "%s: %s", rows[i][0], reason);
+    }
+}
+
+/* Small segments and frequent snapshots, so that groups are loaded from compacted and cut logs. */
+static const char *const group_rows[][2] = {
+    {"group.consumer.heartbeat.interval.ms", "500"},
+    {"group.consumer.min.heartbeat.interval.ms", "500"},
+    {"group.consumer.min.session.timeout.ms", "3000"},
+    {"group.consumer.session.timeout.ms", "3000"},
+    {"group.share.heartbeat.interval.ms", "500"},
+    {"group.share.min.heartbeat.interval.ms", "500"},
+    {"group.share.min.record.lock.duration.ms", "1000"},
+    {"group.share.min.session.timeout.ms", "3000"},
+    {"group.share.partition.max.record.locks", "100"},
+    {"group.share.session.timeout.ms", "3000"},
+    {"group.streams.heartbeat.interval.ms", "500"},
+    {"group.streams.initial.rebalance.delay.ms", "500"},
+    {"group.streams.min.heartbeat.interval.ms", "500"},
+    {"group.streams.min.session.timeout.ms", "3000"},
+    {"group.streams.session.timeout.ms", "3000"},
+    {"offsets.topic.segment.bytes", "16000"},
+    {"share.coordinator.cold.partition.snapshot.interval.ms", "7000"},
+    {"share.coordinator.snapshot.update.records.per.snapshot", "10"},
+    {"share.coordinator.state.topic.num.partitions", "1"},
+    {"share.coordinator.state.topic.prune.interval.ms", "5000"},
+    {"transaction.state.log.num.partitions", "1"},
+};
+
 static void config_make(struct cluster_node *node)
 {
     const char *const rows[][2] = {
@@ -72,11 +106,9 @@ static void config_make(struct cluster_node *node)
     };
     enum error error = config_set_new(&node->config);
     ASSERT(error == ERROR_NONE);
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        char reason[CONFIG_REASON_BYTES];
-        error = config_set_put(node->config, CONFIG_NODE, rows[i][0], rows[i][1], reason);
-        ASSERT(error == ERROR_NONE);
-    }
+    config_put(node, rows, sizeof rows / sizeof *rows);
+    if (cluster_has_groups(node->cluster))
+        config_put(node, group_rows, sizeof group_rows / sizeof *group_rows);
 }
 
 static void partition_reported(struct partition_reporter *reporter, int level, const char *event,
@@ -87,6 +119,8 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
                 (int)partition, detail);
     if (strcmp(topic, "t") == 0)
         cluster_moment_reported(node, event, partition);
+    if (strcmp(event, "share_delivery_limit") == 0)
+        cluster_groups_limit_reported(node, topic, partition, detail);
 }
 
 static void core_started(void *context, enum error error, const char *step)
@@ -222,6 +256,7 @@ static void applied(struct catalog_watcher *watcher, int64_t index)
                      (long long)index);
     cluster->hashes[place] = hash;
     cluster_check_applied(node, index);
+    cluster_groups_applied(node);
 }
 
 /* What was sent to another node that was at this address is not for this one. */
@@ -374,6 +409,7 @@ void cluster_node_begin(struct cluster_node *node)
     ASSERT(process_memory_blocks() == 0);
     struct cluster_node fresh = {.cluster = cluster,
                                  .number = node->number,
+                                 .life = node->life + 1,
                                  .disk = node->disk,
                                  .fixed_id = node->fixed_id,
                                  .events = node->events,

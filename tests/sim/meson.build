@@ -68,10 +68,22 @@ simulate_cluster = executable('simulate_cluster', [
     'cluster_rot.c',
     'cluster_steward.c',
     'cluster_trash.c',
+    'groups.c',
+    'groups_admin.c',
+    'groups_classic.c',
+    'groups_heartbeat.c',
+    'groups_member.c',
+    'groups_owners.c',
+    'groups_queue.c',
+    'groups_records.c',
+    'groups_writer.c',
     'simulated_caller.c',
 ], dependencies: [node_dep, page_dep, recovery_dep])
 test('cluster_seeds_1', simulate_cluster, args: ['--seed', '1', '--count', '100'], suite: 'sim', timeout: 300)
 test('cluster_same_seed_same_trace', simulate_cluster, args: ['--seed', '1', '--count', '5', '--twice'], suite: 'sim',
+    timeout: 300)
+test('group_seeds', simulate_cluster, args: ['--seed', '10000000', '--count', '100', '--reach'], suite: 'sim', timeout: 300)
+test('group_same_seed_same_trace', simulate_cluster, args: ['--seed', '10000000', '--count', '5', '--twice'], suite: 'sim',
     timeout: 300)
 test('quorum_seeds_1', simulate_quorum, args: ['--seed', '1', '--count', '100'], suite: 'sim', timeout: 300)
 test('quorum_old_disks', simulate_quorum, args: ['--seed', '100000', '--count', '100'], suite: 'sim', timeout: 300)

@@ -25,7 +25,7 @@ struct frame_parcel {
     int32_t from_id, to_id; /* Node ids of a request; -1: none, or whoever is there. */
     bool is_answer;
     bool from_client;
-    bool closes; /* An answer that is none: the server closed. */
+    bool closes; /* No answer or request: its sender has closed the connection. */
     size_t size;
     uint8_t *bytes;
 };
@@ -100,6 +100,18 @@ static void pending_end(struct pending *pending, enum error error)
     call_complete(caller->executor, call, error);
 }
 
+/* It travels behind the requests, so a node may learn of it after a new connection's first. */
+static void close_send(struct simulated_caller *caller, uint32_t to, uint64_t connection)
+{
+    struct frame_parcel *frame = simulation_allocate(sizeof *frame);
+    frame->world = caller->world;
+    frame->connection = connection;
+    frame->closes = true;
+    frame->parcel.from = caller->node;
+    frame->parcel.to = to;
+    frame_send(caller->network, frame);
+}
+
 static void connection_break(struct simulated_caller *caller, uint64_t connection)
 {
     list_for_each_safe(link, &caller->pending)
@@ -109,9 +121,19 @@ static void connection_break(struct simulated_caller *caller, uint64_t connectio
             pending_end(pending, ERROR_NETWORK);
     }
     for (uint32_t to = 0; to < NETWORK_NODES_MAX; to++)
-        for (int channel = 0; channel < CALL_CHANNELS; channel++)
-            if (caller->connections[to][channel] == connection)
-                caller->connections[to][channel] = 0;
+        for (int channel = 0; channel < (caller->is_client ? CALLER_CHANNELS : CALL_CHANNELS);
+             channel++) {
+            if (caller->connections[to][channel] != connection)
+                continue;
+            caller->connections[to][channel] = 0;
+            if (channel >= CALL_CHANNELS)
+                close_send(caller, to, connection);
+        }
+}
+
+void simulated_caller_disconnect(struct simulated_caller *caller, uint64_t connection)
+{
+    connection_break(caller, connection);
 }
 
 static void timed_out(struct timer *timer)
@@ -202,10 +224,10 @@ static void request_ended(struct request *request)
 
 /* A commit that is still under way when its client has given it up, and commits more elsewhere,
  * could come into effect after what came later: for those the connection's end overtakes what was
- * sent on it. */
+ * sent on it. The same goes for every request on a lane. */
 static bool given_up(const struct frame_parcel *frame, enum api_key key)
 {
-    if (!frame->from_client || key != API_OFFSET_COMMIT)
+    if (!frame->from_client || (key != API_OFFSET_COMMIT && frame->channel < CALL_CHANNELS))
         return false;
     const struct simulated_caller *client =
         frame->world->caller_of(frame->world, frame->parcel.from);
@@ -306,14 +328,18 @@ void simulated_served_cancel(struct simulated_served *served)
         request_cancel(&container_of(link, struct served, link)->request);
 }
 
-static void served_break(struct simulated_served *served, uint64_t connection)
+static void served_break(struct caller_world *world, uint32_t node, uint64_t connection)
 {
+    struct simulated_served *served = world->served_of(world, node);
+    if (served == NULL)
+        return;
     list_for_each_safe(link, &served->requests)
     {
         struct served *one = container_of(link, struct served, link);
         if (one->connection == connection)
             request_cancel(&one->request);
     }
+    handle_disconnect(world->broker_of(world, node), connection);
 }
 
 /* ---- parcels ---- */
@@ -327,7 +353,9 @@ static void frame_deliver(struct parcel *parcel)
 {
     struct frame_parcel *frame = frame_of(parcel);
     uint32_t before = process_memory_select(parcel->to + 1);
-    if (!frame->is_answer) {
+    if (!frame->is_answer && frame->closes) {
+        served_break(frame->world, parcel->to, frame->connection);
+    } else if (!frame->is_answer) {
         request_arrived(frame);
     } else {
         struct simulated_caller *caller = frame->world->caller_of(frame->world, parcel->to);
@@ -347,15 +375,14 @@ static void frame_drop(struct parcel *parcel)
     bool cut = parcel->network != NULL &&
                simulated_network_is_cut(parcel->network, parcel->from, parcel->to);
     struct simulated_caller *caller = frame->world->caller_of(frame->world, client);
-    struct simulated_served *served = frame->world->served_of(frame->world, server);
     if (caller != NULL && !cut) {
         uint32_t before = process_memory_select(client + 1);
         connection_break(caller, frame->connection);
         (void)process_memory_select(before);
     }
-    if (served != NULL && !cut) {
+    if (!cut) {
         uint32_t before = process_memory_select(server + 1);
-        served_break(served, frame->connection);
+        served_break(frame->world, server, frame->connection);
         (void)process_memory_select(before);
     }
     frame_free(frame);

@@ -16,6 +16,10 @@
 #include "sim/simulated_network.h"
 #include "wire/call.h"
 
+/* Channels from CALL_CHANNELS on are lanes: a client's connections that it shares with no other.
+ * The node learns when such a connection ends, and reads nothing more from it. */
+enum { CALLER_LANES = 20, CALLER_CHANNELS = CALL_CHANNELS + CALLER_LANES };
+
 struct simulated_caller;
 struct simulated_served;
 
@@ -50,7 +54,7 @@ struct simulated_caller {
     uint32_t node;
     bool is_client; /* Not a node: its requests are a client's. */
     struct list pending;
-    uint64_t connections[NETWORK_NODES_MAX][CALL_CHANNELS];
+    uint64_t connections[NETWORK_NODES_MAX][CALLER_CHANNELS];
     uint64_t *next_connection; /* The world's: no number is used twice. */
     int32_t next_correlation;
 };
@@ -62,6 +66,9 @@ void simulated_served_cancel(struct simulated_served *served);
 
 /* The fields up to is_client are filled in. */
 void simulated_caller_init(struct simulated_caller *caller);
+
+/* Closes a connection: its calls end with NETWORK. */
+void simulated_caller_disconnect(struct simulated_caller *caller, uint64_t connection);
 
 /* A clean stop: what is under way ends with CLOSING. */
 void simulated_caller_stop(struct simulated_caller *caller);
