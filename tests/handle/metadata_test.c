@@ -170,7 +170,10 @@ static void topics_are_found_by_id(void **state)
     asking_begin(f, &asking, 12);
     ask_id(&asking, id);
     ask_id(&asking, nobody);
+    ask_id(&asking, id);
+    asking.topics[1].name = asking.topics[2].name = SLICE_EMPTY; /* As the Java client asks. */
     asking_run(f, &asking);
+    assert_slice(asking.answer->topics[2].name, "orders");
     assert_slice(asking.answer->topics[0].name, "orders");
     assert_true(uuid_equals(&asking.answer->topics[0].topic_id, &id));
     assert_kafka_error(asking.answer->topics[1].error_code, ERROR_UNKNOWN_TOPIC_ID);

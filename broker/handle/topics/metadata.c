@@ -28,11 +28,17 @@ struct metadata {
     uint32_t pending;
 };
 
+/* With an id, the Java client sends an empty name instead of null. */
+static bool is_by_name(const struct metadata_request_topic *asked)
+{
+    return asked->name.size > 0 || (asked->name.data != NULL && uuid_is_zero(&asked->topic_id));
+}
+
 static const struct catalog_topic *find_topic(struct request *request,
                                               const struct metadata_request_topic *asked)
 {
     const struct catalog *catalog = request->broker->catalog;
-    if (asked->name.data != NULL)
+    if (is_by_name(asked))
         return catalog_topic_find(catalog, asked->name);
     return catalog_topic_find_id(catalog, &asked->topic_id);
 }
@@ -121,7 +127,7 @@ static bool fill_topic(struct request *request, const struct catalog_topic *topi
 
 static enum error missing_error(const struct metadata_request_topic *asked)
 {
-    if (asked->name.data == NULL)
+    if (!is_by_name(asked))
         return ERROR_UNKNOWN_TOPIC_ID;
     return topic_name_valid(asked->name) ? ERROR_UNKNOWN_TOPIC_OR_PARTITION : ERROR_INVALID_TOPIC;
 }
@@ -132,7 +138,7 @@ static enum error hidden_error(const struct request *request,
                                const struct metadata_request_topic *asked,
                                const struct catalog_topic *topic)
 {
-    bool by_name = asked->name.data != NULL;
+    bool by_name = is_by_name(asked);
     if (!by_name && topic == NULL)
         return ERROR_NONE;
     if (access_allowed(request, ACL_TOPIC, by_name ? asked->name : slice_of(topic->name)))
@@ -171,7 +177,7 @@ static bool fill_asked(struct request *request, struct metadata_response *respon
             error = ERROR_TOPIC_AUTHORIZATION_FAILED;
         metadata_response_topic_init(answer);
         answer->error_code = error_to_kafka(error);
-        answer->name = body->topics[i].name;
+        answer->name = is_by_name(&body->topics[i]) ? body->topics[i].name : SLICE_NULL;
         answer->topic_id = body->topics[i].topic_id;
         answer->partitions = WIRE_EMPTY;
     }
@@ -315,7 +321,7 @@ void handle_metadata(struct request *request)
     *metadata = (struct metadata){.request = request, .pending = 1};
     uint32_t missing = 0;
     for (uint32_t i = 0; i < body->topics_count && may_create(request); i++) {
-        if (body->topics[i].name.data == NULL || find_topic(request, &body->topics[i]) != NULL ||
+        if (!is_by_name(&body->topics[i]) || find_topic(request, &body->topics[i]) != NULL ||
             hidden_error(request, &body->topics[i], NULL) != ERROR_NONE ||
             !access_may_create(request, body->topics[i].name))
             continue;
