@@ -123,8 +123,10 @@ static enum error stay(struct share_group *group, struct state_service *service,
     struct epoch_member *member;
     bool is_new, has_changed = false;
     enum error error = epoch_member_admit(&group->core, &claim, call, &member, &is_new);
-    if (error == ERROR_NONE)
-        error = update(member, call, request);
+    if (error != ERROR_NONE)
+        return error;
+    bool missed_answer = claim.epoch != member->epoch;
+    error = update(member, call, request);
     if (error == ERROR_NONE)
         error = epoch_member_reconcile(member, NULL, &has_changed);
     if (error != ERROR_NONE)
@@ -132,7 +134,7 @@ static enum error stay(struct share_group *group, struct state_service *service,
     response->member_epoch = member->epoch;
     response->heartbeat_interval_ms = heartbeat_ms(member, is_new, !is_settled(group, service));
     /* A client sends its subscription again after it has lost an answer. */
-    if (!has_changed && request->subscribed_topic_names == NULL && claim.epoch == member->epoch)
+    if (!has_changed && request->subscribed_topic_names == NULL && !missed_answer)
         return ERROR_NONE;
     response->assignment = arena_allocate(call->arena, sizeof *response->assignment);
     bool is_filled =

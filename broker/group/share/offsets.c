@@ -94,11 +94,13 @@ static enum error plan_delete(struct share_job *job)
         if (answer->error_code != 0)
             continue;
         struct share_topic *topic = share_topic_find(job->group, &answer->topic_id);
-        if (topic == NULL)
+        if (topic == NULL) {
+            answer->topic_id = (struct uuid){0};
             set_error(&answer->error_code, &answer->error_message, ERROR_UNKNOWN_TOPIC_OR_PARTITION,
                       "The group has no offsets for this topic.");
-        else if (!topic->is_planned && !share_job_delete(job, topic))
+        } else if (!topic->is_planned && !share_job_delete(job, topic)) {
             return ERROR_OUT_OF_MEMORY;
+        }
     }
     return ERROR_NONE;
 }
