@@ -62,10 +62,10 @@ void share_topic_free(struct share_group *group, struct share_topic *topic);
 /* Adds record 15 to the group's next write. */
 enum error share_topics_store(struct share_group *group);
 /* These have the meaning of the entries of struct epoch_type. */
-enum error share_topics_decode(struct epoch_group *group, struct reader *key, struct arena *arena,
-                               struct reader *value);
+enum error share_topics_decode(struct epoch_group *core, struct reader *key, struct arena *arena,
+                               struct reader *reader);
 uint32_t share_topics_assignable(const struct epoch_group *group, const struct epoch_topic *topic);
-void share_topics_clear(struct epoch_group *group);
+void share_topics_clear(struct epoch_group *core);
 
 /* ---- job.c: one change of state at the share coordinators ---- */
 
