@@ -44,7 +44,7 @@ static void report_exhausted(void *context, const struct window_run *run)
     share_partition_report(
         context, REPORT_WARNING, "share_delivery_limit",
         "offset=%lld records=%lld deliveries=%d outcome=\"%s\"", (long long)run->first,
-        (long long)(run->last - run->first + 1), (int)run->count,
+        (long long)run->last - run->first + 1, (int)run->count,
         run->state == DELIVERY_ARCHIVING
             ? "goes to the dead letter topic"
             : "skipped by this group; set errors.deadletterqueue.topic.name to keep such records");
