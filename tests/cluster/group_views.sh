@@ -10,6 +10,10 @@ shows() {
     in_node "$1" curl -sS --max-time 20 "http://127.0.0.1:9644/$2" | sed 's|</td>|\||g; s/<[^>]*>//g; s/&nbsp;/ /g' > "$TEST_DIR/page"
     grep -q -- "$3" "$TEST_DIR/page"
 }
+# start_at OFFSET NODE PARTITION
+start_at() {
+    /bin/echo "$1" > "$(mount_of "$2")/.groups/queue/jobs/$3"
+}
 lags_are() {
     [ "$(timeout 20 tail -n +2 "$(mount_of "$1")/.groups/queue/.lag" | cut -f 5 | sort | xargs)" = "$2" ]
 }
@@ -30,7 +34,7 @@ echo share > "$one/.groups/queue/.type"
 for partition in 0 1 2; do
     seq 5 >> "$one/jobs/$partition"
     check "the start offset of partition $partition is set through another node" \
-        /bin/bash -c 'echo 2 > "$0"' "$(mount_of $((partition + 1)))/.groups/queue/jobs/$partition"
+        start_at 2 $((partition + 1)) "$partition"
 done
 for number in "${NODES[@]}"; do
     check "node $number has the lags" lags_are "$number" '3 3 3'
@@ -47,7 +51,7 @@ check_equal 'all start offsets are still read' '2 2 2' "$(timeout 20 cat "$one"/
 member_start 3 || finish
 
 exec 7< "$one/.groups/queue/jobs/next"
-check 'a reader gets a record' timeout 30 head -n 1 <&7
+check 'a reader gets a record' timeout 30 grep -qm 1 '^[345]$' <&7
 for number in "${NODES[@]}"; do
     check "node $number shows the member" wait_for 20 shows "$number" 'group?name=queue' '^topicfs[^|]*|.*|3|[0-9]*|'
 done

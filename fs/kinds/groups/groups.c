@@ -122,14 +122,10 @@ static const struct inode_class coordinator_class = {
 
 /* Not listed: who copies a group has its offsets, and can put them back. */
 static const struct fixed_entry group_entries[] = {
-    {".config", &group_config_class, true},
-    {".coordinator", &coordinator_class, true},
-    {".lag", &group_lag_class, true},
-    {".members", &members_class, true},
-    {".protocol", &protocol_class, true},
-    {".state", &state_class, true},
-    {".type", &group_type_class, true},
-    {NULL, NULL, false},
+    {".config", &group_config_class, true}, {".coordinator", &coordinator_class, true},
+    {".lag", &group_lag_class, true},       {".members", &members_class, true},
+    {".protocol", &protocol_class, true},   {".state", &state_class, true},
+    {".type", &group_type_class, true},     {NULL, NULL, false},
 };
 
 /* Any topic may be entered: that is how an offset for it is written. */
