@@ -153,12 +153,12 @@ static enum error state_load(struct share_partition *share,
         const struct read_share_group_state_response_state_batch *batch = &state->state_batches[i];
         struct window_range range = {batch->first_offset, batch->last_offset, batch->delivery_count,
                                      (uint8_t)batch->delivery_state};
-        share->stored_end = batch->last_offset + 1;
         enum error error = window_load(&share->window, &range, delivery_limit);
         if (error != ERROR_NONE) {
             window_done(&share->window);
             return error;
         }
+        share->stored_end = batch->last_offset + 1;
     }
     share->phase = SHARE_READY;
     return ERROR_NONE;
