@@ -87,6 +87,17 @@ void share_delivery_end(struct client_share *share, struct client_delivery *deli
     memory_free(delivery);
 }
 
+/* A leader gives no record out while it stores a release, so a search may miss a free record. */
+void share_delivery_give_up(struct client_share *share, struct client_delivery *delivery)
+{
+    share->settled(share, delivery, delivery->may_be_stored ? ERROR_NONE : ERROR_STALE);
+    delivery->is_taken = false;
+    delivery->lock = LOCK_REMEMBERED;
+    delivery->locked_ms = share_now_ms(share);
+    if (delivery->is_wanted_again)
+        share_delivery_end(share, delivery, ERROR_NONE);
+}
+
 static void call_out(struct client_share *share, struct client_delivery *delivery)
 {
     if (delivery->was_called_out || !delivery->is_taken || delivery->outcome != CLIENT_RENEW ||
@@ -168,6 +179,11 @@ static bool is_given_up(struct client_share *share, const struct client_delivery
     if (share_is_stopped(share)) {
         *ret_error = share->error != ERROR_NONE ? share->error : ERROR_CLOSING;
         return true;
+    }
+    if (delivery->lock == LOCK_REMEMBERED) {
+        *ret_error = ERROR_NONE;
+        return is_ending ||
+               share_is_due(share, delivery->locked_ms + share->state->settings.lock_duration_ms);
     }
     if (delivery->lock == LOCK_LOST || delivery->lock == LOCK_SOUGHT) {
         *ret_error = delivery->outcome == CLIENT_RELEASE ? ERROR_NONE : ERROR_STALE;

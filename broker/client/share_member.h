@@ -23,10 +23,14 @@ enum client_outcome {
     CLIENT_RENEW = 4, /* Not settled yet. */
 };
 
-/* An acquired record. The member frees it after `settled`. */
+/* An acquired record. It belongs to the member again after `settled`. */
 struct client_delivery {
-    struct list link; /* These two are the owner's. */
+    struct list link; /* These three are the owner's. */
     void *owner;
+    /* If the outcome is not confirmed and the record comes again within a lock's duration, the
+     * member repeats the outcome by itself. Set this, at the latest in `settled`, to get the
+     * record. */
+    bool is_wanted_again;
 
     /* Read only. */
     int32_t partition;
@@ -41,7 +45,9 @@ struct client_delivery {
 
     /* The implementation's own. */
     struct list in_member;
-    enum { LOCK_HELD, LOCK_LOST, LOCK_SOUGHT, LOCK_GONE } lock;
+    /* LOST: to be fetched again. SOUGHT: by the fetch under way. GONE: that did not bring it.
+     * REMEMBERED: gone and settled; see is_wanted_again. */
+    enum { LOCK_HELD, LOCK_LOST, LOCK_SOUGHT, LOCK_GONE, LOCK_REMEMBERED } lock;
     struct share_peer *sent_on; /* NULL: no acknowledgement is under way. */
     int64_t last_offset;        /* Beyond `offset` for a gap only. */
     int64_t acquired_ms;

@@ -196,7 +196,7 @@ static void refused(struct client_share *share, struct client_delivery *delivery
     if (delivery->outcome == CLIENT_RELEASE || (is_settled && !delivery->is_taken))
         share_delivery_end(share, delivery, ERROR_NONE);
     else if (delivery->lock == LOCK_GONE)
-        share_delivery_end(share, delivery, delivery->may_be_stored ? ERROR_NONE : ERROR_STALE);
+        share_delivery_give_up(share, delivery);
     else
         delivery->lock = LOCK_LOST;
 }
@@ -272,7 +272,7 @@ static void acknowledged(struct client_request *request)
 static bool is_due(struct client_share *share, const struct client_delivery *delivery)
 {
     const struct share_settings *settings = &share->state->settings;
-    if (delivery->sent_on != NULL || delivery->lock == LOCK_LOST || delivery->lock == LOCK_SOUGHT)
+    if (delivery->sent_on != NULL || (delivery->lock != LOCK_HELD && delivery->lock != LOCK_GONE))
         return false;
     if (delivery->outcome != CLIENT_RENEW)
         return true;

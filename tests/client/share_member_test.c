@@ -197,6 +197,22 @@ static void after_a_new_leader_only_the_record_that_another_took_is_lost(void **
     owner_end(&owner, true, "1=NONE 3=NONE");
 }
 
+static void a_finished_record_that_comes_back_is_not_given_again(void **state)
+{
+    struct owner owner;
+    struct member other = other_member(*state, 10);
+    begin(&owner, *state);
+    rig_new_leader(*state);
+    assert_string_equal(member_fetch(&other), "0:0-9x1");
+    settle(&owner, 0, CLIENT_ACCEPT);
+    expect_after(&owner, SOON_MS, "0=STALE?");
+    assert_string_equal(member_close(&other), "");
+    want(&owner, 1);
+    expect_after(&owner, SOON_MS, "3x2");
+    expect_state(*state, "1 1-9x1=0");
+    owner_end(&owner, true, "1=NONE 2=NONE 3=NONE");
+}
+
 static void the_next_program_goes_on_with_the_records(void **state)
 {
     struct owner owner;
@@ -291,6 +307,7 @@ int main(void)
         WITH_QUEUE(locks_are_renewed_and_a_long_one_is_named),
         WITH_QUEUE(without_renewals_a_record_that_timed_out_is_fetched_back),
         WITH_QUEUE(after_a_new_leader_only_the_record_that_another_took_is_lost),
+        WITH_QUEUE(a_finished_record_that_comes_back_is_not_given_again),
         WITH_QUEUE(the_next_program_goes_on_with_the_records),
         WITH_QUEUE(a_full_group_still_gives_records),
         WITH_QUEUE(the_deletion_of_the_topic_ends_it),

@@ -207,6 +207,7 @@ static void settled(struct client_share *share, struct client_delivery *delivery
     if (current->delivery == delivery)
         current->delivery = NULL;
     if (is_taken && (error != ERROR_NONE || !delivery->is_sure)) {
+        delivery->is_wanted_again = true;
         warn(worker, delivery, ERROR_STALE,
              "is skipped: its lock was lost, and take gives no record that another reader may have "
              "had");
