@@ -307,7 +307,6 @@ TESTED_ELSEWHERE = {
     "broker/client/share_peer.c": "tests/client/share_member_test.c",
     "broker/client/share_records.c": "tests/client/share_member_test.c",
     "fs/kinds/groups/group_type.c": "tests/mount/queue.sh, queue_access.sh",
-    "fs/kinds/work/worker_queue.c": "tests/mount/queue.sh, tests/cluster/queue.sh",
     "fs/kinds/work/ack_file.c": "tests/mount/claims.sh",
     "fs/kinds/work/worker_claims.c": "tests/mount/claims.sh",
     "fs/kinds/work/worker_offsets.c": "tests/fs/worker_test.c",

@@ -114,6 +114,7 @@ static void every_row_is_of_a_file(void **state)
                                         ".groups",
                                         ".groups/billing",
                                         ".groups/billing/.config",
+                                        ".groups/billing/.type",
                                         ".groups/billing/orders",
                                         ".groups/billing/orders/0",
                                         ".users",

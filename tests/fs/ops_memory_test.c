@@ -114,6 +114,7 @@ static int read_small_files(struct kernel *kernel)
                                         ".groups/billing/.config/share.isolation.level",
                                         ".groups/billing/.lag",
                                         ".groups/billing/.state",
+                                        ".groups/billing/.type",
                                         ".groups/billing/.members",
                                         ".groups/billing/.coordinator",
                                         ".groups/billing/.protocol",
