@@ -197,10 +197,10 @@ static void each_of_many(void *context,
                          void (*each)(void *argument, const struct group_topic *topic),
                          void *argument)
 {
-    static char names[4000][200];
+    static char names[6000][200];
     (void)context;
     for (int i = 0; i < many_count; i++) {
-        (void)snprintf(names[i], sizeof names[i], "%0190d", i * 7919 % 4000);
+        (void)snprintf(names[i], sizeof names[i], "%0190d", i * 7919 % 6000);
         each(argument, &(struct group_topic){.name = slice_of(names[i]), .partition_count = 1});
     }
 }
@@ -249,11 +249,11 @@ static void names_are_matched_in_turns_and_only_once(void **state)
 static void a_result_too_large_for_a_record_is_refused(void **state)
 {
     struct consumer consumer;
-    use_many(*state, 4000);
+    use_many(*state, 6000);
     regex_init(&consumer, *state, "one", ".*");
     consumer_follow(&consumer);
     assert_error(consumer_send(&consumer), ERROR_INVALID_REGULAR_EXPRESSION);
-    assert_non_null(strstr((const char *)consumer.call.message.data, "512 KiB"));
+    assert_non_null(strstr((const char *)consumer.call.message.data, "1 MiB"));
     consumer_done(&consumer);
 }
 

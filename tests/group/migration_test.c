@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "group/classic_fixture.h"
 #include "group/consumer_fixture.h"
+#include "group/share/share.h"
 
 /* Some tests run twice, the second time with a crash after each step. */
 static bool crashes;
@@ -293,6 +294,12 @@ static void bad_joins_of_a_consumer_group_are_refused(void **state)
     assert_error(join_with(node, &classic, "", "consumer", "range=-", 5), inconsistent);
     assert_error(join_with(node, &classic, "gone", "consumer", "range=-", 0),
                  ERROR_UNKNOWN_MEMBER_ID);
+    struct joiner many;
+    joiner_init(&many, "", "");
+    many.join.protocols = (struct group_protocol[65]){0};
+    many.join.protocol_count = 65;
+    assert_error(join_error(node, &many), ERROR_INVALID_REQUEST);
+    joiner_done(&many);
     node->settings.max_size = 2;
     assert_error(join_with(node, &classic, "", "consumer", "range=-", 0),
                  ERROR_GROUP_MAX_SIZE_REACHED);
@@ -462,6 +469,56 @@ static void a_join_makes_an_empty_consumer_group_classic(void **state)
     end(&classic, &consumer);
 }
 
+static void a_share_group_takes_no_classic_member(void **state)
+{
+    struct node *node = *state;
+    struct classic classic;
+    struct epoch_group *group;
+    assert_error(epoch_group_open(node->coordinator, &share_type, group_name(), true, NULL, &group),
+                 ERROR_NONE);
+    epoch_group_commit(group, NULL, ERROR_NONE);
+    classic_init(&classic, node, false);
+    assert_error(classic_step(&classic), ERROR_INCONSISTENT_GROUP_PROTOCOL);
+    struct epoch_member *member = epoch_member_add(group, slice_of("sharer"));
+    assert_non_null(member);
+    assert_error(classic_step(&classic), ERROR_INCONSISTENT_GROUP_PROTOCOL);
+    assert_error(sync_with(&classic, member->id, 0, NULL), ERROR_UNKNOWN_MEMBER_ID);
+    assert_error(group_heartbeat(node->coordinator, group_name(), member->id, SLICE_NULL, 0),
+                 ERROR_UNKNOWN_MEMBER_ID);
+    assert_error(group_leave(node->coordinator, group_name(), member->id, SLICE_NULL),
+                 ERROR_UNKNOWN_MEMBER_ID);
+    assert_int_equal(type_of(node), GROUP_SHARE);
+    classic_done(&classic);
+}
+
+/* Zeros are a subscription to nothing, with any number of bytes behind it. */
+static void a_group_beyond_a_classic_limit_is_not_downgraded(void **state)
+{
+    static const uint8_t zeros[1000000];
+    struct node *node = *state;
+    struct consumer consumer;
+    struct joiner joiners[10];
+    consumer_init(&consumer, node, "new", "orders");
+    consumer_follow(&consumer);
+    node->settings.max_size = 11;
+    for (int i = 0; i < 10; i++) {
+        joiner_init(&joiners[i], "", "range=-");
+        joiners[i].protocols[0].metadata = slice_from(zeros, sizeof zeros);
+        assert_error(join_error(node, &joiners[i]), ERROR_NONE);
+    }
+    assert_error(consumer_leave(&consumer, -1), ERROR_NONE);
+    assert_int_equal(type_of(node), GROUP_CONSUMER);
+    node->coordinator->options.config.max_size = 10;
+    assert_error(leave(node, &joiners[9]), ERROR_NONE);
+    assert_int_equal(type_of(node), GROUP_CONSUMER);
+    assert_error(leave(node, &joiners[8]), ERROR_NONE);
+    node_crash(node);
+    assert_group(node, "PreparingRebalance", 2, 8);
+    for (int i = 0; i < 10; i++)
+        joiner_done(&joiners[i]);
+    consumer_done(&consumer);
+}
+
 /* ---- a crowd of both kinds ---- */
 
 enum { CLASSICS = GROUP_MAX_SIZE, CONSUMERS = 2, CROWD = CLASSICS + CONSUMERS };
@@ -554,6 +611,8 @@ static void crowd_end(struct crowd *crowd)
 static void a_partition_has_one_owner_while_both_kinds_come_and_go(void **state)
 {
     for (uint64_t seed = 1; seed <= 100; seed++) {
+        assert_int_equal(node_teardown(state), 0);
+        assert_int_equal(setup(state), 0);
         struct crowd crowd = {.node = *state, .random = seed};
         for (int step = 0; step < 200; step++) {
             int index = (int)below(&crowd, CROWD);
@@ -606,6 +665,8 @@ int main(void)
         TWICE(static_members_succeed_each_other_across_protocols),
         TWICE(a_classic_successor_of_the_last_consumer_downgrades),
         TWICE(a_join_makes_an_empty_consumer_group_classic),
+        ONCE(a_share_group_takes_no_classic_member),
+        ONCE(a_group_beyond_a_classic_limit_is_not_downgraded),
         ONCE(a_partition_has_one_owner_while_both_kinds_come_and_go),
         ONCE(migration_survives_each_refused_allocation),
     };

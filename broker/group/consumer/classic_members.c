@@ -5,6 +5,8 @@
 
 #include "group/consumer/classic_bytes.h"
 
+enum { PROTOCOLS_MAX = 64 }; /* A join compares its own with those of every member. */
+
 /* Holds the answer of a join or a sync until the group's records are committed. */
 struct classic_call {
     struct group_call call;
@@ -147,6 +149,8 @@ static enum error take_step(struct consumer_member *member, const struct group_j
 static enum error join_group(struct epoch_group *group, struct group_join *join,
                              struct group_call *call)
 {
+    if (join->protocol_count > PROTOCOLS_MAX)
+        return ERROR_INVALID_REQUEST;
     if (group->settings.migration == 0 ||
         !slice_equals_text(join->protocol_type, CLASSIC_PROTOCOL_TYPE) ||
         !shares_a_protocol(group, join))

@@ -3,8 +3,8 @@
 #include "group/consumer/classic_bytes.h"
 #include "group/consumer/classic_members.h"
 
-/* A classic group is one record, which shares its batch with tombstones. */
-enum { CLASSIC_RECORD_BYTES_MAX = 512 << 10, CLASSIC_MEMBER_OVERHEAD_BYTES = 32 };
+/* A classic group is one record, and failing to write it would fail the whole partition. */
+enum { CLASSIC_RECORD_BYTES_MAX = 8 << 20, CLASSIC_MEMBER_OVERHEAD_BYTES = 32 };
 enum { MIGRATION_ARENA_BYTES = 256 << 20 };
 
 /* ---- upgrade ---- */

@@ -11,7 +11,7 @@
 
 enum {
     REGEXES_MAX = 256,                /* Different ones in a group. */
-    RESULT_BYTES_MAX = 512 << 10,     /* The names of its topics are one record. */
+    RESULT_BYTES_MAX = 1 << 20,       /* The names of its topics are one record. */
     RIGHTS_CHECK_MS = 10 * 60 * 1000, /* Nothing tells a group that access rules have changed. */
     QUOTED_BYTES_MAX = 200,
 };
@@ -169,7 +169,7 @@ static enum error visible_matches(const struct consumer_regex *regex,
         if (result->verdicts[i] == MATCH_UNDECIDED)
             error = refuse(call, text_of(regex), "is too costly to match against a topic's name");
         else if (bytes > RESULT_BYTES_MAX)
-            error = refuse(call, text_of(regex), "matches more than 512 KiB of topic names");
+            error = refuse(call, text_of(regex), "matches more than 1 MiB of topic names");
     }
     if (error == ERROR_NONE && !names_make(names, count, ret_topics))
         error = ERROR_OUT_OF_MEMORY;

@@ -4,6 +4,7 @@ import collections
 import subprocess
 import sys
 import threading
+from collections.abc import Sequence
 from pathlib import Path
 
 from checks import check, check_equal, conclude, wait_for
@@ -18,18 +19,18 @@ SECONDS = 60
 class Reader:
     """cat on a queue file. Lines are PARTITION-NUMBER."""
 
-    def __init__(self, name, file):
-        self.lines = []
+    def __init__(self, name: str, file: str) -> None:
+        self.lines: list[bytes] = []
         self.process = subprocess.Popen(["cat", MOUNT / ".groups" / name / name / file], stdout=subprocess.PIPE)
         self.thread = threading.Thread(target=self.run, daemon=True)
         self.thread.start()
 
-    def run(self):
+    def run(self) -> None:
         assert self.process.stdout is not None
         for line in self.process.stdout:
             self.lines.append(line.strip())
 
-    def stop(self):
+    def stop(self) -> bool:
         """Tells whether it was still reading."""
         was_reading = self.process.poll() is None
         self.process.terminate()
@@ -41,8 +42,8 @@ class Reader:
 class Client:
     """Commits what it has read before it polls again, so a revocation repeats nothing."""
 
-    def __init__(self, name):
-        self.lines = []
+    def __init__(self, name: str) -> None:
+        self.lines: list[bytes] = []
         self.stopping = False
         self.ended_well = False
         self.consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": name, "group.protocol": "consumer",
@@ -51,7 +52,7 @@ class Client:
         self.thread = threading.Thread(target=self.run, daemon=True)
         self.thread.start()
 
-    def run(self):
+    def run(self) -> None:
         while not self.stopping:
             message = self.consumer.poll(0.05)
             if message is None:
@@ -59,11 +60,11 @@ class Client:
             if message.error():
                 raise KafkaException(message.error())
             self.consumer.commit(message=message, asynchronous=False)
-            self.lines.append(message.value())
+            self.lines.append(message.value() or b"")
         self.consumer.close()
         self.ended_well = True
 
-    def stop(self):
+    def stop(self) -> bool:
         self.stopping = True
         self.thread.join()
         return self.ended_well
@@ -72,14 +73,14 @@ class Client:
 class Load:
     """Appends to every partition 20 times a second, so that members come and go in mid-flow."""
 
-    def __init__(self, name):
+    def __init__(self, name: str) -> None:
         self.name = name
-        self.written = []
+        self.written: list[bytes] = []
         self.stopping = threading.Event()
         self.thread = threading.Thread(target=self.run, daemon=True)
         self.thread.start()
 
-    def run(self):
+    def run(self) -> None:
         files = [open(MOUNT / self.name / str(partition), "ab", buffering=0) for partition in range(PARTITIONS)]
         while not self.stopping.wait(0.05):
             for partition, file in enumerate(files):
@@ -89,13 +90,13 @@ class Load:
             file.close()
 
 
-def group_type(admin, name):
-    return admin.describe_consumer_groups([name])[name].result().type.name
+def group_type(admin: AdminClient, name: str) -> str:
+    return str(admin.describe_consumer_groups([name])[name].result().type.name)
 
 
-def check_shares(words, members):
+def check_shares(words: str, members: Sequence[Reader | Client]) -> None:
     """Waits until each member reads an equal share of the partitions, and no other."""
-    def is_shared():
+    def is_shared() -> bool:
         marks = [len(member.lines) for member in members]
         wanted = 2 * PARTITIONS // len(members)
         if not wait_for(lambda: all(len(m.lines) >= at + wanted for m, at in zip(members, marks, strict=True)), 2):
@@ -106,7 +107,7 @@ def check_shares(words, members):
     check(wait_for(is_shared, SECONDS), words)
 
 
-def scenario(file):
+def scenario(file: str) -> None:
     name = f"{PREFIX}-{file}"
     admin = AdminClient({"bootstrap.servers": BOOTSTRAP})
     (MOUNT / name).mkdir()
@@ -128,7 +129,7 @@ def scenario(file):
     load.stopping.set()
     load.thread.join()
 
-    def counts():
+    def counts() -> collections.Counter[bytes]:
         return collections.Counter(line for member in readers + clients for line in list(member.lines))
     wait_for(lambda: len(counts()) >= len(load.written), SECONDS)
     check(all([member.stop() for member in readers + clients[-1:]]), f"{file}: no member has failed")
