@@ -4,6 +4,9 @@
 CODECS = "one test runs all codecs through the same cases: tests/record/codec_test.c"
 IMAGE = "reached only through commands: tests/catalog/apply_test.c, snapshot_test.c and their siblings"
 RAFT_FILES = "one test puts the files of the metadata log through everything: tests/replicate/raft_files_test.c"
+ASSIGNORS = "both assignors, against an exhaustive search: tests/group/assignor_test.c"
+MIGRATION = "through classic members of a consumer group: tests/group/migration_test.c"
+REGEX = "through heartbeats with a regular expression: tests/group/consumer_regex_test.c"
 RAFT_IO = "through what libraft calls: tests/replicate/engine_io_test.c"
 TRANSPORT = "both ends of one connection: tests/replicate/transport_test.c"
 ENGINE = "reached only through the engine: tests/replicate/engine_test.c"
@@ -35,6 +38,13 @@ STREAMS_REQUESTS = "one test goes through both requests: tests/handle/streams_re
 SHARE_GROUPS = "through the requests: tests/handle/share_groups_test.c"
 SHARE_STATE = "through the requests: tests/handle/share_state_test.c and tests/cluster/share_state.sh"
 TESTED_ELSEWHERE = {
+    "broker/group/consumer/balance.c": ASSIGNORS,
+    "broker/group/consumer/classic_bytes.c": MIGRATION,
+    "broker/group/consumer/classic_members.c": MIGRATION,
+    "broker/group/consumer/matching.c": REGEX,
+    "broker/group/consumer/range.c": ASSIGNORS,
+    "broker/group/consumer/regex.c": REGEX,
+    "broker/group/consumer/uniform.c": ASSIGNORS,
     "broker/group/share/describe.c": SHARE_GROUPS,
     "broker/group/share/heartbeat.c": SHARE_GROUPS,
     "broker/group/share/job.c": SHARE_GROUPS,

@@ -60,6 +60,22 @@ static struct slice assignment_of(uint32_t mask, struct arena *arena)
     return bytes;
 }
 
+uint32_t orders_mask(const struct units *units)
+{
+    uint32_t mask = 0;
+    for (uint32_t i = 0; i < units->count; i++)
+        mask |= 1U << units->items[i].partition;
+    return mask;
+}
+
+int orders_setup(void **state)
+{
+    int result = node_setup(state);
+    (void)node_set_topic(*state, "orders", ORDERS_PARTITIONS);
+    ((struct node *)*state)->settings.max_size = 10;
+    return result;
+}
+
 void classic_init(struct classic *classic, struct node *node, bool is_cooperative)
 {
     *classic =

@@ -4,6 +4,7 @@
 #ifndef TESTS_GROUP_CLASSIC_FIXTURE_H
 #define TESTS_GROUP_CLASSIC_FIXTURE_H
 
+#include "group/epochs/units.h"
 #include "group/group_fixture.h"
 
 enum { ORDERS_PARTITIONS = 6, ALL_ORDERS = (1 << ORDERS_PARTITIONS) - 1 };
@@ -21,6 +22,10 @@ struct classic {
     struct joiner joiner;
     struct syncer syncer;
 };
+
+/* node_setup with the topic, and with room for 10 members in a consumer group. */
+int orders_setup(void **state);
+uint32_t orders_mask(const struct units *units);
 
 void classic_init(struct classic *classic, struct node *node, bool is_cooperative);
 /* Ends a request that is still waiting. */

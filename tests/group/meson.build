@@ -15,6 +15,7 @@ foreach name : [
     'member_test',
     'membership_test',
     'migration_test',
+    'mixed_group_test',
     'offset_table_test',
     'offsets_test',
     'rebalance_test',

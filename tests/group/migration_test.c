@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Classic members beside those of KIP-848, and groups that change their type. */
-#include "base/memory.h"
 #include "group/classic_fixture.h"
 #include "group/consumer_fixture.h"
 #include "group/share/share.h"
@@ -16,11 +15,8 @@ static void pause_here(struct node *node)
 
 static int setup(void **state)
 {
-    int result = node_setup(state);
-    (void)node_set_topic(*state, "orders", ORDERS_PARTITIONS);
-    ((struct node *)*state)->settings.max_size = 10;
     crashes = false;
-    return result;
+    return orders_setup(state);
 }
 
 static int setup_crashes(void **state)
@@ -32,14 +28,6 @@ static int setup_crashes(void **state)
 
 #define ONCE(name) cmocka_unit_test_setup_teardown(name, setup, node_teardown)
 #define TWICE(name) ONCE(name), cmocka_unit_test_setup_teardown(name, setup_crashes, node_teardown)
-
-static uint32_t mask_of(const struct units *units)
-{
-    uint32_t mask = 0;
-    for (uint32_t i = 0; i < units->count; i++)
-        mask |= 1U << units->items[i].partition;
-    return mask;
-}
 
 static enum group_type type_of(struct node *node)
 {
@@ -98,7 +86,7 @@ static void an_eager_member_goes_through_an_upgrade_and_a_downgrade(void **state
     pause_here(node);
     assert_group(node, "Stable", 2, 2);
     assert_int_equal(consumer.assigned.count, 3);
-    assert_int_equal(classic.owned ^ mask_of(&consumer.assigned), ALL_ORDERS);
+    assert_int_equal(classic.owned ^ orders_mask(&consumer.assigned), ALL_ORDERS);
     assert_error(classic_step(&classic), ERROR_NONE);
 
     assert_error(consumer_leave(&consumer, -1), ERROR_NONE);
@@ -135,7 +123,7 @@ static void a_cooperative_member_keeps_its_epoch_until_it_has_revoked(void **sta
     consumer_follow(&consumer);
     assert_int_equal(classic.joiner.join.generation_id, 2);
     assert_int_equal(classic.owned, kept);
-    assert_int_equal(kept ^ mask_of(&consumer.assigned), ALL_ORDERS);
+    assert_int_equal(kept ^ orders_mask(&consumer.assigned), ALL_ORDERS);
     end(&classic, &consumer);
 }
 
@@ -156,12 +144,12 @@ static void a_new_classic_member_joins_again_when_its_partitions_are_free(void *
     pause_here(node);
     assert_error(classic_step(&classic), ERROR_REBALANCE_IN_PROGRESS);
     classic_rejoin(&classic);
-    assert_int_equal(classic.owned ^ mask_of(&consumer.assigned), ALL_ORDERS);
+    assert_int_equal(classic.owned ^ orders_mask(&consumer.assigned), ALL_ORDERS);
     assert_error(leave(node, &classic.joiner), ERROR_NONE);
     pause_here(node);
     assert_error(classic_step(&classic), ERROR_UNKNOWN_MEMBER_ID);
     consumers_settle(&consumer, 1);
-    assert_int_equal(mask_of(&consumer.assigned), ALL_ORDERS);
+    assert_int_equal(orders_mask(&consumer.assigned), ALL_ORDERS);
     end(&classic, &consumer);
 }
 
@@ -181,7 +169,7 @@ static void an_upgrade_ends_waiting_joins(void **state)
     classic_rejoin(&first);
     classic_rejoin(&second);
     consumers_settle(&consumer, 1);
-    assert_int_equal(first.owned ^ second.owned ^ mask_of(&consumer.assigned), ALL_ORDERS);
+    assert_int_equal(first.owned ^ second.owned ^ orders_mask(&consumer.assigned), ALL_ORDERS);
     classic_done(&second);
     end(&first, &consumer);
 }
@@ -362,7 +350,7 @@ static void a_member_that_only_beats_is_removed_after_its_rebalance_timeout(void
     }
     assert_error(heartbeat(node, &classic.joiner), ERROR_UNKNOWN_MEMBER_ID);
     consumers_settle(&consumer, 1);
-    assert_int_equal(mask_of(&consumer.assigned), ALL_ORDERS);
+    assert_int_equal(orders_mask(&consumer.assigned), ALL_ORDERS);
     end(&classic, &consumer);
 }
 
@@ -408,7 +396,7 @@ static void static_members_succeed_each_other_across_protocols(void **state)
     comes.request.instance_id = slice_of("two");
     consumer_follow(&comes);
     pause_here(node);
-    assert_int_equal(mask_of(&comes.assigned), back.owned);
+    assert_int_equal(orders_mask(&comes.assigned), back.owned);
     assert_group(node, "Stable", 3, 2);
     classic.id[0] = '\0';
     classic.phase = MUST_JOIN;
@@ -519,135 +507,6 @@ static void a_group_beyond_a_classic_limit_is_not_downgraded(void **state)
     consumer_done(&consumer);
 }
 
-/* ---- a crowd of both kinds ---- */
-
-enum { CLASSICS = GROUP_MAX_SIZE, CONSUMERS = 2, CROWD = CLASSICS + CONSUMERS };
-
-struct crowd {
-    struct node *node;
-    struct classic classics[CLASSICS];
-    struct consumer consumers[CONSUMERS];
-    bool is_in[CROWD];
-    uint64_t random;
-};
-
-static uint32_t below(struct crowd *crowd, uint32_t bound)
-{
-    crowd->random = crowd->random * 6364136223846793005U + 1442695040888963407U;
-    return (uint32_t)(crowd->random >> 33) % bound;
-}
-
-/* Returns the partitions that have an owner. None may have two. */
-static uint32_t crowd_check(const struct crowd *crowd)
-{
-    uint32_t all = 0;
-    for (int i = 0; i < CROWD; i++) {
-        uint32_t mask = 0;
-        if (crowd->is_in[i])
-            mask = i < CLASSICS ? crowd->classics[i].owned
-                                : mask_of(&crowd->consumers[i - CLASSICS].assigned);
-        assert_int_equal(all & mask, 0);
-        all |= mask;
-    }
-    return all;
-}
-
-static void crowd_step(struct crowd *crowd, int index)
-{
-    static const char *const ids[CONSUMERS] = {"first", "second"};
-    if (index < CLASSICS) {
-        if (!crowd->is_in[index])
-            classic_init(&crowd->classics[index], crowd->node, index > 0);
-        (void)classic_step(&crowd->classics[index]);
-    } else {
-        struct consumer *consumer = &crowd->consumers[index - CLASSICS];
-        long countdown = memory_fault_pause();
-        if (!crowd->is_in[index])
-            consumer_init(consumer, crowd->node, ids[index - CLASSICS], "orders");
-        units_free(&consumer->owned);
-        assert_true(units_copy(&consumer->assigned, &consumer->owned));
-        memory_fault_resume(countdown);
-        enum error error = consumer_send(consumer);
-        assert_true(error == ERROR_NONE || error_is_retriable(error));
-    }
-    crowd->is_in[index] = true;
-    (void)crowd_check(crowd);
-}
-
-static void crowd_leave(struct crowd *crowd, int index)
-{
-    if (!crowd->is_in[index])
-        return;
-    crowd->is_in[index] = false;
-    if (index < CLASSICS) {
-        classic_done(&crowd->classics[index]);
-        (void)group_leave(crowd->node->coordinator, group_name(),
-                          slice_of(crowd->classics[index].id), SLICE_NULL);
-        simulated_executor_run_until_idle(crowd->node->disk.time);
-    } else {
-        units_free(&crowd->consumers[index - CLASSICS].owned);
-        (void)consumer_leave(&crowd->consumers[index - CLASSICS], -1);
-        consumer_done(&crowd->consumers[index - CLASSICS]);
-    }
-}
-
-/* Runs long enough for the sessions of members whose leave was lost. */
-static void crowd_end(struct crowd *crowd)
-{
-    crowd_step(crowd, 0);
-    for (int round = 0; round < 40; round++) {
-        for (int i = 0; i < CROWD; i++) {
-            if (crowd->is_in[i])
-                crowd_step(crowd, i);
-        }
-        node_run(crowd->node, SESSION_MS / 20);
-    }
-    assert_int_equal(crowd_check(crowd), ALL_ORDERS);
-    for (int i = 0; i < CROWD; i++)
-        crowd_leave(crowd, i);
-    assert_error(delete_group(crowd->node), ERROR_NONE);
-}
-
-static void a_partition_has_one_owner_while_both_kinds_come_and_go(void **state)
-{
-    for (uint64_t seed = 1; seed <= 100; seed++) {
-        assert_int_equal(node_teardown(state), 0);
-        assert_int_equal(setup(state), 0);
-        struct crowd crowd = {.node = *state, .random = seed};
-        for (int step = 0; step < 200; step++) {
-            int index = (int)below(&crowd, CROWD);
-            uint32_t chance = below(&crowd, 100);
-            if (chance < (index < CLASSICS ? 4U : 25U))
-                crowd_leave(&crowd, index);
-            else if (chance == 99 && seed % 4 == 0)
-                node_crash(crowd.node);
-            else if (index < CLASSICS || crowd.is_in[index] || chance > 80)
-                crowd_step(&crowd, index);
-        }
-        crowd_end(&crowd);
-    }
-}
-
-static void migration_survives_each_refused_allocation(void **state)
-{
-    static const int steps[] = {CLASSICS, 0, 1, 0, 1, 0, 1, 2, 2, 2, CLASSICS};
-    bool refused = true;
-    for (long granted = 0; refused; granted++) {
-        assert_int_equal(node_teardown(state), 0);
-        assert_int_equal(setup(state), 0);
-        struct crowd crowd = {.node = *state};
-        for (int step = 0; step < 20; step++)
-            crowd_step(&crowd, step % 2);
-        memory_fault_arm(granted);
-        for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
-            crowd_step(&crowd, steps[i]);
-        crowd_leave(&crowd, CLASSICS);
-        refused = memory_fault_fired();
-        memory_fault_arm(-1);
-        crowd_end(&crowd);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -667,8 +526,6 @@ int main(void)
         TWICE(a_join_makes_an_empty_consumer_group_classic),
         ONCE(a_share_group_takes_no_classic_member),
         ONCE(a_group_beyond_a_classic_limit_is_not_downgraded),
-        ONCE(a_partition_has_one_owner_while_both_kinds_come_and_go),
-        ONCE(migration_survives_each_refused_allocation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

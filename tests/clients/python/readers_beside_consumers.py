@@ -116,23 +116,24 @@ def scenario(file: str) -> None:
     readers = [Reader(name, file), Reader(name, file)]
     check_shares(f"{file}: two readers share the topic", readers)
     clients = [Client(name)]
-    check_shares(f"{file}: a consumer joins them", readers + clients)
+    check_shares(f"{file}: a consumer joins them", [*readers, *clients])
     check_equal(group_type(admin, name), "CONSUMER", f"{file}: the group is upgraded")
     readers.append(Reader(name, file))
     clients += [Client(name), Client(name)]
-    check_shares(f"{file}: a reader and two more consumers join the consumer group", readers + clients)
+    check_shares(f"{file}: a reader and two more consumers join the consumer group", [*readers, *clients])
     check(all([client.stop() for client in clients]), f"{file}: the consumers leave without an error")
     check_shares(f"{file}: the readers take over", readers)
     check_equal(group_type(admin, name), "CLASSIC", f"{file}: the group is downgraded")
     clients.append(Client(name))
-    check_shares(f"{file}: it is upgraded again", readers + clients[-1:])
+    check_shares(f"{file}: it is upgraded again", [*readers, clients[-1]])
     load.stopping.set()
     load.thread.join()
+    members: list[Reader | Client] = [*readers, *clients]
 
     def counts() -> collections.Counter[bytes]:
-        return collections.Counter(line for member in readers + clients for line in list(member.lines))
+        return collections.Counter(line for member in members for line in list(member.lines))
     wait_for(lambda: len(counts()) >= len(load.written), SECONDS)
-    check(all([member.stop() for member in readers + clients[-1:]]), f"{file}: no member has failed")
+    check(all([member.stop() for member in members]), f"{file}: no member has failed")
     check_equal(set(counts()) ^ set(load.written), set(), f"{file}: all {len(load.written)} records were read")
     if file == "take":
         check_equal([line for line, count in counts().items() if count > 1], [], "take: none was read twice")
