@@ -37,7 +37,25 @@ STREAMS = "through heartbeats and descriptions: tests/group/streams_test.c"
 STREAMS_REQUESTS = "one test goes through both requests: tests/handle/streams_requests_test.c"
 SHARE_GROUPS = "through the requests: tests/handle/share_groups_test.c"
 SHARE_STATE = "through the requests: tests/handle/share_state_test.c and tests/cluster/share_state.sh"
+CONSUMERS = "through heartbeats and commits: tests/group/consumer_test.c"
+CONSUMER_REQUESTS = "one test goes through both requests: tests/handle/consumer_requests_test.c"
 TESTED_ELSEWHERE = {
+    "broker/group/consumer/heartbeat.c": CONSUMERS,
+    "broker/group/consumer/records.c": CONSUMERS,
+    "broker/group/epochs/admission.c": CONSUMERS,
+    "broker/group/epochs/fencing.c": CONSUMERS,
+    "broker/group/epochs/group.c": CONSUMERS,
+    "broker/group/epochs/reconcile.c": CONSUMERS,
+    "broker/group/epochs/records.c": CONSUMERS,
+    "broker/group/epochs/runs.c": CONSUMERS,
+    "broker/group/epochs/target.c": CONSUMERS,
+    "broker/group/epochs/topics.c": CONSUMERS,
+    "broker/group/epochs/units.c": CONSUMERS,
+    "broker/group/sequence.c": CONSUMERS,
+    "broker/group/consumer/describe.c": CONSUMER_REQUESTS,
+    "broker/handle/groups/consumer_group_describe.c": CONSUMER_REQUESTS,
+    "broker/handle/groups/consumer_group_heartbeat.c": CONSUMER_REQUESTS,
+    "broker/handle/groups/group_call.c": CONSUMER_REQUESTS,
     "broker/group/consumer/balance.c": ASSIGNORS,
     "broker/group/consumer/classic_bytes.c": MIGRATION,
     "broker/group/consumer/classic_members.c": MIGRATION,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keys of consumer, share and streams groups: those of one group, then those of the node. Included
  * by config_rows.c. */
-#define ASSIGNORS "org.apache.kafka.coordinator.group.assignor."
 GROUP_NUMBER("consumer.session.timeout.ms", "45000", 1, "group.consumer.min.session.timeout.ms",
              "group.consumer.max.session.timeout.ms",
              "Milliseconds without a heartbeat after which a member of a consumer group is "
@@ -85,8 +84,9 @@ NODE_NUMBER(INT, "group.consumer.max.assignment.interval.ms", "15000", 0, INT32_
 NODE_NUMBER(INT, "group.consumer.max.size", INT_MAX_TEXT, 1, INT32_MAX, FIXED,
             "Members a consumer group may have at most."),
 NODE_TEXT(LIST, "group.consumer.assignors", "uniform,range",
-          "uniform,range," ASSIGNORS "UniformAssignor," ASSIGNORS "RangeAssignor", FIXED,
-          "The assignors that members of consumer groups may ask for. The first is the default."),
+          NULL, FIXED,
+          "The assignors that members of consumer groups may ask for: uniform and range. The first "
+          "is the default. Other classes are not loaded, and not offered."),
 NODE_WORD("group.consumer.migration.policy", "bidirectional",
           "bidirectional,upgrade,downgrade,disabled",
           "Whether a classic group with members may become a consumer group (upgrade), and the "
@@ -133,7 +133,7 @@ NODE_NUMBER(INT, "group.share.min.partition.max.record.locks", "100", 100, 2000,
             "The lowest share.partition.max.record.locks that a group may set."),
 NODE_NUMBER(INT, "group.share.max.partition.max.record.locks", "4000", 2000, 10000, FIXED,
             "The highest share.partition.max.record.locks that a group may set."),
-NODE_TEXT(LIST, "group.share.assignors", "simple", "simple," ASSIGNORS "SimpleAssignor", FIXED,
+NODE_TEXT(LIST, "group.share.assignors", "simple", NULL, FIXED,
           ACCEPTED("share groups have only the assignor simple.")),
 NODE_NUMBER(INT, "group.share.initialize.retry.interval.ms", "30000", 1, INT32_MAX, FIXED,
             NO_EFFECT),

@@ -13,6 +13,8 @@
 #include "handle/topics/topic_creation.h"
 #include "handle/transactions/coordination.h"
 #include "record/build.h"
+#include "secure/acl.h"
+#include "wire/api_create_acls.h"
 #include "wire/api_produce.h"
 
 #include <cmocka.h>
@@ -442,4 +444,24 @@ void assert_slice(struct slice got, const char *expected)
 {
     if (!slice_equals_text(got, expected))
         fail_msg("'%.*s' is not '%s'", SLICE_PRINT(got), expected);
+}
+
+void fixture_allow_ann(struct broker_fixture *f, int8_t resource, const char *name,
+                       int8_t operation)
+{
+    struct exchange exchange;
+    struct create_acls_request_acl_creation rule = {.resource_type = resource,
+                                                    .resource_name = slice_of(name),
+                                                    .resource_pattern_type = ACL_LITERAL,
+                                                    .principal = slice_of("User:ann"),
+                                                    .host = slice_of("*"),
+                                                    .operation = operation,
+                                                    .permission_type = ACL_ALLOW};
+    struct create_acls_request *body = exchange_begin(f, &exchange, API_CREATE_ACLS, 3);
+    body->creations = &rule;
+    body->creations_count = 1;
+    exchange.request.requester.principal = slice_of("User:root");
+    const struct create_acls_response *answer = exchange_run(f, &exchange);
+    assert_int_equal(answer->results->error_code, 0);
+    exchange_done(&exchange);
 }

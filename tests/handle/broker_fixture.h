@@ -95,6 +95,10 @@ void exchange_done(struct exchange *exchange);
     cmocka_unit_test_setup_teardown(name, broker_fixture_setup, broker_fixture_teardown)
 
 /* Fails with the names of both. */
+/* Adds an access rule for User:ann, as User:root. */
+void fixture_allow_ann(struct broker_fixture *f, int8_t resource, const char *name,
+                       int8_t operation);
+
 void assert_kafka_error(int16_t got, enum error expected);
 void assert_slice(struct slice got, const char *expected);
 

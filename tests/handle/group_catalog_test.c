@@ -169,7 +169,7 @@ static void assignors_and_the_policy_take_kafkas_spellings(void **state)
     assert_string_equal(settings.assignors, "uniform,range");
     assert_int_equal(settings.migration, GROUP_MAY_UPGRADE | GROUP_MAY_DOWNGRADE);
     fixture_set(f, "group.consumer.assignors",
-                "org.apache.kafka.coordinator.group.assignor.RangeAssignor, uniform");
+                "org.apache.kafka.coordinator.group.assignor.RangeAssignor, com.shop.Own, uniform");
     fixture_set(f, "group.consumer.migration.policy", "UPGRADE");
     settings = settings_of(f, "jobs", GROUP_CONSUMER);
     assert_string_equal(settings.assignors, "range,uniform");

@@ -12,6 +12,7 @@ foreach name : [
     'api_versions_test',
     'broker_test',
     'catch_up_test',
+    'consumer_requests_test',
     'create_partitions_test',
     'create_topics_test',
     'delegation_tokens_test',

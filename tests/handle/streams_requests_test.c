@@ -8,7 +8,6 @@
 #include "handle/security/access.h"
 #include "handle/security/audit.h"
 #include "wire/api_alter_client_quotas.h"
-#include "wire/api_create_acls.h"
 #include "wire/api_streams_group_describe.h"
 
 #include <cmocka.h>
@@ -226,25 +225,6 @@ static void topics_wait_for_the_quota(void **state)
     assert_non_null(topic(f, "words"));
 }
 
-static void allow(struct broker_fixture *f, int8_t resource, const char *name, int8_t operation)
-{
-    struct exchange exchange;
-    struct create_acls_request_acl_creation rule = {.resource_type = resource,
-                                                    .resource_name = slice_of(name),
-                                                    .resource_pattern_type = ACL_LITERAL,
-                                                    .principal = slice_of("User:ann"),
-                                                    .host = slice_of("*"),
-                                                    .operation = operation,
-                                                    .permission_type = ACL_ALLOW};
-    struct create_acls_request *body = exchange_begin(f, &exchange, API_CREATE_ACLS, 3);
-    body->creations = &rule;
-    body->creations_count = 1;
-    exchange.request.requester.principal = slice_of("User:root");
-    const struct create_acls_response *answer = exchange_run(f, &exchange);
-    assert_int_equal(answer->results->error_code, 0);
-    exchange_done(&exchange);
-}
-
 static char audited[200]; /* The last event. */
 
 static void add_event(struct audit *audit, const struct audit_event *event)
@@ -266,17 +246,17 @@ static void the_user_needs_rights_and_is_audited(void **state)
     f->broker.audit = &audit;
     assert_kafka_error(join(f), ERROR_GROUP_AUTHORIZATION_FAILED);
     assert_kafka_error(describe(f, OPERATIONS_NOT_ASKED), ERROR_GROUP_AUTHORIZATION_FAILED);
-    allow(f, ACL_GROUP, "g", ACL_READ);
-    allow(f, ACL_TOPIC, "lines", ACL_READ);
-    allow(f, ACL_TOPIC, "counts", ACL_ALL);
+    fixture_allow_ann(f, ACL_GROUP, "g", ACL_READ);
+    fixture_allow_ann(f, ACL_TOPIC, "lines", ACL_READ);
+    fixture_allow_ann(f, ACL_TOPIC, "counts", ACL_ALL);
     assert_kafka_error(join(f), ERROR_TOPIC_AUTHORIZATION_FAILED);
     assert_string_equal(audited, "User:ann StreamsGroupHeartbeat words refused");
-    allow(f, ACL_TOPIC, "words", ACL_DESCRIBE);
+    fixture_allow_ann(f, ACL_TOPIC, "words", ACL_DESCRIBE);
     assert_int_equal(join(f), 0);
     assert_detail("Topic words cannot be created: the user has no CREATE right");
     assert_string_equal(audited, "User:ann StreamsGroupHeartbeat words refused");
     assert_null(topic(f, "counts"));
-    allow(f, ACL_TOPIC, "words", ACL_CREATE);
+    fixture_allow_ann(f, ACL_TOPIC, "words", ACL_CREATE);
     assert_int_equal(join(f), 0);
     assert_string_equal(audited, "User:ann StreamsGroupHeartbeat words done");
     assert_int_equal(describe(f, OPERATION_READ | OPERATION_DESCRIBE), 0);
