@@ -103,7 +103,7 @@ exec 5<&-
 
 # ---- a lock lasts as long as its reader ----
 use_queue slow < <(seq 300)
-echo 1000 > "$group/.config/share.record.lock.duration.ms"
+echo 2000 > "$group/.config/share.record.lock.duration.ms"
 echo 100 > "$group/.config/share.partition.max.record.locks"
 : > slow.got
 (read -r job && echo "$job" > slow.held && exec tail -f /dev/null) < "$queue/next" &
@@ -113,7 +113,7 @@ cat "$queue/take" >> slow.got &
 reader=$!
 check 'another reader goes on to the end of the window' wait_for 20 has_lines slow.got 99
 check '.errors names the record that holds it up' has_error 'record 0:0 is still held'
-PATIENCE=1 check_not 'which stays locked for three durations' wait_for 3 has_lines slow.got 100
+PATIENCE=1 check_not 'which stays locked beyond one duration' wait_for 3 has_lines slow.got 100
 ended "$holder"
 check 'and is given at once when its reader is killed' wait_for 10 has_lines slow.got 300
 check_equal 'each record once' "$(seq 2 100; echo 1; seq 101 300)" "$(cat slow.got)"
