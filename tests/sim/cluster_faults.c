@@ -85,6 +85,8 @@ static void fail_calls(struct cluster_node *node)
                                              : SIMULATED_WRITE | SIMULATED_OPEN | SIMULATED_RENAME,
                                     .countdown = (long)random_below(random, 12),
                                     .error = ERROR_STORAGE};
+    if (!sync && cluster_has_groups(node->cluster) && random_chance(random, 1, 2))
+        fault.operations = SIMULATED_READ;
     simulated_storage_fail(node->disk, &fault);
     node->sync_armed = sync;
     node->disk_failed = true;
@@ -103,6 +105,18 @@ void cluster_faults_look(struct cluster *cluster)
     }
 }
 
+/* With groups a node may also stop cleanly, while their requests wait in it. */
+static void end_process(struct cluster_node *node)
+{
+    struct cluster *cluster = node->cluster;
+    if (cluster_has_groups(cluster) && node->state == NODE_SERVING && !node->sync_armed &&
+        !simulated_network_is_paused(cluster->network, node->number) &&
+        random_chance(&cluster->random, 1, 2))
+        cluster_node_stop(node);
+    else
+        cluster_node_crash(node, false);
+}
+
 void cluster_fault_act(struct cluster *cluster)
 {
     struct random *random = &cluster->random;
@@ -117,7 +131,7 @@ void cluster_fault_act(struct cluster *cluster)
     else if (kind == 0 && faults->power_cuts && up && cluster_can_crash(node))
         cluster_node_crash(node, true);
     else if (kind == 1 && faults->kills && up && cluster_can_crash(node))
-        cluster_node_crash(node, false);
+        end_process(node);
     else if (kind == 2 && faults->pauses && up) {
         bool paused = simulated_network_is_paused(cluster->network, node->number);
         cluster_say(cluster, "node %u %s", node->number, paused ? "goes on" : "pauses");
