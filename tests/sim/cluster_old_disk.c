@@ -277,6 +277,9 @@ static void note_batches(void *context, const char *path, const uint8_t *bytes, 
     for (uint64_t at = 0; batch_header_read(bytes + at, size - at, &header) == ERROR_NONE &&
                           header.base_offset < batches->ends[index];
          at += header.size) {
+        /* A power cut tears a batch that was synced only in the journal. The replay mends it. */
+        if (!batch_crc_valid(header.bytes, header.size))
+            continue;
         uint32_t *known = &batches->checksums[index][header.base_offset];
         uint32_t checksum = (uint32_t)simulated_hash(1, header.bytes, header.size) | 1;
         if (!batches->strikes || *known == checksum)
