@@ -121,10 +121,24 @@ struct slice *groups_names_write(struct client_call *call, uint32_t units, uint3
     return names;
 }
 
+static void coordinator_note(struct client_groups *all, const struct catalog *catalog)
+{
+    const struct catalog_topic *topic = catalog_topic_find(catalog, slice_of("__consumer_offsets"));
+    struct catalog_partition partition;
+    if (topic == NULL || !catalog_partition_find(catalog, topic, 0, &partition) ||
+        partition.leader_epoch < all->coordinator_epoch)
+        return;
+    all->coordinator = partition.leader;
+    all->coordinator_epoch = partition.leader_epoch;
+}
+
 void cluster_groups_applied(const struct cluster_node *node)
 {
     struct client_groups *all = node->cluster->groups;
-    for (int i = 0; all != NULL && i < GROUPS_TOPICS; i++) {
+    if (all == NULL)
+        return;
+    coordinator_note(all, node->catalog);
+    for (int i = 0; i < GROUPS_TOPICS; i++) {
         const struct catalog_topic *topic =
             catalog_topic_find(node->catalog, slice_of(groups_topic_names[i]));
         if (topic == NULL) {

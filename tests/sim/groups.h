@@ -185,6 +185,7 @@ struct client_groups {
     uint64_t tick;
     bool is_open; /* The members may begin. */
     bool is_calm, is_over;
+    int32_t coordinator, coordinator_epoch; /* Of all groups, by the newest catalog. */
     struct uuid topic_ids[GROUPS_TOPICS];
     uint32_t existing;       /* The units that some node has known of. */
     uint32_t added;          /* Those of them that came after their topic. */
@@ -248,6 +249,8 @@ void *member_call_open(struct groups_member *member, int16_t key, int16_t versio
 const void *member_answer(struct groups_member *member);
 /* Deals with the codes that a client survives, and fails the seed for others. True: no error. */
 bool member_error_take(struct groups_member *member, int16_t code, const char *request);
+/* Its last request has restarted its session. */
+void member_renew_lease(struct groups_member *member);
 /* Its process ends, and another begins later. `has_left`: the coordinator has said so. */
 void member_end(struct groups_member *member, bool has_left);
 /* Fills in the one partition of a commit. */

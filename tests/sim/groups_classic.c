@@ -236,7 +236,7 @@ static void sync_ended(struct client_call *call)
     member->given = units;
     owners_set(member, units);
     owners_prove(member, units);
-    member->lease_ms = member->sent.ms + GROUPS_SESSION_MS;
+    member_renew_lease(member);
     member->phase = revokes ? PHASE_JOINS : PHASE_WORKS;
     groups_trace(member->group->all, member->number, (uint64_t)member->epoch, units);
     member_say(member, "is assigned; its lease ends at", member->lease_ms);

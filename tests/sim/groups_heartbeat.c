@@ -295,7 +295,7 @@ static void heartbeat_ended(struct client_call *call)
     if (member->sends_owned || member->protocol == SPEAKS_SHARE)
         member->owes_report = (member->owned & ~member->given) != 0;
     if (!member->owes_report) /* Otherwise its rebalance timeout may have begun earlier. */
-        member->lease_ms = member->sent.ms + GROUPS_SESSION_MS;
+        member_renew_lease(member);
     owners_note_epoch(member);
     member->last_coordinator = member->coordinator;
     member->is_confirmed = all->is_calm;

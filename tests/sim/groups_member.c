@@ -72,6 +72,14 @@ static bool is_leased(const struct groups_member *member)
     return cluster_now_ms(member->call.cluster) < member->lease_ms;
 }
 
+/* A coordinator that was replaced may answer until it learns of that. Its successor's sessions
+ * run meanwhile. */
+void member_renew_lease(struct groups_member *member)
+{
+    if (member->coordinator == member->group->all->coordinator)
+        member->lease_ms = member->sent.ms + GROUPS_SESSION_MS;
+}
+
 /* Kafka ends a client in the same way in these cases. */
 static bool deserves_end(const struct groups_member *member, enum error error)
 {

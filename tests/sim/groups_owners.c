@@ -142,7 +142,7 @@ void owners_note_epoch(struct groups_member *member)
         return;
     for (int unit = 0; unit < UNITS; unit++) {
         __auto_type known = &group->units[unit].epochs[member->epoch % EPOCHS_KEPT];
-        if (!units_have(member->given, unit) || known->epoch > member->epoch)
+        if (!units_have(member->owned, unit) || known->epoch > member->epoch)
             continue;
         if (known->epoch == member->epoch && known->owner != owner)
             cluster_fail(group->all->cluster, "%s: members %u and %u own %s-%d in epoch %d",
