@@ -39,7 +39,7 @@ static bool text_replace(struct slice *field, struct slice text)
 
 static bool enter_id(struct epoch_member *member, struct slice id)
 {
-    if (!text_replace(&member->id, id))
+    if (!text_replace(&member->id, id) || slice_is_null(member->id))
         return false;
     HASH_ADD_KEYPTR(hh, member->group->members, member->id.data, member->id.size, member);
     member->group->member_count += member->hh.tbl != NULL;

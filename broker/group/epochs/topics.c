@@ -52,6 +52,7 @@ void epoch_group_release_topics(struct epoch_group *group, const struct names *n
         struct epoch_topic *topic = epoch_group_topic(group, names->items[i]);
         if (topic == NULL || --topic->holds > 0)
             continue;
+        ASSERT(group->topics != NULL);
         HASH_DELETE(hh, group->topics, topic);
         memory_free(topic);
         group->topics_are_stale = true;
