@@ -36,11 +36,12 @@ struct persist_call {
 
 /* ---- what is due ---- */
 
-/* Reads and writes take turns, so that neither starves the other. */
+/* A read follows the changes made before it was wanted. So neither reads nor writes starve, and a
+ * member's new session finds the records free that the end of its old one has released. */
 static bool reads_next(const struct share_partition *share)
 {
     return share->reads_done < share->reads_wanted &&
-           (window_is_stored(&share->window) || !share->has_just_read);
+           (window_is_stored(&share->window) || share->window.stored >= share->read_follows);
 }
 
 void persist_consider(struct share_partition *share)
@@ -57,6 +58,8 @@ void persist_consider(struct share_partition *share)
 
 uint64_t persist_verify(struct share_partition *share)
 {
+    if (share->reads_wanted <= share->reads_begun)
+        share->read_follows = share->window.changed;
     share->reads_wanted = share->reads_begun + 1;
     persist_consider(share);
     return share->reads_wanted;
@@ -361,7 +364,6 @@ static void call_start(struct share_leader *leader)
             continue;
         }
         call->reads = reads_next(share);
-        share->has_just_read = call->reads;
         share->call = call;
         call->slots[call->count++].share = share;
     }

@@ -55,9 +55,9 @@ struct share_partition {
     uint32_t failures; /* In a row. */
     int32_t coordinator;
     uint64_t reads_wanted, reads_begun, reads_done;
-    bool has_just_read;
-    int64_t stored_start; /* As the coordinator last confirmed it. */
-    int64_t stored_end;   /* Behind the last range that it has confirmed. */
+    uint64_t read_follows; /* The write that has to be committed before the next read. */
+    int64_t stored_start;  /* As the coordinator last confirmed it. */
+    int64_t stored_end;    /* Behind the last range that it has confirmed. */
 
     /* dead_letters.c */
     struct letter_job *job; /* NULL: none is under way. */

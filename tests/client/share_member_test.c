@@ -213,6 +213,21 @@ static void a_finished_record_that_comes_back_is_not_given_again(void **state)
     owner_end(&owner, true, "1=NONE 2=NONE 3=NONE");
 }
 
+static void a_search_waits_until_the_leader_has_stored_its_releases(void **state)
+{
+    struct share_rig *rig = *state;
+    struct owner owner;
+    struct member old_session = member_of(rig, "me", 0);
+    begin(&owner, rig);
+    rig->write_error = ERROR_COORDINATOR_NOT_AVAILABLE;
+    assert_string_equal(member_close(&old_session), ""); /* As a lost connection does. */
+    settle(&owner, 0, CLIENT_ACCEPT);
+    expect_after(&owner, INT64_C(5) * SOON_MS, "");
+    rig->write_error = ERROR_NONE;
+    expect_after(&owner, INT64_C(5) * SOON_MS, "0=NONE");
+    owner_end(&owner, true, "1=NONE 2=NONE");
+}
+
 static void the_next_program_goes_on_with_the_records(void **state)
 {
     struct owner owner;
@@ -308,6 +323,7 @@ int main(void)
         WITH_QUEUE(without_renewals_a_record_that_timed_out_is_fetched_back),
         WITH_QUEUE(after_a_new_leader_only_the_record_that_another_took_is_lost),
         WITH_QUEUE(a_finished_record_that_comes_back_is_not_given_again),
+        WITH_QUEUE(a_search_waits_until_the_leader_has_stored_its_releases),
         WITH_QUEUE(the_next_program_goes_on_with_the_records),
         WITH_QUEUE(a_full_group_still_gives_records),
         WITH_QUEUE(the_deletion_of_the_topic_ends_it),

@@ -51,8 +51,14 @@ static void fetch_answer(struct request *request)
 {
     struct share_fetch *fetch = fetch_of(request->handler_state);
     executor_timer_stop(request->broker->executor, &fetch->timer);
-    for (uint32_t i = 0; i < fetch->part_count; i++)
-        share_waiter_end(&fetch->parts[i].waiter);
+    /* A mount that looks for a lost record must not take a delay for the record's absence. */
+    bool tells_delay = fetch->session != NULL && fetch->session->expires && !fetch->has_answer;
+    for (uint32_t i = 0; i < fetch->part_count; i++) {
+        struct share_part *part = &fetch->parts[i];
+        if (tells_delay && part->waiter.share != NULL && share_waiter_is_delayed(&part->waiter))
+            part->error = ERROR_COORDINATOR_LOAD_IN_PROGRESS;
+        share_waiter_end(&part->waiter);
+    }
     if (fetch->session != NULL)
         fetch->session->fetch = NULL;
     request_end(request, share_fetch_fill(&fetch->exchange, fetch->parts, fetch->part_count));
