@@ -192,13 +192,13 @@ int32_t groups_found(const struct client_call *call)
 
 static void group_init(struct client_groups *all, enum group_kind kind)
 {
-    static const char *const names[] = {"consumers", "mixed", "app", "queue"};
-    static const uint32_t sizes[] = {3, 3, GROUP_MEMBERS_MAX, QUEUE_MEMBERS};
+    static const char *const names[] = {"consumers", "mixed", "app", "queue", "shifting"};
+    static const uint32_t sizes[] = {3, 3, GROUP_MEMBERS_MAX, QUEUE_MEMBERS, SHIFTING_MEMBERS};
     struct member_group *group = &all->groups[kind];
     group->all = all;
     group->kind = kind;
     group->name = names[kind];
-    group->member_count = sizes[kind];
+    group->member_count = kind == KIND_SHIFTING && all->cluster->seed % 3 != 0 ? 0 : sizes[kind];
     for (uint32_t i = 0; i < group->member_count; i++) {
         struct groups_member *member = &group->members[i];
         member->call.cluster = all->cluster;
@@ -234,6 +234,7 @@ void cluster_groups_init(struct cluster *cluster)
         group_init(all, (enum group_kind)kind);
     groups_admin_init(all);
     groups_writer_init(all);
+    groups_shifter_init(all);
     queue_consumers_init(all);
     records_init(all);
 }
@@ -246,6 +247,7 @@ void cluster_groups_done(struct cluster *cluster)
     records_done(all);
     free(all->consumers);
     free(all->writer);
+    free(all->shifter);
     free(all->admin);
     free(all);
 }
@@ -265,11 +267,12 @@ void cluster_groups_act(struct cluster *cluster, bool finish)
     if (!all->is_open)
         return;
     groups_writer_act(all);
+    groups_shifter_act(all);
     for (int kind = 0; kind < GROUP_KINDS; kind++) {
         struct member_group *group = &all->groups[kind];
         for (uint32_t i = 0; i < group->member_count; i++) {
             member_act(&group->members[i]);
-            if (kind == KIND_QUEUE)
+            if (group->members[i].protocol == SPEAKS_SHARE)
                 queue_consumer_act(&group->members[i]);
         }
     }
@@ -279,7 +282,8 @@ const char *cluster_groups_unfinished(struct cluster *cluster)
 {
     static const char *const unsettled[] = {
         "the consumer group does not settle", "the mixed group does not settle",
-        "the streams group does not settle", "the share group does not settle"};
+        "the streams group does not settle", "the share group does not settle",
+        "the shifting group is not deleted, or does not settle afterwards"};
     struct client_groups *all = cluster->groups;
     if (has_stopped(all))
         return NULL;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The clients of the seeds from CLUSTER_GROUP_SEEDS on: four groups beside each other.
+/* The clients of the seeds from CLUSTER_GROUP_SEEDS on: five groups beside each other.
  *
  *   consumers   consumer protocol: static members, patterns, both assignors  -.
  *   mixed       classic and consumer members, so it migrates both ways        |-> groups_owners.c
  *   app         streams members with standbys, two of them in one process    -'
  *   queue       share members, who fetch and acknowledge records              --> groups_records.c
+ *   shifting    in every third seed: any protocol, and deleted in between     --> groups_shifter.c
  *
  * They read the producers' topic `t`, and `q` and `r`, which grow and are written in transactions.
  * The checks use what clients are told, and the order in which they asked and were answered. */
@@ -20,6 +21,7 @@ enum {
     GROUPS_ID_BYTES = 64,
     GROUP_MEMBERS_MAX = 4,
     QUEUE_MEMBERS = 3,
+    SHIFTING_MEMBERS = 2,
     HOLDINGS_KEPT = 6,
     EPOCHS_KEPT = 8,
 };
@@ -58,6 +60,9 @@ static inline bool units_have(uint32_t units, int unit)
     X(UPGRADED, "a classic member stayed through an upgrade")                                      \
     X(DOWNGRADED, "a classic member stayed through a downgrade")                                   \
     X(FAILED_OVER, "a member kept its place at another coordinator")                               \
+    X(GROUP_DELETED, "a group was deleted")                                                        \
+    X(START_CHANGED, "a changed start offset was described")                                       \
+    X(TRIMMED, "records were deleted before the queue had passed them")                            \
     X(COMMITTED, "an offset was committed")                                                        \
     X(COMMIT_REFUSED, "a fenced commit was refused")                                               \
     X(TXN_COMMIT_REFUSED, "a fenced commit in a transaction was refused")                          \
@@ -77,7 +82,7 @@ static inline bool units_have(uint32_t units, int unit)
 enum groups_situation { GROUPS_SITUATIONS(X) GROUPS_SITUATION_COUNT };
 #undef X
 
-enum group_kind { KIND_CONSUMERS, KIND_MIXED, KIND_APP, KIND_QUEUE, GROUP_KINDS };
+enum group_kind { KIND_CONSUMERS, KIND_MIXED, KIND_APP, KIND_QUEUE, KIND_SHIFTING, GROUP_KINDS };
 enum member_protocol { SPEAKS_CLASSIC, SPEAKS_CONSUMER, SPEAKS_STREAMS, SPEAKS_SHARE };
 enum member_phase { PHASE_DOWN, PHASE_JOINS, PHASE_SYNCS, PHASE_WORKS };
 
@@ -185,6 +190,8 @@ struct client_groups {
     uint64_t tick;
     bool is_open; /* The members may begin. */
     bool is_calm, is_over;
+    bool is_shifted;                        /* The shifting group was deleted for the last time. */
+    uint32_t fetched_anew;                  /* The units that it has fetched since. */
     int32_t coordinator, coordinator_epoch; /* Of all groups, by the newest catalog. */
     struct uuid topic_ids[GROUPS_TOPICS];
     uint32_t existing;       /* The units that some node has known of. */
@@ -196,6 +203,7 @@ struct client_groups {
     struct member_group groups[GROUP_KINDS];
     struct groups_admin *admin;
     struct groups_writer *writer;
+    struct groups_shifter *shifter;
     struct queue_consumer *consumers;
     struct queue_records *records;
 };
@@ -288,10 +296,16 @@ void groups_writer_init(struct client_groups *all);
 void groups_writer_act(struct client_groups *all);
 bool groups_writer_finished(const struct client_groups *all);
 
+/* ---- groups_shifter.c ---- */
+
+void groups_shifter_init(struct client_groups *all);
+void groups_shifter_act(struct client_groups *all);
+
 /* ---- groups_queue.c ---- */
 
 void queue_consumers_init(struct client_groups *all);
 void queue_consumer_act(struct groups_member *member);
+bool queue_consumer_is_busy(const struct groups_member *member);
 /* Its process has ended: its connections close. */
 void queue_consumer_end(struct groups_member *member);
 
@@ -331,6 +345,8 @@ void records_acknowledged(struct client_groups *all, const struct delivery *deli
                           enum ack_type type, enum error error);
 /* The group is said to have finished with every record below `start_offset`. */
 void records_passed(struct client_groups *all, int unit, int64_t start_offset);
+/* Returns an offset below which the unit's records may be deleted from now on. */
+int64_t records_trim(struct client_groups *all, int unit);
 void records_dead_letter(struct client_groups *all, int unit, int64_t offset);
 /* NULL: every record is accounted for. Otherwise what is missing. */
 const char *records_unfinished(struct client_groups *all);

@@ -11,6 +11,7 @@
 #include "wire/api_consumer_group_describe.h"
 #include "wire/api_create_partitions.h"
 #include "wire/api_create_topics.h"
+#include "wire/api_delete_records.h"
 #include "wire/api_describe_share_group_offsets.h"
 #include "wire/api_fetch.h"
 #include "wire/api_incremental_alter_configs.h"
@@ -120,6 +121,7 @@ static void configure(struct groups_admin *admin)
                 number_text(call, settings->assignment_interval_ms));
     }
     __auto_type queue = &groups[KIND_QUEUE];
+    key_set(&groups[KIND_SHIFTING], "share.auto.offset.reset", "earliest");
     key_set(&groups[KIND_APP], "streams.num.standby.replicas",
             number_text(call, settings->standbys));
     key_set(queue, "share.record.lock.duration.ms", number_text(call, settings->lock_ms));
@@ -188,7 +190,7 @@ static bool nodes_are_ready(const struct cluster *cluster)
     return true;
 }
 
-/* ---- growth ---- */
+/* ---- topics that grow and are trimmed ---- */
 
 static int32_t partition_count(const struct client_groups *all, int topic)
 {
@@ -219,6 +221,25 @@ static void grow(struct groups_admin *admin)
         topic_make(admin, groups_topic_names[TOPIC_R]);
     else if (partition_count(all, TOPIC_R) < R_FINAL)
         topic_grow(admin, TOPIC_R);
+}
+
+static void trim(struct groups_admin *admin)
+{
+    struct client_call *call = &admin->call;
+    int32_t epoch = 0;
+    int32_t leader = cluster_leader_of(call->cluster, groups_topic_names[TOPIC_R], 0, &epoch);
+    if (leader < 0)
+        return;
+    struct delete_records_request *body =
+        client_call_open(call, API_DELETE_RECORDS, 2, leader, CALL_CONTROL, GROUPS_SESSION_MS);
+    body->timeout_ms = GROUPS_SESSION_MS / 3;
+    body->topics = client_call_take(call, sizeof *body->topics);
+    body->topics_count = 1;
+    body->topics->name = slice_of(groups_topic_names[TOPIC_R]);
+    body->topics->partitions = client_call_take(call, sizeof *body->topics->partitions);
+    body->topics->partitions_count = 1;
+    body->topics->partitions->offset = records_trim(admin->all, TOPIC_R * TOPIC_UNITS);
+    client_call_start(call, change_ended);
 }
 
 /* ---- looking ---- */
@@ -410,6 +431,8 @@ void groups_admin_act(struct client_groups *all)
         admin->grow_ms = groups_later(all, 1000, 8000);
     } else if (!groups_admin_finished(all) && (now_ms >= admin->grow_ms || all->is_calm)) {
         grow(admin);
+    } else if (groups_mishap(all, 10)) {
+        trim(admin);
     } else {
         look(admin);
     }

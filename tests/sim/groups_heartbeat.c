@@ -263,7 +263,7 @@ static void assignment_take(struct groups_member *member, uint32_t units)
                                                      : 0;
     }
     member->given = units;
-    all->queued |= member->protocol == SPEAKS_SHARE ? units : 0;
+    all->queued |= member->group->kind == KIND_QUEUE ? units : 0;
     owners_set(member, member->protocol == SPEAKS_SHARE ? units : member->owned | units);
     member->next_ms = groups_later(all, 0, 100);
     member_say(member, "is assigned; its lease ends at", member->lease_ms);

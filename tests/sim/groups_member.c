@@ -88,6 +88,10 @@ static bool deserves_end(const struct groups_member *member, enum error error)
     /* A classic group stores a static member's new id only with the next assignment. */
     if (error == ERROR_FENCED_INSTANCE_ID)
         return member->protocol == SPEAKS_CLASSIC && member->instance_id != NULL;
+    /* The group has another type, or is gone. */
+    if (member->group->kind == KIND_SHIFTING)
+        return !is_leased(member) &&
+               (error == ERROR_GROUP_ID_NOT_FOUND || error == ERROR_INCONSISTENT_GROUP_PROTOCOL);
     /* It was removed, and the group has turned classic since. */
     return error == ERROR_GROUP_ID_NOT_FOUND && member->group->kind == KIND_MIXED &&
            member->protocol == SPEAKS_CONSUMER && member->phase == PHASE_WORKS &&
@@ -232,6 +236,8 @@ static void offset_check(const struct groups_member *member, int unit, int64_t o
 {
     const struct unit_history *history = &member->group->units[unit];
     bool may_be_hidden = unit < TOPIC_UNITS && member->call.cluster->trash_next_ms > 0;
+    if (member->group->kind == KIND_SHIFTING) /* Its offsets are deleted with it. */
+        return;
     if (offset < 0 && (member->floors[unit] == 0 || may_be_hidden))
         return;
     if (offset < member->floors[unit] || offset > history->tried)
@@ -297,7 +303,7 @@ static void subscribe(struct groups_member *member)
     member->subscribed = all;
     member->sends_subscription = true;
     member->is_confirmed = false;
-    if (group->kind == KIND_APP)
+    if (member->protocol == SPEAKS_STREAMS)
         member->subscribed ^= units_of_topic(TOPIC_R) | units_of_topic(TOPIC_REPARTITION);
     /* The queue must be read to its end, and a classic group ignores what a static member's
      * successor subscribes to. */
@@ -322,6 +328,10 @@ static enum member_protocol protocol_choose(const struct groups_member *member)
             random_chance(&all->random, classic_of_4[member->number], 4))
             return SPEAKS_CLASSIC;
         return SPEAKS_CONSUMER;
+    case KIND_SHIFTING:
+        return all->is_calm || random_chance(&all->random, 1, 3)
+                   ? SPEAKS_SHARE
+                   : (enum member_protocol)random_below(&all->random, SPEAKS_SHARE + 1);
     default:
         return SPEAKS_CONSUMER;
     }
@@ -353,12 +363,12 @@ void member_end(struct groups_member *member, bool has_left)
 {
     struct member_group *group = member->group;
     member_say(member, "ends; has left:", has_left);
-    if (has_left && group->kind != KIND_QUEUE && member->epoch > 0)
+    if (has_left && group->kind < KIND_QUEUE && member->epoch > 0)
         group->fenced = claim_of(member, group->all->existing & member->subscribed);
     member->instance_is_held = !has_left;
     lose_all(member);
     member->phase = PHASE_DOWN;
-    member->next_ms = groups_later(group->all, 0, member->instance_id != NULL ? 3500 : 2500);
+    member->next_ms = groups_later(group->all, 0, group->kind == KIND_SHIFTING ? 5000 : 3000);
     if (member->protocol == SPEAKS_SHARE)
         queue_consumer_end(member);
 }
@@ -386,8 +396,8 @@ static void fence_note(struct groups_member *member)
 {
     struct member_group *group = member->group;
     uint32_t others = group->all->existing & member->subscribed & ~member->given;
-    if (group->kind == KIND_MIXED || member->owes_report || member->owned != member->given ||
-        member->epoch < 2 || others == 0)
+    if (group->kind == KIND_MIXED || group->kind == KIND_SHIFTING || member->owes_report ||
+        member->owned != member->given || member->epoch < 2 || others == 0)
         return;
     group->fenced = claim_of(member, others);
     group->fenced.epoch--;
@@ -410,14 +420,23 @@ static void use_offsets(struct groups_member *member)
     }
 }
 
+/* A group changes its type only when these members have left. */
+static bool wants_to_leave(const struct groups_member *member)
+{
+    struct client_groups *all = member->group->all;
+    if (member->group->kind == KIND_SHIFTING)
+        return groups_mishap(all, 15) || (all->is_calm && !all->is_shifted);
+    if (member->group->kind == KIND_MIXED && member->protocol == SPEAKS_CONSUMER)
+        return groups_mishap(all, 6) || (all->is_calm && all->settings.ends_classic);
+    return groups_mishap(all, 2);
+}
+
 static void work(struct groups_member *member)
 {
     struct client_groups *all = member->group->all;
-    bool is_guest = member->group->kind == KIND_MIXED && member->protocol == SPEAKS_CONSUMER;
     if (cluster_now_ms(all->cluster) >= member->revoke_ms || all->is_calm)
         owners_set(member, member->given);
-    if (groups_mishap(all, is_guest ? 6 : 2) ||
-        (is_guest && all->is_calm && all->settings.ends_classic)) {
+    if (wants_to_leave(member)) {
         leave(member);
     } else if (groups_mishap(all, 1)) {
         member_end(member, false);
@@ -438,6 +457,10 @@ static void work(struct groups_member *member)
 void member_act(struct groups_member *member)
 {
     if (member->call.in_flight || cluster_now_ms(member->call.cluster) < member->next_ms)
+        return;
+    const struct client_groups *all = member->group->all;
+    if (member->phase == PHASE_DOWN && member->group->kind == KIND_SHIFTING && all->is_calm &&
+        !all->is_shifted)
         return;
     if (member->phase == PHASE_DOWN)
         begin(member);

@@ -131,7 +131,7 @@ void owners_prove(struct groups_member *member, uint32_t units)
     }
 }
 
-/* The mixed group is left out: its epochs begin anew when it is empty and changes its type. */
+/* The epochs of the other groups begin anew when they are empty and change their type. */
 void owners_note_epoch(struct groups_member *member)
 {
     struct member_group *group = member->group;
@@ -181,10 +181,12 @@ bool owners_settled(const struct member_group *group)
         if (member->phase != PHASE_WORKS || !member->is_confirmed || member->needs_offsets ||
             member->owes_report || member->owned != member->given ||
             member->epoch != group->members[0].epoch || (active & ~member->subscribed) != 0 ||
-            (group->kind != KIND_QUEUE && (active & owned) != 0))
+            (member->protocol != SPEAKS_SHARE && (active & owned) != 0))
             return false;
         owned |= active;
         wanted |= member->subscribed & all->existing;
     }
+    if (group->kind == KIND_SHIFTING && (wanted & ~all->fetched_anew) != 0)
+        return false;
     return owned == wanted && (group->kind != KIND_APP || standbys_are_placed(group));
 }

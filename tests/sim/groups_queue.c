@@ -54,6 +54,18 @@ static struct client_groups *all_of(const struct queue_consumer *consumer)
     return consumer->member->group->all;
 }
 
+static struct queue_consumer *consumer_of(const struct groups_member *member)
+{
+    uint32_t first = member->group->kind == KIND_QUEUE ? 0 : QUEUE_MEMBERS;
+    return &member->group->all->consumers[first + member->number];
+}
+
+/* The shifting group's state is reset at any time, so its records are not followed. */
+static bool is_checked(const struct queue_consumer *consumer)
+{
+    return consumer->member->group->kind == KIND_QUEUE;
+}
+
 /* ---- locks ---- */
 
 /* Stays the same while one process leads the partition in one epoch; 0: the node does not lead. */
@@ -83,8 +95,8 @@ static bool is_connected(const struct queue_consumer *consumer, uint32_t slot)
 static bool is_live(const struct queue_consumer *consumer, const struct record_lock *lock)
 {
     const struct client_groups *all = all_of(consumer);
-    return cluster_now_ms(all->cluster) < lock->until_ms && is_connected(consumer, lock->slot) &&
-           lock->delivery.reign != 0 &&
+    return is_checked(consumer) && cluster_now_ms(all->cluster) < lock->until_ms &&
+           is_connected(consumer, lock->slot) && lock->delivery.reign != 0 &&
            lock->delivery.reign == reign_of(all, lock->slot, lock->delivery.unit);
 }
 
@@ -155,7 +167,8 @@ static void acknowledged(struct queue_consumer *consumer, int unit, int16_t code
             continue;
         sent++;
         live += is_live(consumer, lock);
-        records_acknowledged(all, &lock->delivery, lock->type, error);
+        if (is_checked(consumer))
+            records_acknowledged(all, &lock->delivery, lock->type, error);
         if (lock->type == ACK_RENEW && error == ERROR_NONE) {
             lock->until_ms = consumer->sent.ms + all->settings.lock_ms;
             lock->is_sent = false;
@@ -202,10 +215,9 @@ static void acquired(struct queue_consumer *consumer, int unit,
     uint64_t reign = reign_of(all, consumer->slot, unit);
     for (uint32_t i = 0; i < data->acquired_records_count; i++) {
         __auto_type range = &data->acquired_records[i];
-        cluster_say(all->cluster,
-                    "queue %u: unit %d, %" PRId64 " to %" PRId64 ", count %d, slot %u",
-                    consumer->member->number, unit, range->first_offset, range->last_offset,
-                    range->delivery_count, consumer->slot);
+        cluster_say(all->cluster, "%s %u: unit %d, %" PRId64 " to %" PRId64 ", count %d, slot %u",
+                    consumer->member->group->name, consumer->member->number, unit,
+                    range->first_offset, range->last_offset, range->delivery_count, consumer->slot);
         groups_trace(all, (uint64_t)unit, (uint64_t)range->first_offset,
                      (uint64_t)range->last_offset);
         for (int64_t offset = range->first_offset; offset <= range->last_offset; offset++) {
@@ -219,15 +231,17 @@ static void acquired(struct queue_consumer *consumer, int unit,
             lock.delivery.reign = reign == consumer->reigns[unit] ? reign : 0;
             record_find(data->records.data, &lock.delivery);
             lock_check(consumer, &lock);
-            records_delivered(all, &lock.delivery);
+            if (is_checked(consumer))
+                records_delivered(all, &lock.delivery);
             if (!lock.delivery.is_damaged)
                 lock_add(consumer, &lock);
         }
     }
 }
 
-static bool is_survived(const struct client_groups *all, enum error error)
+static bool is_survived(const struct queue_consumer *consumer, enum error error)
 {
+    const struct client_groups *all = all_of(consumer);
     static const enum error errors[] = {ERROR_NOT_LEADER_OR_FOLLOWER,    ERROR_FENCED_LEADER_EPOCH,
                                         ERROR_UNKNOWN_LEADER_EPOCH,      ERROR_STORAGE,
                                         ERROR_OFFSET_NOT_AVAILABLE,      ERROR_UNKNOWN_TOPIC_ID,
@@ -235,6 +249,9 @@ static bool is_survived(const struct client_groups *all, enum error error)
     for (size_t i = 0; i < sizeof errors / sizeof *errors; i++)
         if (error == errors[i])
             return true;
+    /* The group's state was deleted after it had removed this member. The client logs that. */
+    if (error == ERROR_UNKNOWN_SERVER)
+        return !is_checked(consumer) && !all->is_shifted;
     return error == ERROR_CORRUPT_MESSAGE && all->cluster->rots > 0;
 }
 
@@ -272,7 +289,7 @@ static void fetch_ended(struct client_call *call)
     struct queue_consumer *consumer = container_of(call, struct queue_consumer, call);
     struct client_groups *all = all_of(consumer);
     const struct share_fetch_response *response = call->call.response;
-    if (response != NULL)
+    if (response != NULL && is_checked(consumer))
         records_fetch_answered(all, consumer->fetched);
     if (!session_take(consumer, response == NULL ? 0 : response->error_code))
         return;
@@ -282,13 +299,17 @@ static void fetch_ended(struct client_call *call)
             __auto_type data = &topic->partitions[k];
             int unit = unit_of(all, &topic->topic_id, data->partition_index);
             acknowledged(consumer, unit, data->acknowledge_error_code);
-            if (data->error_code != 0 && !is_survived(all, error_from_kafka(data->error_code)))
+            if (data->error_code != 0 && !is_survived(consumer, error_from_kafka(data->error_code)))
                 member_fail(consumer->member, "a fetch ends it with the error", data->error_code);
-            if (data->error_code != 0)
+            if (data->error_code != 0) {
                 member_say(consumer->member, "fetching: error", data->error_code);
+                consumer->fetched &= ~(1U << unit);
+            }
             acquired(consumer, unit, data);
         }
     }
+    if (!is_checked(consumer) && all->is_shifted)
+        all->fetched_anew |= consumer->fetched;
     answer_end(consumer);
 }
 
@@ -336,7 +357,8 @@ static uint32_t locks_choose(struct queue_consumer *consumer, bool renews)
         lock->type =
             renews && groups_mishap(all, 70) ? ACK_RENEW : type_choose(all, &lock->delivery);
         units |= 1U << lock->delivery.unit;
-        records_acknowledging(all, &lock->delivery, lock->type);
+        if (is_checked(consumer))
+            records_acknowledging(all, &lock->delivery, lock->type);
     }
     return units;
 }
@@ -467,7 +489,7 @@ static void fetch(struct queue_consumer *consumer, uint32_t wanted)
                       session->units & ~consumer->fetched);
     session->units = consumer->fetched;
     for (int unit = 0; unit < UNITS; unit++) {
-        if (!units_have(consumer->fetched, unit))
+        if (!is_checked(consumer) || !units_have(consumer->fetched, unit))
             continue;
         consumer->reigns[unit] = reign_of(all, consumer->slot, unit);
         consumer->unanswered[unit] = records_fetch_begins(all, unit);
@@ -496,7 +518,7 @@ static void leaders_find(struct queue_consumer *consumer, uint32_t ret_units[CLU
 void queue_consumer_act(struct groups_member *member)
 {
     struct client_groups *all = member->group->all;
-    struct queue_consumer *consumer = &all->consumers[member->number];
+    struct queue_consumer *consumer = consumer_of(member);
     uint32_t wanted[CLUSTER_NODES] = {0};
     uint32_t holding = 0;
     uint32_t leading = 0;
@@ -525,10 +547,15 @@ void queue_consumer_act(struct groups_member *member)
         fetch(consumer, wanted[consumer->slot]);
 }
 
+bool queue_consumer_is_busy(const struct groups_member *member)
+{
+    return consumer_of(member)->call.in_flight;
+}
+
 /* An answer that is on its way is still checked, and then its connection closes too. */
 void queue_consumer_end(struct groups_member *member)
 {
-    struct queue_consumer *consumer = &member->group->all->consumers[member->number];
+    struct queue_consumer *consumer = consumer_of(member);
     bool lingers = consumer->call.in_flight && random_chance(&member->group->all->random, 1, 2);
     consumer->is_orphaned = true;
     for (uint32_t slot = 0; slot < CLUSTER_NODES; slot++) {
@@ -541,9 +568,12 @@ void queue_consumer_end(struct groups_member *member)
 
 void queue_consumers_init(struct client_groups *all)
 {
-    all->consumers = simulation_allocate(QUEUE_MEMBERS * sizeof *all->consumers);
-    for (int i = 0; i < QUEUE_MEMBERS; i++) {
-        all->consumers[i].member = &all->groups[KIND_QUEUE].members[i];
+    all->consumers =
+        simulation_allocate((QUEUE_MEMBERS + SHIFTING_MEMBERS) * sizeof *all->consumers);
+    for (int i = 0; i < QUEUE_MEMBERS + SHIFTING_MEMBERS; i++) {
+        all->consumers[i].member = i < QUEUE_MEMBERS
+                                       ? &all->groups[KIND_QUEUE].members[i]
+                                       : &all->groups[KIND_SHIFTING].members[i - QUEUE_MEMBERS];
         all->consumers[i].call.cluster = all->cluster;
         all->consumers[i].call.lane = cluster_lane(all->cluster);
     }

@@ -38,6 +38,8 @@ struct partition_fates {
     int64_t capacity;
     int64_t first_delivered; /* INT64_MAX: none yet. */
     int64_t passed;
+    int64_t written;     /* Behind the last record whose write was acknowledged. */
+    int64_t trimmed;     /* Records below it may be deleted. */
     uint32_t unanswered; /* Fetches that have no answer, or none yet. */
 };
 
@@ -93,6 +95,16 @@ void records_set_fate(struct client_groups *all, uint32_t transaction, enum tran
 void records_written(struct client_groups *all, int unit, int64_t offset, uint32_t transaction)
 {
     fate_of(all, unit, offset)->transaction = transaction;
+    all->records->partitions[unit].written = offset + 1;
+}
+
+int64_t records_trim(struct client_groups *all, int unit)
+{
+    struct partition_fates *partition = &all->records->partitions[unit];
+    partition->trimmed = random_between(&all->random, partition->trimmed, partition->written);
+    if (partition->trimmed > partition->passed)
+        groups_met(MET_TRIMMED);
+    return partition->trimmed;
 }
 
 /* A record is there for certain, and the group may read it. Compaction may remove any of `t`. */
@@ -101,8 +113,9 @@ static bool is_readable(struct client_groups *all, int unit, int64_t offset)
     uint32_t transaction = fate_of(all, unit, offset)->transaction;
     if (unit < TOPIC_UNITS)
         return !all->cluster->compacted && offset < cluster_acknowledged_end(all->cluster, unit);
-    return transaction != 0 && (!all->settings.read_committed ||
-                                all->records->transactions[transaction] == FATE_COMMITTED);
+    return transaction != 0 && offset >= all->records->partitions[unit].trimmed &&
+           (!all->settings.read_committed ||
+            all->records->transactions[transaction] == FATE_COMMITTED);
 }
 
 static bool is_due(struct client_groups *all, int unit, int64_t offset)
@@ -148,6 +161,12 @@ void records_delivered(struct client_groups *all, const struct delivery *deliver
     struct partition_fates *partition = &all->records->partitions[unit];
     content_check(all, delivery);
     struct record_fate *fate = fate_of(all, unit, offset);
+    /* A leader ignores the acknowledgement of a deleted record, which the next may still have. */
+    if (offset < partition->trimmed)
+        *fate = (struct record_fate){.transaction = fate->transaction,
+                                     .settlers = fate->settlers,
+                                     .was_rejected = fate->was_rejected,
+                                     .is_reported = fate->is_reported};
     if (fate->settled_tick != 0 && fate->settled_tick < delivery->asked.tick)
         record_fail(all, unit, offset, "is delivered after it was settled; count", delivery->count);
     if (delivery->count < 1 || delivery->count > all->settings.delivery_limit)
@@ -225,11 +244,13 @@ void cluster_groups_limit_reported(struct cluster_node *node, const char *topic,
     int64_t first;
     int64_t count;
     int fields =
-        sscanf(detail, "group=\"queue\" offset=%" SCNd64 " records=%" SCNd64, &first, &count);
+        sscanf(strstr(detail, "offset="), "offset=%" SCNd64 " records=%" SCNd64, &first, &count);
     ASSERT(fields == 2);
     node->limits_reported += (uint64_t)count;
     if (node->core.broker.share_leader->counts.records.exhausted != node->limits_reported)
         record_fail(all, unit, first, "is reported and not counted; records", count);
+    if (strstr(detail, all->groups[KIND_SHIFTING].name) != NULL)
+        return;
     for (int64_t offset = first; offset < first + count; offset++) {
         struct record_fate *fate = fate_of(all, unit, offset);
         int64_t unseen = (int64_t)all->records->partitions[unit].unanswered - fate->unanswered;

@@ -76,6 +76,7 @@ simulate_cluster = executable('simulate_cluster', [
     'groups_owners.c',
     'groups_queue.c',
     'groups_records.c',
+    'groups_shifter.c',
     'groups_writer.c',
     'simulated_caller.c',
 ], dependencies: [node_dep, page_dep, recovery_dep])

@@ -18,7 +18,7 @@
 
 /* Channels from CALL_CHANNELS on are lanes: a client's connections that it shares with no other.
  * The node learns when such a connection ends, and reads nothing more from it. */
-enum { CALLER_LANES = 20, CALLER_CHANNELS = CALL_CHANNELS + CALLER_LANES };
+enum { CALLER_LANES = 24, CALLER_CHANNELS = CALL_CHANNELS + CALLER_LANES };
 
 struct simulated_caller;
 struct simulated_served;
