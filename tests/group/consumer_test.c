@@ -66,6 +66,25 @@ static void every_step_of_a_move_survives_a_crash(void **state)
     hand_over(*state, true);
 }
 
+static void an_assignment_is_repeated_until_it_is_confirmed(void **state)
+{
+    struct consumer pair[2];
+    struct consumer *a = &pair[0];
+    join_pair(*state, pair);
+    a->is_brief = true;
+    for (int i = 0; i < 2; i++) {
+        assert_error(consumer_send(a), ERROR_NONE);
+        assert_non_null(a->response.assignment);
+    }
+    a->is_brief = false;
+    consumers_settle(pair, 2);
+    consumer_follow(a);
+    a->is_brief = true;
+    assert_error(consumer_send(a), ERROR_NONE);
+    assert_null(a->response.assignment);
+    pair_done(pair);
+}
+
 static void only_the_previous_epoch_is_forgiven(void **state)
 {
     struct consumer pair[2];
@@ -303,6 +322,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_NODE(a_partition_moves_only_after_it_is_revoked),
         WITH_NODE(every_step_of_a_move_survives_a_crash),
+        WITH_NODE(an_assignment_is_repeated_until_it_is_confirmed),
         WITH_NODE(only_the_previous_epoch_is_forgiven),
         WITH_NODE(silent_and_slow_members_are_removed),
         WITH_NODE(the_group_follows_topics_and_subscriptions),

@@ -15,6 +15,7 @@ struct consumer_member {
     struct group_protocol *protocols;
     uint32_t protocol_count;
     int64_t step_due_ms; /* A classic member must join or sync by then. 0: it need not. */
+    bool is_confirmed;   /* A heartbeat has listed exactly its assigned partitions. Not stored. */
 };
 
 struct consumer_group {

@@ -189,7 +189,12 @@ static enum error stay(struct epoch_group *group, struct group_call *call,
     bool is_full = request->rebalance_timeout_ms != -1 && claim->owned != NULL &&
                    (request->subscribed_topic_names != NULL ||
                     !slice_is_null(request->subscribed_topic_regex));
-    bool with_assignment = assignment_changed || is_full || missed_answer;
+    /* librdkafka does not after a timeout, so an assignment is repeated until it is confirmed. */
+    struct consumer_member *consumer = consumer_member_of(member);
+    if (assignment_changed || claim->owned != NULL)
+        consumer->is_confirmed =
+            !assignment_changed && units_equal(claim->owned, &member->assigned);
+    bool with_assignment = !consumer->is_confirmed || is_full || missed_answer;
     return error == ERROR_NONE ? answer(member, call, with_assignment, response) : error;
 }
 
