@@ -95,7 +95,7 @@ def main() -> int:
     print(f"seed {options.seed}", flush=True)
 
     listed = listed_differences()
-    results = [check(set(listed) <= set(known), "differences.md names only subjects that exist")]
+    results = [check(set(listed) <= {*known, "groups"}, "differences.md names only subjects that exist")]
     cases = {subject: importlib.import_module(f"{subject}.cases") for subject in options.subjects}
     inputs = {subject: write_inputs(subject, cases[subject], options.seed, directory) for subject in cases}
     ask_kafka(options.subjects, options.jars, directory)

@@ -3,6 +3,7 @@
 
 Reads the notation of broker/wire/schema; fields have Kafka's names: {"ProducerId": 7}.
 """
+import functools
 import pathlib
 import socket
 import struct
@@ -178,6 +179,12 @@ class Decoder:
         return self.take(size).decode() if field.type == "string" else self.take(size)
 
 
+@functools.cache
+def load_schema(name: str) -> notation.Schema:
+    """The schema file of this name."""
+    return notation.load(str(ROOT / "broker" / "wire" / "schema" / f"{name}.schema"))
+
+
 class Connection:
     """Asks one node, a request at a time."""
 
@@ -188,7 +195,7 @@ class Connection:
 
     def ask(self, name: str, version: int, body: dict[str, Any]) -> dict[str, Any]:
         """The answer to one request; `name` is that of the schema file."""
-        api = notation.load(str(ROOT / "broker" / "wire" / "schema" / f"{name}.schema"))
+        api = load_schema(name)
         flexible = version >= api.request.flexible
         self.number += 1
         frame = struct.pack(">hhih", api.key, version, self.number, 4) + b"test" + (b"\0" if flexible else b"")
