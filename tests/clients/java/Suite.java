@@ -157,6 +157,9 @@ public final class Suite {
             run(admin, "tools for topics", ToolTests::topics);
             run(admin, "console tools", ToolTests::console);
             run(admin, "tools for groups", ToolTests::groups);
+            run(admin, "tools for consumer groups", GroupToolTests::consumerGroups);
+            run(admin, "tools for share groups", GroupToolTests::shareGroups);
+            run(admin, "tools for features", GroupToolTests::features);
             run(admin, "tools for configurations", ToolTests::configs);
             run(admin, "tools for quotas", ToolTests::quotas);
             run(admin, "tools for offsets", ToolTests::offsets);

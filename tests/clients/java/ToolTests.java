@@ -15,13 +15,13 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 
 final class ToolTests {
     private static final String TOOLS = "org.apache.kafka.tools.";
-    private static final String GROUPS = "consumer.group.ConsumerGroupCommand";
+    static final String GROUPS = "consumer.group.ConsumerGroupCommand";
 
     private ToolTests() {
     }
 
     /** Runs a tool of kafka-tools with --bootstrap-server and these. */
-    private static Tool tool(String name, String... arguments) throws Exception {
+    static Tool tool(String name, String... arguments) throws Exception {
         return toolWith("", name, arguments);
     }
 
@@ -31,7 +31,7 @@ final class ToolTests {
         return Tool.runWith(input, name.contains("admin") ? name : TOOLS + name, all.toArray(new String[0]));
     }
 
-    private static void check(Tool tool, boolean passed, String words) {
+    static void check(Tool tool, boolean passed, String words) {
         Checks.check(passed && tool.status == 0, words, "(status " + tool.status + ", said: " + tool.said + ")");
     }
 
