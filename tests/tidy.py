@@ -318,7 +318,7 @@ def enclosing_waits(path, lines):
         if waiting_indent is not None and line.strip() and indent <= waiting_indent and \
                 line.strip() not in ("}", ")"):
             waiting_indent = None
-        if re.match(r"\s*(def\s+(\w+_)?wait(_\w+)?\b|(\w+_)?wait(_\w+)?\s*\(\))", line):
+        if re.match(r"\s*((async\s+)?def\s+(\w+_)?wait(_\w+)?\b|(\w+_)?wait(_\w+)?\s*\(\))", line):
             waiting_indent = indent
         if waiting_indent is not None:
             inside.add(number)
