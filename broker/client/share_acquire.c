@@ -12,6 +12,7 @@ enum {
     ONE_LEADER_WAIT_MS = 500,
     ROUND_WAIT_MS = 150, /* With several leaders: for a round of all. */
     WAIT_MIN_MS = 10,
+    MISSES_MAX = 8,
 };
 
 static uint32_t partition_count(const struct client_share *share)
@@ -24,7 +25,7 @@ static uint32_t partition_count(const struct client_share *share)
 /* ---- the answer ---- */
 
 /* A leader gives the lowest free offsets first, and may give fewer than asked. So the search goes
- * on while it finds this member's records. */
+ * on while it finds this member's records, and a few times while it finds lower offsets. */
 static void search_end(struct client_share *share, bool goes_on)
 {
     list_for_each(each, &share->state->deliveries)
@@ -37,7 +38,7 @@ static void search_end(struct client_share *share, bool goes_on)
 static void fetch_end(struct client_share *share, enum error error)
 {
     struct share_fetching *fetching = &share->state->fetching;
-    fetching->has_regained = false;
+    fetching->has_regained = fetching->has_lower = false;
     for (uint32_t i = 0; i < fetching->part_count; i++) {
         struct share_fetched *part = &fetching->parts[i];
         enum error failure = fetching->decode_error;
@@ -56,7 +57,9 @@ static void fetch_end(struct client_share *share, enum error error)
         share_peer_rest(fetching->on, error);
     else
         fetching->on->backoff_ms = 0;
-    search_end(share, error != ERROR_NONE || fetching->has_regained);
+    bool misses = fetching->has_lower && !fetching->has_regained && fetching->misses < MISSES_MAX;
+    fetching->misses = misses ? fetching->misses + 1 : 0;
+    search_end(share, error != ERROR_NONE || fetching->has_regained || misses);
     fetching->empty_runs = fetching->part_count > 0 ? 0 : fetching->empty_runs + 1;
     fetching->part_count = 0;
     fetching->decode_error = ERROR_NONE;

@@ -139,6 +139,8 @@ void share_delivery_add(struct client_share *share, struct client_delivery *deli
             continue;
         if (delivery->offset - known->offset >= state->settings.max_record_locks / 2)
             call_out(share, known);
+        if (known->lock == LOCK_SOUGHT && known->offset > delivery->last_offset)
+            state->fetching.has_lower = true;
         if (known->offset == delivery->offset && known->outcome != CLIENT_GAP &&
             delivery->outcome != CLIENT_GAP && regain(share, known, delivery)) {
             memory_free(delivery);

@@ -57,6 +57,8 @@ struct share_fetching {
     uint64_t turns;
     uint32_t empty_runs; /* Fetches in a row that brought nothing. */
     bool waits;
+    bool has_lower;    /* The last answer had an offset below a sought one. */
+    uint32_t misses;   /* Searches in a row that brought only such offsets. */
     bool has_regained; /* The last answer had a record that the member knew. */
     struct work work;
     struct share_fetched *parts;

@@ -228,6 +228,19 @@ static void a_search_waits_until_the_leader_has_stored_its_releases(void **state
     owner_end(&owner, true, "1=NONE 2=NONE");
 }
 
+static void a_search_goes_past_lower_offsets(void **state)
+{
+    struct owner owner;
+    begin(&owner, *state);
+    settle(&owner, 0, CLIENT_RELEASE);
+    settle(&owner, 1, CLIENT_RELEASE);
+    expect_after(&owner, SOON_MS, "0=NONE 1=NONE");
+    rig_new_leader(*state);
+    settle(&owner, 2, CLIENT_ACCEPT);
+    expect_after(&owner, SOON_MS, "2=NONE");
+    owner_end(&owner, true, "");
+}
+
 static void the_next_program_goes_on_with_the_records(void **state)
 {
     struct owner owner;
@@ -324,6 +337,7 @@ int main(void)
         WITH_QUEUE(after_a_new_leader_only_the_record_that_another_took_is_lost),
         WITH_QUEUE(a_finished_record_that_comes_back_is_not_given_again),
         WITH_QUEUE(a_search_waits_until_the_leader_has_stored_its_releases),
+        WITH_QUEUE(a_search_goes_past_lower_offsets),
         WITH_QUEUE(the_next_program_goes_on_with_the_records),
         WITH_QUEUE(a_full_group_still_gives_records),
         WITH_QUEUE(the_deletion_of_the_topic_ends_it),
