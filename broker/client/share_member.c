@@ -87,10 +87,10 @@ void share_delivery_end(struct client_share *share, struct client_delivery *deli
     memory_free(delivery);
 }
 
-/* A leader gives no record out while it stores a release, so a search may miss a free record. */
-void share_delivery_give_up(struct client_share *share, struct client_delivery *delivery)
+void share_delivery_remember(struct client_share *share, struct client_delivery *delivery,
+                             enum error error)
 {
-    share->settled(share, delivery, delivery->may_be_stored ? ERROR_NONE : ERROR_STALE);
+    share->settled(share, delivery, error);
     delivery->is_taken = false;
     delivery->lock = LOCK_REMEMBERED;
     delivery->locked_ms = share_now_ms(share);

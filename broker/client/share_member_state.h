@@ -133,8 +133,9 @@ struct client_route share_route(const struct client_share *share, int32_t partit
 void share_delivery_end(struct client_share *share, struct client_delivery *delivery,
                         enum error error);
 
-/* The same for a taken one whose lock is gone, but it may be remembered. */
-void share_delivery_give_up(struct client_share *share, struct client_delivery *delivery);
+/* The same for a finished record that a fetch may still bring: see is_wanted_again. */
+void share_delivery_remember(struct client_share *share, struct client_delivery *delivery,
+                             enum error error);
 
 /* Takes over a record or a gap that a fetch has acquired. */
 void share_delivery_add(struct client_share *share, struct client_delivery *delivery);

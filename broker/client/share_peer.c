@@ -196,7 +196,8 @@ static void refused(struct client_share *share, struct client_delivery *delivery
     if (delivery->outcome == CLIENT_RELEASE || (is_settled && !delivery->is_taken))
         share_delivery_end(share, delivery, ERROR_NONE);
     else if (delivery->lock == LOCK_GONE)
-        share_delivery_give_up(share, delivery);
+        share_delivery_remember(share, delivery,
+                                delivery->may_be_stored ? ERROR_NONE : ERROR_STALE);
     else
         delivery->lock = LOCK_LOST;
 }
@@ -219,6 +220,10 @@ static void delivery_answered(struct share_peer *peer, struct client_delivery *d
     if (error == ERROR_NONE && delivery->is_sent_renew) {
         delivery->locked_ms = peer->sent_ms;
         delivery->is_doubted = delivery->goes_alone = false;
+    } else if (error == ERROR_NONE && !delivery->is_sure && delivery->is_taken &&
+               delivery->outcome != CLIENT_RELEASE) {
+        /* The lock may be that of a fetch whose answer is still to come. */
+        share_delivery_remember(share, delivery, ERROR_NONE);
     } else if (error == ERROR_NONE ||
                (came_again && !delivery->is_sent_renew && delivery->outcome == CLIENT_RELEASE)) {
         share_delivery_end(share, delivery, ERROR_NONE);
