@@ -330,9 +330,14 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
                                const char *topic, int32_t partition, const char *detail)
 {
     (void)reporter;
-    char subject[TOPIC_NAME_BYTES_MAX + 40];
-    (void)snprintf(subject, sizeof subject, "topic=%s partition=%d", topic, partition);
-    report((enum report_level)level, event, subject, "%s", detail);
+    char subject[REPORT_LINE_BYTES];
+    /* Reports are limited by subject. A share group must not hide another, nor a sum the next. */
+    const char *end = strncmp(detail, "group=\"", 7) == 0 ? strstr(detail + 7, "\" ") : NULL;
+    if (end != NULL)
+        end = strncmp(end, "\" first=", 8) == 0 ? strchr(end + 2, ' ') : end + 1;
+    (void)snprintf(subject, sizeof subject, "topic=%s partition=%d%s%.*s", topic, partition,
+                   end == NULL ? "" : " ", end == NULL ? 0 : (int)(end - detail), detail);
+    report((enum report_level)level, event, subject, "%s", end == NULL ? detail : end + 1);
 }
 
 static void reserve_run(struct work *work)

@@ -4,6 +4,7 @@
 
 #include "base/report.h"
 #include "share/letter_batch.h"
+#include "share/persist.h"
 
 enum {
     SOURCE_BYTES_MAX = 8 << 20, /* Of the log, that one job looks through. */
@@ -37,11 +38,12 @@ static const struct window_run *first_due(const struct window *window)
     return NULL;
 }
 
+/* The group may have been deleted or reset meanwhile. The end of the read starts the next job. */
 static void retry_due(struct timer *timer)
 {
     struct share_partition *share = container_of(timer, struct share_partition, letter_timer);
     if (share_partition_check(share) == ERROR_NONE)
-        dead_letters_consider(share);
+        (void)persist_verify(share);
 }
 
 /* PENDING is no failure: the topic is being made. */
@@ -110,7 +112,10 @@ static void produced(struct share_call *call, enum error error, const void *resp
 {
     (void)response;
     job_end(container_of(call, struct letter_job, call), error,
-            "the dead letter topic did not take the letters");
+            error == ERROR_INVALID_RECORD
+                ? "the dead letter topic did not take the letters: if it is compacted, it refuses "
+                  "those without a key; set its cleanup.policy to delete"
+                : "the dead letter topic did not take the letters");
 }
 
 static void letters_build(struct work *work)

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 enum { GROUP_SHOWN_BYTES = 160, NAME_HEAD_BYTES = UUID_BYTES + sizeof(int32_t) };
+enum { SUM_MS = 1100 }; /* Longer than a report hides the next one. */
 
 static void serve_soon(struct share_partition *share)
 {
@@ -39,10 +40,41 @@ void share_partition_report(struct share_partition *share, int level, const char
                      share->key.partition, detail);
 }
 
+static void sum_report(struct share_partition *share)
+{
+    const struct share_sum *sum = &share->sum;
+    if (sum->is_due)
+        share_partition_report(share, REPORT_WARNING, "share_delivery_limit_sum",
+                               "first=%lld last=%lld records=%lld outcome=\"all that reached the "
+                               "delivery limit in the last second\"",
+                               (long long)sum->first, (long long)sum->last, (long long)sum->count);
+    share->sum = (struct share_sum){0};
+}
+
+static void sum_ends(struct timer *timer)
+{
+    struct share_partition *share = container_of(timer, struct share_partition, sum_timer);
+    /* The last report may be recent enough to hide the next one. */
+    if (share->sum.is_due)
+        executor_timer_start(share->leader->executor, timer, SUM_MS);
+    sum_report(share);
+    serve_soon(share);
+}
+
 static void report_exhausted(void *context, const struct window_run *run)
 {
+    struct share_partition *share = context;
+    struct share_sum *sum = &share->sum;
+    if (sum->count == 0 || run->first < sum->first)
+        sum->first = run->first;
+    if (run->last > sum->last)
+        sum->last = run->last;
+    sum->count += run->last - run->first + 1;
+    sum->is_due = timer_running(&share->sum_timer);
+    if (!sum->is_due)
+        executor_timer_start(share->leader->executor, &share->sum_timer, SUM_MS);
     share_partition_report(
-        context, REPORT_WARNING, "share_delivery_limit",
+        share, REPORT_WARNING, "share_delivery_limit",
         "offset=%lld records=%lld deliveries=%d outcome=\"%s\"", (long long)run->first,
         (long long)run->last - run->first + 1, (int)run->count,
         run->state == DELIVERY_ARCHIVING
@@ -130,6 +162,8 @@ void share_partition_fail(struct share_partition *share, enum error error)
     share->error = error;
     HASH_DELETE(hh, share->leader->share_partitions, share);
     executor_timer_stop(executor, &share->lock_timer);
+    executor_timer_stop(executor, &share->sum_timer);
+    sum_report(share);
     partition_wait_remove(&share->wait);
     persist_cancel(share);
 }
@@ -182,7 +216,8 @@ static bool has_work(const struct share_partition *share)
 
 static bool is_needed(const struct share_partition *share)
 {
-    if (share->references > 0 || share->call != NULL || share->job != NULL)
+    if (share->references > 0 || share->call != NULL || share->job != NULL ||
+        timer_running(&share->sum_timer))
         return true;
     return !window_is_stored(&share->window) || window_archiving(&share->window) > 0;
 }
@@ -231,6 +266,7 @@ static void share_partition_init(struct share_partition *share, struct share_lea
     share->partition = partition_ref(partition);
     share->leader_epoch = partition_leader_epoch(partition);
     share->lock_timer.fire = locks_expire;
+    share->sum_timer.fire = sum_ends;
     share->serve.run = serve;
     share->wait.task.run = partition_woke;
     list_init(&share->serve.link);

@@ -3,8 +3,9 @@
  *
  *   LOADING --state read--> [UNPLACED --offset reset-->] READY        any of them --> FAILED
  *
- * It lives while a session or a request holds it, or while it has something left to store. A failed
- * one is no longer found, so the next request makes a new one. Inside the monitor. */
+ * It lives while a session or a request holds it, or while it has something left to store or
+ * report. A failed one is no longer found, so the next request makes a new one. Inside the monitor.
+ */
 #ifndef BROKER_SHARE_SHARE_PARTITION_H
 #define BROKER_SHARE_SHARE_PARTITION_H
 
@@ -40,6 +41,13 @@ struct share_partition {
     bool read_committed;
     struct timer lock_timer;
     struct partition_wait wait;
+
+    /* The records that have reached the delivery limit since the timer began. */
+    struct timer sum_timer;
+    struct share_sum {
+        int64_t first, last, count;
+        bool is_due; /* The rate limit of reports may have hidden some of them. */
+    } sum;
 
     struct list fetchers; /* In the order of their arrival. */
     struct list acknowledgers;

@@ -85,6 +85,40 @@ printf '%s\n' '{"topic":"odd","payload":"aborted"}' abort '{"topic":"odd","paylo
 check_equal 'long records, two lines, and no aborted record or marker' '100000 two lines committed' \
     "$(timeout 20 bash -c 'read -r a; read -r b; read -r c; read -r d; echo ${#a} $b $c $d' < "$queue/next")"
 
+# ---- lag, transactions, copies ----
+use_queue unread < <(seq 5)
+mkdir -p "$queue" && echo 0 > "$queue/0"
+check_equal 'a start offset gives a queue its lag before the first read' 5 "$(tail -n 1 "$group/.lag" | cut -f 5)"
+check_not 'a transaction takes no offset of a queue' put "$MOUNT/.tx" '{"group":"unread","topic":"unread","partition":0,"offset":1}\ncommit\n'
+check 'with a reason' has_error 'a queue cannot be used in a transaction$'
+exec 5<> "$MOUNT/.tx"
+echo '{"group":"unread","topic":"unread"}' >&5
+check_error 'and does not read one' 'Invalid argument' bash -c 'read -r job <&5'
+check 'with a reason' wait_for 5 has_error 'a queue cannot be used in a transaction, nor'
+exec 5>&-
+echo 2 > "$queue/0"
+cp -r "$group" saved
+mkdir "$group.copy" && echo share > "$group.copy/.type" && cp -r saved/. "$group.copy/"
+check_equal 'a copy is restored into a new queue' 'share 2' "$(cat "$group.copy"/{.type,unread/0} | paste -s -d ' ')"
+
+# ---- records that are given up ----
+use_queue failing < <(seq 10)
+echo 2 > "$group/.config/share.delivery.count.limit"
+exec 5<> "$queue/next"
+for _ in $(seq 20); do read -r -u 5 job && echo release >&5; done
+exec 5>&-
+check 'a sum names the records that the rate limit hides' wait_for 10 has_error 'share_delivery_limit_sum topic=failing partition=0 group="failing" first=[0-9] last=9 records='
+
+use_queue gone < <(seq 1)
+echo dlq.gone > "$group/.config/errors.deadletterqueue.topic.name"
+(read -r job && echo reject >&0) <> "$queue/next"
+has_letters() { grep -q 'dead letters' "$MOUNT/.health"; }
+has_no_letters() { ! has_letters; }
+check 'a letter waits for its topic' wait_for 10 has_letters
+wait_for 20 has_no_member
+rmdir "$group"
+check 'until its group is deleted' wait_for 10 has_no_letters
+
 # ---- poll(2), signals, a deleted topic ----
 use_queue quiet < /dev/null
 exec 5< "$queue/take"

@@ -113,6 +113,42 @@ static void the_delivery_limit_is_counted_and_reported_without_a_topic(void **st
                        "outcome=\"skipped");
 }
 
+static void records_at_the_limit_are_summed_up_each_second(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1);
+    rig_set(rig, "share.delivery.count.limit", "2");
+    APPEND(rig, CODEC_NONE, "a", "b", "c", "d", "e");
+    expect(member_fetch(&ann), "0:0-4x1");
+    member_note(&ann, 0, 0, 4, ACKNOWLEDGE_RELEASE);
+    expect(member_fetch(&ann), "0:0-4x2");
+    expect(member_ack(&ann, 3, 3, ACKNOWLEDGE_RELEASE), "");
+    expect(member_ack(&ann, 0, 1, ACKNOWLEDGE_RELEASE), "");
+    assert_null(strstr(rig->reports, "_sum"));
+    rig_run_for(rig, 1200);
+    expect_report(rig, "share_delivery_limit_sum orders-0 group=\"g\" first=0 last=3 records=3 ");
+    handle_disconnect(&rig->f->broker, 1);
+    rig_new_leader(rig);
+    expect_report(rig, "share_delivery_limit_sum orders-0 group=\"g\" first=2 last=4 records=2 ");
+}
+
+static void the_waiting_letters_of_a_group_that_is_reset_are_dropped(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1);
+    rig_set(rig, "errors.deadletterqueue.topic.name", "dlq.orders");
+    APPEND(rig, CODEC_NONE, "a");
+    expect(member_fetch(&ann), "0:0-0x1");
+    expect(member_ack(&ann, 0, 0, ACKNOWLEDGE_REJECT), "");
+    handle_disconnect(&rig->f->broker, 1);
+    rig_run_for(rig, 4000);
+    assert_int_equal(share_leader_figures(rig->f->broker.share_leader).letters_stuck, 1);
+    rig_initialize(rig, 0, 2, 0);
+    dead_letters_enable(rig);
+    expect(letters(rig), "");
+    assert_true(share_leader_idle(rig->f->broker.share_leader));
+}
+
 static void rejected_and_exhausted_records_are_copied(void **state)
 {
     struct share_rig *rig = *state;
@@ -159,6 +195,7 @@ static void letters_wait_for_their_topic_through_a_change_of_leader(void **state
     topic_set(rig, "errors.deadletterqueue.group.enable", "true");
     expect(letters(rig), "");
     expect_report(rig, "error=INVALID_RECORD reason=\"the dead letter topic did not take");
+    expect_report(rig, "if it is compacted");
     assert_int_equal(share_leader_figures(rig->f->broker.share_leader).letters_stuck, 1);
     expect_state(rig, "0 0-0x1=3 1-1x1=2");
 
@@ -324,6 +361,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_SHARES(the_delivery_limit_is_counted_and_reported_without_a_topic),
+        WITH_SHARES(records_at_the_limit_are_summed_up_each_second),
+        WITH_SHARES(the_waiting_letters_of_a_group_that_is_reset_are_dropped),
         WITH_SHARES(rejected_and_exhausted_records_are_copied),
         WITH_SHARES(letters_wait_for_their_topic_through_a_change_of_leader),
         WITH_SHARES(a_missing_topic_is_made_where_the_node_allows_it),

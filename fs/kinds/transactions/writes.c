@@ -187,11 +187,23 @@ static bool reader_add_offsets(struct tx *tx)
     return any;
 }
 
+/* An offset that is not the reader's names no generation, so the group's type has refused it. */
+static bool is_refused_by_queue(const struct tx *tx, enum error error)
+{
+    const struct list *steps = &first_write(tx)->steps.list;
+    if (error != ERROR_ILLEGAL_GENERATION || list_empty(steps))
+        return false;
+    const struct step *step = container_of(steps->next, struct step, link);
+    return step->kind == STEP_OFFSET && !step->is_of_reader;
+}
+
 static void step_done(struct client_transaction *producer, enum error error)
 {
     struct tx *tx = container_of(producer, struct tx, producer);
     if (tx->is_aborting)
         tx->is_aborting = false;
+    else if (is_refused_by_queue(tx, error))
+        fail(tx, error, "a queue cannot be used in a transaction");
     else if (error != ERROR_NONE)
         fail(tx, error, reason_of(error));
     else if (!list_empty(&first_write(tx)->steps.list)) /* A repeated commit has no step. */

@@ -263,7 +263,11 @@ void worker_serve(struct worker *worker)
         if (!is_prepared && worker->error == ERROR_NONE)
             break;
         list_remove(&read->wait.link);
-        if (worker->error != ERROR_NONE)
+        if (worker->error == ERROR_INCONSISTENT_GROUP_PROTOCOL && worker->mode == WORKER_TX)
+            op_complete(&read->op, worker->error,
+                        "a queue cannot be used in a transaction, nor can another group that is "
+                        "not one of consumers");
+        else if (worker->error != ERROR_NONE)
             op_complete(&read->op, worker->error, NULL);
         else
             give(worker, read);
