@@ -77,8 +77,6 @@ fs_sources = files(
     'kinds/records/topic_stat.c',
     'kinds/records/xattr.c',
     'kinds/root.c',
-    'kinds/schemas/avro_match.c',
-    'kinds/schemas/avro_parse.c',
     'kinds/schemas/change.c',
     'kinds/schemas/judge.c',
     'kinds/schemas/registry.c',
@@ -135,7 +133,7 @@ fs_sources = files(
     'tree/tree.c',
 )
 fs_library = static_library('topicfs-fs', fs_sources,
-    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, jansson, seccomp, threads])
+    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, schema_dep, jansson, seccomp, threads])
 fs_dep = declare_dependency(link_with: fs_library, include_directories: root_include,
-    dependencies: [fuse, handle_dep, page_dep, jansson, seccomp, threads])
+    dependencies: [fuse, handle_dep, page_dep, schema_dep, jansson, seccomp, threads])
 foreign_sources = files('foreign/cluster.c', 'foreign/main.c', 'foreign/operations.c', 'foreign/stream.c')

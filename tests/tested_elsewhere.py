@@ -25,6 +25,7 @@ TOKENS = "a provider on the net: tests/clients/oauthbearer.sh"
 AUDIT = "both ends of one topic: tests/client/audit_log_test.c"
 QUOTAS = "through the requests: tests/handle/quotas_test.c"
 FOREIGN = "reads a cluster through a Kafka client: tests/mount/foreign.sh, tests/clients/mirror.sh"
+AVRO = "through records both ways: tests/schema/avro_codec_test.c"
 SCHEMAS = "works on a topic: tests/mount/schemas.sh, tests/cluster/schemas.sh"
 LOGIN = "one test is the client of both: tests/handle/login_test.c"
 ENVIRONMENT = "parts of one translation: tests/daemon/environment_test.c"
@@ -267,6 +268,17 @@ TESTED_ELSEWHERE = {
     "fs/foreign/main.c": FOREIGN,
     "fs/foreign/operations.c": FOREIGN,
     "fs/foreign/stream.c": FOREIGN,
+    "broker/base/calendar.c": AVRO,
+    "broker/base/escape.c": AVRO,
+    "broker/schema/avro/avro_decode.c": AVRO,
+    "broker/schema/avro/avro_encode.c": AVRO,
+    "broker/schema/avro/avro_logical.c": AVRO,
+    "broker/schema/avro/avro_print.c": AVRO,
+    "broker/schema/avro/avro_schema.c": AVRO,
+    "broker/schema/envelope.c": AVRO,
+    "broker/schema/json_print.c": AVRO,
+    "broker/schema/path.c": AVRO,
+    "broker/schema/schema.c": AVRO,
     "fs/kinds/schemas/change.c": SCHEMAS,
     "fs/kinds/schemas/judge.c": SCHEMAS,
     "fs/kinds/schemas/registry.c": SCHEMAS,

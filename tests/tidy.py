@@ -30,6 +30,7 @@ TOP_LEVEL = {"meson.build", "fs", "broker", "replicate", "tests", "examples", "R
 MAY_INCLUDE = {
     "base": set(),
     "record": {"base"},
+    "schema": {"base", "record"},
     "wire": {"base"},
     "log": {"base", "record"},
     "partition": {"base", "record", "log"},
@@ -45,6 +46,7 @@ MAY_INCLUDE = {
     # Each loop owns the codec contexts its connections decompress with.
     "net": {"base", "record", "wire", "secure", "handle"},
     "http": {"base"},
+    "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle"},
     # Looks at everything below it and changes nothing. Leaders elsewhere are asked in wire's structs.
@@ -52,11 +54,12 @@ MAY_INCLUDE = {
     # A file operation is the handler call a request would be, with the request's own structs; reads of
     # committed bytes go to the log without a loop.
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
-           "page"},
+           "page", "schema", "registry"},
     # A program of its own: a client of any Kafka cluster.
     "tools": {"base", "wire", "secure"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
-               "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page"},
+               "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page",
+               "schema", "registry"},
 }
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.

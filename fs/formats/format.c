@@ -60,26 +60,6 @@ void record_input_done(struct record_input *input)
     input->room_size = 0;
 }
 
-/* Eight bytes at a time: a borrow out of a byte, and not into its sign bit, says that it was less
- * than what was taken off it. */
-size_t plain_run(const uint8_t *at, size_t size, uint8_t quote)
-{
-    static const uint64_t ones = UINT64_MAX / 255, signs = UINT64_MAX / 255 * 128;
-    size_t run = 0;
-    for (; size - run >= sizeof(uint64_t); run += sizeof(uint64_t)) {
-        uint64_t word;
-        memcpy(&word, at + run, sizeof word);
-        uint64_t backslashes = word ^ ones * '\\', quotes = word ^ ones * quote;
-        uint64_t found = ((word - ones * CONTROL_CHARACTERS) & ~word) |
-                         ((backslashes - ones) & ~backslashes) | ((quotes - ones) & ~quotes);
-        if (found & signs)
-            break;
-    }
-    while (run < size && at[run] >= CONTROL_CHARACTERS && at[run] != '\\' && at[run] != quote)
-        run++;
-    return run;
-}
-
 static void escapes_add(const uint8_t *at, size_t size, uint8_t quote, const char *letters,
                         struct escape_count *count)
 {

@@ -11,7 +11,7 @@
 #define FS_FORMAT_H
 
 #include "base/error.h"
-#include "base/text.h"
+#include "base/escape.h"
 #include "record/record.h"
 
 /* A record that was written. A zeroed one is empty. */
@@ -72,12 +72,6 @@ enum error format_line_begin(const struct record_format *format, bool is_first, 
                              struct record_input *input);
 
 void record_input_done(struct record_input *input);
-
-/* How many bytes at the front stand for themselves: none is a control character, a backslash or
- * `quote`. */
-size_t plain_run(const uint8_t *at, size_t size, uint8_t quote);
-
-enum { CONTROL_CHARACTERS = 0x20 };
 
 /* The bytes at which plain_run would stop. */
 struct escape_count {

@@ -12,11 +12,6 @@
 
 enum {
     FIELD_BYTES_MAX = 1024, /* Names of fields, and where the record stands. */
-    ESCAPE_BYTES = 6,       /* \u0000 */
-};
-
-static const char letters[CONTROL_CHARACTERS] = {
-    ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r',
 };
 
 /* The same code writes a line and counts its bytes, so that the two cannot disagree. */
@@ -47,38 +42,14 @@ static void number_put(struct output *output, int64_t number)
     output->size += size + 1 + (rest >= 10) + (rest >= 100) + (rest >= 1000);
 }
 
-static size_t escape_write(char *out, uint8_t byte)
-{
-    char letter = byte < CONTROL_CHARACTERS ? letters[byte] : (char)byte;
-    out[0] = '\\';
-    if (letter != 0) {
-        out[1] = letter;
-        return 2;
-    }
-    memcpy(out + 1, "u00", 3);
-    out[4] = (char)('0' + (byte >> 4));
-    out[5] = "0123456789abcdef"[byte & 15];
-    return ESCAPE_BYTES;
-}
-
 static void escaped_put(struct output *output, struct slice bytes)
 {
     if (output->line == NULL) {
-        struct escape_count count = escapes_count(bytes, '"', letters);
-        output->size += bytes.size + count.lettered + count.other * (ESCAPE_BYTES - 1);
+        struct escape_count count = escapes_count(bytes, '"', json_letters);
+        output->size += bytes.size + count.lettered + count.other * (JSON_ESCAPE_BYTES - 1);
         return;
     }
-    for (size_t at = 0; at < bytes.size;) {
-        size_t run = plain_run(bytes.data + at, bytes.size - at, '"');
-        char *out = text_room(output->line, run + ESCAPE_BYTES);
-        if (out == NULL)
-            return;
-        memcpy(out, bytes.data + at, run);
-        at += run;
-        if (at < bytes.size)
-            run += escape_write(out + run, bytes.data[at++]);
-        output->line->size += run;
-    }
+    escape_json(output->line, bytes);
 }
 
 static void base64_put(struct output *output, struct slice bytes)
@@ -177,7 +148,7 @@ static uint64_t json_written_size(const struct record_place *place, const struct
 }
 
 const struct record_format json_format = {
-    .expansion = ESCAPE_BYTES,
+    .expansion = JSON_ESCAPE_BYTES,
     .extra_bytes = FIELD_BYTES_MAX,
     .write = json_write,
     .written_size = json_written_size,

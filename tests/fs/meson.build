@@ -1,6 +1,4 @@
 foreach name : [
-    'avro_match_test',
-    'avro_parse_test',
     'bin_test',
     'device_test',
     'errors_test',

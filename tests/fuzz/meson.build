@@ -20,7 +20,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'index_fuzz': log_fixture_dep,
         'principal_rules_fuzz': secure_dep,
         'sasl_fuzz': secure_dep,
-        'schema_fuzz': fs_dep,
+        'schema_fuzz': schema_dep,
         'segment_fuzz': log_fixture_dep,
         'share_ranges_fuzz': share_dep,
         'tls_store_fuzz': secure_dep,

@@ -61,53 +61,55 @@ void judgement_done(struct judgement *judgement)
     *judgement = (struct judgement){0};
 }
 
-/* One that another program registered, and that is none here, is passed over. */
-static enum error compare(struct judgement *judgement, const struct avro *schema, const char *other)
+static enum error compare(struct judgement *judgement, const struct schema *schema,
+                          const char *other)
 {
     const struct level *level = judgement->level;
-    char reason[AVRO_REASON_BYTES] = "";
-    struct avro *old;
-    bool is_cut_off;
+    struct schema_problem problem;
+    struct text reasons = {0};
+    struct schema *old = NULL;
     const char *which = "it cannot read what was written before";
-    enum error error = avro_parse(slice_of(other), &old, &is_cut_off, reason);
+    enum error error = schema_parse(SCHEMA_AVRO, slice_of(other), NULL, 0, &old, &problem);
     if (error == ERROR_MALFORMED)
         return ERROR_NONE;
     if (error == ERROR_NONE && level->reads_old)
-        error = avro_reads(schema, old, reason);
+        error = schema_reads(schema, old, 0, &reasons);
     if (error == ERROR_NONE && level->is_read_by_old) {
         which = "what it writes cannot be read by programs that have the last one";
-        error = avro_reads(old, schema, reason);
+        error = schema_reads(old, schema, 0, &reasons);
     }
-    avro_free(old);
-    if (error == ERROR_INVALID_RECORD)
-        (void)snprintf(judgement->reason, sizeof judgement->reason, "%s: %s", which, reason);
+    schema_release(old);
+    if (reasons.size > 0)
+        (void)snprintf(judgement->reason, sizeof judgement->reason, "%s: %.*s", which,
+                       (int)strcspn(reasons.bytes, "\n"), reasons.bytes);
+    text_done(&reasons);
     return error;
 }
 
 void judgement_run(struct work *work)
 {
     struct judgement *judgement = container_of(work, struct judgement, work);
-    struct avro *schema;
-    char reason[AVRO_REASON_BYTES];
+    struct schema *schema = NULL;
+    struct schema_problem problem;
+    struct text canonical = {0};
     enum error error =
-        avro_parse(slice_of(judgement->text), &schema, &judgement->is_cut_off, reason);
+        schema_parse(SCHEMA_AVRO, slice_of(judgement->text), NULL, 0, &schema, &problem);
+    if (error == ERROR_NONE && schema->flaw != NULL)
+        error = schema_refuse(&problem, ERROR_MALFORMED, "%s", schema->flaw);
     if (error == ERROR_MALFORMED) {
-        (void)snprintf(judgement->reason, sizeof judgement->reason, "%s", reason);
+        (void)snprintf(judgement->reason, sizeof judgement->reason, "%s", problem.reason);
+        judgement->is_cut_off = problem.is_cut_off;
         error = ERROR_INVALID_RECORD;
     }
-    if (error == ERROR_NONE) {
-        judgement->canonical = avro_text(schema);
-        error = judgement->canonical == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-    }
+    if (error == ERROR_NONE)
+        error = schema_print(schema, SCHEMA_FORM_STORED, &canonical);
+    judgement->canonical = canonical.bytes;
     /* A level that is not known here asks for nothing. */
     uint32_t count = judgement->level == NULL || judgement->level->heeds_all
                          ? judgement->other_count
                          : judgement->other_count > 0;
     for (uint32_t i = 0; error == ERROR_NONE && judgement->level != NULL && i < count; i++)
         error = compare(judgement, schema, judgement->others[i]);
-    if (error == ERROR_TOO_LARGE)
-        (void)snprintf(judgement->reason, sizeof judgement->reason,
-                       "it is too large to be compared with the version before");
-    avro_free(schema);
+    schema_release(schema);
     judgement->error = error;
 }

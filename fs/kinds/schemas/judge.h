@@ -5,8 +5,8 @@
 #define FS_SCHEMAS_JUDGE_H
 
 #include "base/executor.h"
-#include "fs/kinds/schemas/avro.h"
 #include "fs/kinds/schemas/registry.h"
+#include "schema/schema.h"
 
 /* "BACKWARD": the new one reads what the last one wrote; "FORWARD": the last one reads what the new
  * one writes; "FULL": both; "..._TRANSITIVE": all before it, not only the last. */
@@ -30,7 +30,7 @@ struct judgement {
     enum error error; /* INVALID_RECORD with a reason. */
     bool is_cut_off;  /* More text could mend it. */
     char *canonical;  /* As it is to be kept. */
-    char reason[AVRO_REASON_BYTES + 60];
+    char reason[SCHEMA_REASON_BYTES + 100];
 };
 
 /* Takes copies of what it needs. OUT_OF_MEMORY. */

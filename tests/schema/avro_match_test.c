@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which schema reads what another one has written: the rules of Avro's schema resolution. */
-#include "fs/kinds/schemas/avro.h"
-
-#include <cmocka.h>
+#include "schema/schema_fixture.h"
 
 #define RECORD(name, fields) "{\"type\":\"record\",\"name\":\"" name "\",\"fields\":[" fields "]}"
 #define FIELD(name, type) "{\"name\":\"" name "\",\"type\":" type "}"
@@ -48,6 +46,12 @@ static const struct {
      "{\"type\":\"enum\",\"name\":\"e\",\"symbols\":[\"A\",\"B\"]}", NULL},
     {"{\"type\":\"fixed\",\"name\":\"f\",\"size\":4}",
      "{\"type\":\"fixed\",\"name\":\"f\",\"size\":8}", "fixed \"f\" has another size"},
+    /* Each difference has its path, also inside a union. */
+    {RECORD("r", FIELD("a", "[\"null\"," RECORD(
+                                "s", FIELD("b", "\"int\"") "," FIELD("c", "\"int\"")) "]")),
+     RECORD("r", FIELD("a", RECORD("s", FIELD("b", "\"long\"")))),
+     "a.b: long cannot be read as int; it can as long, float, double or a union with that\na.c: "
+     "field"},
     /* Records that contain themselves. */
     {RECORD("r", FIELD("next", "[\"null\",\"r\"]") "," FIELD("n", "\"long\"")),
      RECORD("r", FIELD("next", "[\"null\",\"r\"]") "," FIELD("n", "\"int\"")), NULL},
@@ -56,31 +60,11 @@ static const struct {
      "long cannot be read as int"},
 };
 
-static struct avro *parse(const char *text)
-{
-    struct avro *schema;
-    bool is_cut_off;
-    char reason[AVRO_REASON_BYTES];
-    if (avro_parse(slice_of(text), &schema, &is_cut_off, reason) != ERROR_NONE)
-        fail_msg("%s: %s", text, reason);
-    return schema;
-}
-
 static void readers_read_what_the_rules_say(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        char reason[AVRO_REASON_BYTES];
-        struct avro *reader = parse(cases[i].reader);
-        struct avro *writer = parse(cases[i].writer);
-        enum error error = avro_reads(reader, writer, reason);
-        if (cases[i].difference == NULL ? error != ERROR_NONE
-                                        : strstr(reason, cases[i].difference) == NULL)
-            fail_msg("%s <- %s: %s", cases[i].reader, cases[i].writer, reason);
-        assert_int_equal(error, cases[i].difference == NULL ? ERROR_NONE : ERROR_INVALID_RECORD);
-        avro_free(reader);
-        avro_free(writer);
-    }
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        assert_reads(SCHEMA_AVRO, cases[i].reader, cases[i].writer, cases[i].difference);
 }
 
 int main(void)

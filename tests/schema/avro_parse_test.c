@@ -1,21 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What is an Avro schema, and what is said of what is none. */
-#include "base/memory.h"
-#include "fs/kinds/schemas/avro.h"
-
-#include <cmocka.h>
+#include "schema/schema_fixture.h"
 
 static void assert_schema(const char *text, const char *canonical)
 {
-    struct avro *schema;
-    bool is_cut_off;
-    char reason[AVRO_REASON_BYTES];
-    if (avro_parse(slice_of(text), &schema, &is_cut_off, reason) != ERROR_NONE)
-        fail_msg("%s: %s", text, reason);
-    char *printed = avro_text(schema);
-    assert_string_equal(printed, canonical == NULL ? text : canonical);
-    memory_free(printed);
-    avro_free(schema);
+    struct schema *schema = parsed(SCHEMA_AVRO, text);
+    assert_null(schema->flaw);
+    assert_printed(schema, SCHEMA_FORM_STORED, canonical == NULL ? text : canonical);
+    schema_release(schema);
 }
 
 static void schemas_are_taken(void **state)
@@ -29,6 +21,10 @@ static void schemas_are_taken(void **state)
         "{\"type\":\"fixed\",\"name\":\"md5\",\"size\":16}",
         "{\"type\":\"enum\",\"name\":\"Suit\",\"symbols\":[\"HEARTS\",\"CLUBS\"],\"default\":"
         "\"CLUBS\"}",
+        /* As Debezium and Java write them. */
+        "{\"type\":\"record\",\"name\":\"größe\",\"namespace\":\"db-1.x\",\"fields\":["
+        "{\"name\":\"a\",\"type\":\"bytes\",\"default\":\"\\u0000\"},"
+        "{\"name\":\"b\",\"type\":\"double\",\"default\":\"NaN\"}]}",
         /* One that contains itself; a name in the namespace around it; defaults of every kind. */
         "{\"type\":\"record\",\"name\":\"shop.Node\",\"fields\":["
         "{\"name\":\"next\",\"type\":[\"null\",\"Node\"],\"default\":null},"
@@ -45,6 +41,7 @@ static void schemas_are_taken(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         assert_schema(texts[i], NULL);
+    assert_schema("\xef\xbb\xbf/* \" */ \"int\" // end", "\"int\"");
     assert_schema(" { \"type\" :\n \"long\" } ", "{\"type\":\"long\"}");
 }
 
@@ -91,15 +88,14 @@ static void others_are_refused_with_a_reason(void **state)
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct avro *schema;
-        bool is_cut_off;
-        char reason[AVRO_REASON_BYTES];
-        assert_int_equal(avro_parse(slice_of(cases[i].text), &schema, &is_cut_off, reason),
-                         ERROR_MALFORMED);
-        assert_null(schema);
-        if (strstr(reason, cases[i].reason) == NULL)
-            fail_msg("%s: %s", cases[i].text, reason);
-        assert_int_equal(is_cut_off, cases[i].is_cut_off);
+        struct schema *schema = NULL;
+        struct schema_problem problem;
+        enum error error =
+            schema_parse(SCHEMA_AVRO, slice_of(cases[i].text), NULL, 0, &schema, &problem);
+        assert_true(error == ERROR_MALFORMED || error == ERROR_NONE);
+        assert_contains(error == ERROR_NONE ? schema->flaw : problem.reason, cases[i].reason);
+        assert_int_equal(problem.is_cut_off, cases[i].is_cut_off);
+        schema_release(schema);
     }
 }
 
@@ -107,21 +103,21 @@ static void others_are_refused_with_a_reason(void **state)
 static void nesting_is_bounded(void **state)
 {
     static const char outer[] = "{\"type\":\"array\",\"items\":";
-    enum { DEPTH = 1000 };
+    enum { DEPTH = 300 };
     char *text = test_malloc(DEPTH * sizeof outer + 16);
     size_t size = 0;
-    struct avro *schema;
-    bool is_cut_off;
-    char reason[AVRO_REASON_BYTES];
+    struct schema *schema;
+    struct schema_problem problem;
     (void)state;
     for (int i = 0; i < DEPTH; i++, size += sizeof outer - 1)
         memcpy(text + size, outer, sizeof outer - 1);
     memcpy(text + size, "\"int\"", 5);
     size += 5;
     memset(text + size, '}', DEPTH);
-    assert_int_equal(avro_parse(slice_from(text, size + DEPTH), &schema, &is_cut_off, reason),
-                     ERROR_MALFORMED);
-    assert_string_equal(reason, "types nest deeper than 100");
+    assert_int_equal(
+        schema_parse(SCHEMA_AVRO, slice_from(text, size + DEPTH), NULL, 0, &schema, &problem),
+        ERROR_MALFORMED);
+    assert_contains(problem.reason, "types nest deeper than 200");
     test_free(text);
 }
 

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the bytes of a text that need an escape, and writes those of JSON. Pure; any thread. */
+#ifndef BROKER_BASE_ESCAPE_H
+#define BROKER_BASE_ESCAPE_H
+
+#include "base/text.h"
+
+/* How many bytes at the front stand for themselves: none is a control character, a backslash or
+ * `quote`. */
+size_t plain_run(const uint8_t *at, size_t size, uint8_t quote);
+
+enum { CONTROL_CHARACTERS = 0x20 };
+
+enum { JSON_ESCAPE_BYTES = 6 }; /* \u0000 */
+
+/* The letter of each control character's short escape; 0 where it has none. */
+extern const char json_letters[CONTROL_CHARACTERS];
+
+/* Appends the inside of a JSON string, without its quotes. */
+void escape_json(struct text *text, struct slice bytes);
+
+#endif

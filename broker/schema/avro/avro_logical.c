@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Avro's logical types as strings, both ways: decimals, UUIDs, dates and times. */
+#include "schema/avro/avro_type.h"
+
+#include "base/calendar.h"
+
+#include <stdio.h>
+
+enum { DAY_SECONDS = 86400, UUID_TEXT_SIZE = 36, EXPONENT_DIGITS_MAX = 4 };
+
+static const struct {
+    const char *name;
+    enum avro_kind kind;
+    enum avro_logical logical;
+    int32_t scale;
+} times[] = {
+    {"date", AVRO_INT, AVRO_DATE, 0},
+    {"time-millis", AVRO_INT, AVRO_TIME, 3},
+    {"time-micros", AVRO_LONG, AVRO_TIME, 6},
+    {"timestamp-millis", AVRO_LONG, AVRO_TIMESTAMP, 3},
+    {"timestamp-micros", AVRO_LONG, AVRO_TIMESTAMP, 6},
+    {"timestamp-nanos", AVRO_LONG, AVRO_TIMESTAMP, 9},
+    {"local-timestamp-millis", AVRO_LONG, AVRO_LOCAL_TIMESTAMP, 3},
+    {"local-timestamp-micros", AVRO_LONG, AVRO_LOCAL_TIMESTAMP, 6},
+    {"local-timestamp-nanos", AVRO_LONG, AVRO_LOCAL_TIMESTAMP, 9},
+};
+
+void avro_logical_take(struct avro_type *type)
+{
+    const json_t *name = json_object_get(type->json, "logicalType");
+    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
+        if (type->kind == times[i].kind && json_equals_text(name, times[i].name)) {
+            type->logical = times[i].logical;
+            type->scale = times[i].scale;
+        }
+    }
+    if (type->kind == AVRO_FIXED && type->size == 16 && json_equals_text(name, "uuid"))
+        type->logical = AVRO_UUID;
+    json_int_t precision = json_integer_value(json_object_get(type->json, "precision"));
+    json_int_t scale = json_integer_value(json_object_get(type->json, "scale"));
+    bool holds_bytes = type->kind == AVRO_BYTES || (type->kind == AVRO_FIXED && type->size > 0 &&
+                                                    type->size <= AVRO_DECIMAL_BYTES_MAX);
+    if (holds_bytes && json_equals_text(name, "decimal") && precision > 0 &&
+        precision <= AVRO_DECIMAL_DIGITS_MAX && scale >= 0 && scale <= precision) {
+        type->logical = AVRO_DECIMAL;
+        type->precision = (int32_t)precision;
+        type->scale = (int32_t)scale;
+    }
+}
+
+/* ---- dates and times ---- */
+
+static int64_t ticks_per_second(const struct avro_type *type)
+{
+    return type->scale == 3 ? 1000 : type->scale == 6 ? 1000000 : 1000000000;
+}
+
+void avro_time_print(const struct avro_type *type, int64_t value, struct text *json)
+{
+    struct calendar_time time = {.seconds = value * (type->logical == AVRO_DATE ? DAY_SECONDS : 1)};
+    if (type->logical != AVRO_DATE) {
+        int64_t unit = ticks_per_second(type);
+        int64_t ticks = value % unit;
+        time.seconds = value / unit - (ticks < 0);
+        time.nanoseconds = (int32_t)((ticks < 0 ? ticks + unit : ticks) * (1000000000 / unit));
+    }
+    char text[CALENDAR_TEXT_BYTES + 1];
+    size_t size = calendar_print(time, type->scale, text);
+    if (size == 0 || (type->logical == AVRO_TIME && (value < 0 || time.seconds >= DAY_SECONDS))) {
+        text_add_number(json, value);
+        return;
+    }
+    size_t start = type->logical == AVRO_TIME ? CALENDAR_DATE_BYTES + 1 : 0;
+    if (type->logical == AVRO_DATE)
+        size = CALENDAR_DATE_BYTES;
+    else if (type->logical != AVRO_TIMESTAMP)
+        size--; /* The Z. */
+    text[size++] = '"';
+    text_add_bytes(json, "\"", 1);
+    text_add_bytes(json, text + start, size - start);
+}
+
+const char *avro_time_example(const struct avro_type *type)
+{
+    return type->logical == AVRO_DATE        ? "2026-08-23"
+           : type->logical == AVRO_TIME      ? "10:00:00.000"
+           : type->logical == AVRO_TIMESTAMP ? "2026-08-23T10:00:00.000Z"
+                                             : "2026-08-23T10:00:00.000";
+}
+
+/* The parts that the type lacks are filled in, so that one reader serves all four. */
+bool avro_time_parse(const struct avro_type *type, struct slice text, int64_t *ret_value)
+{
+    char room[2 * CALENDAR_TEXT_BYTES + 16];
+    if (text.size > CALENDAR_TEXT_BYTES + 8 || memchr(text.data, '\0', text.size) != NULL)
+        return false;
+    int size = snprintf(room, sizeof room, "%s%.*s%s",
+                        type->logical == AVRO_TIME ? "1970-01-01T" : "", SLICE_PRINT(text),
+                        type->logical == AVRO_DATE        ? "T00:00:00Z"
+                        : type->logical == AVRO_TIMESTAMP ? ""
+                                                          : "Z");
+    struct calendar_time time;
+    if (!calendar_parse(slice_from(room, (size_t)size), &time))
+        return false;
+    if (type->logical == AVRO_DATE) {
+        *ret_value = time.seconds / DAY_SECONDS;
+        return true;
+    }
+    int64_t unit = ticks_per_second(type);
+    __int128_t ticks = (__int128_t)time.seconds * unit + time.nanoseconds / (1000000000 / unit);
+    *ret_value = (int64_t)ticks;
+    return ticks == *ret_value && time.nanoseconds % (1000000000 / unit) == 0;
+}
+
+/* ---- decimals ---- */
+
+static void negate(uint8_t *bytes, size_t size)
+{
+    unsigned carry = 1;
+    for (size_t i = size; i-- > 0; carry >>= 8) {
+        carry += (uint8_t)~bytes[i];
+        bytes[i] = (uint8_t)carry;
+    }
+}
+
+void avro_decimal_print(const struct avro_type *type, struct slice bytes, struct text *json)
+{
+    uint8_t number[AVRO_DECIMAL_BYTES_MAX];
+    char digits[3 * AVRO_DECIMAL_BYTES_MAX + AVRO_DECIMAL_DIGITS_MAX];
+    bool is_negative = bytes.size > 0 && bytes.data[0] >= 0x80;
+    memcpy(number, bytes.data, bytes.size);
+    if (is_negative)
+        negate(number, bytes.size);
+    size_t start = sizeof digits;
+    size_t first = 0;
+    for (int32_t count = 0;; count++) {
+        while (first < bytes.size && number[first] == 0)
+            first++;
+        if (first == bytes.size && count > type->scale)
+            break;
+        unsigned rest = 0;
+        for (size_t i = first; i < bytes.size; i++) {
+            rest = rest << 8 | number[i];
+            number[i] = (uint8_t)(rest / 10);
+            rest %= 10;
+        }
+        if (count == type->scale && count > 0)
+            digits[--start] = '.';
+        digits[--start] = (char)('0' + rest);
+    }
+    text_add_bytes(json, "\"-", is_negative ? 2 : 1);
+    text_add_bytes(json, digits + start, sizeof digits - start);
+    text_add_bytes(json, "\"", 1);
+}
+
+static bool is_digit(uint8_t byte)
+{
+    return byte >= '0' && byte <= '9';
+}
+
+/* Takes "e-7" and the like off the end of the text. */
+static bool take_exponent(struct slice *text, int64_t *ret_exponent)
+{
+    size_t at = 0;
+    while (at < text->size && (text->data[at] | 0x20) != 'e')
+        at++;
+    *ret_exponent = 0;
+    if (at == text->size)
+        return true;
+    size_t end = text->size;
+    text->size = at++;
+    bool is_negative = at < end && text->data[at] == '-';
+    at += at < end && (is_negative || text->data[at] == '+');
+    if (at == end || end - at > EXPONENT_DIGITS_MAX)
+        return false;
+    for (; at < end && is_digit(text->data[at]); at++)
+        *ret_exponent = *ret_exponent * 10 + (text->data[at] - '0');
+    *ret_exponent *= is_negative ? -1 : 1;
+    return at == end;
+}
+
+/* False: the number has more digits than the precision. */
+static bool append_digit(const struct avro_type *type, uint8_t *bytes, int32_t *count,
+                         unsigned digit)
+{
+    *count += *count > 0 || digit > 0;
+    if (*count > type->precision)
+        return false;
+    /* No digit needs more than half a byte. */
+    for (int32_t i = 1; i <= *count / 2 + 1; i++, digit >>= 8) {
+        digit += bytes[AVRO_DECIMAL_BYTES_MAX - i] * 10U;
+        bytes[AVRO_DECIMAL_BYTES_MAX - i] = (uint8_t)digit;
+    }
+    return true;
+}
+
+bool avro_decimal_parse(const struct avro_type *type, struct slice text,
+                        uint8_t ret_bytes[AVRO_DECIMAL_BYTES_MAX])
+{
+    int64_t exponent;
+    if (!take_exponent(&text, &exponent) || text.size == 0)
+        return false;
+    size_t first = text.data[0] == '-' || text.data[0] == '+';
+    const uint8_t *point = memchr(text.data, '.', text.size);
+    size_t whole = (point == NULL ? text.size : (size_t)(point - text.data)) - first;
+    int64_t wanted = (int64_t)whole + exponent + type->scale; /* The digits that count. */
+    int32_t count = 0;
+    memset(ret_bytes, 0, AVRO_DECIMAL_BYTES_MAX);
+    for (size_t at = first; at < text.size; at++) {
+        if (text.data + at == point)
+            continue;
+        unsigned digit = text.data[at] - '0';
+        if (!is_digit(text.data[at]) ||
+            (wanted-- > 0 ? !append_digit(type, ret_bytes, &count, digit) : digit != 0))
+            return false;
+    }
+    for (; wanted > 0; wanted--) {
+        if (!append_digit(type, ret_bytes, &count, 0))
+            return false;
+    }
+    if (text.data[0] == '-')
+        negate(ret_bytes, AVRO_DECIMAL_BYTES_MAX);
+    return text.size > first + (point != NULL);
+}
+
+/* ---- UUIDs ---- */
+
+static bool follows_dash(size_t byte)
+{
+    return byte == 4 || byte == 6 || byte == 8 || byte == 10;
+}
+
+void avro_uuid_print(struct slice bytes, struct text *json)
+{
+    for (size_t i = 0; i < bytes.size; i++)
+        text_add(json, "%s%02x", i == 0 ? "\"" : follows_dash(i) ? "-" : "", bytes.data[i]);
+    text_add_bytes(json, "\"", 1);
+}
+
+bool avro_uuid_parse(struct slice text, uint8_t ret_bytes[16])
+{
+    static const char hex[16] = {'0', '1', '2', '3', '4', '5', '6', '7',
+                                 '8', '9', 'a', 'b', 'c', 'd', 'e', 'f'};
+    if (text.size != UUID_TEXT_SIZE)
+        return false;
+    const uint8_t *at = text.data;
+    for (size_t i = 0; i < 32; i++, at++) {
+        if (i % 2 == 0 && follows_dash(i / 2) && *at++ != '-')
+            return false;
+        const char *digit = memchr(hex, *at >= 'A' ? *at | 0x20 : *at, sizeof hex);
+        if (digit == NULL)
+            return false;
+        ret_bytes[i / 2] = (uint8_t)((i % 2 == 0 ? 0 : ret_bytes[i / 2] << 4) | (digit - hex));
+    }
+    return true;
+}

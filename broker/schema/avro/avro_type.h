@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A parsed Avro schema (specification 1.12), for the files of this folder. */
+#ifndef BROKER_SCHEMA_AVRO_TYPE_H
+#define BROKER_SCHEMA_AVRO_TYPE_H
+
+#include "base/arena.h"
+#include "base/json_document.h"
+#include "base/table.h"
+#include "schema/path.h"
+
+enum { AVRO_ARENA_BYTES_MAX = 512 << 20 };
+
+enum avro_kind {
+    AVRO_NULL,
+    AVRO_BOOLEAN,
+    AVRO_INT,
+    AVRO_LONG,
+    AVRO_FLOAT,
+    AVRO_DOUBLE,
+    AVRO_BYTES,
+    AVRO_STRING,
+    AVRO_PRIMITIVES, /* How many those are. */
+    AVRO_RECORD = AVRO_PRIMITIVES,
+    AVRO_ENUM,
+    AVRO_FIXED,
+    AVRO_ARRAY,
+    AVRO_MAP,
+    AVRO_UNION,
+    AVRO_KINDS
+};
+
+enum avro_logical {
+    AVRO_PLAIN,
+    AVRO_DECIMAL,
+    AVRO_UUID, /* Only of a fixed: a string needs no other form. */
+    AVRO_DATE,
+    AVRO_TIME,
+    AVRO_TIMESTAMP,
+    AVRO_LOCAL_TIMESTAMP,
+};
+
+struct avro_type;
+
+/* A field of a record, or a symbol of an enum. */
+struct avro_field {
+    struct slice name; /* A NUL follows it. It needs no escapes in JSON. */
+    const struct avro_type *type;
+    const json_t *json;
+    const json_t *otherwise; /* Its default; NULL: none. */
+};
+
+struct avro_type {
+    enum avro_kind kind;
+    enum avro_logical logical;
+    int32_t scale;      /* The digits behind the point, of a decimal or of seconds. */
+    int32_t precision;  /* Of a decimal. */
+    const json_t *json; /* The object that defines it; NULL for a bare name and a union. */
+    const char *name;   /* Of a named type, in full: "shop.Order". */
+    const char *space;  /* Its namespace; "": none. */
+    uint32_t count;     /* Of the fields or the branches. */
+    struct avro_field *fields;
+    const struct avro_field **sorted;  /* The fields by name. */
+    const struct avro_type **branches; /* Of a union; of an array or a map the one in it. */
+    bool has_default;                  /* An enum has a symbol that stands for unknown ones. */
+    json_int_t size;                   /* Of a fixed. */
+    uint32_t number;                   /* Named types count from 0, those of references first. */
+    UT_hash_handle hh;
+};
+
+struct avro {
+    struct schema schema;
+    struct arena arena;
+    const json_t *json;
+    const struct avro_type *type;
+    struct avro_type *named;
+    uint32_t referenced_count; /* Named types with a lower number are defined elsewhere. */
+};
+
+static inline const struct avro *avro_of(const struct schema *schema)
+{
+    return (const struct avro *)schema;
+}
+
+extern const char *const avro_kind_names[AVRO_KINDS];
+
+/* ---- avro_parse.c ---- */
+
+/* Reads one schema into `avro`, whose named types it may use. */
+enum error avro_parse_types(struct avro *avro, const json_t *json, struct schema_problem *problem);
+/* "Order" of "shop.Order". */
+const char *avro_short_name(const char *name);
+/* Its full name, or that of its kind. */
+const char *avro_type_name(const struct avro_type *type);
+/* NULL: the record has no such field, or the enum no such symbol. */
+const struct avro_field *avro_field_find(const struct avro_type *type, struct slice name);
+/* Null for anything but a string. */
+struct slice avro_json_text(const json_t *value);
+
+/* ---- avro_logical.c ---- */
+
+enum { AVRO_DECIMAL_BYTES_MAX = 512, AVRO_DECIMAL_DIGITS_MAX = 1000 };
+
+/* Sets `logical` from the type's attributes. One that does not fit is ignored, as specified. */
+void avro_logical_take(struct avro_type *type);
+/* A date or a time as a string; as a number if it lies outside the years 0 to 9999 or the day. */
+void avro_time_print(const struct avro_type *type, int64_t value, struct text *json);
+bool avro_time_parse(const struct avro_type *type, struct slice text, int64_t *ret_value);
+const char *avro_time_example(const struct avro_type *type);
+/* Big-endian two's complement of at most AVRO_DECIMAL_BYTES_MAX bytes, as a string. */
+void avro_decimal_print(const struct avro_type *type, struct slice bytes, struct text *json);
+/* Fills all of `ret_bytes`. False: no number, or more digits than the type has. */
+bool avro_decimal_parse(const struct avro_type *type, struct slice text,
+                        uint8_t ret_bytes[AVRO_DECIMAL_BYTES_MAX]);
+void avro_uuid_print(struct slice bytes, struct text *json);
+bool avro_uuid_parse(struct slice text, uint8_t ret_bytes[16]);
+
+/* ---- the entries of struct schema_ops ---- */
+
+enum error avro_print(const struct schema *schema, enum schema_form form, struct text *text);
+enum error avro_reads(const struct schema *reader, const struct schema *writer, unsigned flags,
+                      struct text *reasons);
+/* `json` may be NULL. */
+enum error avro_decode(const struct schema *schema, struct schema_datum datum, struct text *json,
+                       struct schema_problem *problem);
+enum error avro_encode(const struct schema *schema, struct slice json, struct slice message,
+                       struct text *bytes, struct schema_problem *problem);
+
+/* avro_encode.c: whether each default is a value of its field's type. `steps` is a budget for all
+ * records of a schema. INVALID_RECORD and TOO_LARGE have a problem. */
+enum error avro_check_defaults(const struct avro_type *record, int64_t *steps,
+                               struct schema_problem *problem);
+
+#endif

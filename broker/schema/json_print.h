@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Appends JSON values to a text. The output does not depend on the locale. Pure. */
+#ifndef BROKER_SCHEMA_JSON_PRINT_H
+#define BROKER_SCHEMA_JSON_PRINT_H
+
+#include "base/json_document.h"
+#include "base/text.h"
+
+static inline void json_print_word(struct text *text, const char *word)
+{
+    text_add_bytes(text, word, strlen(word));
+}
+
+/* `bytes` must be UTF-8. */
+void json_print_string(struct text *text, struct slice bytes);
+/* As a string. */
+void json_print_base64(struct text *text, struct slice bytes);
+/* With the fewest digits that read back the same. The strings "NaN", "Infinity" and "-Infinity"
+ * stand for those values. */
+void json_print_double(struct text *text, double value);
+void json_print_float(struct text *text, float value);
+/* Without blanks. `is_sorted`: the members of objects by name, otherwise in their order. */
+void json_print_value(struct text *text, const json_t *value, bool is_sorted);
+
+/* The names of an object's members in ascending order, to be freed with memory_free. NULL: out of
+ * memory. */
+const char **json_sorted_names(const json_t *object);
+
+#endif

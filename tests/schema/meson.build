@@ -1,0 +1,11 @@
+schema_fixture = static_library('schema_fixture', 'schema_fixture.c', include_directories: include_directories('..'),
+    dependencies: [schema_dep, cmocka])
+schema_fixture_dep = declare_dependency(link_with: schema_fixture, include_directories: include_directories('..'),
+    dependencies: [schema_dep, cmocka])
+foreach name : [
+    'avro_codec_test',
+    'avro_match_test',
+    'avro_parse_test',
+]
+    test(name, executable(name, name + '.c', dependencies: schema_fixture_dep), suite: 'unit')
+endforeach
