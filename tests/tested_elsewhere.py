@@ -26,6 +26,7 @@ AUDIT = "both ends of one topic: tests/client/audit_log_test.c"
 QUOTAS = "through the requests: tests/handle/quotas_test.c"
 FOREIGN = "reads a cluster through a Kafka client: tests/mount/foreign.sh, tests/clients/mirror.sh"
 AVRO = "through records both ways: tests/schema/avro_codec_test.c"
+JSON_SCHEMA = "through whole schemas: tests/schema/json_schema_test.c"
 SCHEMAS = "works on a topic: tests/mount/schemas.sh, tests/cluster/schemas.sh"
 LOGIN = "one test is the client of both: tests/handle/login_test.c"
 ENVIRONMENT = "parts of one translation: tests/daemon/environment_test.c"
@@ -276,6 +277,12 @@ TESTED_ELSEWHERE = {
     "broker/schema/avro/avro_print.c": AVRO,
     "broker/schema/avro/avro_schema.c": AVRO,
     "broker/schema/envelope.c": AVRO,
+    "broker/schema/json/compact.c": JSON_SCHEMA,
+    "broker/schema/json/compare.c": JSON_SCHEMA,
+    "broker/schema/json/compile.c": JSON_SCHEMA,
+    "broker/schema/json/keywords.c": JSON_SCHEMA,
+    "broker/schema/json/uri.c": JSON_SCHEMA,
+    "broker/schema/json/validate.c": JSON_SCHEMA,
     "broker/schema/json_print.c": AVRO,
     "broker/schema/path.c": AVRO,
     "broker/schema/schema.c": AVRO,

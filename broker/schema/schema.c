@@ -13,7 +13,7 @@ static const struct schema_ops *const formats[SCHEMA_FORMAT_COUNT] = {
 
     [SCHEMA_PROTOBUF] = NULL,
 
-    [SCHEMA_JSON] = NULL,
+    [SCHEMA_JSON] = &json_schema_ops,
 };
 
 const char *schema_format_name(enum schema_format format)

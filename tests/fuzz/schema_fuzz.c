@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* libFuzzer target: an Avro schema, and behind a NUL a datum or its JSON. A schema that is taken
- * reads what it writes itself, and its normal form is its own normal form. A datum that is encoded
- * can be decoded. */
+/* libFuzzer target: a schema of Avro or JSON Schema, and behind a NUL a datum or its JSON. A schema
+ * that is taken reads what it writes itself, and its normal form is its own normal form. A datum
+ * that is encoded can be decoded. */
 #include "base/assertion.h"
 #include "schema/schema.h"
 
@@ -20,7 +20,8 @@ static void check_forms(const struct schema *schema)
     enum error error = schema_reads(schema, schema, 0, &texts[0]);
     ASSERT(error == ERROR_NONE || error == ERROR_TOO_LARGE);
     ASSERT(schema_print(schema, SCHEMA_FORM_NORMAL, &texts[1]) == ERROR_NONE);
-    ASSERT(schema_parse(SCHEMA_AVRO, bytes_of(&texts[1]), NULL, 0, &again, &problem) == ERROR_NONE);
+    ASSERT(schema_parse(schema_format_of(schema), bytes_of(&texts[1]), NULL, 0, &again, &problem) ==
+           ERROR_NONE);
     ASSERT(schema_print(again, SCHEMA_FORM_NORMAL, &texts[2]) == ERROR_NONE);
     ASSERT(slice_equals(bytes_of(&texts[1]), bytes_of(&texts[2])));
     schema_release(again);
@@ -35,7 +36,8 @@ static void check_codec(const struct schema *schema, struct slice input)
     struct schema_problem problem;
     struct schema_datum datum = {.bytes = input};
     if (schema_decode(schema, datum, &json, &problem) == ERROR_NONE) {
-        ASSERT(schema_validate(schema, datum, &problem) == ERROR_NONE);
+        ASSERT(schema_format_of(schema) == SCHEMA_JSON ||
+               schema_validate(schema, datum, &problem) == ERROR_NONE);
         ASSERT(text_is_utf8(bytes_of(&json)));
         input = bytes_of(&json);
     }
@@ -53,12 +55,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct schema_problem problem;
     const uint8_t *end = size == 0 ? NULL : memchr(data, '\0', size);
     size_t text_size = end == NULL ? size : (size_t)(end - data);
-    if (schema_parse(SCHEMA_AVRO, slice_from(data, text_size), NULL, 0, &schema, &problem) !=
-        ERROR_NONE)
-        return 0;
-    check_forms(schema);
-    if (end != NULL)
-        check_codec(schema, slice_from(end + 1, size - text_size - 1));
-    schema_release(schema);
+    for (enum schema_format format = SCHEMA_AVRO; format <= SCHEMA_JSON;
+         format += SCHEMA_JSON - SCHEMA_AVRO) {
+        if (schema_parse(format, slice_from(data, text_size), NULL, 0, &schema, &problem) !=
+            ERROR_NONE)
+            continue;
+        check_forms(schema);
+        if (end != NULL)
+            check_codec(schema, slice_from(end + 1, size - text_size - 1));
+        schema_release(schema);
+    }
     return 0;
 }

@@ -7,19 +7,6 @@
 
 #include <time.h>
 
-/* JSON with ' for ". The last few results stay valid. */
-static const char *json(const char *text)
-{
-    static char rooms[8][1024];
-    static unsigned next;
-    char *room = rooms[next++ % 8];
-    size_t size = strlen(text) + 1;
-    assert_true(size <= sizeof rooms[0]);
-    for (size_t i = 0; i < size; i++)
-        room[i] = (char)(text[i] == '\'' ? '"' : text[i]);
-    return room;
-}
-
 #define LOGICAL(type, name) "{'type':'" type "','logicalType':'" name "'}"
 #define MONEY "{'type':'bytes','logicalType':'decimal','precision':30,'scale':2}"
 #define HOLDING(type) "{'type':'record','name':'R','fields':[{'name':'v','type':" type "}]}"

@@ -4,6 +4,18 @@
 
 #include "base/memory.h"
 
+const char *json(const char *text)
+{
+    static char rooms[8][1024];
+    static unsigned next;
+    char *room = rooms[next++ % 8];
+    size_t size = strlen(text) + 1;
+    assert_true(size <= sizeof rooms[0]);
+    for (size_t i = 0; i < size; i++)
+        room[i] = (char)(text[i] == '\'' ? '"' : text[i]);
+    return room;
+}
+
 struct schema *parsed(enum schema_format format, const char *text)
 {
     struct schema *schema = NULL;
@@ -49,31 +61,31 @@ static struct schema_datum datum_of(const struct text *bytes)
                                                            : slice_from(bytes->bytes, bytes->size)};
 }
 
-void assert_codec(const struct schema *schema, const char *json, struct slice bytes,
+void assert_codec(const struct schema *schema, const char *value, struct slice bytes,
                   const char *shown)
 {
     struct schema_problem problem = {0};
     struct text encoded = {0};
     struct text decoded = {0};
-    if (schema_encode(schema, slice_of(json), SLICE_NULL, &encoded, &problem) != ERROR_NONE ||
+    if (schema_encode(schema, slice_of(value), SLICE_NULL, &encoded, &problem) != ERROR_NONE ||
         schema_validate(schema, datum_of(&encoded), &problem) != ERROR_NONE ||
         schema_decode(schema, datum_of(&encoded), &decoded, &problem) != ERROR_NONE)
-        fail_msg("%s: %s", json, problem.reason);
+        fail_msg("%s: %s", value, problem.reason);
     if (!slice_is_null(bytes) && !slice_equals(datum_of(&encoded).bytes, bytes))
-        fail_msg("%s is encoded to other bytes, %zu of them", json, encoded.size);
-    struct slice expected = slice_of(shown != NULL ? shown : json);
+        fail_msg("%s is encoded to other bytes, %zu of them", value, encoded.size);
+    struct slice expected = slice_of(shown != NULL ? shown : value);
     if (!slice_equals(datum_of(&decoded).bytes, expected))
-        fail_msg("%s comes back as %.*s", json, SLICE_PRINT(datum_of(&decoded).bytes));
+        fail_msg("%s comes back as %.*s", value, SLICE_PRINT(datum_of(&decoded).bytes));
     text_done(&encoded);
     text_done(&decoded);
 }
 
-void assert_not_encoded(const struct schema *schema, const char *json, const char *reason)
+void assert_not_encoded(const struct schema *schema, const char *value, const char *reason)
 {
     struct schema_problem problem = {0};
     struct text bytes = {0};
-    if (schema_encode(schema, slice_of(json), SLICE_NULL, &bytes, &problem) == ERROR_NONE)
-        fail_msg("%s is encoded", json);
+    if (schema_encode(schema, slice_of(value), SLICE_NULL, &bytes, &problem) == ERROR_NONE)
+        fail_msg("%s is encoded", value);
     assert_contains(problem.reason, reason);
     assert_int_equal(bytes.size, 0);
     text_done(&bytes);
@@ -83,15 +95,15 @@ void assert_not_decoded(const struct schema *schema, struct slice bytes, const c
 {
     struct schema_problem problem = {0};
     struct schema_datum datum = {.bytes = bytes};
-    struct text json = {0};
+    struct text text = {0};
     assert_int_not_equal(schema_validate(schema, datum, &problem), ERROR_NONE);
-    assert_int_not_equal(schema_decode(schema, datum, &json, &problem), ERROR_NONE);
+    assert_int_not_equal(schema_decode(schema, datum, &text, &problem), ERROR_NONE);
     assert_contains(problem.reason, reason);
-    assert_int_equal(json.size, 0);
-    text_done(&json);
+    assert_int_equal(text.size, 0);
+    text_done(&text);
 }
 
-void sweep_allocations(enum schema_format format, const char *text, const char *json)
+void sweep_allocations(enum schema_format format, const char *text, const char *value)
 {
     for (long countdown = 0, fired = 1; fired; countdown++) {
         struct schema *schema = NULL;
@@ -104,7 +116,7 @@ void sweep_allocations(enum schema_format format, const char *text, const char *
         if (error == ERROR_NONE)
             error = schema_reads(schema, schema, 0, &texts[1]);
         if (error == ERROR_NONE)
-            error = schema_encode(schema, slice_of(json), SLICE_NULL, &texts[2], &problem);
+            error = schema_encode(schema, slice_of(value), SLICE_NULL, &texts[2], &problem);
         if (error == ERROR_NONE)
             error = schema_decode(schema, datum_of(&texts[2]), &texts[3], &problem);
         fired = memory_fault_fired();

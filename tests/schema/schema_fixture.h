@@ -10,6 +10,9 @@
 /* A string literal that may hold NULs. */
 #define BYTES(literal) slice_from(literal, sizeof(literal) - 1)
 
+/* JSON with ' for ". The last few results stay valid. */
+const char *json(const char *text);
+
 /* Fails the test unless the text is a schema. */
 struct schema *parsed(enum schema_format format, const char *text);
 void assert_printed(const struct schema *schema, enum schema_form form, const char *expected);
@@ -18,15 +21,15 @@ void assert_contains(const char *text, const char *part);
 void assert_reads(enum schema_format format, const char *reader, const char *writer,
                   const char *difference);
 
-/* `json` encodes to `bytes`, unless those are null. They are valid, and decode to `shown`, or with
- * NULL to `json`. */
-void assert_codec(const struct schema *schema, const char *json, struct slice bytes,
+/* `value` encodes to `bytes`, unless those are null. They are valid, and decode to `shown`, or with
+ * NULL to `value`. */
+void assert_codec(const struct schema *schema, const char *value, struct slice bytes,
                   const char *shown);
 /* `reason` is a part of the problem. */
-void assert_not_encoded(const struct schema *schema, const char *json, const char *reason);
+void assert_not_encoded(const struct schema *schema, const char *value, const char *reason);
 void assert_not_decoded(const struct schema *schema, struct slice bytes, const char *reason);
 
 /* Refuses each allocation of parsing, printing, comparing, encoding and decoding in turn. */
-void sweep_allocations(enum schema_format format, const char *text, const char *json);
+void sweep_allocations(enum schema_format format, const char *text, const char *value);
 
 #endif

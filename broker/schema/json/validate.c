@@ -1,0 +1,388 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Whether a JSON value meets a schema. `format` and the content keywords are annotations only. */
+#include "schema/json/node.h"
+
+#include <stdlib.h>
+
+enum { FREE_STEPS = 1000000, STEPS_PER_BYTE = 200, DEPTH_MAX = 4 * SCHEMA_DEPTH_MAX };
+
+struct validator {
+    int64_t steps;
+    int depth;
+    bool is_quiet; /* A subschema is only tried. */
+    struct schema_problem *problem;
+};
+
+/* A value and its place. `marks` is NULL, or has a byte for each of its elements or members: the
+ * unevaluated keywords apply to those that no other subschema has marked. */
+struct instance {
+    const json_t *value;
+    const struct schema_path *path;
+    uint8_t *marks;
+};
+
+static enum error validate(struct validator *validator, const struct json_node *node,
+                           struct instance instance);
+
+#define REFUSE(validator, instance, ...)                                                           \
+    ((validator)->is_quiet ? ERROR_INVALID_RECORD                                                  \
+                           : schema_refuse_at((validator)->problem, ERROR_INVALID_RECORD,          \
+                                              (instance).path, __VA_ARGS__))
+
+static size_t size_of(const json_t *value)
+{
+    return json_array_size(value) + json_object_size(value);
+}
+
+/* Counts a pass in `ret_passes`. Only a subschema that passes leaves its marks. */
+static enum error attempt(struct validator *validator, const struct json_node *node,
+                          struct instance instance, int64_t *ret_passes)
+{
+    bool was_quiet = validator->is_quiet;
+    uint8_t *marks = instance.marks;
+    size_t size = marks == NULL ? 0 : size_of(instance.value);
+    if (marks != NULL && (instance.marks = memory_allocate(size)) == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    validator->steps -= (int64_t)size;
+    validator->is_quiet = true;
+    enum error error = validate(validator, node, instance);
+    validator->is_quiet = was_quiet;
+    *ret_passes += error == ERROR_NONE;
+    for (size_t i = 0; i < size && error == ERROR_NONE; i++)
+        marks[i] |= instance.marks[i];
+    memory_free(instance.marks);
+    return error == ERROR_INVALID_RECORD ? ERROR_NONE : error;
+}
+
+static enum error check_count(struct validator *validator, const struct json_node *node,
+                              enum json_count kind, int64_t count, struct instance instance)
+{
+    bool is_low = count < node->counts[kind].least;
+    if (!is_low && count <= node->counts[kind].most)
+        return ERROR_NONE;
+    return REFUSE(validator, instance, "it has %lld, and %s is %lld", (long long)count,
+                  json_count_keywords[kind][!is_low],
+                  (long long)(is_low ? node->counts[kind].least : node->counts[kind].most));
+}
+
+static enum error check_number(struct validator *validator, const struct json_node *node,
+                               struct instance instance)
+{
+    const struct json_bound *bounds[] = {&node->minimum, &node->maximum};
+    static const char *const words[2][2] = {{"at least", "above"}, {"at most", "below"}};
+    for (int end = 0; end < 2; end++) {
+        const struct json_bound *bound = bounds[end];
+        if (bound->value != NULL &&
+            (end == 0 ? 1 : -1) * json_number_compare(instance.value, bound->value) <
+                (int)bound->is_exclusive)
+            return REFUSE(validator, instance, "expected a number %s %.15g",
+                          words[end][bound->is_exclusive], json_number_value(bound->value));
+    }
+    if (node->multiple_of != NULL && !json_is_multiple(instance.value, node->multiple_of))
+        return REFUSE(validator, instance, "expected a multiple of %.15g",
+                      json_number_value(node->multiple_of));
+    return ERROR_NONE;
+}
+
+static enum error check_string(struct validator *validator, const struct json_node *node,
+                               struct instance instance)
+{
+    struct slice text =
+        slice_from(json_string_value(instance.value), json_string_length(instance.value));
+    int64_t characters = 0;
+    for (size_t i = 0; i < text.size; i++)
+        characters += (text.data[i] & 0xc0) != 0x80;
+    validator->steps -= (int64_t)text.size / 16;
+    bool matches = true;
+    enum error error = check_count(validator, node, COUNT_LENGTH, characters, instance);
+    if (error == ERROR_NONE && node->pattern != NULL)
+        error = json_pattern_search(node->pattern, text, &validator->steps, &matches);
+    if (error != ERROR_NONE || matches)
+        return error;
+    return REFUSE(validator, instance, "expected a string that matches %.100s", node->pattern_text);
+}
+
+/* ---- arrays ---- */
+
+/* Equal values have equal hashes, whatever the order of their members. */
+static uint64_t hash_of(const json_t *value, int64_t *steps)
+{
+    double number = json_number_value(value) + 0.0; /* The sum turns -0 into 0. */
+    struct slice bytes = json_is_string(value)
+                             ? slice_from(json_string_value(value), json_string_length(value))
+                             : slice_from(&number, sizeof number);
+    unsigned own = 0;
+    HASH_VALUE(bytes.data, bytes.size, own);
+    uint64_t hash = own + (json_is_number(value) ? 0 : (uint64_t)json_typeof(value) + 1);
+    *steps -= 1 + (int64_t)bytes.size / 16;
+    for (size_t i = 0; i < json_array_size(value); i++)
+        hash = hash * 1000003 + hash_of(json_array_get(value, i), steps);
+    for (void *at = json_object_iter((json_t *)value); at != NULL;
+         at = json_object_iter_next((json_t *)value, at)) {
+        HASH_VALUE(json_object_iter_key(at), strlen(json_object_iter_key(at)), own);
+        hash += (own | 1) * hash_of(json_object_iter_value(at), steps);
+    }
+    return hash;
+}
+
+struct hashed {
+    uint64_t hash;
+    const json_t *value;
+};
+
+static int by_hash(const void *a, const void *b)
+{
+    uint64_t first = ((const struct hashed *)a)->hash;
+    uint64_t second = ((const struct hashed *)b)->hash;
+    return (first > second) - (first < second);
+}
+
+static enum error check_unique(struct validator *validator, struct instance instance)
+{
+    size_t count = json_array_size(instance.value);
+    struct hashed *all = memory_allocate_array(count, sizeof *all);
+    if (all == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (size_t i = 0; i < count; i++) {
+        all[i].value = json_array_get(instance.value, i);
+        all[i].hash = hash_of(all[i].value, &validator->steps);
+    }
+    qsort(all, count, sizeof *all, by_hash);
+    bool is_unique = true;
+    for (size_t i = 0; i < count && is_unique; i++) {
+        for (size_t j = i + 1;
+             j < count && all[j].hash == all[i].hash && is_unique && validator->steps >= 0; j++)
+            is_unique = !json_values_equal(all[i].value, all[j].value, &validator->steps);
+    }
+    memory_free(all);
+    return is_unique ? ERROR_NONE : REFUSE(validator, instance, "two elements are equal");
+}
+
+static enum error check_array(struct validator *validator, const struct json_node *node,
+                              struct instance instance)
+{
+    const struct json_entries *prefix = &node->lists[LIST_PREFIX];
+    size_t count = json_array_size(instance.value);
+    int64_t contained = 0;
+    validator->steps -= (int64_t)count;
+    enum error error = check_count(validator, node, COUNT_ITEMS, (int64_t)count, instance);
+    for (size_t i = 0; i < count && error == ERROR_NONE; i++) {
+        struct schema_path step = {.parent = instance.path, .index = (int64_t)i};
+        struct instance element = {json_array_get(instance.value, i), &step, NULL};
+        const struct json_node *own =
+            i < prefix->count ? prefix->each[i].node : node->parts[PART_ITEMS];
+        int64_t before = contained;
+        if (node->parts[PART_CONTAINS] != NULL)
+            error = attempt(validator, node->parts[PART_CONTAINS], element, &contained);
+        bool is_marked =
+            own != NULL || contained > before || (instance.marks != NULL && instance.marks[i]);
+        if (!is_marked)
+            own = node->parts[PART_UNEVALUATED_ITEMS];
+        if (error == ERROR_NONE)
+            error = validate(validator, own, element);
+        if (instance.marks != NULL)
+            instance.marks[i] = is_marked || own != NULL;
+    }
+    if (error == ERROR_NONE && node->parts[PART_CONTAINS] != NULL)
+        error = check_count(validator, node, COUNT_CONTAINS, contained, instance);
+    return error == ERROR_NONE && node->is_unique ? check_unique(validator, instance) : error;
+}
+
+/* ---- objects ---- */
+
+static enum error check_name(struct validator *validator, const struct json_node *node,
+                             struct instance member)
+{
+    json_t *name = json_stringn((const char *)member.path->name.data, member.path->name.size);
+    member.value = name;
+    enum error error = name == NULL ? ERROR_OUT_OF_MEMORY : validate(validator, node, member);
+    json_decref(name);
+    return error;
+}
+
+static enum error check_member(struct validator *validator, const struct json_node *node,
+                               struct instance member, uint8_t *mark)
+{
+    const struct json_entries *patterns = &node->lists[LIST_PATTERNS];
+    const struct json_entry *own =
+        json_entry_find(&node->lists[LIST_PROPERTIES], (const char *)member.path->name.data);
+    enum error error = own != NULL ? validate(validator, own->node, member) : ERROR_NONE;
+    bool is_known = own != NULL;
+    for (uint32_t i = 0; i < patterns->count && error == ERROR_NONE; i++) {
+        bool matches = false;
+        error = json_pattern_search(patterns->each[i].pattern, member.path->name, &validator->steps,
+                                    &matches);
+        if (matches)
+            error = validate(validator, patterns->each[i].node, member);
+        is_known |= matches;
+    }
+    const struct json_node *rest = is_known ? NULL : node->parts[PART_ADDITIONAL];
+    if (!is_known && rest == NULL && !*mark)
+        rest = node->parts[PART_UNEVALUATED_PROPERTIES];
+    *mark |= is_known || rest != NULL;
+    if (error == ERROR_NONE && rest != NULL && rest->types == 0)
+        return REFUSE(validator, member, "the schema has no such property, and allows no others");
+    if (error == ERROR_NONE)
+        error = validate(validator, rest, member);
+    if (error == ERROR_NONE && node->parts[PART_NAMES] != NULL)
+        error = check_name(validator, node->parts[PART_NAMES], member);
+    return error;
+}
+
+static enum error check_object(struct validator *validator, const struct json_node *node,
+                               struct instance instance)
+{
+    json_t *object = (json_t *)instance.value;
+    validator->steps -= (int64_t)(json_array_size(node->required) + json_object_size(object));
+    for (size_t i = 0; i < json_array_size(node->required); i++) {
+        const char *name = json_string_value(json_array_get(node->required, i));
+        struct schema_path step = {.parent = instance.path, .name = slice_of(name)};
+        if (json_object_get(object, name) == NULL)
+            return REFUSE(validator, (struct instance){.path = &step}, "the property is required");
+    }
+    enum error error =
+        check_count(validator, node, COUNT_PROPERTIES, (int64_t)json_object_size(object), instance);
+    size_t index = 0;
+    for (void *at = json_object_iter(object); at != NULL && error == ERROR_NONE;
+         at = json_object_iter_next(object, at), index++) {
+        struct schema_path step = {.parent = instance.path,
+                                   .name = slice_of(json_object_iter_key(at))};
+        uint8_t unused = 0;
+        error = check_member(validator, node,
+                             (struct instance){json_object_iter_value(at), &step, NULL},
+                             instance.marks != NULL ? &instance.marks[index] : &unused);
+    }
+    return error;
+}
+
+/* ---- subschemas for the same value ---- */
+
+static enum error check_choices(struct validator *validator, const struct json_node *node,
+                                enum json_list list, struct instance instance)
+{
+    const struct json_entries *branches = &node->lists[list];
+    const struct json_node *only = NULL; /* The one branch for values of this type. */
+    uint32_t candidates = 0;
+    int64_t passes = 0;
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; i < branches->count && error == ERROR_NONE; i++) {
+        if (list == LIST_ANY_OF && passes > 0 && instance.marks == NULL)
+            break;
+        if (branches->each[i].node->types & json_type_of(instance.value)) {
+            only = candidates++ == 0 ? branches->each[i].node : NULL;
+            error = attempt(validator, branches->each[i].node, instance, &passes);
+        }
+    }
+    validator->steps -= branches->count;
+    if (error != ERROR_NONE || branches->count == 0 || passes == 1 ||
+        (passes > 1 && list == LIST_ANY_OF))
+        return error;
+    if (only != NULL && !validator->is_quiet) /* Its own reason says more. */
+        return validate(validator, only, instance);
+    return REFUSE(validator, instance, "the value fits %lld branches of %s", (long long)passes,
+                  json_list_keywords[list]);
+}
+
+static enum error check_conditions(struct validator *validator, const struct json_node *node,
+                                   struct instance instance)
+{
+    enum error error = ERROR_NONE;
+    int64_t passes = 0;
+    if (node->parts[PART_NOT] != NULL)
+        error = attempt(validator, node->parts[PART_NOT],
+                        (struct instance){instance.value, instance.path, NULL}, &passes);
+    if (passes > 0)
+        return REFUSE(validator, instance, "the value fits the schema under \"not\"");
+    if (error != ERROR_NONE || node->parts[PART_IF] == NULL)
+        return error;
+    error = attempt(validator, node->parts[PART_IF], instance, &passes);
+    return error == ERROR_NONE
+               ? validate(validator, node->parts[passes > 0 ? PART_THEN : PART_ELSE], instance)
+               : error;
+}
+
+static enum error check_in_place(struct validator *validator, const struct json_node *node,
+                                 struct instance instance)
+{
+    static const enum json_list lists[] = {LIST_ALL_OF, LIST_DEPENDENT, LIST_DEPENDENT_REQUIRED};
+    enum error error = validate(validator, node->parts[PART_REF], instance);
+    for (size_t list = 0; list < sizeof lists / sizeof lists[0]; list++) {
+        const struct json_entries *entries = &node->lists[lists[list]];
+        validator->steps -= entries->count;
+        for (uint32_t i = 0; i < entries->count && error == ERROR_NONE; i++) {
+            const struct json_entry *entry = &entries->each[i];
+            if (entry->name == NULL || json_object_get(instance.value, entry->name) != NULL)
+                error = validate(validator, entry->node, instance);
+        }
+    }
+    if (error == ERROR_NONE)
+        error = check_choices(validator, node, LIST_ANY_OF, instance);
+    if (error == ERROR_NONE)
+        error = check_choices(validator, node, LIST_ONE_OF, instance);
+    return error == ERROR_NONE ? check_conditions(validator, node, instance) : error;
+}
+
+static enum error check_keywords(struct validator *validator, const struct json_node *node,
+                                 struct instance instance)
+{
+    char types[JSON_TYPES_BYTES];
+    unsigned type = json_type_of(instance.value);
+    if (!json_node_lists(node, instance.value, &validator->steps))
+        return REFUSE(validator, instance, "expected %s",
+                      node->enumeration != NULL ? "one of the values of \"enum\""
+                                                : "the value of \"const\"");
+    if (!(node->types & type))
+        return REFUSE(validator, instance, "expected %s", json_types_text(node->types, types));
+    enum error error = check_in_place(validator, node, instance);
+    if (error != ERROR_NONE || type & (TYPE_NULL | TYPE_BOOLEAN))
+        return error;
+    if (type & TYPE_NUMBER)
+        return check_number(validator, node, instance);
+    if (type == TYPE_STRING)
+        return check_string(validator, node, instance);
+    return (type == TYPE_ARRAY ? check_array : check_object)(validator, node, instance);
+}
+
+static enum error validate(struct validator *validator, const struct json_node *node,
+                           struct instance instance)
+{
+    if (node == NULL)
+        return ERROR_NONE;
+    if (--validator->steps < 0 || validator->depth == DEPTH_MAX)
+        return ERROR_TOO_LARGE;
+    /* An unevaluated keyword sees the marks of its own subschemas only, and then marks the rest. */
+    uint8_t *outer = instance.marks;
+    bool has_own_marks =
+        size_of(instance.value) > 0 &&
+        node->parts[json_is_array(instance.value) ? PART_UNEVALUATED_ITEMS
+                                                  : PART_UNEVALUATED_PROPERTIES] != NULL;
+    if (has_own_marks && (instance.marks = memory_allocate(size_of(instance.value))) == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    validator->depth++;
+    enum error error = check_keywords(validator, node, instance);
+    validator->depth--;
+    if (has_own_marks)
+        memory_free(instance.marks);
+    if (has_own_marks && outer != NULL)
+        memset(outer, 1, size_of(instance.value));
+    return validator->steps < 0 ? ERROR_TOO_LARGE : error;
+}
+
+enum error json_schema_validate(const struct schema *schema, struct schema_datum datum,
+                                struct schema_problem *problem)
+{
+    struct validator validator = {.steps = FREE_STEPS + STEPS_PER_BYTE * (int64_t)datum.bytes.size,
+                                  .problem = problem};
+    struct instance instance = {0};
+    struct arena arena;
+    arena_init(&arena, JSON_ARENA_BYTES_MAX);
+    enum error error = json_text_parse(datum.bytes, &arena, &instance.value, problem);
+    if (error == ERROR_NONE)
+        error = validate(&validator, ((const struct json_schema *)schema)->root, instance);
+    arena_done(&arena);
+    if (error == ERROR_TOO_LARGE)
+        return schema_refuse(problem, error,
+                             "the check takes too many steps: a pattern backtracks, or subschemas "
+                             "refer to each other without end");
+    return error == ERROR_MALFORMED ? ERROR_INVALID_RECORD : error;
+}

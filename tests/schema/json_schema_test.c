@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* JSON Schema: keywords, references, compatibility, and what bounds the work. */
+#include "schema/schema_fixture.h"
+
+#define RECENT "'$schema':'/draft/2020-12/schema',"
+#define OPEN(properties) "{'type':'object','properties':{" properties "}}"
+#define CLOSED(properties)                                                                         \
+    "{'type':'object','additionalProperties':false,'properties':{" properties "}}"
+#define TREE(type)                                                                                 \
+    "{'definitions':{'n':" CLOSED("'v':{'type':'" type "'},'more':{'items':{'$ref':"               \
+                                  "'#/definitions/n'}}") "},'$ref':'#/definitions/n'}"
+
+static void each_keyword_takes_and_refuses(void **state)
+{
+    static const char *const cases[][4] = {
+        /* A schema, a good value, a bad one, and a part of the reason. */
+        {"{'type':['integer','null']}", "2.0", "2.5", "expected null or integer"},
+        {"{'enum':[1,{'a':[2]}]}", "{'a':[2.0]}", "{'a':[3]}", "values of \"enum\""},
+        {"{'const':'a'}", "'a'", "'b'", "\"const\""},
+        {"{'minimum':1,'exclusiveMaximum':3}", "1", "3", "below 3"},
+        {"{'minimum':1,'exclusiveMinimum':true}", "1.5", "1", "above 1"},
+        {"{'maximum':18446744073709551615}", "18446744073709551615", "1e20", "at most"},
+        {"{'multipleOf':0.01}", "19.99", "19.995", "multiple of 0.01"},
+        {"{'maxLength':2}", "'öö'", "'abc'", "maxLength is 2"},
+        {"{'pattern':'b+$'}", "'a\\nbb'", "'bb\\n'", "matches b+$"},
+        {"{'items':[{'type':'string'}],'additionalItems':false}", "['a']", "['a',1]",
+         "[1]: expected nothing"},
+        {"{'prefixItems':[true],'items':{'type':'string'}}", "[1,'a']", "[1,2]",
+         "[1]: expected string"},
+        {"{'contains':{'const':1},'maxContains':1}", "[0,1]", "[1,1]", "maxContains"},
+        {"{'uniqueItems':true}", "[0,false,[1],[2]]", "[{'a':1,'b':2},{'b':2,'a':1.0}]", "equal"},
+        {"{'required':['a']}", "{'a':null}", "{}", "a: the property is required"},
+        {"{'patternProperties':{'^x':{'type':'null'}},'additionalProperties':false}", "{'xa':null}",
+         "{'y':1}", "y: the schema has no such"},
+        {"{'propertyNames':{'maxLength':1}}", "{'a':1}", "{'ab':1}", "ab: it has 2"},
+        {"{'dependencies':{'a':['b']}}", "{'b':1}", "{'a':1}", "b: the property is required"},
+        {"{'oneOf':[{'minimum':1},{'maximum':2}]}", "0", "1", "fits 2 branches of oneOf"},
+        {"{'anyOf':[{'type':'null'},{'type':'string','minLength':1}]}", "null", "''", "minLength"},
+        {"{'not':{'type':'null'}}", "1", "null", "\"not\""},
+        {"{'if':{'minimum':5},'then':{'multipleOf':5},'else':{'const':0}}", "10", "1", "const"},
+        {"{" RECENT "'allOf':[" OPEN("'a':true") "],'unevaluatedProperties':false}", "{'a':1}",
+         "{'b':1}", "b: the schema has no such"},
+        {"{" RECENT "'$id':'u:/a/b','$defs':{'x':{'$id':'c/"
+                    "d','$defs':{'y':{'$anchor':'n','type':'null'}}}},'$ref':'./c/d#n'}",
+         "null", "1", "expected null"},
+        {"{'definitions':{'a/b "
+         "c':{'type':'null'}},'$ref':'#/definitions/a~1b%20c','type':'string'}",
+         "null", "''", "expected null"},
+        {TREE("integer"), "{'more':[{'v':1}]}", "{'more':[{},{'v':''}]}",
+         "more[1].v: expected integer"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct schema *schema = parsed(SCHEMA_JSON, json(cases[i][0]));
+        assert_codec(schema, json(cases[i][1]), slice_of(json(cases[i][1])), NULL);
+        assert_not_encoded(schema, json(cases[i][2]), cases[i][3]);
+        assert_reads(SCHEMA_JSON, json(cases[i][0]), json(cases[i][0]), NULL);
+        assert_reads(SCHEMA_JSON, "{}", json(cases[i][0]), NULL);
+        assert_reads(SCHEMA_JSON, json(cases[i][0]), "true", "");
+        schema_release(schema);
+    }
+}
+
+static void readers_take_what_the_rules_say(void **state)
+{
+    static const char *const cases[][3] = {
+        /* The reader, the writer, and a part of the reasons. */
+        {"{'type':'number'}", "{'type':'integer'}", NULL},
+        {"{'type':'integer'}", "{'type':'number'}", "number cannot be read as integer"},
+        {"{'enum':[1,2]}", "{'const':2}", NULL},
+        {"{'enum':[1]}", "{'enum':[1,2]}", "lost a value"},
+        {"{'type':'string'}", "{'enum':['a']}", NULL},
+        {"{'maximum':5,'multipleOf':2}", "{'exclusiveMaximum':5,'multipleOf':4}", NULL},
+        {"{'exclusiveMinimum':5}", "{'minimum':5}", "minimum is new or higher"},
+        {"{'pattern':'a'}", "{'pattern':'b'}", "pattern is new or changed"},
+        {OPEN("'a':{'type':'string'}"), OPEN(""),
+         "a: the property is new, and the written object is open"},
+        {OPEN(""), OPEN("'a':{'type':'string'}"), NULL},
+        {CLOSED("'a':{'type':'string'}"), CLOSED(""), NULL},
+        {CLOSED(""), CLOSED("'a':true"), "\"a\" is gone"},
+        {CLOSED(""), OPEN(""), "additionalProperties is new"},
+        {"{'required':['a']}", "{}", "\"a\" is newly required"},
+        {"{'required':['a'],'properties':{'a':{'default':1}}}", "{}", NULL},
+        {"{'oneOf':[{'type':'null'},{'type':'string'}]}", "{'type':['string','null']}", NULL},
+        {"{'type':['string','null']}", "{'anyOf':[{'type':'null'},{'type':'string'}]}", NULL},
+        {"{'anyOf':[{'const':3},{'const':2},{'const':1}]}", "{'oneOf':[{'const':1},{'const':2}]}",
+         NULL},
+        {"{'oneOf':[{'const':1}]}", "{'oneOf':[{'const':1},{'const':2}]}", "no branch of oneOf"},
+        {"{'allOf':[{'minimum':1}]}", "{'allOf':[{'maximum':9},{'minimum':2}]}", NULL},
+        {TREE("number"), TREE("integer"), NULL},
+        {TREE("integer"), TREE("number"), "v: number cannot be read as integer"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        assert_reads(SCHEMA_JSON, json(cases[i][0]), json(cases[i][1]), cases[i][2]);
+    struct schema *reader = parsed(SCHEMA_JSON, json(OPEN("'a':{'type':'string'}")));
+    struct schema *writer = parsed(SCHEMA_JSON, json(OPEN("")));
+    assert_int_equal(schema_reads(reader, writer, SCHEMA_LENIENT, &(struct text){0}), ERROR_NONE);
+    schema_release(reader);
+    schema_release(writer);
+}
+
+static void wrong_schemas_are_refused_with_their_path(void **state)
+{
+    static const char *const cases[][2] = {
+        {"{", "no JSON"},
+        {"7", "expected a schema"},
+        {OPEN("'a':{'type':'strin'}"), "properties.a.type: expected null, boolean"},
+        {"{'anyOf':[{},{'minLength':-1}]}", "anyOf[1].minLength: expected a whole number"},
+        {"{'pattern':'('}", "pattern: expected a regular expression"},
+        {"{'$ref':'other.json'}",
+         "\"other.json\" is neither in the schema nor among its references"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct schema *schema;
+        struct schema_problem problem;
+        assert_int_equal(
+            schema_parse(SCHEMA_JSON, slice_of(json(cases[i][0])), NULL, 0, &schema, &problem),
+            ERROR_MALFORMED);
+        assert_contains(problem.reason, cases[i][1]);
+    }
+}
+
+static void references_and_forms(void **state)
+{
+    struct schema_source source = {slice_of("types.json"), slice_of(json(TREE("integer")))};
+    struct slice text =
+        slice_of(json("\xef\xbb\xbf{ 'title': 'T', '$id': 'u://h/t', 'minimum': 1.50,"
+                      "'items': {'$ref':'types.json#/definitions/n'} }"));
+    struct schema *schema;
+    struct schema_problem problem;
+    (void)state;
+    assert_int_equal(schema_parse(SCHEMA_JSON, text, &source, 1, &schema, &problem), ERROR_NONE);
+    assert_printed(schema, SCHEMA_FORM_STORED,
+                   json("{'title':'T','$id':'u://h/t','minimum':1.50,'items':{'$ref':'types.json#/"
+                        "definitions/n'}}"));
+    assert_printed(schema, SCHEMA_FORM_NORMAL,
+                   json("{'$id':'u://h/t','items':{'$ref':'types.json#/definitions/"
+                        "n'},'minimum':1.5,'title':'T'}"));
+    assert_codec(schema, json(" [\n{ 'v' : 1.0E2 } ] "), SLICE_NULL, json("[{'v':1.0E2}]"));
+    assert_not_encoded(schema, json("[{'w':1}]"), "[0].w");
+    static const char *const broken[] = {"",      "[1,]", "01",  "{'a' 1}", "'\n'",
+                                         "'\\x'", "1 2",  "tru", "'\xff'"};
+    for (size_t i = 0; i < sizeof broken / sizeof broken[0]; i++)
+        assert_not_decoded(schema, slice_of(json(broken[i])), "no JSON");
+    schema_release(schema);
+}
+
+static void endless_checks_give_no_verdict(void **state)
+{
+    struct schema *circle = parsed(SCHEMA_JSON, json("{'not':{'$ref':'#'}}"));
+    struct schema *slow = parsed(SCHEMA_JSON, json("{'not':{'pattern':'^(a+)+$'}}"));
+    (void)state;
+    assert_not_encoded(circle, "1", "too many steps");
+    assert_not_encoded(slow, json("'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!'"),
+                       "too many steps");
+    schema_release(circle);
+    schema_release(slow);
+}
+
+static void memory_may_run_out_anywhere(void **state)
+{
+    (void)state;
+    sweep_allocations(
+        SCHEMA_JSON,
+        json("{" RECENT "'$id':'a','propertyNames':{'pattern':'a'},'anyOf':[" OPEN(
+            "'a':{'uniqueItems':true,'items':{'$ref':'#/anyOf/0'}}") "],'unevaluatedProperties':"
+                                                                     "false}"),
+        json("{'a':[{}]}"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_keyword_takes_and_refuses),
+        cmocka_unit_test(readers_take_what_the_rules_say),
+        cmocka_unit_test(wrong_schemas_are_refused_with_their_path),
+        cmocka_unit_test(references_and_forms),
+        cmocka_unit_test(endless_checks_give_no_verdict),
+        cmocka_unit_test(memory_may_run_out_anywhere),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
