@@ -45,6 +45,7 @@ enum timed {
     TIMED_FILE_WRITE,
     TIMED_FILE_SYNC,
     TIMED_FILE_OTHER,
+    TIMED_REGISTRY, /* A request of the schema registry's REST API. */
     TIMED_KINDS
 };
 
