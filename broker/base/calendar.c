@@ -2,6 +2,8 @@
 /* The C library's functions take a lock and look at the time zone, once for every record. */
 #include "base/calendar.h"
 
+#include "base/assertion.h"
+
 enum { DAY_SECONDS = 86400, DAYS_BEFORE_1970 = 719528, YEARS = 10000 };
 
 static bool is_leap(int64_t year)
@@ -13,6 +15,7 @@ static bool is_leap(int64_t year)
 static int64_t days_before(int64_t year, int month)
 {
     static const int16_t days[] = {0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334, 365};
+    ASSERT(month >= 1 && month <= 13);
     int64_t leap_days = (year + 3) / 4 - (year + 99) / 100 + (year + 399) / 400;
     return 365 * year + leap_days + days[month - 1] + (month > 2 && is_leap(year));
 }

@@ -23,7 +23,7 @@ const char *schema_path_text(const struct schema_path *path, char out[SCHEMA_PAT
         const char *text = fits ? step : cut;
         size_t size = strlen(text);
         start -= size;
-        memcpy(out + start, text, size); // NOLINT(bugprone-not-null-terminated-result)
+        memcpy(out + start, text, size);
         if (!fits)
             break;
     }

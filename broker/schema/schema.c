@@ -2,6 +2,8 @@
 /* The table of formats, and the checks that all of them share. */
 #include "schema/formats.h"
 
+#include "base/assertion.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -35,6 +37,7 @@ bool schema_format_find(struct slice name, enum schema_format *ret_format)
 enum error schema_refuse(struct schema_problem *problem, enum error error, const char *format, ...)
 {
     va_list arguments;
+    ASSERT(problem != NULL);
     va_start(arguments, format);
     (void)vsnprintf(problem->reason, sizeof problem->reason, format, arguments);
     va_end(arguments);

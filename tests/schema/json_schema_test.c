@@ -41,7 +41,7 @@ static void each_keyword_takes_and_refuses(void **state)
         {"{" RECENT "'allOf':[" OPEN("'a':true") "],'unevaluatedProperties':false}", "{'a':1}",
          "{'b':1}", "b: the schema has no such"},
         {"{" RECENT "'$id':'u:/a/b','$defs':{'x':{'$id':'c/"
-                    "d','$defs':{'y':{'$anchor':'n','type':'null'}}}},'$ref':'./c/d#n'}",
+         "d','$defs':{'y':{'$anchor':'n','type':'null'}}}},'$ref':'./c/d#n'}",
          "null", "1", "expected null"},
         {"{'definitions':{'a/b "
          "c':{'type':'null'}},'$ref':'#/definitions/a~1b%20c','type':'string'}",
