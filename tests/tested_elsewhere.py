@@ -283,7 +283,6 @@ TESTED_ELSEWHERE = {
     "broker/schema/json/keywords.c": JSON_SCHEMA,
     "broker/schema/json/uri.c": JSON_SCHEMA,
     "broker/schema/json/validate.c": JSON_SCHEMA,
-    "broker/schema/json_print.c": AVRO,
     "broker/schema/path.c": AVRO,
     "broker/schema/schema.c": AVRO,
     "fs/kinds/schemas/change.c": SCHEMAS,

@@ -6,6 +6,7 @@ foreach name : [
     'avro_codec_test',
     'avro_match_test',
     'avro_parse_test',
+    'json_print_test',
     'json_schema_test',
 ]
     test(name, executable(name, name + '.c', dependencies: schema_fixture_dep), suite: 'unit')

@@ -61,11 +61,9 @@ static bool decode_string(struct decoder *decoder, const struct schema_path *pat
     int64_t size = 0;
     if (!take_long(decoder, path, &size) || !take_bytes(decoder, path, size, ret_text))
         return false;
-    if (!text_is_utf8(*ret_text))
-        return refuse(decoder, path, "the string is not UTF-8");
-    if (decoder->json != NULL)
-        json_print_string(decoder->json, *ret_text);
-    return true;
+    bool is_utf8 = decoder->json == NULL ? text_is_utf8(*ret_text)
+                                         : json_print_if_utf8(decoder->json, *ret_text);
+    return is_utf8 || refuse(decoder, path, "the string is not UTF-8");
 }
 
 static bool decode_bytes(struct decoder *decoder, const struct avro_type *type,
@@ -100,7 +98,7 @@ static bool decode_integer(struct decoder *decoder, const struct avro_type *type
     if (decoder->json != NULL && type->logical != AVRO_PLAIN)
         avro_time_print(type, value, decoder->json);
     else if (decoder->json != NULL)
-        text_add_number(decoder->json, value);
+        json_print_integer(decoder->json, value);
     return true;
 }
 
@@ -135,7 +133,8 @@ static bool decode_record(struct decoder *decoder, const struct avro_type *type,
     put(decoder, "{");
     for (uint32_t i = 0; i < type->count; i++) {
         struct schema_path step = {.parent = path, .name = type->fields[i].name};
-        char *out = decoder->json == NULL ? NULL : text_room(decoder->json, step.name.size + 4);
+        char *out =
+            decoder->json == NULL ? NULL : json_print_room(decoder->json, step.name.size + 4);
         if (out != NULL) {
             const char *start = out;
             if (i > 0)

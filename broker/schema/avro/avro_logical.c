@@ -3,6 +3,7 @@
 #include "schema/avro/avro_type.h"
 
 #include "base/calendar.h"
+#include "schema/json_print.h"
 
 #include <stdio.h>
 
@@ -64,7 +65,7 @@ void avro_time_print(const struct avro_type *type, int64_t value, struct text *j
         time.seconds = value / unit - (ticks < 0);
         time.nanoseconds = (int32_t)((ticks < 0 ? ticks + unit : ticks) * (1000000000 / unit));
     }
-    char text[CALENDAR_TEXT_BYTES + 1];
+    char text[CALENDAR_TEXT_BYTES];
     size_t size = calendar_print(time, type->scale, text);
     if (size == 0 || (type->logical == AVRO_TIME && (value < 0 || time.seconds >= DAY_SECONDS))) {
         text_add_number(json, value);
@@ -75,9 +76,7 @@ void avro_time_print(const struct avro_type *type, int64_t value, struct text *j
         size = CALENDAR_DATE_BYTES;
     else if (type->logical != AVRO_TIMESTAMP)
         size--; /* The Z. */
-    text[size++] = '"';
-    text_add_bytes(json, "\"", 1);
-    text_add_bytes(json, text + start, size - start);
+    json_print_string(json, slice_from(text + start, size - start));
 }
 
 const char *avro_time_example(const struct avro_type *type)
