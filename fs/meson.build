@@ -77,11 +77,9 @@ fs_sources = files(
     'kinds/records/topic_stat.c',
     'kinds/records/xattr.c',
     'kinds/root.c',
-    'kinds/schemas/change.c',
-    'kinds/schemas/judge.c',
-    'kinds/schemas/registry.c',
-    'kinds/schemas/schema_record.c',
+    'kinds/schemas/call.c',
     'kinds/schemas/schemas.c',
+    'kinds/schemas/written.c',
     'kinds/status/cluster_files.c',
     'kinds/status/config_files.c',
     'kinds/status/health_filter.c',
@@ -133,7 +131,7 @@ fs_sources = files(
     'tree/tree.c',
 )
 fs_library = static_library('topicfs-fs', fs_sources,
-    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, schema_dep, jansson, seccomp, threads])
+    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, jansson, seccomp, threads])
 fs_dep = declare_dependency(link_with: fs_library, include_directories: root_include,
-    dependencies: [fuse, handle_dep, page_dep, schema_dep, jansson, seccomp, threads])
+    dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, jansson, seccomp, threads])
 foreign_sources = files('foreign/cluster.c', 'foreign/main.c', 'foreign/operations.c', 'foreign/stream.c')

@@ -55,7 +55,8 @@ struct decoder {
     uint32_t aborting_count;
     uint32_t count;
     size_t size;
-    struct record_place at; /* For write_line. */
+    client_line_writer write_line; /* That of the batch at hand. */
+    struct record_place at;
     struct text line;
 };
 
@@ -107,7 +108,7 @@ struct client_record *client_record_make(const struct record_place *place,
 static enum error record_add(struct decoder *decoder, const struct record *record)
 {
     struct client_record *made =
-        client_record_make(&decoder->at, record, decoder->consumer->write_line, &decoder->line);
+        client_record_make(&decoder->at, record, decoder->write_line, &decoder->line);
     if (made == NULL)
         return ERROR_OUT_OF_MEMORY;
     list_push(&decoder->consumer->decoded, &made->link);
@@ -154,9 +155,10 @@ static enum error batches_decode(struct decoder *decoder, struct slice bytes)
         if (header.size > bytes.size)
             break; /* Cut off where the answer ends. */
         bool aborted = batch_is_transactional(&header) && is_aborted(decoder, &header);
+        decoder->write_line = aborted ? consumer->write_aborted_line : consumer->write_line;
         if (!batch_crc_valid(bytes.data, header.size))
             error = ERROR_CORRUPT_MESSAGE;
-        else if (!aborted && !batch_is_control(&header))
+        else if ((!aborted || decoder->write_line != NULL) && !batch_is_control(&header))
             error = batch_decode(decoder, &header);
         if (error == ERROR_NONE && !is_full(decoder) &&
             consumer->decoded_to <= batch_last_offset(&header))

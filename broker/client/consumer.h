@@ -48,7 +48,8 @@ struct client_consumer {
     int64_t next;        /* The offset to fetch from; -1: the log's start. */
     int64_t end;         /* Records from this offset on are not wanted; INT64_MAX: all are. */
     int32_t fetch_bytes; /* The size of one Fetch. */
-    client_line_writer write_line; /* Runs on a thread of the pool. */
+    client_line_writer write_line;         /* Runs on a thread of the pool. */
+    client_line_writer write_aborted_line; /* For aborted records. NULL: they are left out. */
     /* There are records now, or an error, or `end` is reached. Never from inside a call. */
     void (*arrived)(struct client_consumer *consumer);
     /* After client_consumer_end: nothing is under way, and the owner may free it. */

@@ -30,6 +30,7 @@ struct peer_doorkeeper;
 struct producer_ids;
 struct quorum_describe;
 struct quotas;
+struct registry;
 struct replica_sessions;
 struct request;
 struct share_leader;
@@ -63,6 +64,7 @@ struct broker {
     struct quotas *quotas;                        /* handle/security/quotas.h */
     struct fetch_sessions *fetch_sessions;        /* handle/fetch_session.h */
     struct replica_sessions *replica_sessions;    /* handle/replica_session.h; NULL: no replicas. */
+    struct registry *registry;                    /* registry/registry.h */
     struct share_leader *share_leader;            /* share/leader.h; NULL: no share groups. */
     struct producer_ids *producer_ids; /* handle/producer_ids.h; made by broker_follow_catalog. */
     /* The node's configuration in force: static, and over it what was altered while running. Given

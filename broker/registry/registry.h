@@ -13,6 +13,16 @@
 struct broker;
 struct registry; /* broker->registry. It reads nothing until it is asked. */
 
+#define REGISTRY_TOPIC "_schemas"
+
+enum { REGISTRY_NAME_BYTES_MAX = 1024 }; /* A new subject, and the name of a reference. */
+
+enum error registry_new(struct broker *broker, struct registry **ret_registry);
+/* All that is under way ends soon, with CLOSING. Free it once it is idle. All three accept NULL. */
+void registry_stop(struct registry *registry);
+bool registry_idle(const struct registry *registry);
+void registry_free(struct registry *registry);
+
 enum registry_mode {
     MODE_UNSET,
     MODE_READWRITE,
@@ -20,6 +30,9 @@ enum registry_mode {
     MODE_READONLY_OVERRIDE,
     MODE_IMPORT
 };
+
+const char *registry_mode_name(enum registry_mode mode); /* NULL for MODE_UNSET. */
+enum registry_mode registry_mode_find(struct slice name);
 
 struct registry_reference {
     struct slice name, subject;
@@ -78,10 +91,10 @@ const struct registry_subject *registry_subject_find(const struct registry *regi
                                                      struct slice name);
 const struct registry_schema *registry_schema_find(const struct registry *registry,
                                                    const struct schema_tag *tag);
-/* -1 is the latest. */
+/* -1 is the latest. `subject` may be NULL. */
 const struct registry_version *registry_version_find(const struct registry_subject *subject,
                                                      int32_t number, bool with_deleted);
-/* In the order of their names. */
+/* The subjects that have a version, deleted or not, in the order of their names. */
 void registry_subject_each(struct registry *registry,
                            void (*each)(void *context, const struct registry_subject *subject),
                            void *context);
@@ -106,6 +119,10 @@ struct registry_load {
     struct schema_problem problem;
     struct schema *schema; /* Held for the caller. */
     int32_t id;
+    /* The implementation's own. */
+    struct registry *registry;
+    struct registry_wait wait;
+    struct task task;
 };
 
 void registry_load_start(struct registry *registry, struct registry_load *load);
@@ -139,7 +156,9 @@ struct registry_request {
     int32_t version; /* 0: not given. -1: the latest. The result is stored here, as is `id`. */
     struct registry_settings settings;
     bool normalize, with_deleted, is_permanent, is_forced;
-    struct slice principal; /* For the audit. */
+    bool keeps_settings;    /* REGISTRY_DELETE_SUBJECT leaves the subject's config and mode. */
+    struct slice principal; /* For the audit. Null: the caller tells the audit itself. */
+    struct slice host;
     void (*done)(struct registry_request *request);
     /* Results. */
     int32_t code;     /* Confluent's error_code, such as 40401. 0: success. */
@@ -149,9 +168,16 @@ struct registry_request {
     bool is_cut_off;   /* More text could mend the schema. */
     int32_t *versions; /* Those that REGISTRY_DELETE_SUBJECT deleted. */
     uint32_t version_count;
+    struct uuid guid; /* After REGISTRY_REGISTER and REGISTRY_LOOK_UP. */
+    /* The implementation's own. */
+    struct registry *registry;
+    struct task task;
 };
 
 void registry_request_start(struct registry *registry, struct registry_request *request);
 void registry_request_done(struct registry_request *request);
+
+/* Aborts the transaction that a writer of an older release has left open in the topic. */
+void registry_end_transaction(struct registry *registry);
 
 #endif

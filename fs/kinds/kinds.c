@@ -11,7 +11,7 @@
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/reason.h"
-#include "fs/kinds/schemas/change.h"
+#include "fs/kinds/schemas/schemas.h"
 #include "fs/kinds/transactions/tx.h"
 #include "fs/kinds/values/small_file.h"
 #include "fs/kinds/work/worker.h"
@@ -24,7 +24,6 @@ const struct file_ops *const file_kinds[] = {
 
 static void state_free(struct kinds_state *state)
 {
-    registry_free(state->schemas);
     client_producer_free(state->producer);
     memory_free(state);
 }
@@ -41,8 +40,6 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
         state->producer = client_producer_new(broker);
     if (state == NULL || state->producer == NULL)
         error = ERROR_OUT_OF_MEMORY;
-    if (error == ERROR_NONE)
-        error = registry_new(tree, &state->schemas);
     if (error != ERROR_NONE) {
         tree_done(tree);
         if (state != NULL)
@@ -65,7 +62,7 @@ enum error kinds_resume(struct tree *tree)
         return error;
     monitor_enter(tree->monitor);
     tx_resume_closed(tree);
-    change_resume(tree);
+    schemas_resume(tree);
     error = append_tails_resume(tree);
     monitor_leave(tree->monitor);
     return error;

@@ -6,7 +6,7 @@
 #include "fs/kinds/groups/groups.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/notifier.h"
-#include "fs/kinds/schemas/registry.h"
+#include "fs/kinds/schemas/schemas.h"
 #include "fs/kinds/status/status.h"
 #include "fs/kinds/transactions/tx.h"
 #include "handle/broker.h"

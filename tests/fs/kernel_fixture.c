@@ -3,6 +3,7 @@
 #include "fs/kernel_fixture.h"
 
 #include "base/monitor.h"
+#include "registry/registry.h"
 
 #include <cmocka.h>
 #include <fcntl.h>
@@ -217,6 +218,8 @@ void kernel_mount(struct kernel *kernel, struct broker_fixture *broker, const ch
     kernel->monitor = calloc(1, sizeof *kernel->monitor);
     assert_non_null(kernel->monitor);
     kernel->monitor->executor = broker->executor;
+    if (broker->broker.registry == NULL)
+        assert_int_equal(registry_new(&broker->broker, &broker->broker.registry), ERROR_NONE);
     assert_int_equal(
         kinds_init(&kernel->tree, kernel->monitor, &broker->broker, &parsed, &libfuse_ops),
         ERROR_NONE);
@@ -236,6 +239,8 @@ void kernel_umount(struct kernel *kernel)
     simulated_executor_run_until_idle(kernel->broker->executor);
     assert_int_equal(atomic_load(&tree->operations), 0);
     kinds_done(tree);
+    registry_free(kernel->broker->broker.registry);
+    kernel->broker->broker.registry = NULL;
     free(kernel->monitor);
 }
 

@@ -23,7 +23,6 @@ foreach name : [
     'principals_test',
     'proc_test',
     'read_ahead_test',
-    'schema_record_test',
     'selector_test',
     'steps_test',
     'text_cache_test',

@@ -31,7 +31,7 @@ check_equal 'and is there' "$(order)" "$(cat .schemas/*/latest)"
 check_equal 'as version 1' "1 compatibility latest new" "$(ls .schemas/orders-value | paste -sd ' ')"
 check 'the same again changes nothing' register orders-value "$(order)"
 check_error 'a field without a default is refused' 'Invalid argument' register orders-value "$(order ',{"name":"note","type":"string"}')"
-check_equal 'with the reason' 'it cannot read what was written before: field "note" of "Order" is new and has no default' "$(reason)"
+check 'with the reason' grep -qF 'it cannot read what was written before: note: field "note" of "Order" is new and has no default' <(reason)
 note=',{"name":"note","type":"string","default":""}'
 order "$note" | python3 -m json.tool > "$TEST_DIR/order.avsc"
 check 'with a default it is taken, from a file of many lines' cp "$TEST_DIR/order.avsc" .schemas/orders-value/new

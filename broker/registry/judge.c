@@ -1,0 +1,344 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The work of a request that is done on the pool: parsing its schema, finding the identities of
+ * stored schemas, and comparing. A job takes a few versions, so that its memory is bounded. */
+#define OPENSSL_SUPPRESS_DEPRECATED /* The plain functions of SHA-256 do not allocate. */
+
+#include "handle/broker.h"
+#include "registry/change.h"
+
+#include <openssl/sha.h>
+#include <stdlib.h>
+
+enum { JOB_VERSIONS_MAX = 64, JOB_BYTES_MAX = 4 << 20, REASONS_BYTES_MAX = 16 << 10 };
+
+static const struct level levels[] = {
+    {"NONE", false, false, false},
+    {"BACKWARD", true, false, false},
+    {"BACKWARD_TRANSITIVE", true, false, true},
+    {"FORWARD", false, true, false},
+    {"FORWARD_TRANSITIVE", false, true, true},
+    {"FULL", true, true, false},
+    {"FULL_TRANSITIVE", true, true, true},
+};
+
+const struct level *level_find(struct slice name)
+{
+    for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++) {
+        if (slice_equals_text(name, levels[i].name))
+            return &levels[i];
+    }
+    return NULL;
+}
+
+struct job_item {
+    struct parsing parsing;
+    int32_t number;
+    bool is_latest;
+    struct identity identity;
+};
+
+struct job {
+    struct work work;
+    struct change *change;
+    const struct level *level;
+    unsigned flags;
+    enum error error;
+    size_t bytes;
+    uint32_t count, capacity;
+    struct job_item items[];
+};
+
+static struct job *job_new(struct change *change, uint32_t wanted)
+{
+    uint32_t capacity = wanted < JOB_VERSIONS_MAX ? wanted : JOB_VERSIONS_MAX;
+    struct job *job = memory_allocate(sizeof *job + capacity * sizeof job->items[0]);
+    if (job == NULL) {
+        change_fail(change, ERROR_OUT_OF_MEMORY);
+        return NULL;
+    }
+    job->change = change;
+    job->capacity = capacity;
+    return job;
+}
+
+static bool job_is_full(const struct job *job)
+{
+    return job->count == job->capacity || job->bytes >= JOB_BYTES_MAX;
+}
+
+static struct job_item *job_add(struct job *job, const struct registry_schema *schema)
+{
+    struct job_item *item = &job->items[job->count++];
+    parsing_init_stored(&item->parsing, job->change->registry, stored_schema_of(schema));
+    job->bytes += item->parsing.bytes;
+    return item;
+}
+
+static void job_start(struct job *job, void (*run)(struct work *), void (*done)(struct work *))
+{
+    job->work = (struct work){.run = run, .done = done};
+    executor_work(job->change->registry->broker->executor, &job->work);
+}
+
+static void job_end(struct work *work)
+{
+    struct job *job = container_of(work, struct job, work);
+    struct change *change = job->change;
+    enum error error = job->error;
+    for (uint32_t i = 0; i < job->count; i++)
+        parsing_done(&job->items[i].parsing);
+    memory_free(job);
+    if (error == ERROR_NONE)
+        change_step(change);
+    else
+        change_fail(change, error);
+}
+
+/* ---- identities ---- */
+
+static int identity_order(const void *one, const void *other)
+{
+    return memcmp(one, other, sizeof(struct identity));
+}
+
+static struct identity digest_of(const void *bytes, size_t size)
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH];
+    struct identity identity;
+    SHA256_CTX context;
+    (void)SHA256_Init(&context);
+    (void)SHA256_Update(&context, bytes, size);
+    (void)SHA256_Final(digest, &context);
+    memcpy(identity.bytes, digest, sizeof identity.bytes);
+    return identity;
+}
+
+/* The order of the references makes no difference. */
+static enum error identity_of(const struct schema *schema, struct slice references,
+                              struct identity *ret_identity)
+{
+    struct text text = {0};
+    struct registry_reference reference;
+    for (const uint8_t *at = references.data; reference_unpack(&references, &reference);
+         at = references.data) {
+        struct identity digest = digest_of(at, (size_t)(references.data - at));
+        text_add_bytes(&text, &digest, sizeof digest);
+    }
+    if (text.size > 0)
+        qsort(text.bytes, text.size / sizeof *ret_identity, sizeof *ret_identity, identity_order);
+    text_add(&text, "%s ", schema_format_name(schema_format_of(schema)));
+    enum error error = schema_print(schema, SCHEMA_FORM_IDENTITY, &text);
+    if (error == ERROR_NONE)
+        *ret_identity = digest_of(text.bytes, text.size);
+    text_done(&text);
+    return error;
+}
+
+static void identify_run(struct work *work)
+{
+    struct job *job = container_of(work, struct job, work);
+    for (uint32_t i = 0; i < job->count && job->error == ERROR_NONE; i++) {
+        struct parsing *parsing = &job->items[i].parsing;
+        parsing_run(parsing);
+        if (parsing->error == ERROR_NONE)
+            job->error = identity_of(parsing->schema, parsing->stored->packed_references,
+                                     &job->items[i].identity);
+        else if (parsing->error == ERROR_OUT_OF_MEMORY)
+            job->error = parsing->error;
+    }
+}
+
+static void identify_done(struct work *work)
+{
+    struct job *job = container_of(work, struct job, work);
+    struct registry *registry = job->change->registry;
+    for (uint32_t i = 0; i < job->count && job->error == ERROR_NONE; i++) {
+        struct job_item *item = &job->items[i];
+        struct stored_schema *stored = item->parsing.stored;
+        stored->has_identity = item->parsing.error == ERROR_NONE;
+        stored->identity = item->identity;
+        stored->identity_failed = registry->generation + 1;
+        if (item->is_latest || !stored->has_identity) /* It is needed again soon. */
+            parsing_keep(&item->parsing, registry);
+    }
+    job_end(work);
+}
+
+/* A schema that cannot be parsed is tried once for each request: a reference may have come. */
+static bool lacks_identity(const struct change *change, const struct registry_schema *schema)
+{
+    const struct stored_schema *stored = stored_schema_of(schema);
+    return schema->format == change->request->format && !stored->has_identity &&
+           stored->identity_failed <= change->first_generation;
+}
+
+bool judge_identify(struct change *change, const struct registry_subject *subject,
+                    const struct registry_schema *other)
+{
+    uint32_t count = subject == NULL ? 0 : subject->version_count;
+    bool wants_other = other != NULL && lacks_identity(change, other);
+    uint32_t wanted = wants_other;
+    for (uint32_t i = 0; i < count; i++)
+        wanted += lacks_identity(change, subject->versions[i]->schema);
+    if (wanted == 0)
+        return false;
+    struct job *job = job_new(change, wanted);
+    if (job == NULL)
+        return true;
+    if (wants_other)
+        (void)job_add(job, other);
+    for (uint32_t i = 0; i < count && !job_is_full(job); i++) {
+        if (lacks_identity(change, subject->versions[i]->schema))
+            job_add(job, subject->versions[i]->schema)->is_latest = i == count - 1;
+    }
+    job_start(job, identify_run, identify_done);
+    return true;
+}
+
+/* ---- the schema of the request ---- */
+
+void candidate_forget(struct candidate *candidate)
+{
+    parsing_done(&candidate->parsing);
+    text_done(&candidate->stored);
+    text_done(&candidate->reasons);
+    candidate->compared_from = INT64_MAX;
+}
+
+static void parse_run(struct work *work)
+{
+    struct job *job = container_of(work, struct job, work);
+    struct candidate *candidate = &job->change->candidate;
+    struct parsing *parsing = &candidate->parsing;
+    struct slice references = text_slice(&candidate->references);
+    parsing_run(parsing);
+    if (parsing->error != ERROR_NONE) {
+        job->error = parsing->error == ERROR_OUT_OF_MEMORY ? parsing->error : ERROR_NONE;
+        return;
+    }
+    job->error = schema_print(parsing->schema,
+                              candidate->normalizes ? SCHEMA_FORM_NORMAL : SCHEMA_FORM_STORED,
+                              &candidate->stored);
+    if (job->error == ERROR_NONE)
+        job->error = identity_of(parsing->schema, references, &candidate->identity);
+    candidate->guid = schema_guid(text_slice(&candidate->stored), references);
+    candidate->sent_guid = schema_guid(parsing->text, references);
+}
+
+void judge_parse(struct change *change)
+{
+    struct candidate *candidate = &change->candidate;
+    struct job *job = job_new(change, 0);
+    if (job == NULL)
+        return;
+    parsing_init(&candidate->parsing, change->registry, change->request->format,
+                 change->request->text, text_slice(&candidate->references));
+    job_start(job, parse_run, job_end);
+}
+
+/* ---- comparing ---- */
+
+static enum error direction_compare(struct job *job, const struct job_item *item, bool reads_old)
+{
+    struct candidate *candidate = &job->change->candidate;
+    const struct schema *fresh = candidate->parsing.schema;
+    const struct schema *old = item->parsing.schema;
+    struct text lines = {0};
+    enum error error =
+        schema_reads(reads_old ? fresh : old, reads_old ? old : fresh, job->flags, &lines);
+    if (error == ERROR_INVALID_RECORD || error == ERROR_TOO_LARGE) {
+        if (lines.size == 0)
+            text_add(&lines, "%s\n", error_text(error));
+        error = lines.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    }
+    for (size_t at = 0; error == ERROR_NONE && at < lines.size;) {
+        struct text *reasons = &candidate->reasons;
+        size_t size = strcspn(lines.bytes + at, "\n");
+        if (item->is_latest && reads_old)
+            text_add(reasons, "it cannot read what was written before");
+        else if (item->is_latest)
+            text_add(reasons, "what it writes cannot be read by programs that have the last one");
+        else if (reads_old)
+            text_add(reasons, "it cannot read what version %d wrote", item->number);
+        else
+            text_add(reasons, "what it writes cannot be read with version %d", item->number);
+        text_add(reasons, ": %.*s\n", (int)size, lines.bytes + at);
+        at += size + 1;
+    }
+    text_done(&lines);
+    return error;
+}
+
+static void compare_run(struct work *work)
+{
+    struct job *job = container_of(work, struct job, work);
+    struct text *reasons = &job->change->candidate.reasons;
+    for (uint32_t i = 0;
+         i < job->count && job->error == ERROR_NONE && reasons->size < REASONS_BYTES_MAX; i++) {
+        struct job_item *item = &job->items[i];
+        parsing_run(&item->parsing);
+        if (item->parsing.error == ERROR_OUT_OF_MEMORY)
+            job->error = ERROR_OUT_OF_MEMORY;
+        else if (item->parsing.error != ERROR_NONE)
+            text_add(reasons,
+                     "version %d cannot be parsed, so nothing can be compared with it (delete it, "
+                     "or set the compatibility to NONE): %s\n",
+                     item->number, item->parsing.problem.reason);
+        if (item->parsing.error == ERROR_NONE && job->level->reads_old)
+            job->error = direction_compare(job, item, true);
+        if (item->parsing.error == ERROR_NONE && job->error == ERROR_NONE &&
+            job->level->is_read_by_old)
+            job->error = direction_compare(job, item, false);
+    }
+    if (reasons->failed)
+        job->error = ERROR_OUT_OF_MEMORY;
+}
+
+static void compare_done(struct work *work)
+{
+    struct job *job = container_of(work, struct job, work);
+    for (uint32_t i = 0; i < job->count; i++)
+        parsing_keep(&job->items[i].parsing, job->change->registry);
+    job_end(work);
+}
+
+static bool is_to_compare(const struct candidate *candidate, const struct registry_version *version,
+                          const struct registry_version *only)
+{
+    return version->number < candidate->compared_from &&
+           (only == NULL ? !version->is_deleted : version == only);
+}
+
+bool judge_compare(struct change *change, const struct registry_subject *subject,
+                   const struct registry_version *only, const struct level *level)
+{
+    struct candidate *candidate = &change->candidate;
+    const struct registry_version *latest = registry_version_find(subject, -1, false);
+    if (latest == NULL || candidate->reasons.size > 0 ||
+        !(level->reads_old || level->is_read_by_old))
+        return false;
+    if (only == NULL && !level->is_transitive)
+        only = latest;
+    uint32_t wanted = 0;
+    for (uint32_t i = 0; i < subject->version_count; i++)
+        wanted += is_to_compare(candidate, subject->versions[i], only);
+    if (wanted == 0)
+        return false;
+    struct job *job = job_new(change, wanted);
+    if (job == NULL)
+        return true;
+    struct slice policy = registry_settings_in_force(change->registry, subject).policy;
+    job->level = level;
+    job->flags = slice_equals_text(policy, "LENIENT") ? SCHEMA_LENIENT : 0;
+    for (uint32_t i = subject->version_count; i-- > 0 && !job_is_full(job);) {
+        const struct registry_version *version = subject->versions[i];
+        if (!is_to_compare(candidate, version, only))
+            continue;
+        struct job_item *item = job_add(job, version->schema);
+        item->number = version->number;
+        item->is_latest = version == latest;
+        candidate->compared_from = version->number;
+    }
+    job_start(job, compare_run, compare_done);
+    return true;
+}

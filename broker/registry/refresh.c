@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The registry's life, and reading `_schemas` up to its end.
+ *
+ *   registry_refresh --> ListOffsets at the leader --> Fetch, parse (pool), apply --> done
+ *         '-- a round has asked already --> the next round */
+#include "base/assertion.h"
+#include "handle/broker.h"
+#include "registry/change.h"
+
+enum { REFRESH_MS_MAX = 10000, FETCH_BYTES = 1 << 20 };
+
+/* ---- on the pool ---- */
+
+static void line_write(const struct record_place *place, const struct record *record,
+                       struct text *line)
+{
+    (void)place;
+    schema_record_parse(record->key, record->value, line);
+}
+
+/* Confluent's registry reads aborted records too, so their ids are taken. */
+static void aborted_line_write(const struct record_place *place, const struct record *record,
+                               struct text *line)
+{
+    struct schema_record parsed;
+    line_write(place, record, line);
+    if (line->failed || line->size == 0)
+        return;
+    schema_record_of_line((const uint8_t *)line->bytes, &parsed);
+    parsed = (struct schema_record){.kind = SCHEMA_RECORD_HIGHEST_ID,
+                                    .id = parsed.kind == SCHEMA_RECORD_VERSION ? parsed.id : 0};
+    line->size = 0;
+    text_add_bytes(line, &parsed, sizeof parsed);
+}
+
+/* ---- a round ---- */
+
+static void round_finish(struct registry *registry)
+{
+    struct registry_reader *reader = &registry->reader;
+    struct list served;
+    executor_timer_stop(registry->broker->executor, &reader->deadline);
+    reader->is_reading = false;
+    registry->is_whole |= reader->error == ERROR_NONE;
+    list_move(&reader->serving, &served);
+    for (struct list *link; (link = list_take(&served)) != NULL;) {
+        struct registry_wait *wait = container_of(link, struct registry_wait, link);
+        wait->done(wait, reader->error);
+    }
+    reader->is_busy = !list_empty(&reader->waiting);
+    if (reader->is_busy)
+        executor_post(registry->broker->executor, &reader->task);
+}
+
+static void consumer_ended(struct client_consumer *consumer)
+{
+    round_finish(consumer->owner);
+}
+
+static void records_arrived(struct client_consumer *consumer)
+{
+    struct registry *registry = consumer->owner;
+    struct registry_reader *reader = &registry->reader;
+    bool has_memory = true;
+    for (struct client_record *line; (line = client_consumer_take(consumer)) != NULL;) {
+        struct schema_record record;
+        if (has_memory && line->size > 0) {
+            schema_record_of_line(line->line, &record);
+            has_memory = state_apply(registry, &record);
+        }
+        memory_free(line);
+    }
+    registry->next = consumer->next < consumer->end ? consumer->next : consumer->end;
+    if (!has_memory)
+        state_empty(registry);
+    reader->error = has_memory ? consumer->error : ERROR_OUT_OF_MEMORY;
+    if (reader->error != ERROR_NONE || client_consumer_is_over(consumer)) {
+        client_consumer_end(consumer);
+        return;
+    }
+    /* A long topic may take its time, as long as records come. */
+    executor_timer_start(registry->broker->executor, &reader->deadline, REFRESH_MS_MAX);
+    client_consumer_fetch(consumer);
+}
+
+static void round_cancel(struct registry_reader *reader, enum error error)
+{
+    if (!reader->is_reading || reader->error != ERROR_NONE)
+        return;
+    reader->error = error;
+    if (reader->request.is_running)
+        client_request_cancel(&reader->request);
+    else
+        client_consumer_end(&reader->consumer);
+}
+
+static void deadline_passed(struct timer *timer)
+{
+    round_cancel(container_of(timer, struct registry_reader, deadline), ERROR_REQUEST_TIMED_OUT);
+}
+
+static void topic_follow(struct registry *registry, struct uuid topic_id)
+{
+    if (!uuid_equals(&topic_id, &registry->topic_id))
+        state_empty(registry);
+    registry->topic_id = topic_id;
+}
+
+static void end_known(struct client_request *request)
+{
+    struct registry *registry = container_of(request, struct registry, reader.request);
+    struct registry_reader *reader = &registry->reader;
+    struct client_consumer *consumer = &reader->consumer;
+    bool has_end = request->error == ERROR_NONE && reader->error == ERROR_NONE;
+    if (has_end)
+        consumer->end = client_offset_found(request);
+    else if (reader->error == ERROR_NONE && request->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
+        topic_follow(registry, UUID_ZERO);
+    else if (reader->error == ERROR_NONE)
+        reader->error = request->error;
+    client_request_done(request);
+    if (has_end && consumer->end < registry->next) { /* The log has lost records. */
+        state_empty(registry);
+        registry->topic_id = consumer->topic_id;
+    }
+    consumer->next = registry->next;
+    if (has_end && !client_consumer_is_over(consumer))
+        client_consumer_fetch(consumer);
+    else
+        round_finish(registry);
+}
+
+static void round_begin(struct task *task)
+{
+    struct registry *registry = container_of(task, struct registry, reader.task);
+    struct registry_reader *reader = &registry->reader;
+    struct client_consumer *consumer = &reader->consumer;
+    const struct catalog_topic *topic =
+        catalog_topic_find(registry->broker->catalog, slice_of(REGISTRY_TOPIC));
+    list_move(&reader->waiting, &reader->serving);
+    topic_follow(registry, topic == NULL ? UUID_ZERO : topic->id);
+    reader->error = registry->is_stopping ? ERROR_CLOSING : ERROR_NONE;
+    if (topic == NULL || registry->is_stopping) {
+        round_finish(registry);
+        return;
+    }
+    client_consumer_init(consumer, registry->broker, SLICE_NULL);
+    consumer->owner = registry;
+    consumer->topic_id = topic->id;
+    consumer->topic = slice_of(REGISTRY_TOPIC);
+    consumer->fetch_bytes = FETCH_BYTES;
+    consumer->write_line = line_write;
+    consumer->write_aborted_line = aborted_line_write;
+    consumer->arrived = records_arrived;
+    consumer->ended = consumer_ended;
+    reader->error = client_offset_request_init(&reader->request, consumer, CLIENT_OFFSET_LATEST);
+    if (reader->error != ERROR_NONE) {
+        client_request_done(&reader->request);
+        round_finish(registry);
+        return;
+    }
+    reader->is_reading = true;
+    reader->request.done = end_known;
+    client_request_start(&reader->request, CLIENT_NO_DEADLINE);
+    executor_timer_start(registry->broker->executor, &reader->deadline, REFRESH_MS_MAX);
+}
+
+void registry_refresh(struct registry *registry, struct registry_wait *wait)
+{
+    struct registry_reader *reader = &registry->reader;
+    list_push(&reader->waiting, &wait->link);
+    if (!reader->is_busy)
+        executor_post(registry->broker->executor, &reader->task);
+    reader->is_busy = true;
+}
+
+/* ---- life ---- */
+
+enum error registry_new(struct broker *broker, struct registry **ret_registry)
+{
+    struct registry *registry = memory_allocate(sizeof *registry);
+    struct stored_subject *own = memory_allocate(sizeof *own);
+    if (registry == NULL || own == NULL) {
+        memory_free(registry);
+        memory_free(own);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    own->shown.settings.normalize = -1;
+    registry->own = own;
+    registry->broker = broker;
+    registry->next = -1;
+    index_init(&registry->ids);
+    index_init(&registry->guids);
+    index_init(&registry->referrers);
+    list_init(&registry->cache);
+    list_init(&registry->reader.serving);
+    list_init(&registry->reader.waiting);
+    registry->reader.task.run = round_begin;
+    registry->reader.deadline.fire = deadline_passed;
+    registry_writer_init(registry);
+    *ret_registry = registry;
+    return ERROR_NONE;
+}
+
+void registry_stop(struct registry *registry)
+{
+    if (registry == NULL || registry->is_stopping)
+        return;
+    registry->is_stopping = true;
+    registry_writer_stop(registry);
+    round_cancel(&registry->reader, ERROR_CLOSING);
+}
+
+bool registry_idle(const struct registry *registry)
+{
+    return registry == NULL || (!registry->reader.is_busy && registry->under_way == 0);
+}
+
+void registry_free(struct registry *registry)
+{
+    if (registry == NULL)
+        return;
+    ASSERT(registry_idle(registry));
+    state_empty(registry);
+    client_transaction_done(&registry->writer.transaction);
+    memory_free(registry->own);
+    memory_free(registry);
+}

@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The life of a request: its first checks, its answer and its audit. */
+#include "base/assertion.h"
+#include "handle/security/audit.h"
+#include "registry/change.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+enum { CHANGE_MS_MAX = 20000, MESSAGE_BYTES = 1000 };
+
+static const char *const operations[] = {
+    [REGISTRY_REGISTER] = "RegisterSchema",
+    [REGISTRY_DELETE_VERSION] = "DeleteSchemaVersion",
+    [REGISTRY_DELETE_SUBJECT] = "DeleteSubject",
+    [REGISTRY_SET_CONFIG] = "SetSchemaConfig",
+    [REGISTRY_DELETE_CONFIG] = "DeleteSchemaConfig",
+    [REGISTRY_SET_MODE] = "SetSchemaMode",
+    [REGISTRY_DELETE_MODE] = "DeleteSchemaMode",
+};
+
+/* ---- the end ---- */
+
+static void audit(const struct change *change)
+{
+    const struct registry_request *request = change->request;
+    const struct registry_settings *settings = &request->settings;
+    char what[200] = "";
+    if (slice_is_null(request->principal) || !(change->is_written || change->is_in_doubt))
+        return;
+    if (request->action == REGISTRY_REGISTER || request->action == REGISTRY_DELETE_VERSION)
+        (void)snprintf(what, sizeof what, "version=%d id=%d%s", request->version, request->id,
+                       request->is_permanent ? " permanent" : "");
+    else if (request->action == REGISTRY_DELETE_SUBJECT)
+        (void)snprintf(what, sizeof what, "versions=%u%s", request->version_count,
+                       request->is_permanent ? " permanent" : "");
+    else if (request->action == REGISTRY_SET_MODE)
+        (void)snprintf(what, sizeof what, "mode=%s", registry_mode_name(settings->mode));
+    else if (request->action == REGISTRY_SET_CONFIG && !slice_is_null(settings->compatibility))
+        (void)snprintf(what, sizeof what, "compatibility=%.*s",
+                       SLICE_PRINT(settings->compatibility));
+    const struct audit_event event = {
+        .principal = request->principal,
+        .host = request->host,
+        .operation = operations[request->action],
+        .resource_type = slice_is_null(request->subject) ? "CLUSTER" : "SUBJECT",
+        .resource = slice_is_null(request->subject) ? slice_of("schemas") : request->subject,
+        .change = what[0] == '\0' ? SLICE_NULL : slice_of(what),
+        .outcome = request->error};
+    audit_tell(change->registry->broker, &event);
+}
+
+static void request_deliver(struct task *task)
+{
+    struct registry_request *request = container_of(task, struct registry_request, task);
+    request->registry->under_way--;
+    request->done(request);
+}
+
+static void request_answer(struct registry_request *request)
+{
+    request->task.run = request_deliver;
+    executor_post(request->registry->broker->executor, &request->task);
+}
+
+void change_finish(struct change *change)
+{
+    if (change->only_fences) {
+        change->registry->under_way--;
+    } else {
+        audit(change);
+        request_answer(change->request);
+    }
+    registry_writer_leave(change);
+    candidate_forget(&change->candidate);
+    text_done(&change->candidate.references);
+    batch_builder_done(&change->records);
+    memory_free(change);
+}
+
+static enum error error_of_code(int32_t code)
+{
+    switch (code) {
+    case CODE_INCOMPATIBLE:
+    case CODE_BAD_SCHEMA:
+        return ERROR_INVALID_RECORD;
+    case CODE_BAD_LEVEL:
+    case CODE_BAD_MODE:
+        return ERROR_INVALID_CONFIG;
+    case CODE_BAD_VERSION:
+    case CODE_BAD_SUBJECT:
+        return ERROR_INVALID_REQUEST;
+    case CODE_SUBJECT_NOT_DELETED:
+    case CODE_VERSION_NOT_DELETED:
+    case CODE_NOT_PERMITTED:
+    case CODE_REFERENCED:
+    case CODE_OTHER_ID:
+        return ERROR_NOT_PERMITTED;
+    case CODE_TOO_LARGE:
+        return ERROR_TOO_LARGE;
+    default:
+        ASSERT(code / 100 == 404);
+        return ERROR_NOT_FOUND;
+    }
+}
+
+void change_refuse(struct change *change, int32_t code, const char *format, ...)
+{
+    struct registry_request *request = change->request;
+    char message[MESSAGE_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(message, sizeof message, format, arguments);
+    va_end(arguments);
+    struct slice whole = slice_of(message);
+    while (whole.size > 0 && !text_is_utf8(whole)) /* It was cut within a character. */
+        whole.size--;
+    text_add_bytes(&request->message, whole.data, whole.size);
+    request->code = code;
+    request->error = error_of_code(code);
+    change_finish(change);
+}
+
+void change_fail(struct change *change, enum error error)
+{
+    struct registry_request *request = change->request;
+    if (error == ERROR_INTERRUPTED) /* Only the node's stop cancels anything. */
+        error = ERROR_CLOSING;
+    if (!change->only_fences) {
+        request->error = error;
+        request->code = error == ERROR_REQUEST_TIMED_OUT ? CODE_TIMED_OUT : CODE_STORE_FAILED;
+        text_done(&request->message);
+        if (change->is_in_doubt)
+            text_add(&request->message, "the write was not confirmed, so the change may be stored: "
+                                        "repeating it is safe");
+        else
+            text_add(&request->message, "the topic " REGISTRY_TOPIC " cannot be used now: %s",
+                     error_text(error));
+    }
+    change_finish(change);
+}
+
+bool change_refuse_if_read_only(struct change *change)
+{
+    struct slice name = change->request->subject;
+    enum registry_mode mode =
+        registry_settings_in_force(change->registry, registry_subject_find(change->registry, name))
+            .mode;
+    if (mode != MODE_READONLY && mode != MODE_READONLY_OVERRIDE)
+        return false;
+    if (slice_is_null(name))
+        change_refuse(change, CODE_NOT_PERMITTED, "The registry is in read-only mode");
+    else
+        change_refuse(change, CODE_NOT_PERMITTED, "Subject %.*s is in read-only mode",
+                      SLICE_PRINT(name));
+    return true;
+}
+
+/* ---- steps ---- */
+
+static void refreshed(struct registry_wait *wait, enum error error)
+{
+    struct change *change = container_of(wait, struct change, wait);
+    if (error == ERROR_NONE)
+        change_step(change);
+    else
+        change_fail(change, error);
+}
+
+void change_step(struct change *change)
+{
+    struct registry *registry = change->registry;
+    if (registry->is_stopping)
+        change_fail(change, ERROR_CLOSING);
+    else if (executor_monotonic_ms(registry->broker->executor) >= change->deadline_ms)
+        change_fail(change, ERROR_REQUEST_TIMED_OUT);
+    else if (!registry->is_whole)
+        registry_refresh(registry, &change->wait);
+    else if (change->only_fences)
+        change_write(change);
+    else if (change->request->action <= REGISTRY_CHECK)
+        step_with_schema(change);
+    else if (change->request->action == REGISTRY_DELETE_VERSION)
+        step_delete_version(change);
+    else if (change->request->action == REGISTRY_DELETE_SUBJECT)
+        step_delete_subject(change);
+    else
+        step_settings(change);
+}
+
+static struct change *change_new(struct registry *registry)
+{
+    struct change *change = memory_allocate(sizeof *change);
+    if (change == NULL)
+        return NULL;
+    change->registry = registry;
+    change->wait.done = refreshed;
+    change->deadline_ms = executor_monotonic_ms(registry->broker->executor) + CHANGE_MS_MAX;
+    change->first_generation = registry->generation;
+    list_init(&change->link);
+    return change;
+}
+
+static bool is_name(struct slice name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        if (name.data[i] < ' ' || name.data[i] == 0x7f)
+            return false;
+    }
+    return name.size > 0 && name.size <= REGISTRY_NAME_BYTES_MAX && text_is_utf8(name);
+}
+
+static bool has_sound_references(const struct registry_request *request)
+{
+    for (uint32_t i = 0; i < request->reference_count; i++) {
+        if (!is_name(request->references[i].name) || !is_name(request->references[i].subject))
+            return false;
+    }
+    return true;
+}
+
+static void change_begin(struct change *change)
+{
+    const struct registry_request *request = change->request;
+    bool adds = request->action == REGISTRY_REGISTER || request->action == REGISTRY_SET_CONFIG ||
+                request->action == REGISTRY_SET_MODE;
+    bool is_bad = slice_is_null(request->subject) ? request->action <= REGISTRY_DELETE_SUBJECT
+                                                  : adds && !is_name(request->subject);
+    if (is_bad || (request->settings.alias.size > 0 && !is_name(request->settings.alias)))
+        change_refuse(change, CODE_BAD_SUBJECT,
+                      "a subject has 1 to %d bytes of UTF-8 without control characters",
+                      REGISTRY_NAME_BYTES_MAX);
+    else if (request->action == REGISTRY_REGISTER && context_size(request->subject) > 0)
+        change_refuse(change, CODE_BAD_SUBJECT, "schemas cannot be registered in a context");
+    else if (request->version < -1)
+        change_refuse(change, CODE_BAD_VERSION, "a version is a positive number, or latest");
+    else if (request->text.size > SCHEMA_BYTES_MAX)
+        change_refuse(change, CODE_TOO_LARGE, "the schema has %zu bytes; the limit is %d",
+                      request->text.size, SCHEMA_BYTES_MAX);
+    else if (request->reference_count > SCHEMA_REFERENCES_MAX)
+        change_refuse(change, CODE_TOO_LARGE, "the schema has %u references; the limit is %d",
+                      request->reference_count, SCHEMA_REFERENCES_MAX);
+    else if (!has_sound_references(request))
+        change_refuse(change, CODE_BAD_SCHEMA,
+                      "a reference needs a name and a subject of 1 to %d bytes of UTF-8",
+                      REGISTRY_NAME_BYTES_MAX);
+    else
+        registry_refresh(change->registry, &change->wait);
+}
+
+void registry_request_start(struct registry *registry, struct registry_request *request)
+{
+    struct change *change = change_new(registry);
+    registry->under_way++;
+    request->registry = registry;
+    request->code = change == NULL ? CODE_STORE_FAILED : 0;
+    request->error = change == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    request->is_cut_off = false;
+    if (change == NULL) {
+        request_answer(request);
+        return;
+    }
+    change->request = request;
+    change->id = request->id;
+    change->version = request->version;
+    change_begin(change);
+}
+
+void registry_request_done(struct registry_request *request)
+{
+    text_done(&request->message);
+    memory_free(request->versions);
+    request->versions = NULL;
+    request->version_count = 0;
+}
+
+void registry_end_transaction(struct registry *registry)
+{
+    struct change *change = change_new(registry);
+    if (change == NULL)
+        return; /* The coordinator aborts it when its time is up. */
+    registry->under_way++;
+    change->only_fences = true;
+    registry_refresh(registry, &change->wait);
+}

@@ -1,0 +1,584 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Applies records to the state, and answers from it. Compaction may have removed any earlier record
+ * of a key, so no record relies on one before it. */
+#include "registry/state.h"
+
+#include "base/assertion.h"
+#include "handle/broker.h"
+#include "registry/parsed.h"
+
+enum { CLAIM_MS = 300 };
+
+/* ---- answers ---- */
+
+uint64_t registry_generation(const struct registry *registry)
+{
+    return registry->generation;
+}
+
+size_t context_size(struct slice subject)
+{
+    if (subject.size < 3 || memcmp(subject.data, ":.", 2) != 0)
+        return 0;
+    const uint8_t *end = memchr(subject.data + 2, ':', subject.size - 2);
+    return end == NULL ? 0 : (size_t)(end - subject.data) + 1;
+}
+
+struct stored_subject *stored_subject_find(const struct registry *registry, struct slice name)
+{
+    struct stored_subject *subject = registry->own;
+    if (!slice_is_null(name))
+        HASH_FIND(hh, registry->subjects, name.data, name.size, subject);
+    return subject;
+}
+
+const struct registry_subject *registry_subject_find(const struct registry *registry,
+                                                     struct slice name)
+{
+    struct stored_subject *subject =
+        slice_is_null(name) ? NULL : stored_subject_find(registry, name);
+    return subject == NULL ? NULL : &subject->shown;
+}
+
+static uint32_t id_hash(int32_t id)
+{
+    return index_hash(SLICE_EMPTY, (uint32_t)id);
+}
+
+static uint32_t guid_hash(const struct uuid *guid)
+{
+    return index_hash(slice_from(guid->bytes, UUID_BYTES), 0);
+}
+
+/* If a faulty writer gave one id to two schemas, the first keeps it, as in Confluent's registry. */
+const struct registry_schema *registry_schema_find(const struct registry *registry,
+                                                   const struct schema_tag *tag)
+{
+    bool by_id = uuid_is_zero(&tag->guid);
+    const struct index *index = by_id ? &registry->ids : &registry->guids;
+    uint32_t hash = by_id ? id_hash(tag->id) : guid_hash(&tag->guid);
+    for (struct index_entry *at = NULL; (at = index_next(index, hash, at)) != NULL;) {
+        const struct stored_schema *schema = by_id
+                                                 ? container_of(at, struct stored_schema, by_id)
+                                                 : container_of(at, struct stored_schema, by_guid);
+        if (by_id ? schema->shown.id == tag->id : uuid_equals(&schema->shown.guid, &tag->guid))
+            return &schema->shown;
+    }
+    return NULL;
+}
+
+bool schema_has_content(const struct stored_schema *schema, enum schema_format format,
+                        struct slice text, struct slice references)
+{
+    return schema->shown.format == format && slice_compare(schema->shown.text, text) == 0 &&
+           slice_compare(schema->packed_references, references) == 0;
+}
+
+struct stored_schema *schema_find_content(const struct registry *registry,
+                                          enum schema_format format, struct slice text,
+                                          struct slice references, struct uuid guid)
+{
+    uint32_t hash = guid_hash(&guid);
+    for (struct index_entry *at = NULL; (at = index_next(&registry->guids, hash, at)) != NULL;) {
+        struct stored_schema *schema = container_of(at, struct stored_schema, by_guid);
+        const struct schema_tag tag = {.id = schema->shown.id};
+        if (!schema->has_rules && !schema->has_unknown_format &&
+            registry_schema_find(registry, &tag) == &schema->shown &&
+            schema_has_content(schema, format, text, references))
+            return schema;
+    }
+    return NULL;
+}
+
+/* The place of the first version that is not below `number`. */
+static uint32_t version_place(const struct registry_subject *subject, int32_t number)
+{
+    uint32_t low = 0;
+    for (uint32_t high = subject->version_count; low < high;) {
+        uint32_t middle = low + (high - low) / 2;
+        if (subject->versions[middle]->number < number)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+const struct registry_version *registry_version_find(const struct registry_subject *subject,
+                                                     int32_t number, bool with_deleted)
+{
+    if (subject == NULL)
+        return NULL;
+    for (uint32_t i = subject->version_count; number == -1 && i-- > 0;) {
+        if (with_deleted || !subject->versions[i]->is_deleted)
+            return subject->versions[i];
+    }
+    uint32_t at = version_place(subject, number);
+    if (at == subject->version_count || subject->versions[at]->number != number)
+        return NULL;
+    return with_deleted || !subject->versions[at]->is_deleted ? subject->versions[at] : NULL;
+}
+
+static int subject_order(const struct stored_subject *one, const struct stored_subject *other)
+{
+    return slice_compare(one->shown.name, other->shown.name);
+}
+
+void registry_subject_each(struct registry *registry,
+                           void (*each)(void *context, const struct registry_subject *subject),
+                           void *context)
+{
+    if (!registry->is_sorted)
+        HASH_SORT(registry->subjects, subject_order);
+    registry->is_sorted = true;
+    for (const struct stored_subject *at = registry->subjects; at != NULL; at = at->hh.next) {
+        if (at->shown.version_count > 0)
+            each(context, &at->shown);
+    }
+}
+
+/* The next reference to the version behind `after`, from another schema than that of `after`. */
+static const struct stored_reference *reference_next(const struct registry *registry,
+                                                     const struct registry_version *version,
+                                                     const struct stored_reference *after)
+{
+    uint32_t hash = index_hash(version->subject->name, (uint32_t)version->number);
+    const struct index_entry *at = after == NULL ? NULL : &after->entry;
+    while ((at = index_next(&registry->referrers, hash, at)) != NULL) {
+        const struct stored_reference *link = container_of(at, struct stored_reference, entry);
+        if (link->version == version->number &&
+            slice_equals(link->subject, version->subject->name) &&
+            (after == NULL || link->from != after->from))
+            return link;
+    }
+    return NULL;
+}
+
+void registry_referrer_each(const struct registry *registry, const struct registry_version *version,
+                            void (*each)(void *context, const struct registry_version *referrer),
+                            void *context)
+{
+    for (const struct stored_reference *at = NULL;
+         (at = reference_next(registry, version, at)) != NULL;) {
+        list_for_each(link, &at->from->shown.versions)
+        {
+            const struct registry_version *referrer =
+                container_of(link, struct registry_version, of_schema);
+            if (!referrer->is_deleted)
+                each(context, referrer);
+        }
+    }
+}
+
+const struct registry_version *referrer_find(const struct registry *registry,
+                                             const struct registry_version *version,
+                                             bool with_deleted,
+                                             const struct registry_subject *except)
+{
+    for (const struct stored_reference *at = NULL;
+         (at = reference_next(registry, version, at)) != NULL;) {
+        list_for_each(link, &at->from->shown.versions)
+        {
+            const struct registry_version *referrer =
+                container_of(link, struct registry_version, of_schema);
+            if ((with_deleted || !referrer->is_deleted) && referrer->subject != except)
+                return referrer;
+        }
+    }
+    return NULL;
+}
+
+const struct registry_settings *registry_own_settings(const struct registry *registry)
+{
+    return &registry->own->shown.settings;
+}
+
+static void settings_fill(struct registry_settings *settings, const struct registry_settings *from)
+{
+    if (slice_is_null(settings->compatibility))
+        settings->compatibility = from->compatibility;
+    if (slice_is_null(settings->policy))
+        settings->policy = from->policy;
+    if (settings->normalize < 0)
+        settings->normalize = from->normalize;
+    if (settings->mode == MODE_UNSET || from->mode == MODE_READONLY_OVERRIDE)
+        settings->mode = from->mode;
+}
+
+struct registry_settings registry_settings_in_force(const struct registry *registry,
+                                                    const struct registry_subject *subject)
+{
+    const struct registry_settings defaults = {.compatibility = slice_of("BACKWARD"),
+                                               .policy = slice_of("STRICT"),
+                                               .mode = MODE_READWRITE};
+    struct registry_settings settings =
+        subject == NULL ? *registry_own_settings(registry) : subject->settings;
+    settings_fill(&settings, registry_own_settings(registry));
+    settings_fill(&settings, &defaults);
+    return settings;
+}
+
+/* ---- schemas ---- */
+
+struct stored_schema *stored_schema_hold(struct stored_schema *schema)
+{
+    schema->holds++;
+    return schema;
+}
+
+void stored_schema_release(struct stored_schema *schema)
+{
+    if (schema != NULL && --schema->holds == 0)
+        memory_free(schema);
+}
+
+static struct slice bytes_put(uint8_t **room, struct slice bytes)
+{
+    struct slice copy = slice_from(*room, bytes.size);
+    if (bytes.size > 0)
+        memcpy(*room, bytes.data, bytes.size);
+    *room += bytes.size;
+    return copy;
+}
+
+/* One block holds the struct, both arrays of references, and all texts. */
+static struct stored_schema *schema_copy(const struct schema_record *record)
+{
+    struct slice context = slice_from(record->subject.data, context_size(record->subject));
+    struct registry_reference reference;
+    uint32_t count = 0;
+    size_t size = sizeof(struct stored_schema) + record->references.size + record->text.size + 1;
+    for (struct slice rest = record->references; reference_unpack(&rest, &reference); count++)
+        size += sizeof reference + sizeof(struct stored_reference) +
+                (context.size > 0 ? context.size + reference.subject.size : 0);
+    struct stored_schema *schema = memory_allocate(size);
+    if (schema == NULL)
+        return NULL;
+    struct registry_reference *references = (struct registry_reference *)(schema + 1);
+    schema->links = (struct stored_reference *)(references + count);
+    uint8_t *room = (uint8_t *)(schema->links + count);
+    struct slice rest = schema->packed_references = bytes_put(&room, record->references);
+    for (uint32_t i = 0; reference_unpack(&rest, &references[i]); i++) {
+        struct slice subject = references[i].subject;
+        if (context.size > 0 && context_size(subject) == 0) {
+            const uint8_t *begin = bytes_put(&room, context).data;
+            subject = slice_from(begin, context.size + bytes_put(&room, subject).size);
+        }
+        schema->links[i] = (struct stored_reference){
+            .from = schema, .subject = subject, .version = references[i].version};
+    }
+    schema->shown = (struct registry_schema){.id = record->id,
+                                             .guid = record->guid,
+                                             .format = record->format,
+                                             .text = bytes_put(&room, record->text),
+                                             .references = references,
+                                             .reference_count = count};
+    list_init(&schema->shown.versions);
+    schema->holds = 1;
+    schema->is_in_context = context.size > 0;
+    schema->has_unknown_format = record->has_unknown_format;
+    schema->has_rules = record->has_rules;
+    return schema;
+}
+
+static struct stored_schema *schema_enter(struct registry *registry,
+                                          const struct schema_record *record)
+{
+    uint32_t hash = id_hash(record->id);
+    for (struct index_entry *at = NULL; context_size(record->subject) == 0 &&
+                                        (at = index_next(&registry->ids, hash, at)) != NULL;) {
+        struct stored_schema *known = container_of(at, struct stored_schema, by_id);
+        if (known->shown.id == record->id &&
+            schema_has_content(known, record->format, record->text, record->references))
+            return known;
+    }
+    struct stored_schema *schema = schema_copy(record);
+    if (schema == NULL)
+        return NULL;
+    if (!schema->is_in_context)
+        index_add(&registry->ids, &schema->by_id, hash);
+    index_add(&registry->guids, &schema->by_guid, guid_hash(&record->guid));
+    for (uint32_t i = 0; i < schema->shown.reference_count; i++) {
+        struct stored_reference *link = &schema->links[i];
+        index_add(&registry->referrers, &link->entry,
+                  index_hash(link->subject, (uint32_t)link->version));
+    }
+    return schema;
+}
+
+static void schema_leave(struct registry *registry, struct registry_version *version)
+{
+    struct stored_schema *schema = stored_schema_of(version->schema);
+    if (reference_next(registry, version, NULL) != NULL) { /* Its referrers mean something else. */
+        cache_empty(registry);
+        registry->upheaval = registry->generation;
+    }
+    list_remove(&version->of_schema);
+    if (!list_empty(&schema->shown.versions))
+        return;
+    if (!schema->is_in_context)
+        index_remove(&registry->ids, &schema->by_id);
+    index_remove(&registry->guids, &schema->by_guid);
+    for (uint32_t i = 0; i < schema->shown.reference_count; i++)
+        index_remove(&registry->referrers, &schema->links[i].entry);
+    cache_drop(registry, schema);
+    stored_schema_release(schema);
+}
+
+/* ---- the parts of records that we only keep ---- */
+
+static void heritage_free(struct heritage **heritage)
+{
+    if (*heritage == NULL)
+        return;
+    text_done(&(*heritage)->extra);
+    text_done(&(*heritage)->keys);
+    memory_free(*heritage);
+    *heritage = NULL;
+}
+
+static bool heritage_take(struct heritage **place, const struct schema_record *record)
+{
+    if (record->is_tombstone)
+        heritage_free(place);
+    if (record->is_tombstone || (*place == NULL && record->extra.size + record->key.size == 0))
+        return true;
+    if (*place == NULL && (*place = memory_allocate(sizeof **place)) == NULL)
+        return false;
+    struct heritage *heritage = *place;
+    text_done(&heritage->extra);
+    if (record->extra.size > 0)
+        text_add_bytes(&heritage->extra, record->extra.data, record->extra.size);
+    bool is_known = slice_is_null(record->key);
+    for (size_t at = 0; at < heritage->keys.size; at += strlen(heritage->keys.bytes + at) + 1)
+        is_known = is_known || slice_equals_text(record->key, heritage->keys.bytes + at);
+    if (!is_known) {
+        text_add_bytes(&heritage->keys, record->key.data, record->key.size);
+        text_add_bytes(&heritage->keys, "", 1);
+    }
+    return !heritage->extra.failed && !heritage->keys.failed;
+}
+
+/* ---- versions ---- */
+
+static void version_free(struct registry *registry, struct registry_version *version)
+{
+    schema_leave(registry, version);
+    heritage_free(&stored_version_of(version)->heritage);
+    memory_free(stored_version_of(version));
+}
+
+static void version_remove(struct registry *registry, struct registry_subject *subject,
+                           int32_t number)
+{
+    uint32_t at = version_place(subject, number);
+    if (at == subject->version_count || subject->versions[at]->number != number)
+        return;
+    version_free(registry, subject->versions[at]);
+    subject->version_count--;
+    memmove(&subject->versions[at], &subject->versions[at + 1],
+            (subject->version_count - at) * sizeof(struct registry_version *));
+}
+
+static bool versions_reserve(struct stored_subject *subject)
+{
+    if (subject->shown.version_count < subject->version_capacity)
+        return true;
+    uint32_t capacity = 2 * subject->version_capacity + 2;
+    struct registry_version **longer =
+        memory_resize(subject->shown.versions, capacity * sizeof(struct registry_version *));
+    if (longer == NULL)
+        return false;
+    subject->shown.versions = longer;
+    subject->version_capacity = capacity;
+    return true;
+}
+
+static bool version_add(struct registry *registry, struct stored_subject *subject,
+                        const struct schema_record *record)
+{
+    struct registry_subject *shown = &subject->shown;
+    struct stored_version *version =
+        versions_reserve(subject) ? memory_allocate(sizeof *version) : NULL;
+    struct stored_schema *schema = version == NULL ? NULL : schema_enter(registry, record);
+    if (schema == NULL) {
+        memory_free(version);
+        return false;
+    }
+    version->shown = (struct registry_version){.subject = shown,
+                                               .schema = &schema->shown,
+                                               .number = record->version,
+                                               .is_deleted = record->is_deleted};
+    list_push(&schema->shown.versions, &version->shown.of_schema);
+    uint32_t at = version_place(shown, record->version);
+    memmove(&shown->versions[at + 1], &shown->versions[at],
+            (shown->version_count++ - at) * sizeof(struct registry_version *));
+    shown->versions[at] = &version->shown;
+    return heritage_take(&version->heritage, record);
+}
+
+static bool version_apply(struct registry *registry, struct stored_subject *subject,
+                          const struct schema_record *record)
+{
+    const struct registry_version *known =
+        registry_version_find(&subject->shown, record->version, true);
+    if (known == NULL)
+        return record->is_tombstone || version_add(registry, subject, record);
+    if (record->is_tombstone) {
+        version_remove(registry, &subject->shown, record->version);
+        return true;
+    }
+    struct stored_version *version = stored_version_of(known);
+    if (known->schema->id != record->id ||
+        !schema_has_content(stored_schema_of(known->schema), record->format, record->text,
+                            record->references)) {
+        struct stored_schema *schema = schema_enter(registry, record);
+        if (schema == NULL)
+            return false;
+        schema_leave(registry, &version->shown);
+        version->shown.schema = &schema->shown;
+        list_push(&schema->shown.versions, &version->shown.of_schema);
+    }
+    version->shown.is_deleted = record->is_deleted;
+    return heritage_take(&version->heritage, record);
+}
+
+static void versions_remove(struct registry *registry, struct registry_subject *subject, bool all)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < subject->version_count; i++) {
+        if (all || subject->versions[i]->is_deleted)
+            version_free(registry, subject->versions[i]);
+        else
+            subject->versions[kept++] = subject->versions[i];
+    }
+    subject->version_count = kept;
+}
+
+/* ---- subjects ---- */
+
+static bool slice_replace(struct slice *slice, struct slice with)
+{
+    memory_free((void *)slice->data);
+    *slice = SLICE_NULL;
+    char *copy = slice_is_null(with) ? NULL : memory_copy_text(with.data, with.size);
+    if (copy != NULL)
+        *slice = slice_from(copy, with.size);
+    return copy != NULL || slice_is_null(with);
+}
+
+static bool config_apply(struct stored_subject *subject, const struct schema_record *record)
+{
+    struct registry_settings *settings = &subject->shown.settings;
+    subject->has_config = !record->is_tombstone;
+    settings->normalize = record->settings.normalize;
+    return slice_replace(&settings->compatibility, record->settings.compatibility) &&
+           slice_replace(&settings->policy, record->settings.policy) &&
+           slice_replace(&settings->alias, record->settings.alias) &&
+           heritage_take(&subject->config_heritage, record);
+}
+
+static void subject_empty(struct registry *registry, struct stored_subject *subject)
+{
+    const struct schema_record tombstone = {.is_tombstone = true, .settings.normalize = -1};
+    versions_remove(registry, &subject->shown, true);
+    (void)config_apply(subject, &tombstone); /* It only frees. */
+    subject->shown.settings.mode = MODE_UNSET;
+    heritage_free(&subject->mode_heritage);
+}
+
+static void subject_free(struct registry *registry, struct stored_subject *subject)
+{
+    subject_empty(registry, subject);
+    HASH_DEL(registry->subjects, subject);
+    memory_free(subject->shown.versions);
+    memory_free(subject);
+}
+
+static struct stored_subject *subject_enter(struct registry *registry, struct slice name)
+{
+    struct stored_subject *subject = stored_subject_find(registry, name);
+    if (subject != NULL)
+        return subject;
+    subject = memory_allocate(sizeof *subject + name.size + 1);
+    if (subject == NULL)
+        return NULL;
+    memcpy(subject->name, name.data, name.size);
+    subject->shown.name = slice_from(subject->name, name.size);
+    subject->shown.settings.normalize = -1;
+    HASH_ADD_KEYPTR(hh, registry->subjects, subject->name, name.size, subject);
+    registry->is_sorted = false;
+    if (subject->hh.tbl != NULL)
+        return subject;
+    memory_free(subject);
+    return NULL;
+}
+
+static bool subject_apply(struct registry *registry, struct stored_subject *subject,
+                          const struct schema_record *record)
+{
+    struct registry_subject *shown = &subject->shown;
+    if (record->kind == SCHEMA_RECORD_VERSION)
+        return version_apply(registry, subject, record);
+    if (record->kind == SCHEMA_RECORD_CONFIG)
+        return config_apply(subject, record);
+    if (record->kind == SCHEMA_RECORD_MODE) {
+        shown->settings.mode = record->settings.mode;
+        return heritage_take(&subject->mode_heritage, record);
+    }
+    if (record->is_tombstone)
+        return true;
+    if (record->kind == SCHEMA_RECORD_DELETE_SUBJECT) {
+        for (uint32_t i = 0; i < shown->version_count; i++)
+            shown->versions[i]->is_deleted |= shown->versions[i]->number <= record->version;
+        return true;
+    }
+    ASSERT(record->kind == SCHEMA_RECORD_CLEAR_SUBJECT);
+    versions_remove(registry, shown, false);
+    for (struct stored_subject *at = registry->subjects; subject == registry->own && at != NULL;
+         at = at->hh.next)
+        versions_remove(registry, &at->shown, false);
+    return true;
+}
+
+bool state_apply(struct registry *registry, const struct schema_record *record)
+{
+    if (record->kind == SCHEMA_RECORD_CLAIM) {
+        registry->claimant = record->id;
+        registry->claim_until_ms = executor_monotonic_ms(registry->broker->executor) + CLAIM_MS;
+        return true;
+    }
+    /* Ids of other contexts count too: an id that is skipped costs nothing. */
+    if (record->id > registry->highest_id)
+        registry->highest_id = record->id;
+    if (record->kind >= SCHEMA_RECORD_NOOP)
+        return true;
+    registry->claim_until_ms = 0;
+    struct stored_subject *subject = subject_enter(registry, record->subject);
+    if (subject == NULL)
+        return false;
+    subject->generation = ++registry->generation;
+    bool is_applied = subject_apply(registry, subject, record);
+    if (subject == registry->own)
+        registry->upheaval = registry->generation;
+    else if (subject->shown.version_count == 0 && !subject->has_config &&
+             subject->shown.settings.mode == MODE_UNSET)
+        subject_free(registry, subject);
+    return is_applied;
+}
+
+void state_empty(struct registry *registry)
+{
+    while (registry->subjects != NULL)
+        subject_free(registry, registry->subjects);
+    subject_empty(registry, registry->own);
+    index_done(&registry->ids);
+    index_done(&registry->guids);
+    index_done(&registry->referrers);
+    registry->upheaval = ++registry->generation;
+    registry->highest_id = 0;
+    registry->claim_until_ms = 0;
+    registry->next = -1;
+    registry->topic_id = UUID_ZERO;
+    registry->is_whole = false;
+}

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Ops that wait for the registry. The registry outlives the mount, so a call lets go of its op when
+ * the mount ends. */
+#include "fs/kinds/schemas/schemas.h"
+#include "fs/kinds/schemas/written.h"
+#include "fs/tree/kept.h"
+#include "handle/broker.h"
+
+enum { LOOK_MS = 50, ARENA_BYTES_MAX = 256 << 20 };
+
+struct schemas_call {
+    struct node_op *op; /* Referenced. NULL: the mount has ended. */
+    struct broker *broker;
+    struct timer look;
+    struct registry_wait wait;
+    void (*next)(struct node_op *op);
+    struct registry_request request;
+    struct arena arena; /* The texts of the request. */
+    struct work work;
+    enum error error;
+    const char *problem;
+};
+
+static void op_leave(struct schemas_call *call)
+{
+    executor_timer_stop(call->broker->executor, &call->look);
+    if (call->op == NULL)
+        return;
+    struct tree *tree = call->op->op.tree;
+    op_unref(&call->op->op);
+    call->op = NULL;
+    atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
+}
+
+static bool is_awaited(const struct schemas_call *call)
+{
+    return call->op != NULL && !call->op->op.complete;
+}
+
+static void look(struct timer *timer)
+{
+    struct schemas_call *call = container_of(timer, struct schemas_call, look);
+    if (is_awaited(call) && call->op->op.tree->closing)
+        node_op_done(call->op, ERROR_CLOSING);
+    if (is_awaited(call))
+        executor_timer_start(call->broker->executor, timer, LOOK_MS);
+    else
+        op_leave(call);
+}
+
+static struct schemas_call *call_new(struct node_op *op)
+{
+    struct schemas_call *call = memory_allocate(sizeof *call);
+    if (call == NULL) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return NULL;
+    }
+    call->op = op;
+    call->broker = op->op.tree->broker;
+    call->look.fire = look;
+    arena_init(&call->arena, ARENA_BYTES_MAX);
+    atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(&op->op.tree->operations, 1, memory_order_relaxed);
+    executor_timer_start(call->broker->executor, &call->look, LOOK_MS);
+    return call;
+}
+
+static void call_end(struct schemas_call *call, enum error error, struct slice reason)
+{
+    if (is_awaited(call) && error != ERROR_NONE && reason.size > 0)
+        node_op_fail(call->op, error, "%.*s", SLICE_PRINT(reason));
+    else if (is_awaited(call))
+        node_op_done(call->op, error);
+    op_leave(call);
+    registry_request_done(&call->request);
+    arena_done(&call->arena);
+    memory_free(call);
+}
+
+static void refreshed(struct registry_wait *wait, enum error error)
+{
+    struct schemas_call *call = container_of(wait, struct schemas_call, wait);
+    if (error == ERROR_NONE && is_awaited(call))
+        call->next(call->op);
+    call_end(call, error, SLICE_NULL);
+}
+
+void schemas_refresh(struct node_op *op, void (*next)(struct node_op *op))
+{
+    struct schemas_call *call = call_new(op);
+    if (call == NULL)
+        return;
+    call->next = next;
+    call->wait.done = refreshed;
+    registry_refresh(call->broker->registry, &call->wait);
+}
+
+static void answered(struct registry_request *request)
+{
+    struct schemas_call *call = container_of(request, struct schemas_call, request);
+    const char *message = request->message.size == 0 ? "" : request->message.bytes;
+    bool may_go_on = is_awaited(call) && call->op->may_go_on && request->is_cut_off;
+    call_end(call, may_go_on ? ERROR_NONE : request->error,
+             slice_from(message, request->error == ERROR_NOT_FOUND ? 0 : strcspn(message, "\n")));
+}
+
+static bool slice_keep(struct schemas_call *call, struct slice *slice)
+{
+    bool is_null = slice_is_null(*slice);
+    *slice = arena_copy(&call->arena, *slice);
+    return is_null || !slice_is_null(*slice);
+}
+
+static struct schemas_call *request_new(struct node_op *op, const struct registry_request *wanted)
+{
+    struct schemas_call *call = call_new(op);
+    if (call == NULL)
+        return NULL;
+    struct registry_request *request = &call->request;
+    *request = *wanted;
+    request->settings.normalize = -1;
+    request->done = answered;
+    if (slice_keep(call, &request->subject) && slice_keep(call, &request->text) &&
+        slice_keep(call, &request->settings.compatibility))
+        return call;
+    call_end(call, ERROR_OUT_OF_MEMORY, SLICE_NULL);
+    return NULL;
+}
+
+void schemas_change(struct node_op *op, const struct registry_request *wanted)
+{
+    struct schemas_call *call = request_new(op, wanted);
+    if (call != NULL)
+        registry_request_start(call->broker->registry, &call->request);
+}
+
+static void written_run(struct work *work)
+{
+    struct schemas_call *call = container_of(work, struct schemas_call, work);
+    call->error = written_read(call->request.text, &call->arena, &call->request, &call->problem);
+}
+
+static void written_done(struct work *work)
+{
+    struct schemas_call *call = container_of(work, struct schemas_call, work);
+    call->look.fire = look;
+    if (call->error == ERROR_NONE && is_awaited(call))
+        registry_request_start(call->broker->registry, &call->request);
+    else
+        call_end(call, call->error, slice_of(call->problem));
+}
+
+/* The mount waits for its own job of the pool, which is short. */
+static void look_later(struct timer *timer)
+{
+    executor_timer_start(container_of(timer, struct schemas_call, look)->broker->executor, timer,
+                         LOOK_MS);
+}
+
+void schemas_register(struct node_op *op, struct slice subject)
+{
+    const struct registry_request wanted = {
+        .action = REGISTRY_REGISTER, .subject = subject, .text = op->input};
+    struct schemas_call *call = request_new(op, &wanted);
+    if (call == NULL)
+        return;
+    call->look.fire = look_later;
+    call->work = (struct work){.run = written_run, .done = written_done};
+    executor_work(call->broker->executor, &call->work);
+}
+
+void schemas_resume(struct tree *tree)
+{
+    if (slice_is_null(kept_left(tree->kept, KEPT_SCHEMA_CHANGE, 0)))
+        return;
+    kept_drop(tree->kept, KEPT_SCHEMA_CHANGE, 0);
+    registry_end_transaction(tree->broker->registry);
+}
