@@ -26,6 +26,7 @@ AUDIT = "both ends of one topic: tests/client/audit_log_test.c"
 QUOTAS = "through the requests: tests/handle/quotas_test.c"
 FOREIGN = "reads a cluster through a Kafka client: tests/mount/foreign.sh, tests/clients/mirror.sh"
 AVRO = "through records both ways: tests/schema/avro_codec_test.c"
+PROTOBUF = "through whole files and records: tests/schema/protobuf_test.c"
 JSON_SCHEMA = "through whole schemas: tests/schema/json_schema_test.c"
 SCHEMAS = "works on a topic: tests/mount/schemas.sh, tests/cluster/schemas.sh"
 LOGIN = "one test is the client of both: tests/handle/login_test.c"
@@ -284,6 +285,13 @@ TESTED_ELSEWHERE = {
     "broker/schema/json/uri.c": JSON_SCHEMA,
     "broker/schema/json/validate.c": JSON_SCHEMA,
     "broker/schema/path.c": AVRO,
+    "broker/schema/protobuf/builtins.c": PROTOBUF,
+    "broker/schema/protobuf/protobuf_decode.c": PROTOBUF,
+    "broker/schema/protobuf/protobuf_encode.c": PROTOBUF,
+    "broker/schema/protobuf/protobuf_match.c": PROTOBUF,
+    "broker/schema/protobuf/protobuf_scan.c": PROTOBUF,
+    "broker/schema/protobuf/protobuf_schema.c": PROTOBUF,
+    "broker/schema/protobuf/protobuf_strings.c": PROTOBUF,
     "broker/schema/schema.c": AVRO,
     "fs/kinds/schemas/change.c": SCHEMAS,
     "fs/kinds/schemas/judge.c": SCHEMAS,

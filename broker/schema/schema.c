@@ -12,9 +12,7 @@ static const char *const names[SCHEMA_FORMAT_COUNT] = {
 
 static const struct schema_ops *const formats[SCHEMA_FORMAT_COUNT] = {
     [SCHEMA_AVRO] = &avro_ops,
-
-    [SCHEMA_PROTOBUF] = NULL,
-
+    [SCHEMA_PROTOBUF] = &protobuf_ops,
     [SCHEMA_JSON] = &json_schema_ops,
 };
 

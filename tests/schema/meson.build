@@ -8,6 +8,8 @@ foreach name : [
     'avro_parse_test',
     'json_print_test',
     'json_schema_test',
+    'protobuf_test',
 ]
     test(name, executable(name, name + '.c', dependencies: schema_fixture_dep), suite: 'unit')
 endforeach
+protobuf_driver = executable('protobuf_driver', 'protobuf_driver.c', dependencies: schema_dep)

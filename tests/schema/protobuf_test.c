@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Protobuf: forms, imports, limits, compatibility and records. protobuf_library.py compares random
+ * records with the real library. */
+#include "schema/schema_fixture.h"
+
+#define P3 "syntax='proto3';"
+#define P2 "syntax='proto2';"
+#define IMPORT(name) "import 'google/protobuf/" name ".proto';"
+
+static struct schema *proto(const char *text)
+{
+    return parsed(SCHEMA_PROTOBUF, text);
+}
+
+static void assert_refused(struct slice text, enum error expected, const char *reason)
+{
+    struct schema *schema;
+    struct schema_problem problem;
+    assert_int_equal(schema_parse(SCHEMA_PROTOBUF, text, NULL, 0, &schema, &problem), expected);
+    assert_contains(problem.reason, reason);
+}
+
+static void assert_shown(const struct schema *schema, struct slice bytes, const char *expected)
+{
+    struct schema_problem problem = {0};
+    struct text text = {0};
+    if (schema_decode(schema, (struct schema_datum){.bytes = bytes}, &text, &problem) != ERROR_NONE)
+        fail_msg("%s: %s", expected, problem.reason);
+    assert_string_equal(text.bytes, json(expected));
+    text_done(&text);
+}
+
+static bool have_one_form(const char *one, const char *other, enum schema_form form)
+{
+    struct text texts[2] = {0};
+    for (int i = 0; i < 2; i++) {
+        struct schema *schema = proto(i == 0 ? one : other);
+        assert_int_equal(schema_print(schema, form, &texts[i]), ERROR_NONE);
+        schema_release(schema);
+    }
+    bool are_equal = strcmp(texts[0].bytes, texts[1].bytes) == 0;
+    text_done(&texts[0]);
+    text_done(&texts[1]);
+    return are_equal;
+}
+
+static void text_is_kept_and_its_descriptor_has_the_same_identity(void **state)
+{
+    static const char text[] = P3 "package p; // Orders.\n"
+                                  "message A { map<string, B> m = 2; message B {} B b = 1; }";
+    struct schema *schema = proto(text);
+    struct text descriptor = {0};
+    (void)state;
+    assert_printed(schema, SCHEMA_FORM_STORED, text);
+    assert_printed(schema, SCHEMA_FORM_NORMAL,
+                   json("syntax = 'proto3';\npackage p;\n\nmessage A {\n  .p.A.B b = 1;\n"
+                        "  map<string, .p.A.B> m = 2;\n\n  message B {\n  }\n}\n"));
+    assert_int_equal(schema_print(schema, SCHEMA_FORM_SERIALIZED, &descriptor), ERROR_NONE);
+    assert_true(have_one_form(text, descriptor.bytes, SCHEMA_FORM_IDENTITY));
+    assert_true(have_one_form(text, descriptor.bytes, SCHEMA_FORM_SERIALIZED));
+    /* Java's serializer spells a map out. */
+    assert_true(have_one_form(text,
+                              P3 "package p; message A { repeated .p.A.MEntry m = 2;"
+                                 "p.A.B b = 1 [json_name='b']; message MEntry {"
+                                 "option map_entry = true; string key = 1; B value = 2; }"
+                                 "message B {} }",
+                              SCHEMA_FORM_IDENTITY));
+    text_done(&descriptor);
+    schema_release(schema);
+}
+
+static void the_order_of_messages_counts_and_that_of_fields_until_normalized(void **state)
+{
+    static const char one[] = P3 "message A { int32 a = 1; int32 b = 2; }";
+    static const char other[] = P3 "message A { int32 b = 2; int32 a = 1; }";
+    (void)state;
+    assert_false(have_one_form(one, other, SCHEMA_FORM_IDENTITY));
+    assert_true(have_one_form(one, other, SCHEMA_FORM_NORMAL));
+    assert_false(have_one_form(P3 "message A { message B {} map<int32, B> m = 1; }",
+                               P3 "message A { map<int32, B> m = 1; message B {} }",
+                               SCHEMA_FORM_NORMAL));
+}
+
+static void every_builtin_file_is_imported_without_a_reference(void **state)
+{
+    static const char *const folders[][2] = {
+        {"google/protobuf", "any api descriptor duration empty field_mask source_context struct "
+                            "timestamp type wrappers "},
+        {"google/type", "calendar_period color date datetime dayofweek decimal expr fraction "
+                        "interval latlng localized_text money month phone_number postal_address "
+                        "quaternion timeofday "},
+        {"confluent", "meta type/decimal type/variant types/decimal "}};
+    struct text text = {0};
+    (void)state;
+    text_add(&text, P3 "message A { option (confluent.message_meta) = { doc: 'd' }; }");
+    for (int i = 0; i < 3; i++) {
+        for (const char *at = folders[i][1]; *at != '\0'; at = strchr(at, ' ') + 1)
+            text_add(&text, "import '%s/%.*s.proto';", folders[i][0], (int)strcspn(at, " "), at);
+    }
+    struct schema *schema = proto(text.bytes);
+    assert_null(schema->flaw);
+    schema_release(schema);
+    text_done(&text);
+}
+
+static void imports_come_from_references(void **state)
+{
+    struct schema_source references[] = {
+        {slice_of("c.proto"), slice_of(P3 "package c; message C { int32 n = 1; }")},
+        {slice_of("b/b.proto"), slice_of(P3 "import public 'c.proto';")}};
+    struct slice text = slice_of(P3 "import 'b/b.proto'; message A { c.C c = 1; }");
+    struct schema *schemas[2];
+    struct schema_problem problem;
+    struct text reasons = {0};
+    (void)state;
+    assert_int_equal(schema_parse(SCHEMA_PROTOBUF, text, references, 2, &schemas[0], &problem), 0);
+    assert_codec(schemas[0], json("{'c':{'n':1}}"), BYTES("\0\x0a\2\x08\1"), NULL);
+    references[0].text = slice_of(P3 "package c; message C { string n = 1; }");
+    assert_int_equal(schema_parse(SCHEMA_PROTOBUF, text, references, 2, &schemas[1], &problem), 0);
+    assert_int_equal(schema_reads(schemas[1], schemas[0], 0, &reasons), ERROR_INVALID_RECORD);
+    assert_contains(reasons.bytes, "c.C.n: field 1 is written as int32");
+    text_done(&reasons);
+    schema_release(schemas[0]);
+    schema_release(schemas[1]);
+    references[0].text = slice_of(P3 "import 'b/b.proto';");
+    assert_int_equal(schema_parse(SCHEMA_PROTOBUF, text, references, 2, schemas, &problem),
+                     ERROR_MALFORMED);
+    assert_contains(problem.reason, "imports itself");
+    assert_refused(text, ERROR_MALFORMED, "import \"b/b.proto\": no reference has this name");
+}
+
+static void a_wrong_file_is_refused_with_its_place(void **state)
+{
+    static const char *const cut_off[] = {"", P3 "message A {", P3 "message A { int32 a =\n"};
+    struct schema *schema = proto(P3 "message A { map<int32, int32> a = 1 [(nowhere) = 1]; }");
+    struct schema_problem problem;
+    (void)state;
+    assert_contains(schema->flaw, "(nowhere)");
+    assert_codec(schema, json("{'a':{'1':2}}"), SLICE_NULL, NULL);
+    schema_release(schema);
+    assert_refused(slice_of(P3 "\nmessage A { int32 = 1; }"), ERROR_MALFORMED, "line 2, column 19");
+    assert_refused(slice_of(P3 "message A { B b = 1; }"), ERROR_MALFORMED, "A.b: \"B\" is not");
+    assert_refused(slice_of("edition = '2023';"), ERROR_MALFORMED, "Editions are not supported");
+    assert_refused(BYTES(P3 "// \xff"), ERROR_MALFORMED, "UTF-8");
+    for (size_t i = 0; i <= 3; i++) {
+        struct slice text = slice_of(i < 3 ? cut_off[i] : P3 "message 1 {");
+        assert_int_equal(schema_parse(SCHEMA_PROTOBUF, text, NULL, 0, &schema, &problem),
+                         ERROR_MALFORMED);
+        assert_int_equal(problem.is_cut_off, i < 3);
+    }
+}
+
+static void a_file_past_a_limit_is_refused(void **state)
+{
+    static const char *const rows[][4] = {
+        {"", "message A {", "", "nest too deeply"},
+        {"option (a) = {", "b <", "};", "nest too deeply"},
+        {"option (a)", ".b", "= 1;", "nest too deeply"},
+        {"message A", "a", "{}", "a full name has too many bytes"},
+        {"message A { reserved 1", ",1", ";}", "too many imports, ranges or options"},
+        {"message A { extensions 1", ",1", "[a=1];}", "share their options"}};
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct text text = {0};
+        text_add(&text, P2 "%s", rows[i][0]);
+        for (int count = 0; count < 30000; count++)
+            text_add(&text, "%s", rows[i][1]);
+        text_add(&text, "%s", rows[i][2]);
+        assert_refused(slice_of(text.bytes), ERROR_TOO_LARGE, rows[i][3]);
+        text_done(&text);
+    }
+}
+
+static void changes_of_fields_are_judged(void **state)
+{
+    /* The reader's fields, the writer's, and the difference. */
+    static const char *const rows[][3] = {
+        {"optional int64 b=1; optional bool c=3;", "optional int32 a=1; optional bool x=2;"},
+        {"optional E a=1;", "optional bool a=1;"},
+        {"repeated bytes a=1;", "optional string a=1;"},
+        {"repeated B a=1;", "optional B a=1;"},
+        {"map<int64,B> b=1;", "map<int32,B> a=1;"},
+        {"", "map<int32,B> a=1;"},
+        {"oneof o {int32 a=1; int32 n=2;}", "optional int32 a=1;"},
+        {"oneof p {int32 a=1; int32 b=2;}", "oneof o {int32 a=1; int32 b=2;}"},
+        {"optional int32 a=1;", "oneof o {int32 a=1; int32 b=2;}"},
+        {"optional sint32 a=1;", "optional int32 a=1;",
+         "A.a: field 1 is written as int32 and read as sint32; keep int32, int64, uint32"},
+        {"optional fixed64 a=1;", "optional fixed32 a=1;", "keep fixed32 or sfixed32"},
+        {"optional double a=1;", "optional float a=1;", "keep float"},
+        {"optional A a=1;", "optional B a=1;", "written as B and read as A"},
+        {"optional bytes a=1;", "optional B a=1;", "written as B and read as bytes"},
+        {"map<int32,A> a=1;", "map<int32,B> a=1;", "A.a.value: field 2"},
+        {"optional int32 a=1;", "repeated int32 a=1;", "written as repeated and read as optional"},
+        {"required string a=1;", "optional string a=1;", "read as required"},
+        {"required int32 a=1;", "", "A.a: field 1 is required"},
+        {"", "required int32 a=1;", "lacks the required field 1"},
+        {"", "message C {}", "A.C: the reader lacks this message"},
+        {"oneof o {int32 a=1;}", "oneof o {int32 a=1; int32 b=2;}", "A.b: the reader's oneof"},
+        {"oneof o {int32 a=1; int32 b=2;}", "optional int32 a=1; optional int32 b=2;",
+         "A.b: field 2 may be written together with \"a\""},
+        {"oneof o {int32 a=1; int32 b=2;}", "oneof o {int32 a=1;} optional int32 b=2;",
+         "together"}};
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        char texts[2][200];
+        for (int side = 0; side < 2; side++)
+            (void)snprintf(texts[side], sizeof texts[side],
+                           P2 "message A {%s} message B {} enum E {X=0;}", rows[i][side]);
+        assert_reads(SCHEMA_PROTOBUF, texts[0], texts[1], rows[i][2]);
+    }
+    assert_reads(SCHEMA_PROTOBUF, P3 "package a;", P3 "package b;", "keep the package");
+}
+
+static const char order[] =
+    P3 "message A { int32 n = 1; string the_name = 2; repeated sint32 r = 3; A a = 4;"
+       "oneof o { A x = 5; uint64 y = 6; } map<int32, E> m = 7; } enum E { NO = 0; YES = 1; }";
+#define ZEROS "'the_name':'','r':[]"
+
+static void records_have_their_zero_values(void **state)
+{
+    struct schema *schema = proto(order);
+    (void)state;
+    assert_codec(schema, json("{'n':0,'a':null}"), BYTES("\0"), json("{'n':0," ZEROS ",'m':{}}"));
+    assert_codec(schema, json("{'m':{'2':1,'1':7},'y':0,'r':['-1',1.0],'theName':'\\n'}"),
+                 BYTES("\0\x12\1\n\x1a\2\1\2\x30\0\x3a\4\x08\2\x10\1\x3a\4\x08\1\x10\7"),
+                 json("{'n':0,'the_name':'\\n','r':[-1,1],'y':'0','m':{'2':'YES','1':7}}"));
+    assert_not_encoded(schema, json("{'a':{'r':[1,2147483648]}}"), "a.r[1]: expected sint32");
+    assert_not_encoded(schema, json("{'y':'-1'}"), "from 0 to 18446744073709551615");
+    assert_not_encoded(schema, json("{'y':18446744073709551615}"), "write it as a string");
+    assert_not_encoded(schema, json("{'q':1}"), "q: \"A\" has no such field");
+    assert_not_encoded(schema, json("{'x':{},'n':1,'y':1}"), "the oneof \"o\" takes one");
+    assert_not_encoded(schema, json("{'theName':'','the_name':''}"), "both of its names");
+    assert_not_encoded(schema, json("{'m':{'1':'MAYBE'}}"), "m.1: expected a constant of \"E\"");
+    schema_release(schema);
+}
+
+static void repeated_occurrences_are_merged(void **state)
+{
+    struct schema *schema = proto(order);
+    (void)state;
+    assert_shown(schema, BYTES("\0\x18\2\x08\1\x1a\1\4\x78\1\x08\2\x3a\0"),
+                 "{'n':2,'the_name':'','r':[1,2],'m':{'0':'NO'}}");
+    assert_shown(schema, BYTES("\0\x22\2\x08\5\x08\1\x22\2\x18\2"),
+                 "{'n':1," ZEROS ",'a':{'n':5,'the_name':'','r':[1],'m':{}},'m':{}}");
+    assert_shown(schema, BYTES("\0\x2a\2\x08\5\x30\1\x2a\0"),
+                 "{'n':0," ZEROS ",'x':{'n':0," ZEROS ",'m':{}},'m':{}}");
+    schema_release(schema);
+}
+
+static void a_damaged_record_is_refused_with_its_path(void **state)
+{
+    struct schema *schema = proto(order);
+    struct text deep = {0};
+    (void)state;
+    assert_not_decoded(schema, BYTES("\0\x22\3\x12\1\xff"), "a.the_name: the string is not UTF-8");
+    assert_not_decoded(schema, BYTES("\0\x12\5a"), "the_name: the value is cut off");
+    assert_not_decoded(schema, BYTES("\0\x1a\1\x80"), "r: a packed number");
+    assert_not_decoded(schema, BYTES("\0\x0a\0"), "n: the value has another wire type");
+    assert_not_decoded(schema, BYTES("\0\x2a\1\x08\x30\1"), "x.n: the value is cut off");
+    assert_not_decoded(schema, BYTES("\0\0"), "expected a field of \"A\"");
+    text_add_bytes(&deep, "", 1);
+    for (int i = 0; i < 100000; i++)
+        text_add_bytes(&deep, "\x7b", 1);
+    assert_not_decoded(schema, slice_from(deep.bytes, deep.size), "field 15");
+    deep.size = 1;
+    for (int size = 3 * SCHEMA_DEPTH_MAX; size >= 0; size -= 3)
+        text_add(&deep, "\x22%c%c", size % 128 + 128, size / 128);
+    assert_not_decoded(schema, slice_from(deep.bytes, deep.size), "nest deeper than 200");
+    text_done(&deep);
+    schema_release(schema);
+}
+
+static void the_path_names_the_message(void **state)
+{
+    struct schema *schema = proto(P3 "package p; message A { int32 a = 1; } message B {"
+                                     "map<int32, A> m = 1; message C { int32 c = 1; } }");
+    struct schema_datum datum = {.bytes = BYTES("\x08\1"), .header_rest = BYTES("\4\2\2")};
+    struct schema_problem problem;
+    struct text text = {0};
+    (void)state;
+    assert_int_equal(schema_name(schema, datum, &text, &problem), ERROR_NONE);
+    assert_int_equal(schema_decode(schema, datum, &text, &problem), ERROR_NONE);
+    assert_string_equal(text.bytes, "p.B.C{\"c\":1}");
+    for (int i = 0; i < 2; i++) {
+        text.size = 0;
+        assert_int_equal(schema_encode(schema, slice_of("{\"c\":1}"),
+                                       slice_of(i == 0 ? "p.B.C" : "B.C"), &text, &problem),
+                         ERROR_NONE);
+        assert_true(slice_equals(slice_from(text.bytes, text.size), BYTES("\4\2\2\x08\1")));
+    }
+    assert_int_equal(schema_encode(schema, slice_of("{}"), slice_of("D"), &text, &problem),
+                     ERROR_INVALID_RECORD);
+    assert_shown(schema, BYTES("\2\0\x08\1"), "{'a':1}");
+    assert_not_decoded(schema, BYTES("\2\4"), "name no message");
+    assert_not_decoded(schema, BYTES("\4\2\0"), "name no message");
+    /* Without a path, as kafkajs writes it: shown, but Java's deserializer would not take it. */
+    datum.header_rest = SLICE_NULL;
+    assert_shown(schema, datum.bytes, "{'a':1}");
+    assert_int_equal(schema_validate(schema, datum, &problem), ERROR_INVALID_RECORD);
+    text_done(&text);
+    schema_release(schema);
+}
+
+static void proto2_has_required_fields_groups_and_extensions(void **state)
+{
+    struct schema *schema =
+        proto(P2 "message A { required int32 n = 1; repeated group G = 2 { optional E e = 1; }"
+                 "extensions 9; } extend A { optional string x = 9; } enum E { ONE = 1; }");
+    (void)state;
+    assert_codec(schema, json("{'n':0,'g':[{'e':'ONE'},{}],'[x]':''}"),
+                 BYTES("\0\x08\0\x13\x08\1\x14\x13\x14\x4a\0"), NULL);
+    assert_not_encoded(schema, "{}", "n: the field is required");
+    assert_not_encoded(schema, json("{'n':0,'g':[{'e':2}]}"), "g[0].e: expected a constant");
+    assert_not_decoded(schema, BYTES("\0"), "n: the field is required");
+    schema_release(schema);
+}
+
+static const char known[] = P3 IMPORT("any") IMPORT("timestamp") IMPORT("duration") IMPORT("struct")
+    IMPORT("field_mask") "package google.protobuf; message A { Any a = 1; Timestamp t = 2;"
+                         "Duration d = 3; Value v = 4; FieldMask f = 5; }";
+
+static void well_known_types_that_have_no_standard_form_come_back(void **state)
+{
+    static const char *const values[] = {"{'a':{'@type':'x/Unknown','@value':'CAE='}}",
+                                         "{'a':{'@type':'x/google.protobuf.A','d':'-0.500s'}}",
+                                         "{'t':{'seconds':'999999999999','nanos':0}}",
+                                         "{'d':{'seconds':'1','nanos':-1}}",
+                                         "{'v':null,'f':{'paths':['Upper']}}"};
+    struct schema *schema = proto(known);
+    (void)state;
+    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++)
+        assert_codec(schema, json(values[i]), SLICE_NULL, NULL);
+    assert_codec(schema, json("{'t':'1970-01-01T02:00:01.5+02:00'}"), SLICE_NULL,
+                 json("{'t':'1970-01-01T00:00:01.500Z'}"));
+    assert_not_encoded(schema, json("{'t':5}"), "t: expected a string such as");
+    assert_not_encoded(schema, json("{'d':'1.s'}"), "1.500s");
+    assert_not_encoded(schema, json("{'f':'a,,b'}"), "displayName");
+    assert_not_encoded(schema, json("{'a':{'@type':'x/Unknown'}}"), "does not import");
+    schema_release(schema);
+}
+
+static void every_allocation_may_fail(void **state)
+{
+    struct text value = {0};
+    (void)state;
+    text_add(&value, "{\"a\":{\"@type\":\"x/U\",\"@value\":\"\"},\"v\":[{\"k\":1}");
+    for (int i = 0; i < 300; i++)
+        text_add(&value, ",%d", i);
+    text_add(&value, "]}");
+    sweep_allocations(SCHEMA_PROTOBUF, known, value.bytes);
+    text_done(&value);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(text_is_kept_and_its_descriptor_has_the_same_identity),
+        cmocka_unit_test(the_order_of_messages_counts_and_that_of_fields_until_normalized),
+        cmocka_unit_test(every_builtin_file_is_imported_without_a_reference),
+        cmocka_unit_test(imports_come_from_references),
+        cmocka_unit_test(a_wrong_file_is_refused_with_its_place),
+        cmocka_unit_test(a_file_past_a_limit_is_refused),
+        cmocka_unit_test(changes_of_fields_are_judged),
+        cmocka_unit_test(records_have_their_zero_values),
+        cmocka_unit_test(repeated_occurrences_are_merged),
+        cmocka_unit_test(a_damaged_record_is_refused_with_its_path),
+        cmocka_unit_test(the_path_names_the_message),
+        cmocka_unit_test(proto2_has_required_fields_groups_and_extensions),
+        cmocka_unit_test(well_known_types_that_have_no_standard_form_come_back),
+        cmocka_unit_test(every_allocation_may_fail),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
