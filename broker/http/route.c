@@ -15,10 +15,10 @@ static int hex_value(char digit)
 }
 
 /* A percent sign without two digits stays as it is. */
-static struct slice decode(char *text, bool plus_is_blank)
+static struct slice decode(const char *encoded, char *text, bool plus_is_blank)
 {
     size_t size = 0;
-    for (const char *next = text; *next != '\0'; next++) {
+    for (const char *next = encoded; *next != '\0'; next++) {
         if (*next == '%' && isxdigit((uint8_t)next[1]) && isxdigit((uint8_t)next[2])) {
             text[size++] = (char)(hex_value(next[1]) * 16 + hex_value(next[2]));
             next += 2;
@@ -29,16 +29,31 @@ static struct slice decode(char *text, bool plus_is_blank)
     return slice_from(text, size);
 }
 
+static void read_path(struct http_request *request, char *path)
+{
+    char *end = path;
+    request->segment_count = 0;
+    for (char *rest = path; rest != NULL;) {
+        struct slice segment = decode(strsep(&rest, "/"), end, false);
+        if (segment.size > 0 && request->segment_count++ < HTTP_SEGMENTS_MAX)
+            request->segments[request->segment_count - 1] = segment;
+        end += segment.size;
+        if (rest != NULL)
+            *end++ = '/';
+    }
+    request->path = slice_from(path, (size_t)(end - path));
+}
+
 void http_request_read_target(struct http_request *request, char *target)
 {
-    request->path = decode(strsep(&target, "?"), false);
+    read_path(request, strsep(&target, "?"));
     request->parameter_count = 0;
     while (target != NULL && request->parameter_count < HTTP_PARAMETERS_MAX) {
         char *value = strsep(&target, "&");
         char *name = strsep(&value, "=");
         if (*name != '\0')
             request->parameters[request->parameter_count++] = (struct http_parameter){
-                decode(name, true), value == NULL ? SLICE_EMPTY : decode(value, true)};
+                decode(name, name, true), value == NULL ? SLICE_EMPTY : decode(value, value, true)};
     }
 }
 

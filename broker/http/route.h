@@ -9,9 +9,26 @@
 #define HTTP_TYPE_HTML "text/html; charset=utf-8"
 
 enum { HTTP_PARAMETERS_MAX = 16 }; /* Further ones are ignored. */
+enum { HTTP_SEGMENTS_MAX = 8 };    /* Further ones are only counted. */
+
+struct x509_st;
 
 /* HEAD is GET without the response's body. */
-enum http_method { HTTP_METHOD_GET, HTTP_METHOD_POST, HTTP_METHOD_OTHER };
+enum http_method {
+    HTTP_METHOD_GET,
+    HTTP_METHOD_POST,
+    HTTP_METHOD_PUT,
+    HTTP_METHOD_DELETE,
+    HTTP_METHOD_OTHER
+};
+
+enum http_header {
+    HTTP_HOST,
+    HTTP_ORIGIN,
+    HTTP_CONTENT_TYPE,
+    HTTP_AUTHORIZATION,
+    HTTP_HEADER_COUNT
+};
 
 struct http_parameter {
     struct slice name;
@@ -25,13 +42,24 @@ struct http_request {
     struct slice rest; /* The part of the path behind the route's prefix. */
     struct http_parameter parameters[HTTP_PARAMETERS_MAX];
     size_t parameter_count;
+    /* The parts of the path that are not empty. It is split before it is decoded, so they may hold
+     * a slash. */
+    struct slice segments[HTTP_SEGMENTS_MAX];
+    size_t segment_count;
+    struct slice headers[HTTP_HEADER_COUNT]; /* Null: not sent. */
     struct slice body;
+    struct slice client; /* "10.0.0.7" */
+    /* These two are for an application. The client's certificate is valid only during `take`. */
+    const struct x509_st *certificate;
+    bool has_foreign_host; /* The listener is on loopback, and http_host_is_local says no. */
 };
 
 /* A handler gets it as 200, plain text, empty. A body that has failed is answered with 503. */
 struct http_response {
     int status;
-    const char *type; /* A constant. */
+    const char *type;      /* A constant. */
+    const char *challenge; /* A constant for WWW-Authenticate, or NULL. */
+    int32_t delay_ms;      /* It is sent so much later. */
     struct text body;
 };
 

@@ -1,163 +1,205 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The event thread. evhttp reads requests and writes responses; this file adds the limits that
- * libevent 2.1 lacks: on the number of connections, their time and their buffers.
- *
- *   accepted --request is whole--> handled --response is sent--> closed
- */
+/* The event thread: it turns requests into calls, and gives them to a route or the application. */
 #include "http/server.h"
 
 #include "base/assertion.h"
-#include "base/memory.h"
 #include "base/report.h"
-#include "http/worker.h"
+#include "http/connection.h"
 
-#include <arpa/inet.h>
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
-#include <event2/event.h>
-#include <event2/http.h>
+#include <event2/bufferevent_ssl.h>
 #include <event2/keyvalq_struct.h>
 #include <event2/listener.h>
-#include <stdatomic.h>
+#include <openssl/ssl.h>
 #include <strings.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-enum { INPUT_BYTES_MAX = 2 * (HTTP_HEAD_BYTES_MAX + HTTP_BODY_BYTES_MAX) };
+/* ---- calls ---- */
 
-struct http_connection {
-    struct list link;
-    struct http_server *server;
-    struct evhttp_connection *peer;
-    struct event *deadline;
-    bool has_request;
-    struct evhttp_request *unanswered; /* While the worker has `call`. */
-    struct http_call *call;
-};
-
-struct http_server {
-    struct http_server_options options;
-    bool is_on_loopback;
-    pthread_t thread;
-    bool has_thread;
-    atomic_bool stops;
-    int wake; /* An eventfd: a call is done, or the server stops. */
-    struct http_worker worker;
-    struct event_base *base;
-    struct evhttp *http;
-    struct evconnlistener *listener;
-    struct event *woken;
-    struct event *adoption;
-    struct bufferevent *accepted; /* Not in `connections` yet. */
-    struct list connections;      /* The oldest first. */
-    size_t connection_count;
-};
-
-/* ---- connections ---- */
-
-/* evhttp does not bound the line that gives a chunk's size, nor what follows a request. */
-static void input_changed(struct evbuffer *input, const struct evbuffer_cb_info *info,
-                          void *argument)
+static enum http_method method_of(const struct evhttp_request *incoming)
 {
-    struct http_connection *connection = argument;
-    (void)info;
-    if (evbuffer_get_length(input) > INPUT_BYTES_MAX)
-        event_active(connection->deadline, EV_TIMEOUT, 0);
+    enum evhttp_cmd_type command = evhttp_request_get_command(incoming);
+    return command == EVHTTP_REQ_GET || command == EVHTTP_REQ_HEAD ? HTTP_METHOD_GET
+           : command == EVHTTP_REQ_POST                            ? HTTP_METHOD_POST
+           : command == EVHTTP_REQ_PUT                             ? HTTP_METHOD_PUT
+           : command == EVHTTP_REQ_DELETE                          ? HTTP_METHOD_DELETE
+                                                                   : HTTP_METHOD_OTHER;
 }
 
-static void connection_closed(struct evhttp_connection *peer, void *argument)
+/* False: the request names several hosts. Of other headers the first one counts. */
+static bool find_headers(struct evhttp_request *incoming, struct slice *ret_headers)
 {
-    struct http_connection *connection = argument;
-    struct http_server *server = connection->server;
-    (void)evbuffer_remove_cb(bufferevent_get_input(evhttp_connection_get_bufferevent(peer)),
-                             input_changed, connection);
-    if (connection->call != NULL) {
-        connection->call->connection = NULL;
-        http_worker_cancel(&server->worker, connection->call);
-        /* After an error libevent leaves an unanswered request to us. */
-        if (evhttp_request_get_connection(connection->unanswered) == NULL)
-            evhttp_request_free(connection->unanswered);
-    }
-    list_remove(&connection->link);
-    server->connection_count--;
-    event_free(connection->deadline);
-    memory_free(connection);
-}
-
-static void deadline_passed(evutil_socket_t unused, short events, void *argument)
-{
-    struct http_connection *connection = argument;
-    (void)unused;
-    (void)events;
-    evhttp_connection_free(connection->peer);
-}
-
-/* A connection without a request is closed first, so idle ones keep nobody out. */
-static void close_oldest(struct http_server *server)
-{
-    struct list *oldest = server->connections.next;
-    list_for_each(link, &server->connections)
-    {
-        if (!container_of(link, struct http_connection, link)->has_request) {
-            oldest = link;
-            break;
+    static const char *const names[HTTP_HEADER_COUNT] = {[HTTP_HOST] = "Host",
+                                                         [HTTP_ORIGIN] = "Origin",
+                                                         [HTTP_CONTENT_TYPE] = "Content-Type",
+                                                         [HTTP_AUTHORIZATION] = "Authorization"};
+    for (const struct evkeyval *header = evhttp_request_get_input_headers(incoming)->tqh_first;
+         header != NULL; header = header->next.tqe_next) {
+        for (size_t i = 0; i < HTTP_HEADER_COUNT; i++) {
+            if (strcasecmp(header->key, names[i]) != 0)
+                continue;
+            if (slice_is_null(ret_headers[i]))
+                ret_headers[i] = slice_of(header->value + strspn(header->value, " \t"));
+            else if (i == HTTP_HOST)
+                return false;
         }
     }
-    evhttp_connection_free(container_of(oldest, struct http_connection, link)->peer);
+    return true;
 }
 
-/* libevent 2.1 has no callback for a new connection. It asks for the connection's stream, and then
- * makes the connection the argument of the stream's callbacks. This runs before its first read. */
-static void adopt_accepted(struct http_server *server)
+static struct slice copy_to(char **next, struct slice bytes)
 {
-    struct bufferevent *stream = server->accepted;
-    void *peer = NULL;
-    if (stream == NULL)
-        return;
-    server->accepted = NULL;
-    bufferevent_getcb(stream, NULL, NULL, NULL, &peer);
-    (void)bufferevent_decref(stream);
-    if (peer == NULL)
-        return; /* libevent has closed it. */
-    ASSERT(evhttp_connection_get_bufferevent(peer) == stream);
-    if (server->connection_count == HTTP_CONNECTIONS_MAX)
-        close_oldest(server);
-    struct http_connection *connection = memory_allocate(sizeof *connection);
-    if (connection != NULL)
-        connection->deadline = evtimer_new(server->base, deadline_passed, connection);
-    if (connection == NULL || connection->deadline == NULL) {
-        memory_free(connection);
-        evhttp_connection_free(peer);
-        return;
+    if (slice_is_null(bytes))
+        return bytes;
+    struct slice copy = slice_from(memcpy(*next, bytes.data, bytes.size), bytes.size);
+    *next += bytes.size + 1;
+    return copy;
+}
+
+static struct slice client_of(struct evhttp_request *incoming)
+{
+    static const char mapped[] = "::ffff:";
+    char *address = NULL;
+    ev_uint16_t port;
+    evhttp_connection_get_peer(evhttp_request_get_connection(incoming), &address, &port);
+    bool is_mapped = strncmp(address, mapped, strlen(mapped)) == 0 && strchr(address, '.') != NULL;
+    return slice_of(is_mapped ? address + strlen(mapped) : address);
+}
+
+static struct http_call *call_new(struct evhttp_request *incoming, const struct slice *headers)
+{
+    struct slice target = slice_of(evhttp_request_get_uri(incoming));
+    struct slice client = client_of(incoming);
+    struct evbuffer *body = evhttp_request_get_input_buffer(incoming);
+    size_t body_size = evbuffer_get_length(body);
+    size_t size = sizeof(struct http_call) + target.size + 1 + client.size + 1 + body_size;
+    for (size_t i = 0; i < HTTP_HEADER_COUNT; i++)
+        size += headers[i].size + 1;
+    struct http_call *call = memory_allocate(size);
+    if (call == NULL)
+        return NULL;
+    char *next = call->bytes;
+    call->size = size;
+    (void)copy_to(&next, target);
+    call->request.client = copy_to(&next, client);
+    for (size_t i = 0; i < HTTP_HEADER_COUNT; i++)
+        call->request.headers[i] = copy_to(&next, headers[i]);
+    (void)evbuffer_remove(body, next, body_size);
+    call->request.body = slice_from(next, body_size);
+    call->request.method = method_of(incoming);
+    http_request_read_target(&call->request, call->bytes);
+    call->response = (struct http_response){.status = 200, .type = HTTP_TYPE_PLAIN};
+    return call;
+}
+
+static void respond_to_done(struct http_server *server)
+{
+    for (struct http_call *call; (call = http_worker_take_done(&server->worker)) != NULL;) {
+        if (call->route == NULL)
+            server->received_bytes -= call->size;
+        if (call->connection == NULL)
+            http_call_free(call);
+        else
+            http_connection_respond(call->connection);
     }
-    connection->server = server;
-    connection->peer = peer;
-    list_push(&server->connections, &connection->link);
-    server->connection_count++;
-    evhttp_connection_set_closecb(peer, connection_closed, connection);
-    if (evbuffer_add_cb(bufferevent_get_input(stream), input_changed, connection) == NULL ||
-        evtimer_add(connection->deadline, &(struct timeval){.tv_sec = HTTP_REQUEST_SECONDS}) != 0)
-        evhttp_connection_free(peer);
 }
 
-static void adoption_due(evutil_socket_t unused, short events, void *server)
-{
-    (void)unused;
-    (void)events;
-    adopt_accepted(server);
-}
-
-static struct bufferevent *stream_new(struct event_base *base, void *argument)
+static void woken(evutil_socket_t wake, short events, void *argument)
 {
     struct http_server *server = argument;
-    adopt_accepted(server);
-    server->accepted = bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
-    if (server->accepted != NULL) {
-        bufferevent_incref(server->accepted);
-        event_active(server->adoption, 0, 0);
-    }
-    return server->accepted;
+    eventfd_t count;
+    (void)events;
+    (void)eventfd_read(wake, &count);
+    respond_to_done(server);
+    if (atomic_load(&server->stops))
+        (void)event_base_loopbreak(server->base);
 }
+
+/* ---- routes ---- */
+
+/* False: the call has its refusal. */
+static bool choose_route(struct http_connection *connection, struct http_call *call)
+{
+    const struct http_server *server = connection->server;
+    const char *refusal = NULL;
+    struct slice host = call->request.headers[HTTP_HOST];
+    for (size_t i = 0; call->route == NULL && i < server->options.service_count; i++) {
+        call->service = i;
+        call->route = http_table_find(server->options.services[i].table, &call->request);
+    }
+    if (call->route != NULL)
+        refusal = server->options.services[call->service].refusal_for_other_machines;
+    if (refusal != NULL && !connection->is_on_loopback)
+        http_response_refuse(&call->response, 403, refusal);
+    else if ((server->is_on_loopback || refusal != NULL) && !http_host_is_local(host))
+        http_response_refuse(&call->response, 403,
+                             "on this machine only: use localhost or 127.0.0.1 as the host");
+    else if (call->route == NULL && call->request.method != HTTP_METHOD_GET)
+        http_response_refuse(&call->response, 405, "this port is read only");
+    else if (call->route == NULL)
+        http_response_refuse(&call->response, 404, "there is no such page: begin at /");
+    else
+        return true;
+    return false;
+}
+
+/* ---- the application ---- */
+
+/* False: the call has its refusal. Calls outlive clients that leave, so they have a limit too. */
+static bool lend(struct http_connection *connection, struct http_call *call)
+{
+    struct http_server *server = connection->server;
+    const struct http_application *application = &server->options.application;
+    if (!http_worker_lend(&server->worker, 2 * server->options.limits.connections)) {
+        http_response_refuse(&call->response, 503, "too many requests are waiting: try again");
+        return false;
+    }
+    call->server = server;
+    server->received_bytes += call->size;
+    if (application->tls_new != NULL)
+        call->request.certificate = SSL_get0_peer_certificate(
+            bufferevent_openssl_get_ssl(evhttp_connection_get_bufferevent(connection->peer)));
+    call->request.has_foreign_host =
+        server->is_on_loopback && !http_host_is_local(call->request.headers[HTTP_HOST]);
+    application->take(application->context, &call->request, &call->response);
+    respond_to_done(server);
+    return true;
+}
+
+void http_server_answer(struct http_response *response)
+{
+    struct http_call *call = container_of(response, struct http_call, response);
+    struct http_server *server = call->server;
+    /* The event thread is in `lend`, which responds next. */
+    http_worker_give_back(&server->worker, call, !pthread_equal(pthread_self(), server->thread));
+}
+
+static void request_received(struct evhttp_request *incoming, void *argument)
+{
+    struct http_server *server = argument;
+    struct http_connection *connection = http_connection_of(server, incoming);
+    struct slice headers[HTTP_HEADER_COUNT] = {{0}};
+    bool has_one_host = find_headers(incoming, headers);
+    struct http_call *call = connection == NULL ? NULL : call_new(incoming, headers);
+    if (call == NULL) {
+        evhttp_send_error(incoming, 503, NULL);
+        return;
+    }
+    http_connection_begin(connection, incoming, call);
+    bool is_answered = true;
+    if (!has_one_host)
+        http_response_refuse(&call->response, 400, "the request names more than one host");
+    else if (server->options.application.take != NULL)
+        is_answered = !lend(connection, call);
+    else if (choose_route(connection, call))
+        is_answered = http_worker_run(&server->worker, call);
+    if (is_answered)
+        http_connection_respond(connection);
+}
+
+/* ---- the server ---- */
 
 static void accept_resume(evutil_socket_t unused, short events, void *listener)
 {
@@ -174,229 +216,6 @@ static void accept_failed(struct evconnlistener *listener, void *unused)
                         &(struct timeval){.tv_usec = 200000}) == 0)
         (void)evconnlistener_disable(listener);
 }
-
-static bool socket_is_on_loopback(int descriptor)
-{
-    union {
-        struct sockaddr any;
-        struct sockaddr_in four;
-        struct sockaddr_in6 six;
-    } address = {.six = {0}};
-    socklen_t size = sizeof address;
-    if (getsockname(descriptor, &address.any, &size) != 0)
-        return false;
-    if (address.any.sa_family == AF_INET)
-        return ntohl(address.four.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
-    const struct in6_addr *six = &address.six.sin6_addr;
-    return IN6_IS_ADDR_LOOPBACK(six) ||
-           (IN6_IS_ADDR_V4MAPPED(six) && six->s6_addr[12] == IN_LOOPBACKNET);
-}
-
-/* ---- responses ---- */
-
-static size_t unsent_bytes(const struct http_connection *connection)
-{
-    return evbuffer_get_length(
-        bufferevent_get_output(evhttp_connection_get_bufferevent(connection->peer)));
-}
-
-static void drop_unread_responses(struct http_server *server)
-{
-    size_t total = 0;
-    list_for_each(link, &server->connections) total +=
-        unsent_bytes(container_of(link, struct http_connection, link));
-    list_for_each_safe(link, &server->connections)
-    {
-        struct http_connection *connection = container_of(link, struct http_connection, link);
-        size_t unsent = unsent_bytes(connection);
-        if (total > HTTP_UNSENT_BYTES_MAX && unsent > 0) {
-            total -= unsent;
-            evhttp_connection_free(connection->peer);
-        }
-    }
-}
-
-static bool add_headers(struct evhttp_request *incoming, const struct http_response *response)
-{
-    char date[40];
-    char length[24];
-    (void)evutil_date_rfc1123(date, sizeof date, NULL);
-    (void)snprintf(length, sizeof length, "%zu", response->body.size);
-    const char *const headers[][2] = {
-        {"Date", date},
-        {"Content-Type", response->type},
-        {"Content-Length", length},
-        {"Connection", "close"},
-        {"Allow", "GET, HEAD"},
-        {"Cache-Control", "no-store"},
-        {"X-Content-Type-Options", "nosniff"},
-        {"Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; "
-                                    "base-uri 'none'; form-action 'self'; frame-ancestors 'none'"},
-    };
-    /* libevent would otherwise promise keep-alive to a client of HTTP/1.0 that asks for it. */
-    (void)evhttp_remove_header(evhttp_request_get_input_headers(incoming), "Connection");
-    for (size_t i = 0; i < sizeof headers / sizeof *headers; i++) {
-        if (evhttp_add_header(evhttp_request_get_output_headers(incoming), headers[i][0],
-                              headers[i][1]) != 0)
-            return false;
-    }
-    return true;
-}
-
-static void body_sent(const void *bytes, size_t size, void *block)
-{
-    (void)bytes;
-    (void)size;
-    memory_free(block);
-}
-
-/* Sends the response and frees the call. */
-static void respond(struct http_connection *connection, struct evhttp_request *incoming,
-                    struct http_call *call)
-{
-    struct text *body = &call->response.body;
-    if (body->failed)
-        http_response_refuse(&call->response, 503, "out of memory");
-    bool is_whole = !body->failed && add_headers(incoming, &call->response);
-    if (is_whole && body->size > 0 && evhttp_request_get_command(incoming) != EVHTTP_REQ_HEAD) {
-        is_whole = evbuffer_add_reference(evhttp_request_get_output_buffer(incoming), body->bytes,
-                                          body->size, body_sent, body->bytes) == 0;
-        if (is_whole)
-            *body = (struct text){0};
-    }
-    if (is_whole)
-        evhttp_send_reply(incoming, call->response.status, NULL, NULL);
-    else
-        event_active(connection->deadline, EV_TIMEOUT, 0);
-    http_call_free(call);
-}
-
-static void woken(evutil_socket_t wake, short events, void *argument)
-{
-    struct http_server *server = argument;
-    eventfd_t count;
-    (void)events;
-    (void)eventfd_read(wake, &count);
-    for (struct http_call *call; (call = http_worker_take_done(&server->worker)) != NULL;) {
-        drop_unread_responses(server);
-        struct http_connection *connection = call->connection;
-        if (connection == NULL) {
-            http_call_free(call);
-            continue;
-        }
-        connection->call = NULL;
-        respond(connection, connection->unanswered, call);
-    }
-    if (atomic_load(&server->stops))
-        (void)event_base_loopbreak(server->base);
-}
-
-/* ---- requests ---- */
-
-static enum http_method method_of(const struct evhttp_request *incoming)
-{
-    enum evhttp_cmd_type command = evhttp_request_get_command(incoming);
-    if (command == EVHTTP_REQ_GET || command == EVHTTP_REQ_HEAD)
-        return HTTP_METHOD_GET;
-    return command == EVHTTP_REQ_POST ? HTTP_METHOD_POST : HTTP_METHOD_OTHER;
-}
-
-static struct http_call *call_new(struct evhttp_request *incoming)
-{
-    const char *target = evhttp_request_get_uri(incoming);
-    struct evbuffer *body = evhttp_request_get_input_buffer(incoming);
-    size_t target_size = strlen(target) + 1;
-    size_t body_size = evbuffer_get_length(body);
-    struct http_call *call = memory_allocate(sizeof *call + target_size + body_size);
-    if (call == NULL)
-        return NULL;
-    memcpy(call->bytes, target, target_size);
-    (void)evbuffer_remove(body, call->bytes + target_size, body_size);
-    call->request.method = method_of(incoming);
-    call->request.body = slice_from(call->bytes + target_size, body_size);
-    http_request_read_target(&call->request, call->bytes);
-    call->response = (struct http_response){.status = 200, .type = HTTP_TYPE_PLAIN};
-    return call;
-}
-
-/* False: the request names several hosts. */
-static bool find_host(struct evhttp_request *incoming, struct slice *ret_host)
-{
-    *ret_host = SLICE_NULL;
-    for (const struct evkeyval *header = evhttp_request_get_input_headers(incoming)->tqh_first;
-         header != NULL; header = header->next.tqe_next) {
-        if (strcasecmp(header->key, "Host") != 0)
-            continue;
-        if (!slice_is_null(*ret_host))
-            return false;
-        *ret_host = slice_of(header->value + strspn(header->value, " \t"));
-    }
-    return true;
-}
-
-/* False: the call has its refusal. */
-static bool choose_route(struct http_connection *connection, struct evhttp_request *incoming,
-                         struct http_call *call)
-{
-    const struct http_server *server = connection->server;
-    const char *refusal = NULL;
-    struct slice host;
-    for (size_t i = 0; call->route == NULL && i < server->options.service_count; i++) {
-        call->service = i;
-        call->route = http_table_find(server->options.services[i].table, &call->request);
-    }
-    if (call->route != NULL)
-        refusal = server->options.services[call->service].refusal_for_other_machines;
-    int descriptor = bufferevent_getfd(evhttp_connection_get_bufferevent(connection->peer));
-    if (!find_host(incoming, &host))
-        http_response_refuse(&call->response, 400, "the request names more than one host");
-    else if (refusal != NULL && !socket_is_on_loopback(descriptor))
-        http_response_refuse(&call->response, 403, refusal);
-    else if ((server->is_on_loopback || refusal != NULL) && !http_host_is_local(host))
-        http_response_refuse(&call->response, 403,
-                             "on this machine only: use localhost or 127.0.0.1 as the host");
-    else if (call->route == NULL && call->request.method != HTTP_METHOD_GET)
-        http_response_refuse(&call->response, 405, "this port is read only");
-    else if (call->route == NULL)
-        http_response_refuse(&call->response, 404, "there is no such page: begin at /");
-    else
-        return true;
-    return false;
-}
-
-static struct http_connection *connection_of(struct http_server *server,
-                                             struct evhttp_request *incoming)
-{
-    list_for_each(link, &server->connections)
-    {
-        struct http_connection *connection = container_of(link, struct http_connection, link);
-        if (connection->peer == evhttp_request_get_connection(incoming))
-            return connection;
-    }
-    return NULL;
-}
-
-static void request_received(struct evhttp_request *incoming, void *argument)
-{
-    struct http_server *server = argument;
-    struct http_connection *connection = connection_of(server, incoming);
-    struct http_call *call = connection == NULL ? NULL : call_new(incoming);
-    if (call == NULL) {
-        evhttp_send_error(incoming, 503, NULL);
-        return;
-    }
-    connection->has_request = true;
-    (void)evtimer_add(connection->deadline, &(struct timeval){.tv_sec = HTTP_RESPONSE_SECONDS});
-    if (!choose_route(connection, incoming, call) || http_worker_run(&server->worker, call)) {
-        respond(connection, incoming, call);
-        return;
-    }
-    call->connection = connection;
-    connection->call = call;
-    connection->unanswered = incoming;
-}
-
-/* ---- the server ---- */
 
 static void library_reported(int severity, const char *message)
 {
@@ -416,22 +235,23 @@ static void *serve(void *argument)
 
 static bool events_open(struct http_server *server)
 {
+    const struct http_limits *limits = &server->options.limits;
     event_set_log_callback(library_reported);
     server->base = event_base_new();
     if (server->base == NULL)
         return false;
     server->http = evhttp_new(server->base);
     server->woken = event_new(server->base, server->wake, EV_READ | EV_PERSIST, woken, server);
-    server->adoption = event_new(server->base, -1, 0, adoption_due, server);
+    server->adoption = event_new(server->base, -1, 0, http_adoption_due, server);
     if (server->http == NULL || server->woken == NULL || server->adoption == NULL ||
         event_add(server->woken, NULL) != 0 ||
         evutil_make_socket_nonblocking(server->options.listener) != 0)
         return false;
     evhttp_set_max_headers_size(server->http, HTTP_HEAD_BYTES_MAX);
-    evhttp_set_max_body_size(server->http, HTTP_BODY_BYTES_MAX);
-    evhttp_set_timeout(server->http, HTTP_REQUEST_SECONDS);
+    evhttp_set_max_body_size(server->http, (ev_ssize_t)limits->body_bytes);
+    evhttp_set_timeout(server->http, limits->request_seconds + limits->idle_seconds);
     evhttp_set_allowed_methods(server->http, UINT16_MAX);
-    evhttp_set_bevcb(server->http, stream_new, server);
+    evhttp_set_bevcb(server->http, http_stream_new, server);
     evhttp_set_gencb(server->http, request_received, server);
     server->listener = evconnlistener_new(server->base, NULL, NULL, LEV_OPT_CLOSE_ON_EXEC, 0,
                                           server->options.listener);
@@ -454,10 +274,15 @@ enum error http_server_open(const struct http_server_options *options,
         return ERROR_OUT_OF_MEMORY;
     }
     server->options = *options;
-    server->is_on_loopback = socket_is_on_loopback(options->listener);
+    if (options->limits.connections == 0)
+        server->options.limits = (struct http_limits){.body_bytes = HTTP_BODY_BYTES_MAX,
+                                                      .bodies_bytes = SIZE_MAX,
+                                                      .connections = HTTP_CONNECTIONS_MAX,
+                                                      .request_seconds = HTTP_REQUEST_SECONDS};
+    server->is_on_loopback = http_socket_is_on_loopback(options->listener);
     list_init(&server->connections);
     server->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    bool has_worker = http_worker_open(&server->worker, server->wake);
+    bool has_worker = http_worker_open(&server->worker, server->wake, options->service_count > 0);
     for (size_t i = 0; i < options->service_count; i++)
         http_worker_set_context(&server->worker, i, options->services[i].context);
     server->has_thread = has_worker && server->wake >= 0 && events_open(server) &&
@@ -488,10 +313,10 @@ void http_server_close(struct http_server *server)
         (void)eventfd_write(server->wake, 1);
         (void)pthread_join(server->thread, NULL);
     }
-    adopt_accepted(server);
+    http_adoption_due(-1, 0, server);
     if (server->http != NULL)
         evhttp_free(server->http); /* Closes the connections, which cancels the queued calls. */
-    ASSERT(server->connection_count == 0);
+    ASSERT(server->by_peer == NULL);
     http_worker_close(&server->worker);
     if (server->woken != NULL)
         event_free(server->woken);

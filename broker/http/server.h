@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An HTTP server on libevent's evhttp. It serves tables of routes and knows none of them. */
+/* An HTTP server on libevent's evhttp. It serves tables of routes, or gives every request to an
+ * application. */
 #ifndef BROKER_HTTP_SERVER_H
 #define BROKER_HTTP_SERVER_H
 
@@ -18,6 +19,7 @@ enum {
 };
 
 struct http_server;
+struct ssl_st;
 
 struct http_service {
     const struct http_table *table;
@@ -27,10 +29,30 @@ struct http_service {
     const char *refusal_for_other_machines;
 };
 
+/* All zero: the limits above, and one request on each connection. */
+struct http_limits {
+    size_t body_bytes;
+    size_t bodies_bytes; /* Of all requests together. Beyond it large ones get 503. */
+    size_t connections;
+    int request_seconds;
+    int idle_seconds; /* A connection is kept so long for its next request. */
+};
+
+/* Both functions run on the event thread. */
+struct http_application {
+    /* Request and response are the application's until it calls http_server_answer. */
+    void (*take)(void *context, const struct http_request *request, struct http_response *response);
+    /* NULL: no TLS. It returns NULL when memory is refused. */
+    struct ssl_st *(*tls_new)(void *context);
+    void *context;
+};
+
 struct http_server_options {
     int listener; /* A listening socket; the server's from now on, also when it cannot start. */
     struct http_service services[HTTP_SERVICES_MAX]; /* Searched in this order. */
     size_t service_count;
+    struct http_application application; /* Instead of services. */
+    struct http_limits limits;
 };
 
 /* On a listener on loopback, every request's Host has to be local. */
@@ -43,7 +65,10 @@ enum error http_server_open(const struct http_server_options *options,
 void http_server_set_context(struct http_server *server, const struct http_table *table,
                              void *context);
 
-/* Waits for the handler under way. Accepts NULL. */
+/* Sends a response that the application has filled, if its client is still there. Any thread. */
+void http_server_answer(struct http_response *response);
+
+/* Waits for the handler under way, and for the application's answers. Accepts NULL. */
 void http_server_close(struct http_server *server);
 
 #endif

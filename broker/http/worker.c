@@ -72,6 +72,26 @@ bool http_worker_run(struct http_worker *worker, struct http_call *call)
     return is_done;
 }
 
+bool http_worker_lend(struct http_worker *worker, size_t lent_max)
+{
+    (void)pthread_mutex_lock(&worker->mutex);
+    bool has_room = worker->lent < lent_max;
+    worker->lent += has_room;
+    (void)pthread_mutex_unlock(&worker->mutex);
+    return has_room;
+}
+
+void http_worker_give_back(struct http_worker *worker, struct http_call *call, bool wakes)
+{
+    (void)pthread_mutex_lock(&worker->mutex);
+    worker->lent--;
+    list_push(&worker->done, &call->link);
+    (void)pthread_cond_broadcast(&worker->changed);
+    if (wakes)
+        (void)eventfd_write(worker->wake, 1);
+    (void)pthread_mutex_unlock(&worker->mutex);
+}
+
 struct http_call *http_worker_take_done(struct http_worker *worker)
 {
     (void)pthread_mutex_lock(&worker->mutex);
@@ -114,14 +134,15 @@ bool http_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(voi
     return refused == 0;
 }
 
-bool http_worker_open(struct http_worker *worker, int wake)
+bool http_worker_open(struct http_worker *worker, int wake, bool wants_thread)
 {
     *worker = (struct http_worker){
         .wake = wake, .mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
     list_init(&worker->queue);
     list_init(&worker->done);
-    worker->has_thread = http_thread_start(&worker->thread, "http worker", work, worker);
-    return worker->has_thread;
+    worker->has_thread =
+        wants_thread && http_thread_start(&worker->thread, "http worker", work, worker);
+    return worker->has_thread == wants_thread;
 }
 
 void http_worker_close(struct http_worker *worker)
@@ -129,6 +150,8 @@ void http_worker_close(struct http_worker *worker)
     (void)pthread_mutex_lock(&worker->mutex);
     worker->stops = true;
     (void)pthread_cond_broadcast(&worker->changed);
+    while (worker->lent > 0)
+        (void)pthread_cond_wait(&worker->changed, &worker->mutex);
     (void)pthread_mutex_unlock(&worker->mutex);
     if (worker->has_thread)
         (void)pthread_join(worker->thread, NULL);

@@ -15,12 +15,15 @@ struct http_connection;
 struct http_call {
     struct list link;
     struct http_connection *connection; /* NULL: closed. The worker never looks at it. */
+    struct http_server *server;         /* Only while the application has it. */
+    size_t size;
     size_t service;
     const struct http_route *route;
     bool is_queued;
+    bool is_answered; /* The connection owns it again. */
     struct http_request request;
     struct http_response response;
-    char bytes[]; /* The target, a NUL and the body. */
+    char bytes[]; /* The target, the client, the headers and the body. */
 };
 
 struct http_worker {
@@ -33,6 +36,7 @@ struct http_worker {
     void *context_in_use; /* By the handler on the thread. */
     struct list queue;
     size_t queued;
+    size_t lent; /* Calls that the application has. */
     struct list done;
     bool stops;
 };
@@ -42,13 +46,18 @@ bool http_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(voi
                        void *argument);
 
 /* False: no thread. http_worker_close is needed either way. */
-bool http_worker_open(struct http_worker *worker, int wake);
+bool http_worker_open(struct http_worker *worker, int wake, bool wants_thread);
 void http_worker_close(struct http_worker *worker);
 
 void http_worker_set_context(struct http_worker *worker, size_t service, void *context);
 
 /* True: the response is there. False: the worker has the call until http_worker_take_done. */
 bool http_worker_run(struct http_worker *worker, struct http_call *call);
+
+/* Counts a call that goes to the application. False: it has `lent_max` already. */
+bool http_worker_lend(struct http_worker *worker, size_t lent_max);
+/* The application is done with it. Any thread. */
+void http_worker_give_back(struct http_worker *worker, struct http_call *call, bool wakes);
 
 /* NULL: none. */
 struct http_call *http_worker_take_done(struct http_worker *worker);

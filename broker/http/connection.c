@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* evhttp reads requests and writes responses; this file adds the limits that libevent 2.1 lacks: on
+ * the number of connections, their time and their buffers.
+ *
+ *   accepted --> RECEIVING --request is whole--> ANSWERING --response is sent--> closed
+ *                    ^                                                   '--> IDLE (keep-alive)
+ *                    '--------------------- first byte -------------------------'
+ */
+#include "http/connection.h"
+
+#include "base/assertion.h"
+
+#include <arpa/inet.h>
+#include <event2/buffer.h>
+#include <event2/bufferevent.h>
+#include <event2/bufferevent_ssl.h>
+#include <openssl/ssl.h>
+
+enum { UNSENT_COUNT_BYTES = 1 << 20 }; /* Unsent bytes are counted after so many were added. */
+
+bool http_socket_is_on_loopback(int descriptor)
+{
+    union {
+        struct sockaddr any;
+        struct sockaddr_in four;
+        struct sockaddr_in6 six;
+    } address = {.six = {0}};
+    socklen_t size = sizeof address;
+    if (getsockname(descriptor, &address.any, &size) != 0)
+        return false;
+    if (address.any.sa_family == AF_INET)
+        return ntohl(address.four.sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+    const struct in6_addr *six = &address.six.sin6_addr;
+    return IN6_IS_ADDR_LOOPBACK(six) ||
+           (IN6_IS_ADDR_V4MAPPED(six) && six->s6_addr[12] == IN_LOOPBACKNET);
+}
+
+/* The connection may be in use further up the stack, so its timer closes it. */
+static void close_soon(struct http_connection *connection)
+{
+    connection->phase = HTTP_CLOSING;
+    event_active(connection->deadline, EV_TIMEOUT, 0);
+}
+
+static void enter(struct http_connection *connection, enum http_phase phase, int64_t ms)
+{
+    if (connection->phase == HTTP_CLOSING)
+        return;
+    connection->phase = phase;
+    if (evtimer_add(connection->deadline, (&(struct timeval){ms / 1000, ms % 1000 * 1000})) != 0)
+        close_soon(connection);
+}
+
+static struct bufferevent *stream_of(const struct http_connection *connection)
+{
+    return evhttp_connection_get_bufferevent(connection->peer);
+}
+
+/* ---- input ---- */
+
+/* evhttp cannot refuse a request that it is still reading, so the stream is taken from it. */
+static void refuse_body(struct http_connection *connection)
+{
+    static const char refusal[] = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\n"
+                                  "Connection: close\r\nContent-Length: 0\r\n\r\n";
+    struct bufferevent *stream = stream_of(connection);
+    bufferevent_setcb(stream, NULL, NULL, NULL, NULL);
+    (void)bufferevent_disable(stream, EV_READ);
+    (void)bufferevent_write(stream, refusal, sizeof refusal - 1);
+    (void)bufferevent_enable(stream, EV_WRITE);
+    enter(connection, HTTP_CLOSING, 500);
+}
+
+/* evhttp does not bound the line that gives a chunk's size, nor what follows a request. Small
+ * requests are served even while large ones have used up the memory for bodies. */
+static void input_changed(struct evbuffer *input, const struct evbuffer_cb_info *info,
+                          void *argument)
+{
+    struct http_connection *connection = argument;
+    struct http_server *server = connection->server;
+    const struct http_limits *limits = &server->options.limits;
+    if (info->n_added == 0)
+        return;
+    connection->received_bytes += info->n_added;
+    server->received_bytes += info->n_added;
+    if (connection->phase == HTTP_IDLE)
+        enter(connection, HTTP_RECEIVING, limits->request_seconds * 1000);
+    bool is_over = server->received_bytes > limits->bodies_bytes &&
+                   connection->received_bytes > HTTP_HEAD_BYTES_MAX;
+    if (is_over && connection->phase == HTTP_RECEIVING)
+        refuse_body(connection);
+    else if (is_over || evbuffer_get_length(input) > 2 * (HTTP_HEAD_BYTES_MAX + limits->body_bytes))
+        close_soon(connection);
+}
+
+struct http_connection *http_connection_of(struct http_server *server,
+                                           struct evhttp_request *incoming)
+{
+    struct http_connection *connection;
+    struct evhttp_connection *peer = evhttp_request_get_connection(incoming);
+    HASH_FIND_PTR(server->by_peer, &peer, connection);
+    return connection;
+}
+
+void http_connection_begin(struct http_connection *connection, struct evhttp_request *incoming,
+                           struct http_call *call)
+{
+    struct http_server *server = connection->server;
+    size_t following = evbuffer_get_length(bufferevent_get_input(stream_of(connection)));
+    server->received_bytes = server->received_bytes - connection->received_bytes + following;
+    connection->received_bytes = following;
+    list_remove(&connection->link);
+    list_push(&server->connections, &connection->link);
+    call->connection = connection;
+    connection->call = call;
+    connection->unanswered = incoming;
+    enter(connection, HTTP_ANSWERING, HTTP_RESPONSE_SECONDS * 1000);
+}
+
+/* ---- responses ---- */
+
+static size_t unsent_bytes(const struct http_connection *connection)
+{
+    return connection->phase == HTTP_CLOSING
+               ? 0
+               : evbuffer_get_length(bufferevent_get_output(stream_of(connection)));
+}
+
+static void drop_unread_responses(struct http_server *server)
+{
+    size_t total = 0;
+    server->responded_bytes = 0;
+    list_for_each(link, &server->connections) total +=
+        unsent_bytes(container_of(link, struct http_connection, link));
+    list_for_each(link, &server->connections)
+    {
+        struct http_connection *connection = container_of(link, struct http_connection, link);
+        size_t unsent = unsent_bytes(connection);
+        if (total > HTTP_UNSENT_BYTES_MAX && unsent > 0) {
+            total -= unsent;
+            close_soon(connection);
+        }
+    }
+}
+
+static bool add_headers(const struct http_server *server, struct evhttp_request *incoming,
+                        const struct http_response *response)
+{
+    bool closes = server->options.limits.idle_seconds == 0;
+    bool has_pages = server->options.application.take == NULL;
+    char date[40];
+    char length[24];
+    (void)evutil_date_rfc1123(date, sizeof date, NULL);
+    (void)snprintf(length, sizeof length, "%zu", response->body.size);
+    const char *const headers[][2] = {
+        {"Date", date},
+        {"Content-Type", response->type},
+        {"Content-Length", length},
+        {"Connection", closes ? "close" : NULL},
+        {"Allow", has_pages ? "GET, HEAD" : NULL},
+        {"WWW-Authenticate", response->challenge},
+        {"Cache-Control", "no-store"},
+        {"X-Content-Type-Options", "nosniff"},
+        {"Content-Security-Policy",
+         has_pages ? "default-src 'none'; style-src 'unsafe-inline'; "
+                     "base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+                   : NULL},
+    };
+    /* libevent would otherwise promise keep-alive to a client of HTTP/1.0 that asks for it. */
+    if (closes)
+        (void)evhttp_remove_header(evhttp_request_get_input_headers(incoming), "Connection");
+    for (size_t i = 0; i < sizeof headers / sizeof *headers; i++) {
+        if (headers[i][1] != NULL && evhttp_add_header(evhttp_request_get_output_headers(incoming),
+                                                       headers[i][0], headers[i][1]) != 0)
+            return false;
+    }
+    return true;
+}
+
+static void body_sent(const void *bytes, size_t size, void *block)
+{
+    (void)bytes;
+    (void)size;
+    memory_free(block);
+}
+
+static void response_sent(struct evhttp_request *incoming, void *argument)
+{
+    struct http_connection *connection = argument;
+    (void)incoming;
+    enter(connection, HTTP_IDLE, connection->server->options.limits.idle_seconds * 1000);
+}
+
+static bool add_body(struct evhttp_request *incoming, struct text *body)
+{
+    struct evbuffer *output = evhttp_request_get_output_buffer(incoming);
+    if (body->size == 0 || evhttp_request_get_command(incoming) == EVHTTP_REQ_HEAD)
+        return true;
+    if (evbuffer_add_reference(output, body->bytes, body->size, body_sent, body->bytes) != 0)
+        return false;
+    *body = (struct text){0};
+    return true;
+}
+
+void http_connection_respond(struct http_connection *connection)
+{
+    struct http_server *server = connection->server;
+    struct evhttp_request *incoming = connection->unanswered;
+    struct http_response *response = &connection->call->response;
+    connection->call->is_answered = true;
+    if (response->delay_ms > 0) {
+        enter(connection, HTTP_DELAYING, response->delay_ms);
+        response->delay_ms = 0;
+        connection->received_bytes += connection->call->size;
+        server->received_bytes += connection->call->size;
+        return;
+    }
+    if (server->responded_bytes >= UNSENT_COUNT_BYTES)
+        drop_unread_responses(server);
+    if (response->body.failed)
+        http_response_refuse(response, 503, "out of memory");
+    server->responded_bytes += response->body.size;
+    if (connection->phase == HTTP_CLOSING || response->body.failed ||
+        !add_headers(server, incoming, response) || !add_body(incoming, &response->body)) {
+        close_soon(connection);
+        return;
+    }
+    int status = response->status;
+    http_call_free(connection->call);
+    connection->call = NULL;
+    if (server->options.limits.idle_seconds > 0)
+        evhttp_request_set_on_complete_cb(incoming, response_sent, connection);
+    evhttp_send_reply(incoming, status, NULL, NULL);
+}
+
+/* ---- opening and closing ---- */
+
+static void connection_closed(struct evhttp_connection *peer, void *argument)
+{
+    struct http_connection *connection = argument;
+    struct http_server *server = connection->server;
+    (void)peer;
+    (void)evbuffer_remove_cb(bufferevent_get_input(stream_of(connection)), input_changed,
+                             connection);
+    if (connection->call != NULL) {
+        connection->call->connection = NULL;
+        if (connection->call->is_answered)
+            http_call_free(connection->call);
+        else
+            http_worker_cancel(&server->worker, connection->call);
+        /* After an error libevent leaves an unanswered request to us. */
+        if (evhttp_request_get_connection(connection->unanswered) == NULL)
+            evhttp_request_free(connection->unanswered);
+    }
+    server->received_bytes -= connection->received_bytes;
+    list_remove(&connection->link);
+    HASH_DEL(server->by_peer, connection);
+    event_free(connection->deadline);
+    memory_free(connection);
+}
+
+static void deadline_passed(evutil_socket_t unused, short events, void *argument)
+{
+    struct http_connection *connection = argument;
+    (void)unused;
+    (void)events;
+    if (connection->phase != HTTP_DELAYING) {
+        evhttp_connection_free(connection->peer);
+        return;
+    }
+    connection->received_bytes -= connection->call->size;
+    connection->server->received_bytes -= connection->call->size;
+    enter(connection, HTTP_ANSWERING, HTTP_RESPONSE_SECONDS * 1000);
+    http_connection_respond(connection);
+}
+
+/* A connection without a request is closed first, so idle ones keep nobody out. */
+static void close_oldest(struct http_server *server)
+{
+    struct list *oldest = server->connections.next;
+    list_for_each(link, &server->connections)
+    {
+        if (container_of(link, struct http_connection, link)->phase != HTTP_ANSWERING) {
+            oldest = link;
+            break;
+        }
+    }
+    evhttp_connection_free(container_of(oldest, struct http_connection, link)->peer);
+}
+
+static struct http_connection *connection_new(struct http_server *server,
+                                              struct evhttp_connection *peer)
+{
+    struct http_connection *connection = memory_allocate(sizeof *connection);
+    if (connection == NULL)
+        return NULL;
+    connection->server = server;
+    connection->peer = peer;
+    connection->deadline = evtimer_new(server->base, deadline_passed, connection);
+    if (connection->deadline != NULL) {
+        HASH_ADD_PTR(server->by_peer, peer, connection);
+        if (connection->hh.tbl != NULL)
+            return connection;
+        event_free(connection->deadline);
+    }
+    memory_free(connection);
+    return NULL;
+}
+
+/* libevent 2.1 has no callback for a new connection. It asks for the connection's stream, and then
+ * makes the connection the argument of the stream's callbacks. This runs before its first read. */
+static void adopt_accepted(struct http_server *server)
+{
+    struct bufferevent *stream = server->accepted;
+    void *peer = NULL;
+    if (stream == NULL)
+        return;
+    server->accepted = NULL;
+    bufferevent_getcb(stream, NULL, NULL, NULL, &peer);
+    (void)bufferevent_decref(stream);
+    if (peer == NULL)
+        return; /* libevent has closed it. */
+    ASSERT(evhttp_connection_get_bufferevent(peer) == stream);
+    if (HASH_COUNT(server->by_peer) == server->options.limits.connections)
+        close_oldest(server);
+    struct http_connection *connection = connection_new(server, peer);
+    if (connection == NULL) {
+        evhttp_connection_free(peer);
+        return;
+    }
+    connection->is_on_loopback = http_socket_is_on_loopback(bufferevent_getfd(stream));
+    list_push(&server->connections, &connection->link);
+    evhttp_connection_set_closecb(peer, connection_closed, connection);
+    enter(connection, HTTP_RECEIVING, server->options.limits.request_seconds * 1000);
+    if (evbuffer_add_cb(bufferevent_get_input(stream), input_changed, connection) == NULL)
+        evhttp_connection_free(peer);
+}
+
+void http_adoption_due(evutil_socket_t unused, short events, void *argument)
+{
+    (void)unused;
+    (void)events;
+    adopt_accepted(argument);
+}
+
+static struct bufferevent *tls_stream_new(struct http_server *server)
+{
+    const struct http_application *application = &server->options.application;
+    SSL *session = application->tls_new(application->context);
+    if (session == NULL)
+        return NULL;
+    (void)SSL_clear_options(session, SSL_OP_ENABLE_KTLS);
+    return bufferevent_openssl_socket_new(server->base, -1, session, BUFFEREVENT_SSL_ACCEPTING,
+                                          BEV_OPT_CLOSE_ON_FREE);
+}
+
+/* After NULL libevent makes a stream without TLS. It is not adopted, so it is served nothing. */
+struct bufferevent *http_stream_new(struct event_base *base, void *argument)
+{
+    struct http_server *server = argument;
+    adopt_accepted(server);
+    server->accepted = server->options.application.tls_new != NULL
+                           ? tls_stream_new(server)
+                           : bufferevent_socket_new(base, -1, BEV_OPT_CLOSE_ON_FREE);
+    if (server->accepted != NULL) {
+        bufferevent_incref(server->accepted);
+        event_active(server->adoption, 0, 0);
+    }
+    return server->accepted;
+}

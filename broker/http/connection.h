@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of a server and its connections. Only the event thread uses it. */
+#ifndef BROKER_HTTP_CONNECTION_H
+#define BROKER_HTTP_CONNECTION_H
+
+#include "base/table.h"
+#include "http/worker.h"
+
+#include <event2/event.h>
+#include <event2/http.h>
+#include <stdatomic.h>
+
+struct evconnlistener;
+
+enum http_phase {
+    HTTP_IDLE,      /* Between two requests. */
+    HTTP_RECEIVING, /* Also before the first request. */
+    HTTP_ANSWERING,
+    HTTP_DELAYING, /* The response is there, and is sent at the deadline. */
+    HTTP_CLOSING,
+};
+
+struct http_connection {
+    struct list link;
+    UT_hash_handle hh;
+    struct http_server *server;
+    struct evhttp_connection *peer;
+    struct event *deadline;
+    enum http_phase phase;
+    bool is_on_loopback;
+    size_t received_bytes;             /* Not in a call yet, or in a delayed one. */
+    struct evhttp_request *unanswered; /* While there is a `call`. */
+    struct http_call *call;
+};
+
+struct http_server {
+    struct http_server_options options;
+    bool is_on_loopback;
+    pthread_t thread;
+    bool has_thread;
+    atomic_bool stops;
+    int wake; /* An eventfd: a call is done, or the server stops. */
+    struct http_worker worker;
+    struct event_base *base;
+    struct evhttp *http;
+    struct evconnlistener *listener;
+    struct event *woken;
+    struct event *adoption;
+    struct bufferevent *accepted; /* Not in `connections` yet. */
+    struct list connections;      /* By their last request, the oldest first. */
+    struct http_connection *by_peer;
+    size_t received_bytes;  /* In connections, and in calls that the application has. */
+    size_t responded_bytes; /* Since the unsent bytes were last counted. */
+};
+
+bool http_socket_is_on_loopback(int descriptor);
+
+/* Callbacks for libevent; the argument is the server. */
+struct bufferevent *http_stream_new(struct event_base *base, void *argument);
+void http_adoption_due(evutil_socket_t unused, short events, void *argument);
+
+/* NULL: the connection was never adopted. */
+struct http_connection *http_connection_of(struct http_server *server,
+                                           struct evhttp_request *incoming);
+
+/* The request is whole: the connection keeps the call until http_connection_respond. */
+void http_connection_begin(struct http_connection *connection, struct evhttp_request *incoming,
+                           struct http_call *call);
+
+/* Sends the response of connection->call, after its delay, and frees the call. */
+void http_connection_respond(struct http_connection *connection);
+
+#endif
