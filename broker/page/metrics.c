@@ -369,6 +369,9 @@ static void add_latencies(struct text *text, const struct broker *broker)
     for (size_t i = 0; i < sizeof operations / sizeof *operations; i++)
         series_add_latency(text, operation_name, operations[i].label,
                            &broker->latencies[operations[i].kind]);
+    static const char registry_name[] = "topicfs_registry_request_latency_seconds";
+    series_begin(text, registry_name, "histogram", "Requests of the schema registry's REST API.");
+    series_add_latency(text, registry_name, "api=\"rest\"", &broker->latencies[TIMED_REGISTRY]);
 }
 
 static void add_shares(struct text *text, const struct share_figures *shares)

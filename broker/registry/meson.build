@@ -16,3 +16,4 @@ registry_library = static_library('registry', registry_sources, include_director
     dependencies: registry_needs)
 registry_dep = declare_dependency(link_with: registry_library, include_directories: root_include,
     dependencies: registry_needs)
+subdir('rest')
