@@ -76,6 +76,7 @@ advertised.listeners=PLAINTEXT://127.0.0.1:$((local_port + step)),SASL_SSL://$ho
 ssl.keystore.location=$home/node.pem
 super.users=User:admin
 topicfs.http.listener=none
+topicfs.registry.listener=none
 CONFIGURATION
     [ "$nodes" -eq 1 ] || cat >> "server$suffix.properties" <<CONFIGURATION
 topicfs.nodes=$(seq -s , -f '127.0.0.1:%g' "$local_port" 2 $((local_port + 2 * (nodes - 1))))

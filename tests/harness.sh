@@ -24,6 +24,7 @@
 #
 #   start_node [KEY=VALUE...]     a node on $TEST_DIR/data, mounted at $MOUNT, serving $BOOTSTRAP (127.0.0.1:$PORT);
 #                                 sets $NODE_PID. node_options=(-o ...) and mount=no (no mount) are looked at.
+#                                 The schema registry has no port, unless one is set or registry=default.
 #                                 After stop_node or kill_node it starts again on the same data and port.
 #   use_service_rights            from now on $TOPICFS runs with the user and the capabilities of topicfs.service, and
 #                                 with allow_other. Needs root, and TEST_LOGS=/tmp before the harness is read. Call it
@@ -222,11 +223,16 @@ node_is_up() {
     ! node_runs || { port_answers "$PORT" && { [ "$mount" = no ] || mount_answers; }; }
 }
 
+# Prints the setting that switches the schema registry's port off, unless registry=default. An earlier release refuses the key.
+registry_setting() {
+    [ "${registry:-}" = default ] || ! grep -qF topicfs.registry.listener "$TOPICFS" || echo topicfs.registry.listener=none
+}
+
 start_node() {
     local setting overrides=() target=(--no-mount)
     [ -x "$TOPICFS" ] || { fail "no node to start: $TOPICFS is not built"; finish; }
     [ -n "$PORT" ] || choose_port
-    for setting; do overrides+=(--override "$setting"); done
+    for setting in $(registry_setting) "$@"; do overrides+=(--override "$setting"); done
     if [ "$mount" != no ]; then
         mkdir -p "$MOUNT" 2> /dev/null
         target=("$MOUNT")

@@ -73,6 +73,10 @@ NODE_NUMBER(INT, "producer.id.expiration.check.interval.ms", "600000", 1, INT32_
 NODE_TEXT(STRING, "topicfs.http.listener", "127.0.0.1:9644", NULL, FIXED,
           "Where probes, metrics for Prometheus and the status page are served, as HOST:PORT; "
           "none: nowhere. It has no login. In a container the default is on every address."),
+NODE_TEXT(STRING, "topicfs.registry.listener", "127.0.0.1:8081", NULL, FIXED,
+          "Where the schema registry's REST API is served, as HOST:PORT or LISTENER://HOST:PORT; "
+          "none: nowhere. It has the TLS and logins of that Kafka listener. The default applies "
+          "only to a data directory that began with it."),
 NODE_TEXT(BOOLEAN, "topicfs.insecure", "false", BOOLEANS, FIXED,
           "Allows a listener that is not loopback without authentication."),
 NODE_NUMBER(INT, "topicfs.io.threads", "0", 0, 1024, FIXED,

@@ -22,6 +22,11 @@ bool data_origin_is_earlier_release(const char *directory)
     return has_run && !has_entry(directory, MARK_NAME);
 }
 
+bool data_origin_has_run(const char *directory)
+{
+    return has_entry(directory, "raft");
+}
+
 bool data_origin_ran_alone(const char *directory)
 {
     return has_entry(directory, "raft") && !has_entry(directory, "topicfs.founding");

@@ -11,6 +11,9 @@
  * empty or Apache Kafka's. Only reads, and needs no lock. */
 bool data_origin_is_earlier_release(const char *directory);
 
+/* Whether a node of any release has begun a metadata log there. */
+bool data_origin_has_run(const char *directory);
+
 /* Whether a node has run in `directory`, and never as a member of a cluster. */
 bool data_origin_ran_alone(const char *directory);
 

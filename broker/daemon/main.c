@@ -9,6 +9,7 @@
 #include "daemon/notify.h"
 #include "daemon/reaper.h"
 #include "daemon/recover_command.h"
+#include "daemon/registry_port.h"
 #include "daemon/settings_file.h"
 
 #include <errno.h>
@@ -55,6 +56,8 @@ static enum error run(const struct options *options, const struct settings *sett
     enum error error = mount_point_check(settings, failure);
     if (error == ERROR_NONE)
         error = http_port_check(settings, failure);
+    if (error == ERROR_NONE)
+        error = registry_port_check(settings, failure);
     if (error == ERROR_NONE)
         error = background_begin(&background, options->foreground, failure);
     if (error == ERROR_NONE)

@@ -122,6 +122,7 @@ static void node_reset(struct node *node)
                           .background = node->background,
                           .data = node->data,
                           .http = node->http,
+                          .registry_refusal_is_reported = node->registry_refusal_is_reported,
                           .mounter = node->mounter,
                           .notifier = node->notifier,
                           .pid_file_written = node->pid_file_written,

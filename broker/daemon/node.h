@@ -24,6 +24,7 @@
 #include "daemon/dead_rules.h"
 #include "daemon/http_port.h"
 #include "daemon/node_cluster.h"
+#include "daemon/registry_port.h"
 #include "daemon/service_status.h"
 #include "daemon/settings.h"
 #include "daemon/token_keys.h"
@@ -82,6 +83,8 @@ struct node {
     struct notifier *notifier; /* NULL: without -o inotify=on. */
     struct mount *mount;
     struct http_port *http;
+    struct registry_port registry_port;
+    bool registry_refusal_is_reported;
     struct node_readiness readiness;
     enum error core_error; /* The result of the core's start, and its step. */
     const char *core_step;

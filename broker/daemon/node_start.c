@@ -304,6 +304,8 @@ enum error node_start(struct node *node)
         error = port_check(node);
     if (error == ERROR_NONE)
         error = data_open(node->settings, executor, &node->data, &node->failure);
+    if (error == ERROR_NONE)
+        error = registry_port_bind(node);
     if (error != ERROR_NONE)
         return error;
     error = catalog_new(executor, &node->catalog);
@@ -374,6 +376,8 @@ static void reserve_begin(struct node *node)
 static void serve(struct node *node)
 {
     enum error error = node->net_started ? ERROR_NONE : port_serve(node);
+    if (error == ERROR_NONE)
+        error = registry_port_serve(node);
     if (error != ERROR_NONE) {
         node_start_failed(node, error, "serve the port");
         return;

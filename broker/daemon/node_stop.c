@@ -11,6 +11,7 @@
 #include "base/report_output.h"
 #include "daemon/notify.h"
 #include "handle/records/fetch_session.h"
+#include "registry/rest/rest.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -217,6 +218,7 @@ static void port_stop(struct node *node)
 {
     monitor_enter(node->control.monitor);
     node_cluster_stop_finding(node);
+    rest_stop(node->registry_port.rest);
     core_stop_requests(&node->core);
     monitor_leave(node->control.monitor);
     node->port_closed.run = port_closed_run;
@@ -316,6 +318,7 @@ void node_done(struct node *node)
 {
     clean_mark_keep(node);
     http_port_hide_pages(node->http); /* Since broker.stopping they only say that. */
+    registry_port_close(&node->registry_port);
     net_free(node->net);
     certificates_done(&node->certificates);
     token_keys_close(&node->token_keys);

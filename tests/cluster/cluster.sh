@@ -95,7 +95,7 @@ in_node() {
 member_launch() {
     local number=$1 list=$2 setting overrides=()
     shift 2
-    for setting in "${cluster_settings[@]}" "$@"; do overrides+=(--override "$setting"); done
+    for setting in $(registry_setting) "${cluster_settings[@]}" "$@"; do overrides+=(--override "$setting"); done
     # Not by in_node: the process in the background is to be the node itself.
     nsenter --net="/run/netns/$cluster_name-$number" -- "${member_wrapper[@]}" "$TOPICFS" -f --override "topicfs.nodes=$list" \
         --override "topicfs.token.file=$TEST_DIR/token" --override "log.dirs=$TEST_DIR/$number/data" \

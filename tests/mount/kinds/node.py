@@ -18,7 +18,7 @@ NEAR, FAR = 1, 2  # The ids of the two nodes.
 # No wait ends by a timeout, however slow the machine is.
 SETTINGS = [
     "topicfs.mount.keep.ms=600000", "topicfs.balance.enable=false", "topicfs.audit=false",
-    "topicfs.http.listener=none",
+    "topicfs.http.listener=none", "topicfs.registry.listener=none",
     "group.initial.rebalance.delay.ms=0", "default.replication.factor=1", "min.insync.replicas=1",
     "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1",
     "transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=1",

@@ -1,0 +1,130 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The routes, parameters and error codes of the schema registry's REST API, and its guards against web pages.
+# shellcheck source=tests/harness.sh
+. "$(dirname "$0")/../harness.sh"
+# shellcheck source=tests/registry_calls.sh
+. "$source_root/tests/registry_calls.sh"
+cd "$TEST_DIR" || exit 1
+settings=(topicfs.registry.listener=127.0.0.1:0 topicfs.http.listener=127.0.0.1:0)
+start_node "${settings[@]}"
+find_registry
+
+id='{"name":"id","type":"long"}'
+first=$(avro Order "$id")
+second=$(avro Order "$id"',{"name":"note","type":"string","default":""}')
+wrong=$(avro Order '{"name":"other","type":"long"}')
+orders=/subjects/orders-value
+
+answers '[]' GET /subjects
+refused 40403 GET /schemas/ids/1
+has '[.id, .version]' '[1,1]' POST "$orders/versions?normalize=False" "$first"
+has '[.id, .version]' '[2,2]' POST $orders/versions "$(jq -c '. + {metadata: null, ruleSet: {domainRules: []}}' <<< "$second")"
+has .id 1 POST /subjects/a%2Fb.avsc/versions "$first"
+refused 40901 POST $orders/versions "$wrong"
+check_equal 'the mount shows the same' "$(call GET $orders/versions/latest/schema)" "$(cat "$MOUNT/.schemas/orders-value/latest")"
+
+answers '["a/b.avsc","orders-value"]' GET /subjects/
+answers '["orders-value"]' GET '/subjects?subjectPrefix=:*:ord'
+answers '["orders-value"]' GET '/subjects?offset=1&limit=1'
+answers '[1,2]' GET /subjects/:.:orders-value/versions
+has '[.subject, .version, .id, .schemaType]' '["orders-value",2,2,"AVRO"]' GET $orders/versions/-1
+has '[.version, .id]' '[1,1]' POST $orders "$first"
+has .schema "$(jq .schema <<< "$first")" GET '/schemas/ids/1?subject=orders-value'
+guid=$(call GET /schemas/ids/2 | jq -r .guid)
+has .id 2 GET "/schemas/guids/$guid"
+answers '["orders-value","a/b.avsc"]' GET /schemas/ids/1/subjects
+answers '[{"subject":"orders-value","version":2}]' GET /schemas/ids/2/versions
+has 'map(.id)' '[1,2]' GET '/schemas?latestOnly=true'
+has length 3 GET /schemas/types
+answers '["."]' GET /contexts
+answers '[]' GET '/associations/resources/-/orders?resourceType=topic'
+answers '{"is_compatible":true}' POST /compatibility$orders/versions/latest "$first"
+has '[.is_compatible, (.messages[0] | contains("other"))]' '[false,true]' POST "/compatibility$orders/versions?verbose=true" "$wrong"
+
+refused 404 GET /nothing/here
+refused 405 PUT /subjects '{}'
+refused 400 POST $orders/versions '{"schema":'
+refused 400 GET '/subjects?limit=many'
+refused 40401 GET /subjects/none/versions
+refused 40402 GET $orders/versions/3
+refused 40403 POST $orders "$wrong"
+refused 42201 POST $orders/versions '{"schema":"{"}'
+refused 42202 GET $orders/versions/0
+refused 42205 POST $orders/versions "$(jq -c '. + {ruleSet: {domainRules: [{name: "encrypt"}]}}' <<< "$first")"
+refused 42208 POST /subjects/:.team:orders/versions "$first"
+refused 42208 GET /subjects/%FF/versions
+
+# Settings and modes.
+answers '{"compatibilityLevel":"BACKWARD"}' GET /config
+refused 40408 GET /config/orders-value
+answers '{"compatibilityLevel":"BACKWARD"}' GET '/config/orders-value?defaultToGlobal=true'
+refused 42203 PUT /config '{"compatibility":"SIDEWAYS"}'
+answers '{"compatibility":"FULL"}' PUT /config/orders-value '{"compatibility":"full"}'
+answers '{"compatibilityLevel":"FULL"}' DELETE /config/orders-value
+answers '{"alias":"orders-value"}' PUT /config/nickname '{"alias":"orders-value"}'
+answers '[1,2]' GET /subjects/nickname/versions
+refused 40409 GET /mode/moved
+refused 42204 PUT /mode '{"mode":"SOMETIMES"}'
+answers '{"mode":"IMPORT"}' PUT '/mode/moved?force=true' '{"mode":"IMPORT"}'
+has '[.id, .version]' '[70,7]' POST /subjects/moved/versions "$(avro Moved "$id" 'id: 70, version: 7')"
+answers '{"mode":"IMPORT"}' DELETE /mode/moved
+answers '{"mode":"READWRITE"}' GET /mode
+
+# References and deletion.
+has .id 71 POST /subjects/bills/versions \
+    "$(avro Bill '{"name":"of","type":"Moved"}' 'references: [{name: "Moved", subject: "moved", version: 7}]')"
+has .references '[{"name":"Moved","subject":"moved","version":7}]' GET /schemas/ids/71
+answers '[71]' GET /subjects/moved/versions/7/referencedby
+refused 42206 DELETE /subjects/moved/versions/7
+refused 40407 DELETE "$orders/versions/2?permanent=true"
+answers 2 DELETE $orders/versions/latest
+answers '[2]' GET "$orders/versions?deletedOnly=true"
+has .id 2 GET /schemas/ids/2
+answers '[1]' DELETE $orders
+refused 40404 DELETE $orders
+answers '["orders-value"]' GET '/subjects?deletedOnly=true'
+answers '[1,2]' DELETE "$orders?permanent=true"
+refused 40403 GET /schemas/ids/2
+
+# Large bodies. curl sends `Expect` with them.
+large() {
+    { printf '{"schema":"{\\"type\\":\\"record\\",\\"name\\":\\"Large\\",\\"fields\\":[],\\"doc\\":\\"'
+        head -c "$1" /dev/zero | tr '\0' x
+        printf '\\"}"}'; } > large.json
+}
+large 4190000
+curl_options=(-H 'Transfer-Encoding: chunked')
+has .version 1 POST /subjects/large/versions @large.json
+curl_options=()
+has '.schema | length > 4190000' true GET /subjects/large/versions/1
+large 4200000
+refused 42209 POST /subjects/large/versions @large.json
+large 13000000
+curl_options=(-o /dev/null -w '%{http_code}')
+answers 413 POST /subjects/large/versions @large.json
+
+# A web page can send these three types without asking, and always sends its origin.
+for type in text/plain application/x-www-form-urlencoded multipart/form-data; do
+    curl_options=(-H "Content-Type: $type" --data-binary "$first")
+    refused 415 POST /subjects/page/versions
+done
+curl_options=(-H 'Origin: http://localhost')
+refused 40301 POST /subjects/page/versions "$first"
+curl_options=(-H 'Host: page.example')
+refused 40301 GET /subjects
+curl_options=()
+refused 40401 GET /subjects/page/versions
+
+check_equal 'a connection is kept' 1000 "$(curl -s --noproxy '*' -o /dev/null -w '%{num_connects}' "$REGISTRY/schemas/ids/1?n=[1-4]")"
+page=$(sed -n 's/.*event=http_started.* port=\([0-9]*\).*/\1/p' "$NODE_LOG")
+check 'requests are counted' grep -Eq '^topicfs_registry_request_latency_seconds_count.* [1-9][0-9]' \
+    <(curl -s --noproxy '*' "http://127.0.0.1:$page/metrics")
+
+kill_node
+: > "$NODE_LOG"
+start_node "${settings[@]}"
+find_registry
+has .id 70 GET /schemas/ids/70
+stop_node
+finish
