@@ -1,7 +1,7 @@
 # One folder a room, mirroring the tree; a test program a source file. First sim, whose simulated seams
 # the tests of the others use.
 foreach room : ['sim', 'base', 'record', 'schema', 'wire', 'log', 'partition', 'catalog', 'group', 'transaction', 'secure', 'handle', 'share', 'client', 'net', 'http', 'registry', 'page',
-    'replicate', 'fs', 'daemon', 'fuzz', 'bench', 'kafka']
+    'registry/rest', 'replicate', 'fs', 'daemon', 'fuzz', 'bench', 'kafka']
     if import('fs').exists(room / 'meson.build')
         subdir(room)
     endif

@@ -179,6 +179,12 @@ TESTED_ELSEWHERE = {
     "broker/daemon/dead_rules.c": "needs the rules of an earlier release: tests/mount/rules.sh",
     "broker/daemon/diagnose.c": PROCESS,
     "broker/daemon/http_port.c": PROCESS,
+    "broker/daemon/registry_port.c": "needs a node's start: tests/node/registry_port.sh",
+    "broker/registry/rights.c": "with real rules: tests/node/registry_security.sh",
+    "broker/registry/rest/body.c": "tests/registry/rest/body_test.c",
+    "broker/registry/rest/logins.c": "with real logins: tests/node/registry_security.sh",
+    **{f"broker/registry/rest/{name}.c": "with curl: tests/node/registry_rest.sh"
+       for name in ("changes", "print", "reads", "rest", "routes")},
     "broker/daemon/launcher.c": "the archive runs in an empty root: tests/container/archive.sh",
     "broker/daemon/node_readiness.c": "needs other nodes: tests/cluster/probes.sh",
     "broker/daemon/main.c": PROCESS,

@@ -121,6 +121,8 @@ void http_connection_begin(struct http_connection *connection, struct evhttp_req
 
 static size_t unsent_bytes(const struct http_connection *connection)
 {
+    if (connection->phase == HTTP_DELAYING)
+        return connection->call->response.body.size;
     return connection->phase == HTTP_CLOSING
                ? 0
                : evbuffer_get_length(bufferevent_get_output(stream_of(connection)));
@@ -136,7 +138,7 @@ static void drop_unread_responses(struct http_server *server)
     {
         struct http_connection *connection = container_of(link, struct http_connection, link);
         size_t unsent = unsent_bytes(connection);
-        if (total > HTTP_UNSENT_BYTES_MAX && unsent > 0) {
+        if (total > server->options.limits.unsent_bytes && unsent > 0) {
             total -= unsent;
             close_soon(connection);
         }
@@ -208,6 +210,9 @@ void http_connection_respond(struct http_connection *connection)
     struct evhttp_request *incoming = connection->unanswered;
     struct http_response *response = &connection->call->response;
     connection->call->is_answered = true;
+    if (server->responded_bytes >= UNSENT_COUNT_BYTES)
+        drop_unread_responses(server);
+    server->responded_bytes += response->body.size;
     if (response->delay_ms > 0) {
         enter(connection, HTTP_DELAYING, response->delay_ms);
         response->delay_ms = 0;
@@ -215,11 +220,8 @@ void http_connection_respond(struct http_connection *connection)
         server->received_bytes += connection->call->size;
         return;
     }
-    if (server->responded_bytes >= UNSENT_COUNT_BYTES)
-        drop_unread_responses(server);
     if (response->body.failed)
         http_response_refuse(response, 503, "out of memory");
-    server->responded_bytes += response->body.size;
     if (connection->phase == HTTP_CLOSING || response->body.failed ||
         !add_headers(server, incoming, response) || !add_body(incoming, &response->body)) {
         close_soon(connection);

@@ -37,9 +37,11 @@ struct http_server {
     struct http_server_options options;
     bool is_on_loopback;
     pthread_t thread;
+    pthread_t event_thread; /* The same, set by the thread itself before its first request. */
     bool has_thread;
     atomic_bool stops;
-    int wake; /* An eventfd: a call is done, or the server stops. */
+    atomic_size_t answered_bytes; /* Of the application, on their way to the event thread. */
+    int wake;                     /* An eventfd: a call is done, or the server stops. */
     struct http_worker worker;
     struct event_base *base;
     struct evhttp *http;

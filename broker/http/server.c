@@ -97,8 +97,10 @@ static struct http_call *call_new(struct evhttp_request *incoming, const struct 
 static void respond_to_done(struct http_server *server)
 {
     for (struct http_call *call; (call = http_worker_take_done(&server->worker)) != NULL;) {
-        if (call->route == NULL)
+        if (call->route == NULL) {
             server->received_bytes -= call->size;
+            server->answered_bytes -= call->response.body.size;
+        }
         if (call->connection == NULL)
             http_call_free(call);
         else
@@ -172,8 +174,15 @@ void http_server_answer(struct http_response *response)
 {
     struct http_call *call = container_of(response, struct http_call, response);
     struct http_server *server = call->server;
-    /* The event thread is in `lend`, which responds next. */
-    http_worker_give_back(&server->worker, call, !pthread_equal(pthread_self(), server->thread));
+    server->answered_bytes += response->body.size;
+    /* The event thread can only be in `lend`, which responds next. */
+    http_worker_give_back(&server->worker, call,
+                          !pthread_equal(pthread_self(), server->event_thread));
+}
+
+bool http_server_is_behind(struct http_server *server)
+{
+    return server->answered_bytes > server->options.limits.unsent_bytes;
 }
 
 static void request_received(struct evhttp_request *incoming, void *argument)
@@ -228,6 +237,7 @@ static void library_reported(int severity, const char *message)
 static void *serve(void *argument)
 {
     struct http_server *server = argument;
+    server->event_thread = pthread_self();
     int status = event_base_dispatch(server->base);
     ASSERT(status == 0);
     return NULL;
@@ -277,6 +287,7 @@ enum error http_server_open(const struct http_server_options *options,
     if (options->limits.connections == 0)
         server->options.limits = (struct http_limits){.body_bytes = HTTP_BODY_BYTES_MAX,
                                                       .bodies_bytes = SIZE_MAX,
+                                                      .unsent_bytes = HTTP_UNSENT_BYTES_MAX,
                                                       .connections = HTTP_CONNECTIONS_MAX,
                                                       .request_seconds = HTTP_REQUEST_SECONDS};
     server->is_on_loopback = http_socket_is_on_loopback(options->listener);
@@ -285,13 +296,14 @@ enum error http_server_open(const struct http_server_options *options,
     bool has_worker = http_worker_open(&server->worker, server->wake, options->service_count > 0);
     for (size_t i = 0; i < options->service_count; i++)
         http_worker_set_context(&server->worker, i, options->services[i].context);
+    *ret_server = server; /* The application may need it for its first request. */
     server->has_thread = has_worker && server->wake >= 0 && events_open(server) &&
                          http_thread_start(&server->thread, "http", serve, server);
     if (!server->has_thread) {
         http_server_close(server);
+        *ret_server = NULL;
         return ERROR_OUT_OF_MEMORY;
     }
-    *ret_server = server;
     return ERROR_NONE;
 }
 

@@ -33,6 +33,7 @@ struct http_service {
 struct http_limits {
     size_t body_bytes;
     size_t bodies_bytes; /* Of all requests together. Beyond it large ones get 503. */
+    size_t unsent_bytes;
     size_t connections;
     int request_seconds;
     int idle_seconds; /* A connection is kept so long for its next request. */
@@ -67,6 +68,9 @@ void http_server_set_context(struct http_server *server, const struct http_table
 
 /* Sends a response that the application has filled, if its client is still there. Any thread. */
 void http_server_answer(struct http_response *response);
+
+/* Whether answers of more than limits.unsent_bytes wait for the event thread. Any thread. */
+bool http_server_is_behind(struct http_server *server);
 
 /* Waits for the handler under way, and for the application's answers. Accepts NULL. */
 void http_server_close(struct http_server *server);

@@ -19,6 +19,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'peer_stream_fuzz': peer_dep,
         'index_fuzz': log_fixture_dep,
         'principal_rules_fuzz': secure_dep,
+        'rest_request_fuzz': rest_dep,
         'sasl_fuzz': secure_dep,
         'schema_fuzz': schema_dep,
         'segment_fuzz': log_fixture_dep,

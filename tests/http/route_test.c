@@ -18,6 +18,20 @@ static void a_target_is_decoded(void **state)
     assert_true(slice_is_null(http_request_parameter(&request, "other")));
 }
 
+static void a_path_is_split_before_it_is_decoded(void **state)
+{
+    (void)state;
+    char target[] = "//subjects/a%2Fb%20c/versions/?x=1/2", deep[] = "/1/2/3/4/5/6/7/8/9/10";
+    struct http_request request = {0};
+    http_request_read_target(&request, target);
+    assert_true(slice_equals_text(request.path, "//subjects/a/b c/versions/"));
+    assert_int_equal(request.segment_count, 3);
+    assert_true(slice_equals_text(request.segments[1], "a/b c"));
+    assert_true(slice_equals_text(request.segments[2], "versions"));
+    http_request_read_target(&request, deep);
+    assert_int_equal(request.segment_count, 10);
+}
+
 static void parameters_beyond_the_limit_are_ignored(void **state)
 {
     (void)state;
@@ -70,6 +84,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_target_is_decoded),
+        cmocka_unit_test(a_path_is_split_before_it_is_decoded),
         cmocka_unit_test(parameters_beyond_the_limit_are_ignored),
         cmocka_unit_test(routes_match_by_method_and_path),
         cmocka_unit_test(only_addresses_and_localhost_are_local),

@@ -87,6 +87,24 @@ answers '["orders-value"]' GET '/subjects?deletedOnly=true'
 answers '[1,2]' DELETE "$orders?permanent=true"
 refused 40403 GET /schemas/ids/2
 
+# Python's client sends Protobuf as a descriptor, and asks for one.
+has .version 1 POST /subjects/point/versions '{"schemaType":"PROTOBUF","schema":"syntax = \"proto3\"; message Point { int32 x = 1; }"}'
+descriptor=$(call GET '/subjects/point/versions/1?format=serialized' | jq -c '{schemaType, schema}')
+check 'the descriptor is in base64' grep -aq Point <(jq -r .schema <<< "$descriptor" | base64 -d)
+has .version 1 POST /subjects/point "$descriptor"
+
+# The manual's migration, into a second node.
+"$TOPICFS" -f --no-mount --override log.dirs=second --override listeners=PLAINTEXT://127.0.0.1:0 \
+    --override "${settings[0]}" --override "${settings[1]}" > second.log 2>&1 &
+second_pid=$! old=$REGISTRY
+NODE_LOG=second.log find_registry
+sed -n '/^old=/,/^```/p' "$source_root/broker/registry/topicfs-schemas.7.md" | sed '1d; $d' > migrate.sh
+check 'the migration runs' env "old=$old" "new=$REGISTRY" no_proxy='*' bash -e -o pipefail -c '. ./migrate.sh > migrate.out'
+check_equal 'and keeps ids, versions and references' "$(REGISTRY=$old call GET /schemas)" "$(call GET /schemas)"
+kill $second_pid
+wait $second_pid
+REGISTRY=$old
+
 # Large bodies. curl sends `Expect` with them.
 large() {
     { printf '{"schema":"{\\"type\\":\\"record\\",\\"name\\":\\"Large\\",\\"fields\\":[],\\"doc\\":\\"'

@@ -3,7 +3,6 @@
  * monitor as the loops of the Kafka port do, so a known id is answered without a change of thread.
  */
 #include "base/monitor.h"
-#include "base/report.h"
 #include "handle/security/audit.h"
 #include "handle/security/quotas.h"
 #include "http/server.h"
@@ -14,6 +13,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <strings.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #define REST_TYPE "application/vnd.schemaregistry.v1+json"
@@ -274,6 +274,15 @@ static SSL *tls_new(void *context)
     return tls_context_session(rest->options.tls);
 }
 
+/* Idle clients must not take the descriptors that logs and the Kafka port need. */
+static size_t connections_max(void)
+{
+    struct rlimit files;
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur / 8 >= REST_CONNECTIONS_MAX)
+        return REST_CONNECTIONS_MAX;
+    return files.rlim_cur / 8 + 1;
+}
+
 enum error rest_open(const struct rest_options *options, struct rest **ret_rest)
 {
     struct rest *rest = memory_allocate(sizeof *rest);
@@ -286,8 +295,8 @@ enum error rest_open(const struct rest_options *options, struct rest **ret_rest)
     const struct http_server_options server = {
         .listener = options->socket,
         .application = {take, options->tls == NULL ? NULL : tls_new, rest},
-        .limits = {REST_BODY_BYTES_MAX, REST_BODIES_BYTES_MAX, REST_CONNECTIONS_MAX,
-                   REST_REQUEST_SECONDS, REST_IDLE_SECONDS}};
+        .limits = {REST_BODY_BYTES_MAX, REST_BODIES_BYTES_MAX, REST_UNSENT_BYTES_MAX,
+                   connections_max(), REST_REQUEST_SECONDS, REST_IDLE_SECONDS}};
     enum error error = http_server_open(&server, &rest->server);
     if (error == ERROR_NONE)
         *ret_rest = rest;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The table of routes, and the steps between a login and a route's handler. */
+#include "http/server.h"
 #include "registry/rest/call.h"
 
 #include <strings.h>
@@ -152,10 +153,12 @@ static void refreshed(struct registry_wait *wait, enum error error)
     call->is_refreshed = true;
     if (error == ERROR_NONE && !alias_follow(call))
         error = ERROR_OUT_OF_MEMORY;
-    if (error == ERROR_NONE)
-        call->route->handle(call);
-    else
+    if (error != ERROR_NONE)
         rest_refuse_for_store(call, error);
+    else if (http_server_is_behind(call->rest->server)) /* One refresh may end for many calls. */
+        rest_refuse(call, CODE_UNAVAILABLE, "Too many large answers at once: try again");
+    else
+        call->route->handle(call);
 }
 
 void rest_refresh(struct rest_call *call)
