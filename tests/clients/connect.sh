@@ -25,7 +25,8 @@ connect() {
 # What the same program does again with three nodes, whose first alone it is told of: programs find $REPLICATION and
 # $KILL_LEADER in their environment. $KILL_LEADER TOPIC kills a node that leads a partition of it, never the first.
 # With two_listeners=yes each node has a second listener, and $OUTSIDE is the first node's.
-two_listeners=no
+# With has_registries=yes each serves the schema registry, at its address in cluster_registries.
+two_listeners=no has_registries=no
 connect_cluster() {
     local number
     [ -z "${TOPICFS_PEER:-}" ] || finish # Three nodes of somebody else's cannot be killed from here.
@@ -37,11 +38,12 @@ connect_cluster() {
     (umask 077 && head -c 32 /dev/urandom | base64 > "$TEST_DIR/cluster/token")
     trap 'kill -KILL $(cat "$TEST_DIR"/cluster/*.pid) 2> /dev/null; wait 2> /dev/null
         rmdir "${cluster_reservations[@]}" 2> /dev/null; clean_up' EXIT
-    cluster_reservations=() cluster_addresses=() cluster_listeners=() cluster_settings=("$@")
+    cluster_reservations=() cluster_addresses=() cluster_listeners=() cluster_registries=() cluster_settings=("$@")
     for number in 1 2 3; do
         choose_cluster_port
         cluster_addresses+=("$BOOTSTRAP")
         cluster_listeners+=("PLAINTEXT://$BOOTSTRAP")
+        [ $has_registries = no ] || { choose_cluster_port; cluster_registries+=("$BOOTSTRAP"); }
         [ $two_listeners = yes ] || continue
         choose_cluster_port
         cluster_listeners[number - 1]+=,OUTSIDE://$BOOTSTRAP
@@ -69,7 +71,8 @@ start_cluster_node() {
     nodes=$(IFS=,; echo "${cluster_addresses[*]}")
     [ $two_listeners = no ] || overrides+=(--override "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUTSIDE:PLAINTEXT"
         --override inter.broker.listener.name=PLAINTEXT)
-    for setting in "${cluster_settings[@]}"; do overrides+=(--override "$setting"); done
+    for setting in $(registry_setting) "${cluster_settings[@]}"; do overrides+=(--override "$setting"); done
+    [ $has_registries = no ] || overrides+=(--override "topicfs.registry.listener=${cluster_registries[$1 - 1]}")
     "$TOPICFS" -f --no-mount --override "topicfs.nodes=$nodes" --override "log.dirs=$TEST_DIR/cluster/$1" \
         --override "listeners=${cluster_listeners[$1 - 1]}" --override num.partitions=3 \
         --override "topicfs.token.file=$TEST_DIR/cluster/token" --override group.initial.rebalance.delay.ms=300 \
