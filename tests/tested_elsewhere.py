@@ -42,6 +42,7 @@ SHARE_GROUPS = "through the requests: tests/handle/share_groups_test.c"
 SHARE_STATE = "through the requests: tests/handle/share_state_test.c and tests/cluster/share_state.sh"
 CONSUMERS = "through heartbeats and commits: tests/group/consumer_test.c"
 CONSUMER_REQUESTS = "one test goes through both requests: tests/handle/consumer_requests_test.c"
+WRITE_CHECKS = "through the requests and the mount's producer: tests/registry/checks_test.c"
 TESTED_ELSEWHERE = {
     "broker/group/consumer/heartbeat.c": CONSUMERS,
     "broker/group/consumer/records.c": CONSUMERS,
@@ -66,6 +67,9 @@ TESTED_ELSEWHERE = {
     "broker/group/consumer/range.c": ASSIGNORS,
     "broker/group/consumer/regex.c": REGEX,
     "broker/group/consumer/uniform.c": ASSIGNORS,
+    "broker/handle/records/produce_answer.c": "through Produce: tests/handle/produce_checks_test.c, leader_hint_test.c",
+    "broker/handle/records/write_checks.c": WRITE_CHECKS,
+    "broker/registry/checks/scan.c": WRITE_CHECKS,
     "broker/group/share/describe.c": SHARE_GROUPS,
     "broker/group/share/heartbeat.c": SHARE_GROUPS,
     "broker/group/share/job.c": SHARE_GROUPS,

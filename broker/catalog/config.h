@@ -73,6 +73,12 @@ struct config_row {
     bool per_listener;           /* May be set for one listener: config_listener_value. */
 };
 
+/* The values of confluent.key.subject.name.strategy and confluent.value.subject.name.strategy. */
+#define CONFIG_STRATEGY_TOPIC "io.confluent.kafka.serializers.subject.TopicNameStrategy"
+#define CONFIG_STRATEGY_RECORD "io.confluent.kafka.serializers.subject.RecordNameStrategy"
+#define CONFIG_STRATEGY_TOPIC_RECORD                                                               \
+    "io.confluent.kafka.serializers.subject.TopicRecordNameStrategy"
+
 extern const struct config_row config_rows[];
 extern const uint32_t config_row_count;
 

@@ -91,6 +91,7 @@
 enum { LIVE, FIXED };
 
 #define BOOLEANS "true,false"
+#define STRATEGIES CONFIG_STRATEGY_TOPIC "," CONFIG_STRATEGY_RECORD "," CONFIG_STRATEGY_TOPIC_RECORD
 #define LONG_MAX_TEXT "9223372036854775807"
 #define INT_MAX_TEXT "2147483647"
 #define COMPRESSION_TYPES "uncompressed,zstd,lz4,snappy,gzip,producer"

@@ -11,6 +11,15 @@ TOPIC_TEXT(STRING, "compression.type", "producer", COMPRESSION_TYPES, "compressi
            "The codec batches are kept in; producer keeps what arrived."),
 TOPIC_NUMBER(INT, "compression.zstd.level", "3", -131072, 22, "compression.zstd.level",
              "The level when compression.type is zstd."),
+/* These have no node key: a server.properties may hold confluent.* keys, which do nothing. */
+TOPIC_TEXT(BOOLEAN, "confluent.key.schema.validation", "false", BOOLEANS, NULL,
+           "Refuses a record unless its key is null or names a schema of its subject."),
+TOPIC_TEXT(STRING, "confluent.key.subject.name.strategy", CONFIG_STRATEGY_TOPIC, STRATEGIES, NULL,
+           "The subject of a key: TOPIC-key, the name of its record type, or TOPIC-NAME."),
+TOPIC_TEXT(BOOLEAN, "confluent.value.schema.validation", "false", BOOLEANS, NULL,
+           "Refuses a record unless its value is null or names a schema of its subject."),
+TOPIC_TEXT(STRING, "confluent.value.subject.name.strategy", CONFIG_STRATEGY_TOPIC, STRATEGIES, NULL,
+           "The subject of a value: TOPIC-value, the name of its record type, or TOPIC-NAME."),
 TOPIC_NUMBER(LONG, "delete.retention.ms", "86400000", 0, INT64_MAX,
              "log.cleaner.delete.retention.ms",
              "Milliseconds a tombstone of a compacted topic stays readable, and the longest a "
@@ -79,6 +88,9 @@ TOPIC_NUMBER(LONG, "segment.ms", "604800000", 1, INT64_MAX, "log.roll.ms",
 TOPIC_TEXT(STRING, "topicfs.durability", "fsync", "fsync,replicated", "topicfs.durability",
            "When a record counts: fsync once it is on this node's stable storage, replicated once "
            "the in-sync replicas have it in memory (Kafka's meaning)."),
+TOPIC_TEXT(LIST, "topicfs.schema.payload.validation", "", "key,value", NULL,
+           "The parts of a record, key and value, whose schema id is checked and whose bytes must "
+           "also match that schema."),
 TOPIC_TEXT(BOOLEAN, "unclean.leader.election.enable", "false", BOOLEANS,
            "unclean.leader.election.enable",
            "Lets a replica that misses committed records become leader when no other is left."),

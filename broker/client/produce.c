@@ -68,6 +68,14 @@ enum error client_produce_error(struct client_request *request)
     return answer == NULL ? ERROR_NETWORK : error_from_kafka(answer->error_code);
 }
 
+void client_produce_refusal(const struct client_request *request, struct text *reason)
+{
+    const struct produce_response_partition_produce_response *answer =
+        client_produce_answer(request);
+    if (answer != NULL && answer->error_message.size > 0)
+        text_add(reason, "%.*s", SLICE_PRINT(answer->error_message));
+}
+
 static enum error sync_prepare(struct client_request *request, int32_t wait_ms)
 {
     struct text_stat_request *body = request->body;

@@ -3,6 +3,7 @@
 #ifndef BROKER_CLIENT_PRODUCE_H
 #define BROKER_CLIENT_PRODUCE_H
 
+#include "base/text.h"
 #include "client/request.h"
 #include "wire/api_produce.h"
 
@@ -25,6 +26,9 @@ enum error client_produce_error(struct client_request *request);
 /* The leader's answer for the partition, never NULL after a success. */
 const struct produce_response_partition_produce_response *
 client_produce_answer(const struct client_request *request);
+
+/* Appends the leader's reason for refusing the batch, if it gave one. */
+void client_produce_refusal(const struct client_request *request, struct text *reason);
 
 /* Fills a TextStat request that succeeds once all records that the partition has now are committed
  * and on stable storage. False: out of memory. */

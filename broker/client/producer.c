@@ -313,6 +313,29 @@ static void batch_answered(struct client_batch *batch, enum error error, bool le
     queue_pump(queue);
 }
 
+/* An earlier batch may have failed during the check, and nothing is stored behind a gap. */
+static bool is_behind_gap(const struct client_batch *batch)
+{
+    const struct producer_queue *queue = batch->queue;
+    return queue->failed_count > 0 ||
+           (!list_empty(&queue->waiting) && batch_at(queue->waiting.next)->order < batch->order) ||
+           (batch->link.previous != &queue->in_flight &&
+            batch_at(batch->link.previous)->append.error != ERROR_NONE);
+}
+
+static void batch_checked(struct client_batch *batch)
+{
+    struct partition *replica = replica_of(batch->queue);
+    if (batch->is_final || batch->is_withdrawn) {
+        batch_answered(batch, ERROR_INTERRUPTED, false);
+    } else if (replica == NULL || is_behind_gap(batch)) {
+        batch_answered(batch, ERROR_LEADER_NOT_AVAILABLE, false);
+    } else {
+        producer_attempt_append(batch, replica);
+        queue_pump(batch->queue);
+    }
+}
+
 /* ---- the queue ---- */
 
 /* Whether the batch may join those in flight. A retry goes alone, and so does a batch of another
@@ -323,8 +346,9 @@ static bool may_follow(const struct client_batch *batch, int32_t leader_epoch)
     if (list_empty(&queue->in_flight))
         return true;
     const struct client_batch *oldest = batch_at(queue->in_flight.next);
+    const struct client_batch *newest = batch_at(queue->in_flight.previous);
     if (batch->stage != CLIENT_BATCH_NEW || queue->leader_epoch != leader_epoch ||
-        batch_at(queue->in_flight.previous)->is_refused_at_once)
+        newest->is_refused_at_once || newest->check.job != NULL)
         return false;
     if (!needs_number(batch))
         return oldest->stage == CLIENT_BATCH_NEW;
@@ -492,6 +516,7 @@ enum error client_producer_send(struct client_producer *producer, struct client_
     batch->queue = queue;
     batch->broker = producer->broker;
     batch->answered = batch_answered;
+    batch->checked = batch_checked;
     batch->order = queue->next_order++;
     batch->error = ERROR_REQUEST_TIMED_OUT; /* Until an attempt fails otherwise. */
     batch->is_resumed = batch->stage == CLIENT_BATCH_NUMBERED;
@@ -524,7 +549,8 @@ void client_producer_cancel(struct client_batch *batch)
     } else if (!batch->is_in_flight) {
         batch_finish(batch, ERROR_INTERRUPTED);
     } else {
-        batch->may_be_stored = batch->may_be_stored || !batch->is_refused_at_once;
+        batch->may_be_stored =
+            batch->may_be_stored || (!batch->is_refused_at_once && batch->check.job == NULL);
         results_set(batch, ERROR_INTERRUPTED);
         producer_attempt_cancel(batch);
     }

@@ -8,6 +8,7 @@
  *
  * A leader on this node gets a direct append, and another leader a Produce. A batch keeps its
  * sequence number through all retries, so a leader that has it already does not store it again.
+ * A direct append waits for the topic's checks of schemas, and the batches behind it wait too.
  * A batch gets a new number only when it is certainly not in the log.
  *
  * The only node of a cluster needs no numbers, unless its batches are handed over to the next
@@ -15,7 +16,9 @@
 #ifndef BROKER_CLIENT_PRODUCER_H
 #define BROKER_CLIENT_PRODUCER_H
 
+#include "base/text.h"
 #include "client/own_replica.h"
+#include "handle/records/write_checks.h"
 
 struct broker;
 struct client_producer;
@@ -60,12 +63,15 @@ struct client_batch {
     /* Results. `error` is the last attempt's, or REQUEST_TIMED_OUT, INTERRUPTED or CLOSING.
      * UNKNOWN_TOPIC_OR_PARTITION: the topic is deleted. */
     enum error error;
-    bool may_be_stored; /* With an error. False: the batch is certainly not in the log. */
+    bool may_be_stored;  /* With an error. False: the batch is certainly not in the log. */
+    struct text refusal; /* The leader's reason for `error`, or empty. The caller frees it. */
 
     /* The producer's own. */
     struct broker *broker;
     struct producer_queue *queue;
     void (*answered)(struct client_batch *batch, enum error error, bool leaves_doubt);
+    void (*checked)(struct client_batch *batch);
+    struct write_check check;
     struct client_request *request; /* While it is in flight to another node. */
     struct own_replica_wait own;
     struct list link;

@@ -22,12 +22,31 @@ static void append_answered(struct partition_append *append)
     batch->answered(batch, error, was_in_log || (may_be_queued && !batch->is_refused_at_once));
 }
 
-static void append_start(struct client_batch *batch, struct partition *replica, int32_t timeout_ms)
+void producer_attempt_append(struct client_batch *batch, struct partition *replica)
 {
     batch->append.done = append_answered;
-    batch->append.timeout_ms = timeout_ms;
     partition_append(replica, &batch->append);
     batch->is_refused_at_once = batch->append.error != ERROR_NONE;
+}
+
+static void check_done(struct write_check *check, enum error error,
+                       const struct batch_refusal *refusal)
+{
+    struct client_batch *batch = container_of(check, struct client_batch, check);
+    if (refusal != NULL)
+        text_add(&batch->refusal, "%s", refusal->text);
+    if (error == ERROR_NONE)
+        batch->checked(batch);
+    else
+        batch->answered(batch, error, false);
+}
+
+static enum error check_start(struct client_batch *batch, const struct partition *replica)
+{
+    struct write_checks *checks = batch->broker->write_checks;
+    batch->check = (struct write_check){
+        .partition = replica, .header = &batch->append.facts.header, .done = check_done};
+    return checks->start(checks, &batch->check);
 }
 
 /* ---- a leader on another node ---- */
@@ -81,6 +100,11 @@ static void request_answered(struct client_request *request)
             append->is_stored ? stored->base_offset : client_produce_answer(request)->base_offset;
         append->end_offset = append->base_offset + append->facts.header.last_offset_delta + 1;
     }
+    const struct store_batch_response *refused = request->response;
+    if (!append->is_stored)
+        client_produce_refusal(request, &batch->refusal);
+    else if (refused != NULL && refused->error_message.size > 0)
+        text_add(&batch->refusal, "%.*s", SLICE_PRINT(refused->error_message));
     if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && !batch->is_final &&
         batch->is_allowed != NULL && batch->is_allowed(batch))
         error = ERROR_LEADER_NOT_AVAILABLE;
@@ -118,9 +142,13 @@ enum error producer_attempt_start(struct client_batch *batch, struct partition *
                                   int32_t timeout_ms)
 {
     batch->is_refused_at_once = false;
+    text_done(&batch->refusal);
     if (replica == NULL)
         return request_start(batch, timeout_ms);
-    append_start(batch, replica, timeout_ms);
+    batch->append.timeout_ms = timeout_ms;
+    if (write_checks_apply(batch->broker, replica))
+        return check_start(batch, replica);
+    producer_attempt_append(batch, replica);
     return ERROR_NONE;
 }
 
@@ -128,6 +156,8 @@ void producer_attempt_cancel(struct client_batch *batch)
 {
     if (batch->request != NULL)
         client_request_cancel(batch->request);
+    else if (batch->check.job != NULL)
+        batch->broker->write_checks->cancel(&batch->check);
     else
         partition_append_cancel(&batch->append);
 }

@@ -13,4 +13,8 @@ enum error producer_attempt_start(struct client_batch *batch, struct partition *
 /* batch->answered comes soon. */
 void producer_attempt_cancel(struct client_batch *batch);
 
+/* A direct append to a topic that checks schemas calls `checked` when the batch has passed. This
+ * goes on from there. */
+void producer_attempt_append(struct client_batch *batch, struct partition *replica);
+
 #endif

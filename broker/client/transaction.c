@@ -142,6 +142,7 @@ static void batch_done(struct client_request *request)
     int32_t *next = &transaction->sequences[transaction->sequence_index].next;
     if (request->error == ERROR_NONE)
         *next = sequence_add(*next, transaction->batch.record_count);
+    client_produce_refusal(request, &transaction->refusal);
     finish(transaction, request->error);
 }
 
@@ -338,6 +339,7 @@ static void call_begin(struct client_transaction *transaction, enum transaction_
 {
     struct executor *executor = transaction->broker->executor;
     ASSERT(!transaction->is_busy);
+    text_done(&transaction->refusal);
     transaction->call = call;
     transaction->is_busy = true;
     transaction->is_decided = false;
@@ -393,5 +395,6 @@ void client_transaction_cancel(struct client_transaction *transaction)
 void client_transaction_done(struct client_transaction *transaction)
 {
     ASSERT(!transaction->is_busy);
+    text_done(&transaction->refusal);
     memory_free(transaction->sequences);
 }

@@ -10,6 +10,7 @@
 #ifndef BROKER_CLIENT_TRANSACTION_H
 #define BROKER_CLIENT_TRANSACTION_H
 
+#include "base/text.h"
 #include "client/own_replica.h"
 #include "client/request.h"
 
@@ -69,6 +70,7 @@ struct client_transaction {
     int64_t producer_id;
     int16_t producer_epoch;
     enum transaction_call call; /* The last one. */
+    struct text refusal;        /* The leader's reason for refusing that call's batch, or empty. */
 
     /* The implementation's own. */
     struct transaction_batch batch;

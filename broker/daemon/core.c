@@ -20,6 +20,7 @@
 #include "handle/transactions/coordination.h"
 #include "handle/transactions/enrolment.h"
 #include "handle/transactions/marker_delivery.h"
+#include "registry/checks/checks.h"
 #include "registry/registry.h"
 
 #include <stdio.h>
@@ -130,6 +131,8 @@ static enum error parts_make(struct core *core)
         error = share_link_new(broker, core->options.reporter);
     if (error == ERROR_NONE)
         error = registry_new(broker, &broker->registry);
+    if (error == ERROR_NONE)
+        error = schema_checks_new(broker, &broker->write_checks);
     if (error == ERROR_NONE)
         error = trash_keeper_new(broker, &core->trash_keeper);
     return error;
@@ -248,6 +251,7 @@ void core_stop_requests(struct core *core)
     replica_sessions_stop(core->broker.replica_sessions);
     audit_log_stop(core->broker.audit);
     share_link_stop(&core->broker);
+    schema_checks_stop(core->broker.write_checks);
     registry_stop(core->broker.registry);
     core->stopping = true;
 }
@@ -286,7 +290,8 @@ bool core_quiet(const struct core *core)
            (core->route == NULL || route_idle(core->route)) &&
            catch_up_idle(core->broker.catch_up) && audit_log_idle(core->broker.audit) &&
            share_state_quiet(&core->broker) && share_link_idle(&core->broker) &&
-           registry_idle(core->broker.registry) && core->broker.page_waiters == 0;
+           registry_idle(core->broker.registry) && schema_checks_idle(core->broker.write_checks) &&
+           core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)
@@ -344,7 +349,7 @@ bool core_idle(struct core *core)
     if (core->proposing || core->disk.proposing || core->disk.is_listing ||
         !listeners_idle(&core->listeners) || !group_moves_idle(core->group_moves) ||
         !trash_keeper_idle(core->trash_keeper) || !registry_idle(broker->registry) ||
-        !isr_changes_idle(&core->isr))
+        !schema_checks_idle(broker->write_checks) || !isr_changes_idle(&core->isr))
         return false;
     if (!coordinators_end(core))
         return false;
@@ -356,6 +361,8 @@ enum error core_close(struct core *core, bool clean)
     core_conflict_done(core);
     struct broker *broker = &core->broker;
     ASSERT(broker->groups == NULL);
+    schema_checks_free(broker->write_checks);
+    broker->write_checks = NULL;
     registry_free(broker->registry);
     broker->registry = NULL;
     group_moves_free(core->group_moves);

@@ -8,6 +8,7 @@
 #include "group/group.h"
 #include "handle/proposal.h"
 #include "handle/records/producer_ids.h"
+#include "handle/records/write_checks.h"
 #include "handle/security/access.h"
 #include "handle/security/login.h"
 #include "handle/security/quotas.h"
@@ -119,6 +120,7 @@ struct partition_config broker_partition_config(const struct broker *broker,
             config_topic_number(node, topic, "message.timestamp.after.max.ms"),
         .compression_codec = codec,
         .compression_level = compression_level(broker, topic, codec),
+        .schemas = schema_rules_of(node, topic),
     };
 }
 

@@ -36,6 +36,7 @@ struct request;
 struct share_leader;
 struct share_state;
 struct transaction_coordinator;
+struct write_checks;
 
 /* What the node measures the time of, for its metrics. */
 enum timed {
@@ -61,6 +62,7 @@ struct broker {
     struct access *access;                        /* handle/security/access.h; NULL: everybody may
                                                      do everything. */
     struct audit *audit;                          /* handle/security/audit.h; NULL: none is kept. */
+    struct write_checks *write_checks;            /* handle/records/write_checks.h; NULL: none. */
     struct quotas *quotas;                        /* handle/security/quotas.h */
     struct fetch_sessions *fetch_sessions;        /* handle/fetch_session.h */
     struct replica_sessions *replica_sessions;    /* handle/replica_session.h; NULL: no replicas. */

@@ -419,6 +419,12 @@ static void add_node(struct text *text, const struct picture *picture)
                "Partitions led by this node of which a replica is not in sync.", lacking);
     series_one(text, "topicfs_history_bytes", "gauge", "Memory for the plots of the status page.",
                (int64_t)picture->history_bytes);
+    series_one(text, "topicfs_schema_refused_records_total", "counter",
+               "Records that failed the schema checks of their topic at this node.",
+               (int64_t)picture->schema_refused_records);
+    series_one(text, "topicfs_schema_unavailable_batches_total", "counter",
+               "Batches that got a retriable error because their schemas could not be read.",
+               (int64_t)picture->schema_unavailable_batches);
     if (picture->disk_total_bytes == 0)
         return;
     series_one(text, "topicfs_storage_disk_total_bytes", "gauge", "Size of the data disk.",

@@ -2,6 +2,7 @@
 /* Taking a picture: groups first and ends of partitions after them, so that a group that keeps up
  * is never ahead of the end. */
 #include "page/picture.h"
+#include "handle/records/write_checks.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
@@ -113,6 +114,10 @@ static enum error take_cluster(struct picture *picture, struct broker *broker)
     picture->taken_ms = executor_wall_clock_ms(broker->executor);
     picture->history_bytes = broker->history == NULL ? 0 : history_bytes(broker->history);
     picture->shares = share_leader_figures(broker->share_leader);
+    if (broker->write_checks != NULL) {
+        picture->schema_refused_records = broker->write_checks->refused_records;
+        picture->schema_unavailable_batches = broker->write_checks->unavailable_batches;
+    }
     picture->voters = 1;
     if (broker->quorum_describe != NULL)
         picture->voters =

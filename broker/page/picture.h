@@ -143,6 +143,7 @@ struct picture {
     int64_t taken_ms;                           /* Wall clock. */
     size_t history_bytes;
     struct share_figures shares;
+    uint64_t schema_refused_records, schema_unavailable_batches;
     struct text health; /* See health.h. */
     struct text notes;  /* Lines shown with the health that are no faults. */
     struct text events; /* The last ones, a line each, newest first. */

@@ -47,6 +47,7 @@ struct partition_config {
     int64_t timestamp_after_max_ms;
     int8_t compression_codec; /* -1: keep the producer's. */
     int32_t compression_level;
+    struct schema_rules schemas;
 };
 
 /* What the quorum agreed about a partition. */

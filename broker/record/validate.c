@@ -216,6 +216,8 @@ static enum error produce_records_check(struct slice records, const struct batch
         int64_t timestamp = record_timestamp(header, &record);
         produce_record_check(header, &record, timestamp, index, limits, &refusals);
         facts_add_record(facts, &record, timestamp, index);
+        if (limits->inspector != NULL)
+            limits->inspector->inspect(limits->inspector, &record);
     }
     if (next != end)
         return refuse(refusal, ERROR_INVALID_RECORD, "bytes follow the last record");

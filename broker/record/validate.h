@@ -12,6 +12,24 @@
 #include "record/batch.h"
 #include "record/codec.h"
 
+enum subject_strategy { SUBJECT_BY_TOPIC, SUBJECT_BY_RECORD, SUBJECT_BY_TOPIC_AND_RECORD };
+
+/* Which checks against schemas a topic wants: handle/records/write_checks.h makes them. */
+struct schema_rules {
+    struct schema_rule {
+        bool checks_id;
+        bool checks_payload; /* Only with checks_id. */
+        uint8_t strategy;    /* enum subject_strategy. */
+    } key, value;
+};
+
+struct record;
+
+/* Sees each record that batch_validate_produce decodes, and keeps its own findings. */
+struct record_inspector {
+    void (*inspect)(struct record_inspector *inspector, const struct record *record);
+};
+
 /* What a topic allows. */
 struct batch_limits {
     int16_t produce_version;            /* Of the request; the newest for batches made here. */
@@ -21,8 +39,9 @@ struct batch_limits {
     bool is_compacted;                  /* cleanup.policy has compact: every record needs a key. */
     enum timestamp_type timestamp_type; /* message.timestamp.type. */
     int64_t now_ms;
-    int64_t timestamp_before_max_ms; /* message.timestamp.before.max.ms, not negative. */
-    int64_t timestamp_after_max_ms;  /* message.timestamp.after.max.ms, not negative. */
+    int64_t timestamp_before_max_ms;    /* message.timestamp.before.max.ms, not negative. */
+    int64_t timestamp_after_max_ms;     /* message.timestamp.after.max.ms, not negative. */
+    struct record_inspector *inspector; /* May be NULL. */
 };
 
 /* What one pass over a batch finds out. */
@@ -41,7 +60,7 @@ enum { BATCH_REFUSED_RECORDS_MAX = 100 };
 
 /* Why a batch was refused, for the produce answer's errorMessage and recordErrors (KIP-467). */
 struct batch_refusal {
-    const char *text; /* Static; never NULL after a refusal. */
+    const char *text; /* Never NULL after a refusal. The texts of this file are static. */
     struct batch_refused_record {
         int32_t index; /* In the batch. */
         const char *text;

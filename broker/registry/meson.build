@@ -1,4 +1,6 @@
 registry_sources = files(
+    'checks/checks.c',
+    'checks/scan.c',
     'edits.c',
     'index.c',
     'judge.c',

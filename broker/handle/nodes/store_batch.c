@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* StoreBatch: a batch that was copied from a log, from a node that a program gave it to.
  *
- *   checked (pool thread) -> appended -> answered */
+ *   checked (pool thread) -> its schemas checked -> appended -> answered */
 #include "base/assertion.h"
 #include "handle/handlers.h"
+#include "handle/records/write_checks.h"
 #include "handle/security/access.h"
 #include "record/validate.h"
 #include "wire/api_store_batch.h"
@@ -15,6 +16,7 @@ struct batch_store {
     struct work work;
     enum error error;
     struct batch_facts facts;
+    struct write_check check;
     struct partition_append append;
     bool is_appending;
 };
@@ -45,21 +47,9 @@ static void store_appended(struct partition_append *append)
     store_end(container_of(append, struct batch_store, append), append->error);
 }
 
-static void store_checked(struct work *work)
+static void store_append(struct batch_store *store)
 {
-    struct batch_store *store = container_of(work, struct batch_store, work);
     const struct store_batch_request *body = store->request->body;
-    const struct batch_header *header = &store->facts.header;
-    if (store->error == ERROR_NONE && (header->size != store->bytes.size ||
-                                       batch_is_control(header) || batch_is_transactional(header)))
-        store->error = ERROR_INVALID_RECORD;
-    if (store->error == ERROR_NONE &&
-        header->size > (size_t)partition_config(store->partition)->max_message_bytes)
-        store->error = ERROR_MESSAGE_TOO_LARGE;
-    if (store->error != ERROR_NONE) {
-        store_end(store, store->error);
-        return;
-    }
     store->append = (struct partition_append){
         .buffer = store->request->frame,
         .batch = (uint8_t *)store->bytes.data,
@@ -75,10 +65,51 @@ static void store_checked(struct work *work)
     partition_append(store->partition, &store->append);
 }
 
+static void schemas_checked(struct write_check *check, enum error error,
+                            const struct batch_refusal *refusal)
+{
+    struct batch_store *store = container_of(check, struct batch_store, check);
+    struct store_batch_response *response = store->request->response;
+    if (refusal != NULL)
+        response->error_message = arena_copy(&store->request->arena, slice_of(refusal->text));
+    if (error == ERROR_NONE)
+        store_append(store);
+    else
+        store_end(store, error);
+}
+
+static void store_checked(struct work *work)
+{
+    struct batch_store *store = container_of(work, struct batch_store, work);
+    const struct batch_header *header = &store->facts.header;
+    if (store->error == ERROR_NONE && (header->size != store->bytes.size ||
+                                       batch_is_control(header) || batch_is_transactional(header)))
+        store->error = ERROR_INVALID_RECORD;
+    if (store->error == ERROR_NONE &&
+        header->size > (size_t)partition_config(store->partition)->max_message_bytes)
+        store->error = ERROR_MESSAGE_TOO_LARGE;
+    if (store->error != ERROR_NONE) {
+        store_end(store, store->error);
+        return;
+    }
+    struct broker *broker = store->request->broker;
+    if (!write_checks_apply(broker, store->partition)) {
+        store_append(store);
+        return;
+    }
+    store->check = (struct write_check){
+        .partition = store->partition, .header = header, .done = schemas_checked};
+    enum error error = broker->write_checks->start(broker->write_checks, &store->check);
+    if (error != ERROR_NONE)
+        store_end(store, error);
+}
+
 static void store_cancel(struct request *request)
 {
     struct batch_store *store = request->handler_state;
-    if (store->is_appending) /* Else it is soon, or refused. */
+    if (store->check.job != NULL)
+        request->broker->write_checks->cancel(&store->check);
+    else if (store->is_appending) /* Else it is soon, or refused. */
         partition_append_cancel(&store->append);
 }
 

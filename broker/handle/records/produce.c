@@ -6,11 +6,14 @@
  *                                         |       ^
  *                                         '-turns-'  others get into the monitor between them
  *
- * Before the first turn of a transactional request the coordinator may have to be asked. */
+ * Before the first turn a request may wait for schemas, and then for the transaction coordinator.
+ */
 #include "base/assertion.h"
 #include "handle/handlers.h"
 #include "handle/records/leader_hint.h"
+#include "handle/records/produce_answer.h"
 #include "handle/records/produce_enrolment.h"
+#include "handle/records/write_checks.h"
 #include "handle/security/access.h"
 #include "handle/security/audit.h"
 #include "record/build.h"
@@ -40,6 +43,8 @@ struct produce_part {
     struct batch_refusal *refusal; /* Set with an error of the record checks. */
     struct buffer *rewritten;      /* The batch when it had to be built anew. */
     struct batch_facts facts;
+    bool is_unchecked; /* The topic checks schemas, and the batch has not passed yet. */
+    struct write_check check;
     struct partition_append append;
 };
 
@@ -53,6 +58,9 @@ struct produce {
     struct timer turn_timer;
     struct produce_enrolment enrolment;
     struct enrolled_batch *enrolled; /* One a part; NULL: nobody was asked. */
+    uint32_t checks_running;
+    bool has_checks;       /* A topic of it checks schemas. */
+    bool waits_for_checks; /* Its turn has come. */
     bool prepared;
     bool transactional; /* A batch of it is. */
     bool failed;        /* A part failed: closes the connection with acks=0. */
@@ -139,6 +147,8 @@ static void part_admit(struct produce_part *part,
         .timestamp_before_max_ms = config->timestamp_before_max_ms,
         .timestamp_after_max_ms = config->timestamp_after_max_ms,
     };
+    part->is_unchecked = write_checks_apply(request->broker, part->partition);
+    part->produce->has_checks |= part->is_unchecked;
 }
 
 /* Check 1 looks at the first batch of every partition (Kafka:
@@ -198,7 +208,7 @@ static bool produce_lay_out(struct produce *produce)
     return true;
 }
 
-bool produce_admit(struct request *request)
+static bool produce_make(struct request *request)
 {
     struct produce *produce = arena_allocate(&request->arena, sizeof *produce);
     if (produce == NULL)
@@ -210,6 +220,22 @@ bool produce_admit(struct request *request)
             refuse(&produce->parts[i], ERROR_OUT_OF_MEMORY);
         produce->parts = NULL;
         return false;
+    }
+    return true;
+}
+
+/* Only here do batches get inspectors: a request that was not admitted is prepared in the monitor.
+ */
+bool produce_admit(struct request *request)
+{
+    if (!produce_make(request))
+        return false;
+    struct produce *produce = request->handler_state;
+    struct write_checks *checks = request->broker->write_checks;
+    for (uint32_t i = 0; produce->has_checks && i < produce->parts_count; i++) {
+        struct produce_part *part = &produce->parts[i];
+        if (part->is_unchecked)
+            part->limits.inspector = checks->begin(checks, part->partition, &request->arena);
     }
     return true;
 }
@@ -266,27 +292,6 @@ void produce_prepare(struct request *request, struct codec_context *context)
     produce->prepared = true;
 }
 
-static void fill_refusal(struct produce_part *part)
-{
-    const struct batch_refusal *refusal = part->refusal;
-    if (refusal == NULL)
-        return;
-    struct arena *arena = &part->produce->request->arena;
-    part->answer->error_message = slice_of(refusal->text);
-    if (refusal->records_count == 0)
-        return;
-    part->answer->record_errors =
-        arena_allocate_array(arena, refusal->records_count, sizeof *part->answer->record_errors);
-    if (part->answer->record_errors == NULL)
-        return; /* The message alone says what is wrong. */
-    part->answer->record_errors_count = refusal->records_count;
-    for (uint32_t i = 0; i < refusal->records_count; i++) {
-        part->answer->record_errors[i].batch_index = refusal->records[i].index;
-        part->answer->record_errors[i].batch_index_error_message =
-            slice_of(refusal->records[i].text);
-    }
-}
-
 /* v10+: tells the client where to go instead (KIP-951). */
 static void fill_leader(struct produce_part *part)
 {
@@ -302,33 +307,6 @@ static void fill_leader(struct produce_part *part)
                       &part->answer->current_leader.leader_epoch);
 }
 
-/* Where the leaders are that the answer names, each once. Without memory the client asks for
- * metadata as before. */
-static void fill_endpoints(struct produce *produce)
-{
-    struct request *request = produce->request;
-    struct produce_response *response = request->response;
-    for (uint32_t i = 0; i < produce->parts_count; i++) {
-        int32_t leader = produce->parts[i].answer->current_leader.leader_id;
-        bool known = leader < 0;
-        for (uint32_t n = 0; n < response->node_endpoints_count; n++)
-            known = known || response->node_endpoints[n].node_id == leader;
-        if (known)
-            continue;
-        if (response->node_endpoints == NULL)
-            response->node_endpoints = arena_allocate_array(&request->arena, produce->parts_count,
-                                                            sizeof *response->node_endpoints);
-        if (response->node_endpoints == NULL)
-            return;
-        struct produce_response_node_endpoint *endpoint =
-            &response->node_endpoints[response->node_endpoints_count];
-        produce_response_node_endpoint_init(endpoint);
-        endpoint->node_id = leader;
-        response->node_endpoints_count += leader_hint_endpoint(request, leader, &endpoint->host,
-                                                               &endpoint->port, &endpoint->rack);
-    }
-}
-
 static void part_answer(struct produce_part *part)
 {
     struct produce_response_partition_produce_response *answer = part->answer;
@@ -340,7 +318,7 @@ static void part_answer(struct produce_part *part)
     } else {
         answer->base_offset = -1;
         part->produce->failed = true;
-        fill_refusal(part);
+        produce_answer_refusal(answer, part->refusal, &part->produce->request->arena);
         fill_leader(part);
     }
     partition_unref(part->partition);
@@ -360,7 +338,7 @@ static void produce_release(struct produce *produce)
         request->no_response = true;
         request->close_connection = produce->failed;
     } else if (produce->failed) {
-        fill_endpoints(produce);
+        produce_answer_endpoints(request, produce->parts_count);
     }
     request_complete(request);
 }
@@ -492,8 +470,12 @@ static void logs_await(struct request *request)
 
 static void turns_begin(struct timer *timer)
 {
+    struct produce *produce = container_of(timer, struct produce, turn_timer);
+    produce->waits_for_checks = produce->checks_running > 0;
+    if (produce->waits_for_checks)
+        return;
     timer->fire = turn_due;
-    logs_await(container_of(timer, struct produce, turn_timer)->request);
+    logs_await(produce->request);
 }
 
 static void turns_take(struct produce *produce)
@@ -509,9 +491,61 @@ static void turns_take(struct produce *produce)
         turns_begin(&produce->turn_timer);
 }
 
+/* ---- schemas ---- */
+
+/* The requests of this node itself share the id 0, and have no order among them. One that waits for
+ * a schema must not hold up the registry's own. */
+static bool has_connection(const struct produce *produce)
+{
+    return produce->request->requester.connection_id != 0;
+}
+
+static void part_checked(struct write_check *check, enum error error,
+                         const struct batch_refusal *refusal)
+{
+    struct produce_part *part = container_of(check, struct produce_part, check);
+    struct produce *produce = part->produce;
+    part->error = error;
+    if (refusal != NULL)
+        part->refusal = batch_refusal_copy(refusal, &produce->request->arena);
+    if (--produce->checks_running > 0)
+        return;
+    produce->request->cancel = NULL;
+    if (!has_connection(produce))
+        turns_take(produce);
+    else if (produce->waits_for_checks)
+        turns_begin(&produce->turn_timer);
+}
+
+static void checks_cancel(struct request *request)
+{
+    struct produce *produce = request->handler_state;
+    for (uint32_t i = 0; i < produce->parts_count; i++)
+        request->broker->write_checks->cancel(&produce->parts[i].check);
+}
+
+/* Checks 24 to 27. They begin before the request's turn, so that requests wait side by side. */
+static void checks_start(struct produce *produce)
+{
+    struct write_checks *checks = produce->request->broker->write_checks;
+    for (uint32_t i = 0; i < produce->parts_count; i++) {
+        struct produce_part *part = &produce->parts[i];
+        if (part->limits.inspector != NULL && checks->end(part->limits.inspector))
+            part->is_unchecked = false;
+        if (!part->is_unchecked || part->error != ERROR_NONE)
+            continue;
+        part->check = (struct write_check){
+            .partition = part->partition, .header = &part->facts.header, .done = part_checked};
+        part->error = checks->start(checks, &part->check);
+        produce->checks_running += part->error == ERROR_NONE;
+    }
+    if (produce->checks_running > 0)
+        produce->request->cancel = checks_cancel;
+}
+
 void handle_produce(struct request *request)
 {
-    if (request->handler_state == NULL && !produce_admit(request)) {
+    if (request->handler_state == NULL && !produce_make(request)) {
         request_fail(request);
         return;
     }
@@ -527,8 +561,12 @@ void handle_produce(struct request *request)
         codec_context_done(&context);
     }
     produce->pending = 1; /* Our own hold, so that the answer waits for the last part's start. */
+    if (produce->has_checks)
+        checks_start(produce);
+    if (produce->checks_running > 0 && !has_connection(produce))
+        return;
     if (produce->parts_count > PARTS_IN_A_TURN || request->broker->produces != NULL ||
-        produce->transactional) {
+        produce->transactional || produce->checks_running > 0) {
         turns_take(produce);
         return;
     }

@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "catalog/config_group.h"
+#include "handle/records/write_checks.h"
 #include "handle/security/audit_request.h"
 
 #include <stdio.h>
@@ -164,13 +165,25 @@ static enum error put_pair(struct arena *arena, enum config_scope scope,
     return error;
 }
 
+/* An older node would store unchecked records whenever it leads. */
+static enum error check_topic(const struct broker *broker, const struct config_set *set,
+                              char ret_reason[CONFIG_REASON_BYTES])
+{
+    const struct schema_rules rules = schema_rules_of(broker->config, set);
+    if (!schema_rules_are_on(&rules) || catalog_level(broker->catalog) >= CATALOG_LEVEL_GROUP_TYPES)
+        return config_topic_check(broker->config, set, ret_reason);
+    (void)snprintf(ret_reason, CONFIG_REASON_BYTES,
+                   "A node of the cluster cannot check schemas yet: upgrade every node first.");
+    return ERROR_INVALID_CONFIG;
+}
+
 static enum error check_set(struct broker *broker, struct arena *arena, enum config_scope scope,
                             const struct config_set *set, struct slice *ret_reason)
 {
     char reason[CONFIG_REASON_BYTES] = "";
     enum error error = ERROR_NONE;
     if (scope == CONFIG_TOPIC)
-        error = config_topic_check(broker->config, set, reason);
+        error = check_topic(broker, set, reason);
     else if (scope == CONFIG_NODE)
         error = config_node_check(set, reason);
     else

@@ -79,6 +79,8 @@ static void failure_describe(struct append_op *op, const struct tally *tally,
         /* Programs repeat a write after EINTR, which would store the records twice. */
         error = ERROR_REQUEST_TIMED_OUT;
         cause = "a signal ended the wait for the acknowledgement";
+    } else if (tally->failed->refusal.size > 0) {
+        cause = tally->failed->refusal.bytes;
     } else {
         cause = reason_of_records(tree, op->op.inode, tally->failed->partition, error, found);
     }
@@ -239,6 +241,7 @@ void append_batches_free(struct append_op *op)
         struct append_batch *batch = op->batches;
         op->batches = batch->next;
         buffer_unref(batch->sent.append.buffer);
+        text_done(&batch->sent.refusal);
         if (batch != &op->first)
             memory_free(batch);
     }

@@ -205,7 +205,7 @@ static void step_done(struct client_transaction *producer, enum error error)
     else if (is_refused_by_queue(tx, error))
         fail(tx, error, "a queue cannot be used in a transaction");
     else if (error != ERROR_NONE)
-        fail(tx, error, reason_of(error));
+        fail(tx, error, producer->refusal.size > 0 ? producer->refusal.bytes : reason_of(error));
     else if (!list_empty(&first_write(tx)->steps.list)) /* A repeated commit has no step. */
         step_end(tx);
     go_on(tx);

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fills in the refused records (KIP-467) and the addresses of other leaders (KIP-951). */
+#include "handle/records/produce_answer.h"
+
+#include "handle/records/leader_hint.h"
+
+void produce_answer_refusal(struct produce_response_partition_produce_response *answer,
+                            const struct batch_refusal *refusal, struct arena *arena)
+{
+    if (refusal == NULL)
+        return;
+    answer->error_message = slice_of(refusal->text);
+    if (refusal->records_count == 0)
+        return;
+    answer->record_errors =
+        arena_allocate_array(arena, refusal->records_count, sizeof *answer->record_errors);
+    if (answer->record_errors == NULL)
+        return; /* The message alone says what is wrong. */
+    answer->record_errors_count = refusal->records_count;
+    for (uint32_t i = 0; i < refusal->records_count; i++) {
+        answer->record_errors[i].batch_index = refusal->records[i].index;
+        answer->record_errors[i].batch_index_error_message = slice_of(refusal->records[i].text);
+    }
+}
+
+static void endpoint_add(struct request *request, int32_t leader, uint32_t partition_count)
+{
+    struct produce_response *response = request->response;
+    bool known = leader < 0;
+    for (uint32_t n = 0; n < response->node_endpoints_count; n++)
+        known = known || response->node_endpoints[n].node_id == leader;
+    if (known)
+        return;
+    if (response->node_endpoints == NULL)
+        response->node_endpoints = arena_allocate_array(&request->arena, partition_count,
+                                                        sizeof *response->node_endpoints);
+    if (response->node_endpoints == NULL)
+        return;
+    struct produce_response_node_endpoint *endpoint =
+        &response->node_endpoints[response->node_endpoints_count];
+    produce_response_node_endpoint_init(endpoint);
+    endpoint->node_id = leader;
+    response->node_endpoints_count +=
+        leader_hint_endpoint(request, leader, &endpoint->host, &endpoint->port, &endpoint->rack);
+}
+
+void produce_answer_endpoints(struct request *request, uint32_t partition_count)
+{
+    const struct produce_response *response = request->response;
+    for (uint32_t i = 0; i < response->responses_count; i++) {
+        const struct produce_response_topic_produce_response *topic = &response->responses[i];
+        for (uint32_t j = 0; j < topic->partition_responses_count; j++)
+            endpoint_add(request, topic->partition_responses[j].current_leader.leader_id,
+                         partition_count);
+    }
+}

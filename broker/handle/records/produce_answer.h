@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of a Produce response that explain an error. Without memory they are left out, and the
+ * error code stands alone. Inside the monitor. */
+#ifndef BROKER_HANDLE_PRODUCE_ANSWER_H
+#define BROKER_HANDLE_PRODUCE_ANSWER_H
+
+#include "handle/request.h"
+#include "wire/api_produce.h"
+
+/* `refusal` may be NULL. Its texts are borrowed. */
+void produce_answer_refusal(struct produce_response_partition_produce_response *answer,
+                            const struct batch_refusal *refusal, struct arena *arena);
+
+/* Adds the address of each leader that the response names, once. */
+void produce_answer_endpoints(struct request *request, uint32_t partition_count);
+
+#endif
