@@ -264,7 +264,9 @@ static struct partition_config config_of(const struct broker *broker,
         config.compacted = config.log.compact_enabled = false;
         config.log.delete_enabled = true;
     }
-    if (topic->deleted_ms != 0 || broker->only_reads || is_share_state) {
+    /* Records of any age name the ids of schemas. */
+    bool has_schemas = strcmp(topic->name, "_schemas") == 0;
+    if (topic->deleted_ms != 0 || broker->only_reads || is_share_state || has_schemas) {
         config.log.retention_ms = -1;
         config.log.retention_bytes = -1;
     }

@@ -6,8 +6,9 @@
 #include "base/assertion.h"
 #include "handle/broker.h"
 #include "registry/change.h"
+#include "wire/api_metadata.h"
 
-enum { REFRESH_MS_MAX = 10000, FETCH_BYTES = 1 << 20 };
+enum { REFRESH_MS_MAX = 10000, FETCH_BYTES = 1 << 20, METADATA_VERSION = 12 };
 
 /* ---- on the pool ---- */
 
@@ -130,14 +131,12 @@ static void end_known(struct client_request *request)
         round_finish(registry);
 }
 
-static void round_begin(struct task *task)
+static void round_read(struct registry *registry)
 {
-    struct registry *registry = container_of(task, struct registry, reader.task);
     struct registry_reader *reader = &registry->reader;
     struct client_consumer *consumer = &reader->consumer;
     const struct catalog_topic *topic =
         catalog_topic_find(registry->broker->catalog, slice_of(REGISTRY_TOPIC));
-    list_move(&reader->waiting, &reader->serving);
     topic_follow(registry, topic == NULL ? UUID_ZERO : topic->id);
     reader->error = registry->is_stopping ? ERROR_CLOSING : ERROR_NONE;
     if (topic == NULL || registry->is_stopping) {
@@ -163,6 +162,58 @@ static void round_begin(struct task *task)
     reader->request.done = end_known;
     client_request_start(&reader->request, CLIENT_NO_DEADLINE);
     executor_timer_start(registry->broker->executor, &reader->deadline, REFRESH_MS_MAX);
+}
+
+static void catalog_known(struct client_request *request)
+{
+    struct registry *registry = container_of(request, struct registry, reader.request);
+    registry->reader.is_reading = false;
+    if (registry->reader.error == ERROR_NONE)
+        registry->reader.error = request->error;
+    client_request_done(request);
+    if (registry->reader.error == ERROR_NONE)
+        round_read(registry);
+    else
+        round_finish(registry);
+}
+
+/* Another node may just have made the topic. A Metadata request for an unknown topic waits until
+ * this node's catalog is as new as the controller's. */
+static void catalog_await(struct registry *registry)
+{
+    struct registry_reader *reader = &registry->reader;
+    struct client_request *request = &reader->request;
+    reader->error =
+        client_request_init(request, registry->broker, SLICE_NULL, API_METADATA, METADATA_VERSION);
+    struct metadata_request_topic *topic =
+        reader->error == ERROR_NONE ? arena_allocate(&request->arena, sizeof *topic) : NULL;
+    if (topic == NULL) {
+        reader->error = ERROR_OUT_OF_MEMORY;
+        catalog_known(request);
+        return;
+    }
+    struct metadata_request *body = request->body;
+    metadata_request_topic_init(topic);
+    topic->name = slice_of(REGISTRY_TOPIC);
+    body->topics = topic;
+    body->topics_count = 1;
+    body->allow_auto_topic_creation = false;
+    request->target = client_to_node(registry->broker->node_id);
+    request->done = catalog_known;
+    reader->is_reading = true;
+    client_request_start(request, REFRESH_MS_MAX);
+}
+
+static void round_begin(struct task *task)
+{
+    struct registry *registry = container_of(task, struct registry, reader.task);
+    const struct broker *broker = registry->broker;
+    list_move(&registry->reader.waiting, &registry->reader.serving);
+    if (broker->catch_up != NULL && !registry->is_stopping &&
+        catalog_topic_find(broker->catalog, slice_of(REGISTRY_TOPIC)) == NULL)
+        catalog_await(registry);
+    else
+        round_read(registry);
 }
 
 void registry_refresh(struct registry *registry, struct registry_wait *wait)

@@ -157,7 +157,7 @@ struct registry_request {
     struct registry_settings settings;
     bool normalize, with_deleted, is_permanent, is_forced;
     bool keeps_settings;    /* REGISTRY_DELETE_SUBJECT leaves the subject's config and mode. */
-    struct slice principal; /* For the audit. Null: the caller tells the audit itself. */
+    struct slice principal; /* For the audit. Null: not known, and nothing is audited. */
     struct slice host;
     void (*done)(struct registry_request *request);
     /* Results. */

@@ -73,6 +73,7 @@ const struct guard_row guard_rows[] = {
       ON(CLUSTER, ALTER)}},
     {"acls", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
 
+    /* The subjects of a topic also follow the rights on it: see kinds/schemas/schemas.c. */
     {"schemas",
      {FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER)}},
     /* Every name is a subject. Only these two files tell that a subject is in use. */

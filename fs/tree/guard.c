@@ -83,6 +83,9 @@ static const struct guard_demand *demand_unmet(struct tree *tree, const struct p
     const struct guard_row *row = guard_row_of(tree->guard.rows, inode);
     if (row == NULL) /* The root has one. */
         return &everything;
+    if (inode->class->allows != NULL &&
+        inode->class->allows(tree, slice_of(caller->name), inode, (int)need))
+        return NULL;
     for (int i = 0; i < GUARD_DEMANDS_MAX; i++) {
         const struct guard_demand *demand = &row->demands[need][i];
         if (demand->resource != 0 && !is_met(tree, caller, inode, demand))

@@ -55,6 +55,8 @@ struct inode_class {
     bool needs_controller;              /* A stored value changes the cluster's metadata. */
     /* False once what it stands for is gone. NULL: as alive as its parent. */
     bool (*alive)(struct tree *tree, const struct inode *inode);
+    /* Whether a user has a right that the table of fs/tree/guard.h does not give. NULL: no. */
+    bool (*allows)(struct tree *tree, struct slice principal, const struct inode *inode, int need);
     /* Directories; the name is op->name. */
     void (*lookup)(struct node_op *op);
     void (*list)(struct node_op *op);

@@ -17,6 +17,7 @@
 #include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
 #include "handle/transactions/coordination.h"
+#include "registry/registry.h"
 #include "log/directory.h"
 
 #include <pthread.h>
@@ -147,6 +148,7 @@ static void make_parts(struct host *host, const char *data_directory)
     must(share_state_make(broker, NULL), "make the share coordinator");
     must(fetch_sessions_new(broker->executor, 100, &broker->fetch_sessions), "fetch sessions");
     must(broker_follow_catalog(broker, &host->follower), "follow the catalog");
+    must(registry_new(broker, &broker->registry), "make the schema registry");
 }
 
 /* Inside the monitor. */

@@ -4,7 +4,7 @@
 #include "fs/kinds/schemas/schemas.h"
 #include "fs/kinds/schemas/written.h"
 #include "fs/tree/kept.h"
-#include "handle/broker.h"
+#include "handle/security/access.h"
 
 enum { LOOK_MS = 50, ARENA_BYTES_MAX = 256 << 20 };
 
@@ -119,9 +119,11 @@ static struct schemas_call *request_new(struct node_op *op, const struct registr
     struct registry_request *request = &call->request;
     *request = *wanted;
     request->settings.normalize = -1;
+    request->principal = op->op.user == NULL ? SLICE_NULL : slice_of(op->op.user->name);
+    request->host = slice_of(ACCESS_LOCAL_HOST);
     request->done = answered;
     if (slice_keep(call, &request->subject) && slice_keep(call, &request->text) &&
-        slice_keep(call, &request->settings.compatibility))
+        slice_keep(call, &request->settings.compatibility) && slice_keep(call, &request->principal))
         return call;
     call_end(call, ERROR_OUT_OF_MEMORY, SLICE_NULL);
     return NULL;

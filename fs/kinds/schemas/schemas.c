@@ -3,14 +3,17 @@
  *
  *   .schemas/orders-value/new            what is written there becomes the next version, if it fits
  *   .schemas/orders-value/latest  1  2   the versions
- *   .schemas/orders-value/compatibility  BACKWARD, ...; .schemas/.compatibility is that of all
- * others */
+ *   .schemas/orders-value/.versions      their ids, types and references
+ *   .schemas/orders-value/compatibility  BACKWARD, ...; the default is .schemas/.compatibility
+ *   .schemas/orders-value/.mode          READWRITE, ...; the default is .schemas/.mode */
 #include "fs/kinds/schemas/schemas.h"
 
 #include "fs/formats/name.h"
 #include "fs/kinds/schemas/written.h"
 #include "fs/kinds/values/small_file.h"
 #include "handle/broker.h"
+#include "registry/rights.h"
+#include "schema/json_print.h"
 
 #include <stdio.h>
 
@@ -29,6 +32,51 @@ static const struct registry_subject *subject_of(const struct node_op *op,
                                                  const struct inode *directory)
 {
     return registry_subject_find(registry_of(op), subject_name(directory));
+}
+
+/* ---- rights beside those on the cluster ---- */
+
+static bool subject_allows(struct tree *tree, struct slice principal, const struct inode *directory,
+                           int need, enum registry_right to_change)
+{
+    const struct registry_user user = {.broker = tree->broker, .principal = principal};
+    return registry_allows(&user, need >= NEED_WRITE ? to_change : RIGHT_READ,
+                           subject_name(directory));
+}
+
+static bool directory_allows(struct tree *tree, struct slice principal, const struct inode *inode,
+                             int need)
+{
+    return subject_allows(tree, principal, inode, need, RIGHT_DELETE);
+}
+
+static bool new_allows(struct tree *tree, struct slice principal, const struct inode *inode,
+                       int need)
+{
+    return subject_allows(tree, principal, inode->parent, need, RIGHT_REGISTER);
+}
+
+static bool level_allows(struct tree *tree, struct slice principal, const struct inode *inode,
+                         int need)
+{
+    return subject_allows(tree, principal, inode->parent, need, RIGHT_CONFIGURE);
+}
+
+/* Only a right on the cluster changes these files. */
+static bool reader_allows(struct tree *tree, struct slice principal, const struct inode *inode,
+                          int need)
+{
+    return subject_allows(tree, principal, inode->parent, need, RIGHT_SET_MODE);
+}
+
+/* The right to remove a subject depends on its name, so subject_remove checks it. */
+static bool schemas_allows(struct tree *tree, struct slice principal, const struct inode *inode,
+                           int need)
+{
+    (void)tree;
+    (void)principal;
+    (void)inode;
+    return need == NEED_CHANGE;
 }
 
 /* ---- versions ---- */
@@ -56,12 +104,53 @@ static void version_render(struct node_op *op)
 static const struct inode_class latest_class = {.name = "schema-latest",
                                                 .mode = S_IFREG | 0444,
                                                 .file = &report_file_ops,
+                                                .allows = reader_allows,
                                                 .render = version_render};
 
 static const struct inode_class version_class = {.name = "schema-version",
                                                  .mode = S_IFREG | 0444,
                                                  .file = &report_file_ops,
+                                                 .allows = reader_allows,
                                                  .render = version_render};
+
+static void version_line_add(struct text *text, const struct registry_version *version)
+{
+    const struct registry_schema *schema = version->schema;
+    text_add(text, "%d\t%d\t%s\t", version->number, schema->id, schema_format_name(schema->format));
+    for (int i = 0; i < UUID_BYTES; i++)
+        text_add(text, "%s%02x", i >= 4 && i <= 10 && i % 2 == 0 ? "-" : "", schema->guid.bytes[i]);
+    json_print_word(text, "\t[");
+    for (uint32_t i = 0; i < schema->reference_count; i++) {
+        json_print_word(text, i == 0 ? "{\"name\":" : ",{\"name\":");
+        json_print_string(text, schema->references[i].name);
+        json_print_word(text, ",\"subject\":");
+        json_print_string(text, schema->references[i].subject);
+        text_add(text, ",\"version\":%d}", schema->references[i].version);
+    }
+    json_print_word(text, "]\n");
+}
+
+static void table_known(struct node_op *op)
+{
+    const struct registry_subject *subject = subject_of(op, op->op.inode->parent);
+    text_add(&op->text, "version\tid\ttype\tguid\treferences\n");
+    for (uint32_t i = 0; subject != NULL && i < subject->version_count; i++) {
+        if (!subject->versions[i]->is_deleted)
+            version_line_add(&op->text, subject->versions[i]);
+    }
+    node_op_done(op, ERROR_NONE);
+}
+
+static void table_render(struct node_op *op)
+{
+    schemas_refresh(op, table_known);
+}
+
+static const struct inode_class table_class = {.name = "schema-versions",
+                                               .mode = S_IFREG | 0444,
+                                               .file = &report_file_ops,
+                                               .allows = reader_allows,
+                                               .render = table_render};
 
 /* ---- new ---- */
 
@@ -80,6 +169,7 @@ static const struct inode_class new_class = {.name = "schema-new",
                                              .file = &value_file_ops,
                                              .value_kind = VALUE_DOCUMENT,
                                              .value_bytes_max = SCHEMA_BYTES_MAX,
+                                             .allows = new_allows,
                                              .store = new_store};
 
 /* ---- compatibility ---- */
@@ -109,8 +199,41 @@ static const struct inode_class level_class = {
     .name = "schema-compatibility",
     .mode = S_IFREG | 0666,
     .file = &value_file_ops,
+    .allows = level_allows,
     .render = level_render,
     .store = level_store,
+};
+
+/* ---- .mode ---- */
+
+static void mode_known(struct node_op *op)
+{
+    const struct registry_subject *subject = subject_of(op, op->op.inode->parent);
+    text_add(&op->text, "%s\n",
+             registry_mode_name(registry_settings_in_force(registry_of(op), subject).mode));
+    node_op_done(op, ERROR_NONE);
+}
+
+static void mode_render(struct node_op *op)
+{
+    schemas_refresh(op, mode_known);
+}
+
+static void mode_store(struct node_op *op)
+{
+    const struct registry_request wanted = {.action = REGISTRY_SET_MODE,
+                                            .subject = subject_name(op->op.inode->parent),
+                                            .settings.mode = registry_mode_find(op->input)};
+    schemas_change(op, &wanted);
+}
+
+static const struct inode_class mode_class = {
+    .name = "schema-mode",
+    .mode = S_IFREG | 0666,
+    .file = &value_file_ops,
+    .allows = reader_allows,
+    .render = mode_render,
+    .store = mode_store,
 };
 
 /* ---- .schemas/SUBJECT/ ---- */
@@ -118,6 +241,8 @@ static const struct inode_class level_class = {
 static const struct fixed_entry subject_entries[] = {
     {"compatibility", &level_class, false},
     {"new", &new_class, false},
+    {".mode", &mode_class, true},
+    {".versions", &table_class, true},
     {NULL, NULL, false},
 };
 
@@ -190,6 +315,7 @@ static void version_remove(struct node_op *op)
 static const struct inode_class subject_class = {
     .name = "schema-subject",
     .mode = S_IFDIR | 0777,
+    .allows = directory_allows,
     .lookup = subject_lookup,
     .list = subject_list,
     .remove_file = version_remove,
@@ -199,6 +325,7 @@ static const struct inode_class subject_class = {
 
 static const struct fixed_entry entries[] = {
     {".compatibility", &level_class, false},
+    {".mode", &mode_class, true},
     {NULL, NULL, false},
 };
 
@@ -253,12 +380,24 @@ static void subject_remove(struct node_op *op)
     const struct registry_request wanted = {.action = REGISTRY_DELETE_SUBJECT,
                                             .subject = slice_from(name, size),
                                             .keeps_settings = true};
-    schemas_change(op, &wanted);
+    char reason[GUARD_REASON_BYTES];
+    const struct registry_user user = {.broker = op->op.tree->broker,
+                                       .principal = node_op_user(op)};
+    /* Its class gives no right, so the guard words the refusal by the row of `.schemas`. */
+    static const struct inode_class row_class = {.name = "schemas"};
+    const struct inode row = {.class = &row_class};
+    if (op->op.caller == NULL || registry_allows(&user, RIGHT_DELETE, wanted.subject)) {
+        schemas_change(op, &wanted);
+        return;
+    }
+    enum error error = guard_check(op->op.tree, op->op.caller, &row, NEED_CHANGE, reason);
+    node_op_fail(op, error, "%s", reason);
 }
 
 const struct inode_class schemas_class = {
     .name = "schemas",
     .mode = S_IFDIR | 0777,
+    .allows = schemas_allows,
     .lookup = schemas_lookup,
     .list = schemas_list,
     .remove_directory = subject_remove,

@@ -35,7 +35,7 @@ bool written_is_protobuf(struct slice text)
         if (is_at(text, at, words[i]))
             return true;
     }
-    return at == text.size && at > 0 && memchr(text.data, '/', text.size) != NULL;
+    return false;
 }
 
 static struct slice string_of(const json_t *object, const char *name)
