@@ -28,6 +28,7 @@ FOREIGN = "reads a cluster through a Kafka client: tests/mount/foreign.sh, tests
 AVRO = "through records both ways: tests/schema/avro_codec_test.c"
 PROTOBUF = "through whole files and records: tests/schema/protobuf_test.c"
 JSON_SCHEMA = "through whole schemas: tests/schema/json_schema_test.c"
+REGISTRY = "through requests and records: tests/registry/request_test.c, state_test.c"
 SCHEMAS = "works on a topic: tests/mount/schemas.sh, tests/cluster/schemas.sh"
 LOGIN = "one test is the client of both: tests/handle/login_test.c"
 ENVIRONMENT = "parts of one translation: tests/daemon/environment_test.c"
@@ -303,9 +304,16 @@ TESTED_ELSEWHERE = {
     "broker/schema/protobuf/protobuf_schema.c": PROTOBUF,
     "broker/schema/protobuf/protobuf_strings.c": PROTOBUF,
     "broker/schema/schema.c": AVRO,
-    "fs/kinds/schemas/change.c": SCHEMAS,
-    "fs/kinds/schemas/judge.c": SCHEMAS,
-    "fs/kinds/schemas/registry.c": SCHEMAS,
+    "broker/registry/edits.c": REGISTRY,
+    "broker/registry/index.c": REGISTRY,
+    "broker/registry/judge.c": REGISTRY,
+    "broker/registry/parsed.c": REGISTRY,
+    "broker/registry/refresh.c": REGISTRY,
+    "broker/registry/schema_record.c": REGISTRY,
+    "broker/registry/schemas.c": REGISTRY,
+    "broker/registry/writer.c": REGISTRY,
+    "fs/kinds/schemas/call.c": SCHEMAS,
+    "fs/kinds/schemas/written.c": SCHEMAS,
     "fs/kinds/schemas/schemas.c": SCHEMAS,
     "fs/kinds/records/notifier.c": "a process: tests/mount/follow.sh",
     "fs/process/capabilities.c": "processes: tests/node/rights.sh, tests/mount/service.sh",

@@ -165,6 +165,26 @@ static mode_t mode_of(struct kernel *kernel, const char *path)
     return mode;
 }
 
+static void the_subjects_of_a_topic_follow_its_rights(void **state)
+{
+    struct kernel kernel;
+    struct principals *principals = begin(&kernel, *state);
+    fixture_raise_level(*state);
+    kernel.caller.uid = ANN;
+    assert_int_equal(kernel_append(&kernel, ".schemas/orders-value/new", "\"int\"\n"), EACCES);
+    rule(&kernel, "TOPIC LITERAL orders ALLOW WRITE * User:ann\n");
+    assert_int_equal(kernel_append(&kernel, ".schemas/orders-value/new", "\"int\"\n"), 0);
+    assert_int_equal(kernel_cat(&kernel, ".schemas/orders-value/1", text, sizeof text), 0);
+    assert_int_equal(kernel_append(&kernel, ".schemas/other-value/new", "\"int\"\n"), EACCES);
+    assert_int_equal(kernel_append(&kernel, ".schemas/orders-value/compatibility", "NONE\n"),
+                     EACCES);
+    assert_int_equal(kernel_append(&kernel, ".schemas/orders-value/.mode", "READONLY\n"), EACCES);
+    assert_int_equal(kernel_rmdir_in(&kernel, ".schemas", "orders-value"), EACCES);
+    rule(&kernel, "TOPIC LITERAL orders ALLOW DELETE * User:ann\n");
+    assert_int_equal(kernel_rmdir_in(&kernel, ".schemas", "orders-value"), 0);
+    end(&kernel, principals);
+}
+
 static void what_no_rule_allows_is_not_there(void **state)
 {
     struct kernel kernel;
@@ -329,6 +349,7 @@ int main(void)
         cmocka_unit_test(everything_in_the_root_has_a_row),
         WITH_BROKER(every_row_is_of_a_file),
         WITH_BROKER(what_no_rule_allows_is_not_there),
+        WITH_BROKER(the_subjects_of_a_topic_follow_its_rights),
         WITH_BROKER(a_refusal_names_the_rule),
         WITH_BROKER(failures_of_others_are_no_attribute),
         WITH_BROKER(a_revocation_ends_open_files),

@@ -17,8 +17,8 @@
 #include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
 #include "handle/transactions/coordination.h"
-#include "registry/registry.h"
 #include "log/directory.h"
+#include "registry/registry.h"
 
 #include <pthread.h>
 #include <signal.h>

@@ -22,6 +22,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'rest_request_fuzz': rest_dep,
         'sasl_fuzz': secure_dep,
         'schema_fuzz': schema_dep,
+        'schema_record_fuzz': registry_dep,
         'segment_fuzz': log_fixture_dep,
         'share_ranges_fuzz': share_dep,
         'tls_store_fuzz': secure_dep,

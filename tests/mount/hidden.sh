@@ -49,6 +49,7 @@ for command in 'stat -c %s .trash/$1 .trash/$1/0' 'rmdir .trash/$1' 'mv .trash/$
 done
 looks_missing theirs 'stat .groups/$1; mkdir .groups/$1; rmdir .groups/$1'
 looks_missing secret-value 'stat -c %s .schemas/$1{,/1,/latest,/compatibility}'
+looks_missing secret-value 'cat .schemas/$1/{.versions,.mode}; rmdir .schemas/$1'
 check_not 'no file that she can list or read names them' grep -E 'secret|theirs|old@' \
     <(eve 'ls -AR . .trash .schemas; cat .health .metrics .acls .trash/.list .cluster/* .groups/hers/.lag')
 

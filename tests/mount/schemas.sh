@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Schemas as files: what is written to `new` becomes the next version if it is Avro and fits; the others are refused with
+# Schemas as files: what is written to `new` becomes the next version if it is a schema and fits; the others are refused with
 # a reason. A registry of Confluent's kind reads the same records.
 . "$(dirname "$0")/../harness.sh"
 needs kcat
@@ -66,5 +66,24 @@ cd / && stop_node && start_node && cd "$MOUNT" || exit 1
 check_equal 'all of it is there after a restart' "orders-value theirs" "$(ls .schemas | paste -sd ' ')"
 check 'and ids go on' register new '"double"'
 check 'behind the highest' grep -q '"id":91,' <(kcat -C -b "$BOOTSTRAP" -t _schemas -e -q)
+
+# The other formats, references and modes.
+check 'JSON Schema is told by its type' register event '{"type":"object","properties":{"a":{"type":"string"}}}'
+check_equal 'and shown with its id' $'version\tid\ttype\n1\t92\tJSON' "$(cut -f 1-3 .schemas/event/.versions)"
+printf '%s\n' '// An event.' 'syntax = "proto3";' 'message A { B b = 1; }' 'message B { string s = 1; }' > "$TEST_DIR/a.proto"
+check 'a Protobuf file is written line by line' bash -c 'while read -r line; do echo "$line"; done < "$0" > .schemas/a%2Fa.proto/new' "$TEST_DIR/a.proto"
+check_equal 'and is one version' $'1\t93\tPROTOBUF' "$(tail -n +2 .schemas/a%2Fa.proto/.versions | cut -f 1-3)"
+sed -i 's/string/int32/' "$TEST_DIR/a.proto"
+check_error 'cp hears of its refusal' 'Invalid argument' cp "$TEST_DIR/a.proto" .schemas/a%2Fa.proto/new
+references='[{"name":"Order","subject":"orders-value","version":1}]'
+check 'the body of a REST request brings references' register list "{\"schema\":\"[\\\"Order\\\"]\",\"references\":$references}"
+check_equal 'which are shown' "$references" "$(tail -n 1 .schemas/list/.versions | cut -f 5)"
+check_error 'a referenced version stays' 'not permitted' rm .schemas/orders-value/1
+check 'a schema of 1 MiB is taken' register large "{\"type\":\"int\",\"doc\":\"$(printf '%*s' $((1 << 20)) '')\"}"
+check 'a comment may come first' register comment $'// a\n/* b\n*/\n"int"'
+check_equal 'and is no schema of its own' 1 "$(cd .schemas/comment && echo [0-9]*)"
+echo READONLY > .schemas/event/.mode
+check_equal 'a subject has a mode' $'READONLY\nREADWRITE' "$(cat .schemas/event/.mode .schemas/.mode)"
+check_error 'which is heeded' 'not permitted' rmdir .schemas/event
 cd / && stop_node
 finish

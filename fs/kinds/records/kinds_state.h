@@ -12,9 +12,9 @@ struct kinds_state {
     struct remotes remotes;
     struct notifier *notifier; /* NULL: watchers are not notified. */
     struct growth *growth;     /* NULL: the kernel is not notified. */
-    struct list transactions; /* struct tx: open files, and aborts under way. */
-    struct list queues;       /* See fs/kinds/work/worker_queue.c. */
-    bool reads_metrics;       /* See fs/kinds/status/metrics.c. */
+    struct list transactions;  /* struct tx: open files, and aborts under way. */
+    struct list queues;        /* See fs/kinds/work/worker_queue.c. */
+    bool reads_metrics;        /* See fs/kinds/status/metrics.c. */
 };
 
 #endif

@@ -37,7 +37,7 @@ static const char others_part[] =
     "  mkdir, rmdir .groups/billing        make and delete a group\n"
     "  cat .groups/billing/.lag            lag and consumers; also .state, .members,\n"
     "                                      .protocol, .coordinator, .type; settings in .config/\n"
-    "  cat order.avsc > .schemas/orders-value/new    the next version of an Avro schema, if it\n"
+    "  cat order.avsc > .schemas/orders-value/new    the next version of a schema, if it\n"
     "                                      fits the last one; cat .schemas/*/latest shows them\n"
     "  cat FILE > .users/ann/password      make a SASL user; rmdir removes the user\n"
     "  while read job; do ...; done < .groups/work/orders/next    shells share a topic's records\n"
