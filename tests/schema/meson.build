@@ -13,3 +13,5 @@ foreach name : [
     test(name, executable(name, name + '.c', dependencies: schema_fixture_dep), suite: 'unit')
 endforeach
 protobuf_driver = executable('protobuf_driver', 'protobuf_driver.c', dependencies: schema_dep)
+# Debian's own Python has python3-protobuf.
+test('protobuf_library', find_program('protobuf_library.py'), args: protobuf_driver, suite: 'unit', timeout: 120)
