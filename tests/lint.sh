@@ -70,7 +70,7 @@ write_compile_commands() {
         | ([.[].command | scan(" (-I[^ ]+|-isystem[^ ]+)")[0] | select(endswith(".p") | not)] | unique | join(" ")) as $paths
         | $ARGS.positional | map($known[.] // {
             directory: $build, file: ($root + "/" + .),
-            command: ("cc -x c -std=gnu11 -D_GNU_SOURCE \($paths) -include stdarg.h -include stddef.h -include stdint.h"
+            command: ("cc -x \(if endswith(".cc") then "c++ -std=gnu++17" else "c -std=gnu11" end) -D_GNU_SOURCE \($paths) -include stdarg.h -include stddef.h -include stdint.h"
                 + " -include setjmp.h -include stdio.h -include stdlib.h -include string.h -c " + ($root + "/" + . | @sh))})' \
         --args "$@" < "$build/compile_commands.json" > "$scratch/compile_commands.json"
 }
@@ -78,7 +78,11 @@ write_compile_commands() {
 # Checks source file $1; the rest are options of clang-tidy. Prints nothing unless it fails.
 tidy_one() {
     local output model=()
-    [[ $1 == tests/* ]] || model=(--extra-arg=-include --extra-arg="$PWD/tests/lint_model.h")
+    case $1 in
+    tests/*) ;;
+    *.cc) model=(--header-filter='\.hh$') ;; # Its parts do not compile alone.
+    *) model=(--extra-arg=-include --extra-arg="$PWD/tests/lint_model.h") ;;
+    esac
     # Compiler warnings are left to the builds: these commands may be gcc's.
     output=$("$clang_tidy" --quiet -p "$scratch" --extra-arg=-w "${model[@]}" "$@" 2>&1) && return
     grep -v ' generated\.$' <<< "$output"
@@ -89,7 +93,10 @@ lint_c() {
     local file includer sources=() includers=() fragments=()
     command -v "$clang_tidy" > /dev/null || refuse "$clang_tidy is missing: run examples/install_packages.sh test"
     for file; do
-        if [[ $file != *.inc ]]; then
+        if [[ $file == *.hh ]]; then
+            file=$(grep -rlE --include='*.cc' "#include \".*/${file##*/}\"" "${file%/*}") || refuse "no C++ file includes a .hh file"
+            [[ " ${sources[*]} $* " == *" $file "* ]] || sources+=("$file")
+        elif [[ $file != *.inc ]]; then
             sources+=("$file")
         elif includer=$(grep -rlE --include='*.c' "#include \"(.*/)?${file##*/}\"" "${file%%/*}" | sort | head -n 1); then
             fragments+=("$file") includers+=("$includer")
@@ -130,7 +137,7 @@ c_files=() shell_files=()
 for name in "${files[@]}"; do
     [ -z "${exempt[$name]:-}" ] || continue
     case $name in
-    *.c | *.h | *.inc) c_files+=("$name") ;;
+    *.c | *.h | *.inc | *.cc | *.hh) c_files+=("$name") ;;
     *) ! is_shell "$name" || shell_files+=("$name") ;;
     esac
 done

@@ -139,7 +139,7 @@ def read_text(path):
 
 
 def is_c(path):
-    return path.suffix in (".c", ".h", ".inc")
+    return path.suffix in (".c", ".h", ".inc", ".cc", ".hh")
 
 
 def room_of(path):
@@ -215,7 +215,7 @@ def functions_of(lines):
     """(first line, last line, name) of each function: its body is between braces in column one."""
     start = None
     for number, line in enumerate(lines, 1):
-        if line == "{":
+        if line == "{" and not lines[number - 2].startswith(("class ", "namespace")):
             start = number
             while start > 1 and re.match(r"[\w\s*(),.\[\]\"]", lines[start - 2]) and \
                     lines[start - 2].strip() and not lines[start - 2].startswith(("}", "#")):
@@ -400,7 +400,7 @@ def check_format(tidy):
     found = re.search(r"version (\d+)", version.stdout)
     if found is None or found.group(1) != CLANG_FORMAT_MAJOR:
         return
-    sources = [str(path) for path in tidy.files if path.suffix in (".c", ".h")]
+    sources = [str(path) for path in tidy.files if path.suffix in (".c", ".h", ".cc", ".hh")]
     if not sources:
         return
     result = subprocess.run([program, "--dry-run", *sources], cwd=ROOT, capture_output=True,
@@ -437,7 +437,7 @@ def main():
             check_includes(tidy, path, lines)
             check_fs_layers(tidy, path, lines)
             check_globals(tidy, path, lines)
-        if path.suffix == ".c":
+        if path.suffix in (".c", ".cc", ".hh"):
             check_functions(tidy, path, lines)
         check_words(tidy, path, lines)
         check_sleeps(tidy, path, lines)

@@ -54,12 +54,12 @@ daemon_dep = declare_dependency(link_with: daemon_library, include_directories: 
 if is_variable('engine_dep')
     topicfs = executable('topicfs', 'main.c', install: true, pie: true,
         link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
-        dependencies: [daemon_dep, engine_dep, recovery_dep, transport_dep, peer_dep])
+        dependencies: [protobuf_static, daemon_dep, engine_dep, recovery_dep, transport_dep, peer_dep])
 endif
 
 # Beside it, because `topicfs mount` starts it: the mount of a cluster that is not topicfs.
 executable('topicfs-mount', foreign_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
-    dependencies: [fs_dep, rdkafka])
+    dependencies: [protobuf_static, fs_dep, rdkafka])
 
 # Only this name is installed. The names of Kafka's commands are links that the container's image adds.
 executable('topicfs-tools', tools_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],

@@ -333,6 +333,7 @@ static void well_known_types_that_have_no_standard_form_come_back(void **state)
         assert_codec(schema, json(values[i]), SLICE_NULL, NULL);
     assert_codec(schema, json("{'t':'1970-01-01T02:00:01.5+02:00'}"), SLICE_NULL,
                  json("{'t':'1970-01-01T00:00:01.500Z'}"));
+    assert_shown(schema, BYTES("\0\x22\2\x08\x40"), "{'v':null}");
     assert_not_encoded(schema, json("{'t':5}"), "t: expected a string such as");
     assert_not_encoded(schema, json("{'d':'1.s'}"), "1.500s");
     assert_not_encoded(schema, json("{'f':'a,,b'}"), "displayName");

@@ -153,10 +153,10 @@ static void print_number(struct text *json, const struct protobuf_field *field, 
         json_print_double(json, whole.value);
     else if (field->type == PROTOBUF_FLOAT)
         json_print_float(json, single.value);
+    else if (field->enumeration != NULL && field->enumeration->is_null)
+        json_print_word(json, "null");
     else if (constant == NULL)
         print_integer(json, field->type, bits, false);
-    else if (field->enumeration->is_null)
-        json_print_word(json, "null");
     else
         json_print_string(json, slice_of(constant->name));
 }
