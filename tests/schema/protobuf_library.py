@@ -124,7 +124,7 @@ def fill(message: Any, depth: int, root: Any) -> None:
     elif name == "FieldMask":
         message.paths.extend(chance.sample(["a", "user.display_name", "b2"], chance.randint(0, 3)))
     elif name in ("Struct", "ListValue", "Value"):
-        items = [None, 1.5, "s", True, {"k": [{}]}, []]
+        items: list[Any] = [None, 1.5, "s", True, {"k": [{}]}, []]
         values = {"Struct": {"a": items}, "ListValue": items, "Value": chance.choice(items)}
         json_format.ParseDict(values[name], message)
     elif name == "Any":

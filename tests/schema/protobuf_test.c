@@ -158,7 +158,10 @@ static void a_file_past_a_limit_is_refused(void **state)
         {"option (a)", ".b", "= 1;", "nest too deeply"},
         {"message A", "a", "{}", "a full name has too many bytes"},
         {"message A { reserved 1", ",1", ";}", "too many imports, ranges or options"},
-        {"message A { extensions 1", ",1", "[a=1];}", "share their options"}};
+        {"message A { extensions 1", ",1", "[a=1];}", "share their options"},
+        {"", ";;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;;", "", "too many words and signs"},
+        {"", "enum E{}enum E{}enum E{}enum E{}enum E{}enum E{}enum E{}", "",
+         "too many declarations"}};
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct text text = {0};

@@ -17,6 +17,10 @@ enum {
     PROTOBUF_IMPORT_DEPTH_MAX = 100,
     PROTOBUF_NAME_BYTES_MAX = 512, /* A full name. Each one repeats those of its parents. */
     PROTOBUF_LIST_MAX = 2000,      /* Imports, ranges or options. The library compares all pairs. */
+    /* The library needs some hundred bytes for a token, and 2 KiB for a declaration. */
+    PROTOBUF_TOKENS_MAX = 1000000,
+    PROTOBUF_DECLARATIONS_MAX = 200000, /* With those of the imports. */
+    PROTOBUF_PRINTED_BYTES_MAX = 16 << 20,
     PROTOBUF_REASON_BYTES = 400,
     PROTOBUF_NO_ONEOF = -1,
 };

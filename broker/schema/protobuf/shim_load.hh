@@ -45,7 +45,9 @@ std::pair<int, int> check_tokens(const string &text)
     int angles = 0;
     int dots = 0;
     int ranges = 0;
-    while (tokens.Next()) {
+    for (int count = 1; tokens.Next(); count++) {
+        if (count > PROTOBUF_TOKENS_MAX)
+            refuse_size("the file has too many words and signs", PROTOBUF_TOKENS_MAX);
         const string &word = tokens.current().text;
         char sign = tokens.current().type == pb::io::Tokenizer::TYPE_SYMBOL ? word[0] : ' ';
         braces = std::max(0, braces + (sign == '{') - (sign == '}'));
@@ -112,12 +114,14 @@ void drop_default_json_name(pb::FieldDescriptorProto &field)
         field.clear_json_name();
 }
 
-/* Checks the limits on names and lists in `part` and below it. */
-void prepare(pb::Message &part, size_t name_size, bool drops_options)
+/* Checks the limits on names and lists in `part` and below it. Returns the number of declarations
+ * there. */
+int prepare(pb::Message &part, size_t name_size, bool drops_options)
 {
     const pb::Reflection &access = *part.GetReflection();
     if (part.GetDescriptor() == pb::FieldDescriptorProto::descriptor())
         drop_default_json_name(static_cast<pb::FieldDescriptorProto &>(part));
+    int declarations = 1;
     vector<const FieldDescriptor *> members;
     access.ListFields(part, &members);
     for (const FieldDescriptor *member : members) {
@@ -144,10 +148,12 @@ void prepare(pb::Message &part, size_t name_size, bool drops_options)
             }
         }
         for (int i = 0; i < count && !is_option && member->message_type() != nullptr; i++)
-            prepare(member->is_repeated() ? *access.MutableRepeatedMessage(&part, member, i)
-                                          : *access.MutableMessage(&part, member),
-                    name_size, drops_options);
+            declarations +=
+                prepare(member->is_repeated() ? *access.MutableRepeatedMessage(&part, member, i)
+                                              : *access.MutableMessage(&part, member),
+                        name_size, drops_options);
     }
+    return declarations;
 }
 
 class loader
@@ -176,13 +182,17 @@ class loader
     pb::DescriptorPool pool;
     std::map<string, const protobuf_source *> sources;
     std::set<string> loading;
+    int declarations = 0;
 
     /* Other registries do not resolve options. A file is therefore still readable if only its
      * options are wrong, without those that do not change its records. */
     const FileDescriptor *build(FileDescriptorProto &proto, string &flaw)
     {
         build_errors errors;
-        prepare(proto, 0, false);
+        declarations += prepare(proto, 0, false);
+        if (declarations > PROTOBUF_DECLARATIONS_MAX)
+            refuse_size("the file and its imports have too many declarations",
+                        PROTOBUF_DECLARATIONS_MAX);
         const FileDescriptor *file = pool.BuildFileCollectingErrors(proto, &errors);
         if (file == nullptr && errors.only_in_options) {
             flaw = errors.first;

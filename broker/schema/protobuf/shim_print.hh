@@ -45,6 +45,8 @@ class printer
     void line(const string &words)
     {
         out.append(words.empty() ? 0 : 2 * depth, ' ').append(words) += '\n';
+        if (out.size() > PROTOBUF_PRINTED_BYTES_MAX)
+            refuse_size("with full names the file has too many bytes", PROTOBUF_PRINTED_BYTES_MAX);
     }
 
     void lines(const string &block)
