@@ -20,7 +20,10 @@ bool rest_guid_parse(struct slice text, struct uuid *ret_guid)
     if (text.size != GUID_TEXT_BYTES)
         return false;
     for (size_t i = 0; i < UUID_BYTES; i++, next += 2) {
-        if ((has_dash_before(i) && *next++ != '-') || !isxdigit(next[0]) || !isxdigit(next[1]))
+        if (has_dash_before(i) && *next != '-')
+            return false;
+        next += has_dash_before(i);
+        if (!isxdigit(next[0]) || !isxdigit(next[1]))
             return false;
         ret_guid->bytes[i] = (uint8_t)((strchr(digits, tolower(next[0])) - digits) << 4 |
                                        (strchr(digits, tolower(next[1])) - digits));
