@@ -33,7 +33,8 @@ check_error 'a busy configured port is an error' 'topicfs.registry.listener: ' \
 for mistake in '8081|is not HOST:PORT' ':8082|is not loopback' 'OUTER://127.0.0.1:8082|listeners has no OUTER'; do
     check_error "${mistake%|*} is refused" "${mistake#*|}" "${other[@]}" --override log.dirs=third --override "topicfs.registry.listener=${mistake%|*}"
 done
-stop_node
+kill -USR2 "$NODE_PID"
+check 'the node hands over to the next program' wait "$NODE_PID"
 start_node
 answers '["first"]' GET /subjects
 stop_node

@@ -93,6 +93,10 @@ refused 40301 GET /schemas/ids/2
 as -H "Authorization: Bearer $(token bob -600)"
 refused 40101 GET /schemas/ids/4
 
+echo request_percentage=0.00001 > "$MOUNT/.users/ann/quota"
+as -u ann:secret-of-ann -o /dev/null -w '%{http_code} %{time_total}'
+check 'a quota delays the answer' grep -q '^200 [1-9]' <(call GET /schemas/ids/3)
+
 is_audited() {
     cat "$MOUNT"/__audit/[0-9]* 2> /dev/null | grep "$1" | grep "$2" | grep -q "$3"
 }
