@@ -81,19 +81,11 @@ static bool is_aborted(struct decoder *decoder, const struct batch_header *heade
     return false;
 }
 
-struct client_record *client_record_make(const struct record_place *place,
-                                         const struct record *record, client_line_writer write_line,
-                                         struct text *scratch)
+static struct client_record *record_copy(const struct record *record, struct slice line,
+                                         bool is_value)
 {
-    bool is_value = write_line == NULL;
-    struct slice line = record->value;
-    if (!is_value) {
-        scratch->size = 0;
-        write_line(place, record, scratch);
-        line = slice_from(scratch->bytes, scratch->size);
-    }
     size_t size = line.size + is_value; /* write_line ends its lines itself. */
-    struct client_record *made = scratch->failed ? NULL : memory_allocate_raw(sizeof *made + size);
+    struct client_record *made = memory_allocate_raw(sizeof *made + size);
     if (made == NULL)
         return NULL;
     *made = (struct client_record){
@@ -105,13 +97,35 @@ struct client_record *client_record_make(const struct record_place *place,
     return made;
 }
 
+struct client_record *client_record_make(const struct record_place *place,
+                                         const struct record *record, client_line_writer write_line,
+                                         struct text *scratch)
+{
+    if (write_line == NULL)
+        return record_copy(record, record->value, true);
+    scratch->size = 0;
+    write_line(place, record, scratch);
+    return scratch->failed ? NULL
+                           : record_copy(record, slice_from(scratch->bytes, scratch->size), false);
+}
+
 static enum error record_add(struct decoder *decoder, const struct record *record)
 {
-    struct client_record *made =
-        client_record_make(&decoder->at, record, decoder->write_line, &decoder->line);
+    struct client_consumer *consumer = decoder->consumer;
+    struct text *line = &decoder->line;
+    struct client_record *made;
+    if (consumer->try_line == NULL) {
+        made = client_record_make(&decoder->at, record, decoder->write_line, line);
+    } else {
+        line->size = 0;
+        enum error error = consumer->try_line(consumer, &decoder->at, record, line);
+        if (error != ERROR_NONE)
+            return error;
+        made = record_copy(record, slice_from(line->bytes, line->size), false);
+    }
     if (made == NULL)
         return ERROR_OUT_OF_MEMORY;
-    list_push(&decoder->consumer->decoded, &made->link);
+    list_push(&consumer->decoded, &made->link);
     decoder->count++;
     decoder->size += made->size;
     return ERROR_NONE;
@@ -137,6 +151,9 @@ static enum error batch_decode(struct decoder *decoder, const struct batch_heade
         if (error == ERROR_NONE)
             consumer->decoded_to = record.offset + 1;
     }
+    while (error == ERROR_PENDING && record_walk_next(&walk, &record) &&
+           record.offset < consumer->end)
+        (void)consumer->try_line(consumer, &decoder->at, &record, &decoder->line);
     if (error == ERROR_NONE)
         error = walk.error;
     record_walk_done(&walk);
@@ -353,7 +370,7 @@ static void go_on(struct client_consumer *consumer)
         records_free(&consumer->records);
         consumer->ended(consumer);
     } else if (!list_empty(&consumer->records) || client_consumer_is_over(consumer) ||
-               consumer->error != ERROR_NONE) {
+               consumer->error != ERROR_NONE || consumer->is_held) {
         consumer->arrived(consumer);
     } else {
         client_consumer_fetch(consumer);
@@ -366,7 +383,9 @@ static void decode_done(struct work *work)
     consumer->is_decoding = false;
     consumer->next = consumer->decoded_to;
     list_move(&consumer->decoded, &consumer->records);
-    if (!list_empty(&consumer->records)) /* The next Fetch meets the error again. */
+    consumer->is_held = consumer->decode_error == ERROR_PENDING;
+    /* After records, the next Fetch meets the error again. */
+    if (consumer->is_held || !list_empty(&consumer->records))
         consumer->decode_error = ERROR_NONE;
     go_on(consumer);
 }
@@ -400,7 +419,7 @@ void client_consumer_fetch(struct client_consumer *consumer)
 {
     struct client_request *request = &consumer->request;
     if (client_consumer_is_busy(consumer) || consumer->is_ending || consumer->error != ERROR_NONE ||
-        !list_empty(&consumer->records) || client_consumer_is_over(consumer))
+        !list_empty(&consumer->records) || client_consumer_is_over(consumer) || consumer->is_held)
         return;
     enum error error = consumer->next < 0
                            ? client_offset_request_init(request, consumer, CLIENT_OFFSET_EARLIEST)

@@ -50,7 +50,12 @@ struct client_consumer {
     int32_t fetch_bytes; /* The size of one Fetch. */
     client_line_writer write_line;         /* Runs on a thread of the pool. */
     client_line_writer write_aborted_line; /* For aborted records. NULL: they are left out. */
-    /* There are records now, or an error, or `end` is reached. Never from inside a call. */
+    /* Optional, in place of write_line. PENDING: the owner has to fetch something first. It is then
+     * shown the rest of the batch, and `is_held` is set. */
+    enum error (*try_line)(struct client_consumer *consumer, const struct record_place *place,
+                           const struct record *record, struct text *line);
+    /* There are records now, or an error, or `end` is reached, or it is held. Never from inside a
+     * call. */
     void (*arrived)(struct client_consumer *consumer);
     /* After client_consumer_end: nothing is under way, and the owner may free it. */
     void (*ended)(struct client_consumer *consumer);
@@ -58,6 +63,7 @@ struct client_consumer {
     /* Results. */
     struct list records; /* struct client_record: fetched, and not taken by the owner yet. */
     enum error error;    /* Final. STALE: the topic was deleted. */
+    bool is_held;        /* It fetches nothing until the owner clears this. */
 
     /* The implementation's own. */
     struct client_request request;

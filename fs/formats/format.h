@@ -14,13 +14,18 @@
 #include "base/escape.h"
 #include "record/record.h"
 
+struct line_encoder;
+
 /* A record that was written. A zeroed one is empty. */
 struct record_input {
     struct record record; /* Its fields lie in `room` or in what was written; offset is not set. */
     bool has_timestamp;   /* False: it is to be that of the write. */
     uint8_t *room;
     size_t room_size;
-    char reason[120]; /* Why it is no record. */
+    char reason[480]; /* Why it is no record. */
+    /* The owner sets these for fs/formats/decoded.h. */
+    struct line_encoder *encoder;
+    const char *topic;
 };
 
 struct record_format {

@@ -9,6 +9,23 @@
 enum error json_read(struct slice line, struct record_input *input);
 bool json_is_decided(struct slice start);
 
+/* Pieces of a line for `.decoded`: all before the key, and a field from the end of its name on. */
+void json_head_write(const struct record_place *place, const struct record *record,
+                     struct text *line);
+void json_field_write(struct slice bytes, struct text *line);
+
+/* What a line of `.decoded` says about its key or payload. */
+struct json_typed {
+    struct slice json;    /* The text of the value, in the line. Null: absent, or in base64. */
+    struct slice message; /* Null: not said. */
+    int64_t schema_id;    /* -1: not said. */
+};
+
+/* As json_read, but key and payload may be any JSON value. Only strings are put into the record.
+ * `ret_typed` has two elements, for the payload and for the key. */
+enum error json_typed_read(struct slice line, struct record_input *input,
+                           struct json_typed *ret_typed);
+
 /* Where a record stood or is to go. */
 struct json_place {
     struct slice topic; /* These two lie in input->room; null: not said. */

@@ -23,6 +23,7 @@ struct json_reader {
     uint8_t *out; /* Where the next string is put. */
     struct record_input *input;
     struct json_place *place;
+    struct json_typed *typed; /* NULL: the line is not one of `.decoded`. */
 };
 
 /* How much of it a reason may quote. */
@@ -282,7 +283,10 @@ enum field_kind {
     FIELD_OFFSET,
     FIELD_GROUP,
     FIELD_TIMESTAMP_TYPE,
-    FIELD_BROKER
+    FIELD_BROKER,
+    FIELD_SCHEMA_ID, /* From here on: only in `.decoded`. */
+    FIELD_MESSAGE,
+    FIELD_ERROR
 };
 
 static const struct field {
@@ -290,26 +294,91 @@ static const struct field {
     enum field_kind kind;
     bool is_base64;
 } fields[] = {
-    {"topic", FIELD_TOPIC, false},     {"partition", FIELD_PARTITION, false},
-    {"offset", FIELD_OFFSET, false},   {"tstype", FIELD_TIMESTAMP_TYPE, false},
-    {"ts", FIELD_TIMESTAMP, false},    {"broker", FIELD_BROKER, false},
-    {"group", FIELD_GROUP, false},     {"headers", FIELD_HEADERS, false},
-    {"key", FIELD_KEY, false},         {"key_b64", FIELD_KEY, true},
-    {"payload", FIELD_PAYLOAD, false}, {"payload_b64", FIELD_PAYLOAD, true},
+    {"topic", FIELD_TOPIC, false},
+    {"partition", FIELD_PARTITION, false},
+    {"offset", FIELD_OFFSET, false},
+    {"tstype", FIELD_TIMESTAMP_TYPE, false},
+    {"ts", FIELD_TIMESTAMP, false},
+    {"broker", FIELD_BROKER, false},
+    {"group", FIELD_GROUP, false},
+    {"headers", FIELD_HEADERS, false},
+    {"key", FIELD_KEY, false},
+    {"key_b64", FIELD_KEY, true},
+    {"payload", FIELD_PAYLOAD, false},
+    {"payload_b64", FIELD_PAYLOAD, true},
+    {"key_schema_id", FIELD_SCHEMA_ID, false},
+    {"payload_schema_id", FIELD_SCHEMA_ID, false},
+    {"key_message", FIELD_MESSAGE, false},
+    {"payload_message", FIELD_MESSAGE, false},
+    {"error", FIELD_ERROR, false},
 };
 
-static const struct field *field_find(struct slice name)
+static const struct field *field_find(const struct json_reader *reader, struct slice name)
 {
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
         if (slice_equals_text(name, fields[i].name))
-            return &fields[i];
+            return reader->typed != NULL || fields[i].kind < FIELD_SCHEMA_ID ? &fields[i] : NULL;
     return NULL;
+}
+
+/* The size of the object or array at the front; 0: it has no end. The inside is not checked. */
+static size_t nested_size(struct slice text)
+{
+    size_t depth = 0;
+    bool is_in_string = false;
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.data[i];
+        if (byte == '"')
+            is_in_string = !is_in_string;
+        else if (is_in_string)
+            i += byte == '\\';
+        else if (byte == '{' || byte == '[')
+            depth++;
+        else if ((byte == '}' || byte == ']') && --depth == 0)
+            return i + 1;
+    }
+    return 0;
+}
+
+/* Any JSON value, or what a line says about its schema. The schema's encoder checks the value. */
+static enum error typed_read(struct json_reader *reader, const struct field *field,
+                             struct slice *ret_string)
+{
+    struct json_typed *typed = &reader->typed[field->name[0] == 'k'];
+    const uint8_t *begin = reader->at;
+    enum error error = ERROR_NONE;
+    if (field->kind >= FIELD_SCHEMA_ID && takes_null(reader))
+        return ERROR_NONE;
+    if (field->kind == FIELD_MESSAGE)
+        return string_read(reader, &typed->message);
+    if (field->kind == FIELD_SCHEMA_ID) {
+        error = number_read(reader, field->name, &typed->schema_id);
+        bool is_id =
+            error != ERROR_NONE || (typed->schema_id >= 0 && typed->schema_id <= INT32_MAX);
+        return is_id ? error : record_input_refuse(reader->input, "%s is no id", field->name);
+    }
+    if (is_at(reader, "\""))
+        error = string_read(reader, ret_string);
+    else if (is_at(reader, "{["))
+        reader->at += nested_size(slice_from(begin, (size_t)(reader->end - begin)));
+    else
+        while (reader->at < reader->end && !is_at(reader, ",} \t\r"))
+            reader->at++;
+    typed->json = slice_from(begin, (size_t)(reader->at - begin));
+    if (typed->json.size == 0)
+        return record_input_refuse(reader->input,
+                                   "%s has no whole value: write each object on one "
+                                   "line, as jq -c does",
+                                   field->name);
+    return error;
 }
 
 static enum error bytes_read(struct json_reader *reader, const struct field *field,
                              struct slice *ret_bytes)
 {
     *ret_bytes = SLICE_NULL;
+    if (reader->typed != NULL && !field->is_base64)
+        return typed_read(reader, field, ret_bytes);
     if (takes_null(reader))
         return ERROR_NONE;
     if (reader->at < reader->end && *reader->at != '"')
@@ -397,6 +466,9 @@ static enum error value_read(struct json_reader *reader, const struct field *fie
         return bytes_read(reader, field, &input->record.key);
     case FIELD_PAYLOAD:
         return bytes_read(reader, field, &input->record.value);
+    case FIELD_SCHEMA_ID:
+    case FIELD_MESSAGE:
+        return typed_read(reader, field, NULL);
     case FIELD_HEADERS:
         return headers_read(reader, headers);
     case FIELD_TIMESTAMP:
@@ -413,8 +485,8 @@ static enum error value_read(struct json_reader *reader, const struct field *fie
     }
 }
 
-enum error json_place_read(struct slice line, struct record_input *input,
-                           struct json_place *ret_place)
+static enum error object_read(struct slice line, struct record_input *input,
+                              struct json_place *ret_place, struct json_typed *typed)
 {
     /* Strings do not grow. A header's do by their lengths, which take no more bytes than quotes and
      * commas, or than the strings. */
@@ -423,7 +495,8 @@ enum error json_place_read(struct slice line, struct record_input *input,
         return error;
     unsigned seen = 0;
     uint8_t *headers = input->room + line.size;
-    struct json_reader reader = {line.data, line.data + line.size, input->room, input, ret_place};
+    struct json_reader reader = {line.data, line.data + line.size, input->room, input, ret_place,
+                                 typed};
     *ret_place = (struct json_place){SLICE_NULL, SLICE_NULL, -1, -1, false};
     if (takes(&reader, '['))
         return record_input_refuse(input, "a line is one object, not an array: use jq -c '.[]'");
@@ -436,11 +509,12 @@ enum error json_place_read(struct slice line, struct record_input *input,
         error = string_read(&reader, &name);
         if (error != ERROR_NONE)
             return error;
-        const struct field *field = field_find(name);
+        const struct field *field = field_find(&reader, name);
         if (field == NULL)
-            return record_input_refuse(input, "there is no field %.*s",
-                                       quoted_size(name.data, name.data + name.size),
-                                       (const char *)name.data);
+            return record_input_refuse(
+                input, "there is no field %.*s%s", quoted_size(name.data, name.data + name.size),
+                (const char *)name.data,
+                typed == NULL ? "" : ": a value goes into payload, as with jq -c '{payload: .}'");
         if (field->kind < FIELD_TOPIC && (seen & 1U << field->kind) != 0)
             return record_input_refuse(input, "%s is there twice", field->name);
         seen |= 1U << field->kind;
@@ -460,10 +534,19 @@ enum error json_place_read(struct slice line, struct record_input *input,
     return ERROR_NONE;
 }
 
-enum error json_read(struct slice line, struct record_input *input)
+enum error json_place_read(struct slice line, struct record_input *input,
+                           struct json_place *ret_place)
+{
+    return object_read(line, input, ret_place, NULL);
+}
+
+enum error json_typed_read(struct slice line, struct record_input *input,
+                           struct json_typed *ret_typed)
 {
     struct json_place place;
-    enum error error = json_place_read(line, input, &place);
+    if (ret_typed != NULL)
+        ret_typed[0] = ret_typed[1] = (struct json_typed){.schema_id = -1};
+    enum error error = object_read(line, input, &place, ret_typed);
     if (error == ERROR_NONE && !slice_is_null(place.group))
         error = record_input_refuse(input, "there is no field group");
     if (error == ERROR_NONE && !place.has_payload)
@@ -472,27 +555,17 @@ enum error json_read(struct slice line, struct record_input *input)
     return error;
 }
 
+enum error json_read(struct slice line, struct record_input *input)
+{
+    return json_typed_read(line, input, NULL);
+}
+
 /* ---- lines that have not ended ---- */
 
 static bool has_whole_object(struct slice start)
 {
-    size_t depth = 0;
-    bool is_in_string = false;
     start = typed_trim(start);
-    if (start.size == 0 || start.data[0] != '{')
-        return false;
-    for (size_t i = 0; i < start.size; i++) {
-        uint8_t byte = start.data[i];
-        if (byte == '"')
-            is_in_string = !is_in_string;
-        else if (is_in_string)
-            i += byte == '\\';
-        else if (byte == '{')
-            depth++;
-        else if (byte == '}' && --depth == 0)
-            return true;
-    }
-    return false;
+    return start.size > 0 && start.data[0] == '{' && nested_size(start) > 0;
 }
 
 /* A first byte beyond ASCII may be part of a byte order mark. */

@@ -111,8 +111,8 @@ static void headers_put(struct output *output, const struct record *record)
     words_put(output, "]");
 }
 
-static void record_put(struct output *output, const struct record_place *place,
-                       const struct record *record)
+static void head_put(struct output *output, const struct record_place *place,
+                     const struct record *record)
 {
     words_put(output, "{\"topic\":\"");
     words_put(output, place->topic);
@@ -127,6 +127,23 @@ static void record_put(struct output *output, const struct record_place *place,
     number_put(output, record->timestamp);
     if (record->header_count > 0)
         headers_put(output, record);
+}
+
+void json_head_write(const struct record_place *place, const struct record *record,
+                     struct text *line)
+{
+    head_put(&(struct output){.line = line}, place, record);
+}
+
+void json_field_write(struct slice bytes, struct text *line)
+{
+    field_put(&(struct output){.line = line}, bytes);
+}
+
+static void record_put(struct output *output, const struct record_place *place,
+                       const struct record *record)
+{
+    head_put(output, place, record);
     words_put(output, ",\"key");
     field_put(output, record->key);
     words_put(output, ",\"payload");

@@ -15,6 +15,7 @@ static const struct fixed_entry entries[] = {
     /* The same records again: whoever walks through a mount meets them once. */
     {".blob", &blob_directory_class, true},
     {".raw", &raw_view.directory, true},
+    {".decoded", &decoded_view.directory, true},
 #define ENTRY(name) {"." #name, &name##_view.directory, true},
     RECORD_FORMATS(ENTRY)
 #undef ENTRY

@@ -2,7 +2,7 @@
 /* A view is its format; partitions, places and errors are those of the topic's directory. */
 #include "fs/kinds/view.h"
 
-#include "fs/formats/format.h"
+#include "fs/formats/decoded.h"
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/records/partition_file.h"
 
@@ -106,6 +106,7 @@ static void view_remove_file(struct node_op *op)
 #define DEFINE(name) const struct view name##_view = VIEW(name##_view, #name, &name##_format);
 RECORD_FORMATS(DEFINE)
 DEFINE(raw)
+DEFINE(decoded)
 
 /* ---- TOPIC/.blob ---- */
 
@@ -156,7 +157,7 @@ const struct inode_class blob_directory_class = {
 
 static const struct fixed_entry follow_entries[] = {
 #define ENTRY(name) {"." #name, &name##_view.follow, true},
-    RECORD_FORMATS(ENTRY)
+    RECORD_FORMATS(ENTRY) ENTRY(decoded)
 #undef ENTRY
         {NULL, NULL, false},
 };

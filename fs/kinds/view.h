@@ -20,7 +20,7 @@ struct view {
 #define DECLARE(name) extern const struct view name##_view;
 RECORD_FORMATS(DECLARE)
 #undef DECLARE
-extern const struct view raw_view;
+extern const struct view raw_view, decoded_view;
 
 extern const struct inode_class blob_directory_class; /* TOPIC/.blob */
 extern const struct inode_class follow_class;         /* TOPIC/.follow */

@@ -170,6 +170,7 @@ void kept_inode_gone(struct kept *kept, const struct inode *inode)
     if (kept == NULL || !inode->is_kept)
         return;
     kept_drop(kept, KEPT_INODE, inode->kernel_number);
+    kept_drop(kept, KEPT_SCHEMAS, inode->kernel_number);
     kept_drop(kept, KEPT_ANCHOR, inode->kernel_number);
     kept_drop(kept, KEPT_USER, inode->kernel_number);
     former_forget(&kept->inodes, inode->kernel_number);

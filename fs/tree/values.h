@@ -18,21 +18,22 @@ enum kept_kind {
     KEPT_INODE,  /* struct kept_inode, its name behind it. */
     KEPT_ANCHOR, /* struct kept_anchor. */
     /* By that of an open file: */
-    KEPT_FILE,    /* struct kept_file, the name of its caller behind it. */
-    KEPT_TEXT,    /* The content of a small file. */
-    KEPT_WRITE,   /* struct kept_write: its last write(2); bits of partitions behind it. */
-    KEPT_LINE,    /* The line that it has left unended. */
-    KEPT_VALUE,   /* struct kept_value, what was written to a small file behind it. */
-    KEPT_KEY,     /* The key of a blob's record. */
-    KEPT_POLL,    /* The kernel's handle, 8 bytes. */
-    KEPT_RANGE,   /* For `all`: struct range (fs/kinds/all/range.h). */
-    KEPT_WORK,    /* struct kept_work, the member's id behind it. */
-    KEPT_TX,      /* struct kept_tx, the names of its group and topic behind it. */
-    KEPT_MARK,    /* struct mark: where a reader of a format is. */
-    KEPT_OFFSETS, /* For a queue file: struct kept_offset, several. */
-    KEPT_CURSOR,  /* For `all`: struct kept_cursor, a struct range behind it or nothing. */
-    KEPT_LOCK,    /* One byte: LOCK_SH or LOCK_EX. */
-    KEPT_ACK,     /* struct kept_ack. */
+    KEPT_FILE,     /* struct kept_file, the name of its caller behind it. */
+    KEPT_TEXT,     /* The content of a small file. */
+    KEPT_WRITE,    /* struct kept_write: its last write(2); bits of partitions behind it. */
+    KEPT_LINE,     /* The line that it has left unended. */
+    KEPT_VALUE,    /* struct kept_value, what was written to a small file behind it. */
+    KEPT_KEY,      /* The key of a blob's record. */
+    KEPT_POLL,     /* The kernel's handle, 8 bytes. */
+    KEPT_RANGE,    /* For `all`: struct range (fs/kinds/all/range.h). */
+    KEPT_WORK,     /* struct kept_work, the member's id behind it. */
+    KEPT_TX,       /* struct kept_tx, the names of its group and topic behind it. */
+    KEPT_MARK,     /* struct mark: where a reader of a format is. */
+    KEPT_OFFSETS,  /* For a queue file: struct kept_offset, several. */
+    KEPT_CURSOR,   /* For `all`: struct kept_cursor, a struct range behind it or nothing. */
+    KEPT_LOCK,     /* One byte: LOCK_SH or LOCK_EX. */
+    KEPT_ACK,      /* struct kept_ack. */
+    KEPT_SUBJECTS, /* For `.decoded`: line_encoder.latest, 8 bytes. */
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
@@ -46,7 +47,8 @@ enum kept_kind {
     /* By the hash of a user's name, which is empty for the owner of the mount: */
     KEPT_ERRORS = 64, /* The name, a NUL, and the lines of that user's `.errors`. */
     /* By the number of an inode: */
-    KEPT_USER, /* The name of the user for whom it was looked up, if each user has another. */
+    KEPT_USER,    /* The name of the user for whom it was looked up, if each user has another. */
+    KEPT_SCHEMAS, /* For `.decoded`: see schema_set_save. */
 };
 
 struct kept_inode {

@@ -34,7 +34,7 @@ FIGURES = {**figures.FIGURES, "hold": figures_wait.figure_hold, "busy": figures_
            "restart": figures_restart.figure_restart,
            "groups": figures_groups.figure_groups,
            "head": figures_reads.figure_head, "aborted": figures_reads.figure_aborted,
-           "size": figures_views.figure_size,
+           "size": figures_views.figure_size, "decoded": figures_views.figure_decoded,
            "transactions": figures_transactions.figure_transactions,
            "tx": figures_transactions.figure_tx,
            "before": figures_transactions.figure_before}

@@ -1,5 +1,6 @@
 foreach name : [
     'bin_test',
+    'decoded_test',
     'device_test',
     'errors_test',
     'format_test',

@@ -255,6 +255,34 @@ static void operations_survive_refused_memory(void **state)
     kernel_umount(&kernel);
 }
 
+static int append_decoded(struct kernel *kernel)
+{
+    return kernel_append(kernel, "grows/.decoded/0", "{\"key\":\"k\",\"payload\":7}\n");
+}
+
+/* Short memory is an error, never the reason in a line. */
+static int read_decoded(struct kernel *kernel)
+{
+    static const char *const paths[] = {"grows/.decoded/0@0:1", "grows/.decoded/all@-1"};
+    int error = 0;
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0] && error == 0; i++) {
+        error = kernel_cat(kernel, paths[i], text, sizeof text);
+        if (error == 0)
+            assert_non_null(strstr(text, "\"payload_schema_id\":1,\"payload\":7}\n"));
+    }
+    return error;
+}
+
+static void decoded_files_survive_refused_memory(void **state)
+{
+    struct kernel kernel;
+    begin(&kernel, *state);
+    assert_int_equal(store(&kernel, ".schemas/grows-value/new", "\"int\"\n"), 0);
+    sweep(&kernel, append_decoded, 0);
+    sweep(&kernel, read_decoded, 1);
+    kernel_umount(&kernel);
+}
+
 /* A write that succeeds has had its whole effect. */
 static int change_rules(struct kernel *kernel)
 {
@@ -322,6 +350,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(operations_survive_refused_memory),
+        WITH_BROKER(decoded_files_survive_refused_memory),
         WITH_BROKER(rules_survive_refused_memory),
         WITH_BROKER(writes_in_a_cluster_survive_refused_memory),
         WITH_BROKER(operations_elsewhere_survive_refused_memory),

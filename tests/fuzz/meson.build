@@ -5,6 +5,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'batch_fuzz': record_dep,
         'catalog_command_fuzz': catalog_dep,
         'configuration_fuzz': catalog_dep,
+        'decoded_fuzz': fs_dep,
         'environment_fuzz': daemon_dep,
         'follower_fuzz': [handle_fixture_dep, replication_dep, cmocka],
         'format_fuzz': fs_dep,

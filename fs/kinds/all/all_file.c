@@ -7,6 +7,7 @@
 #include "fs/kinds/all/all_stream.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/schema_fetch.h"
 
 #include <fcntl.h>
 
@@ -116,11 +117,14 @@ static void counted(struct all_stream_owner *owner, size_t got, enum error error
         all_inode_of(inode)->counted_range = count->range;
         count->range = NULL;
     }
+    const char *reason = owner->reason;
     count_stop(count);
+    if (reason != NULL)
+        op->op.verb = "stat"; /* So that .errors has it. */
     if (error == ERROR_NONE)
         stat_end(op, size, newest_ms);
     else
-        node_op_done(op, error);
+        op_complete(&op->op, error, reason);
 }
 
 /* Goes through the records, but for those that were counted for a reader before. */
@@ -198,14 +202,18 @@ static bool all_must_wait(struct tree *tree, struct inode *inode)
     return !inode->class->follows;
 }
 
-static void all_found(struct node_op *op)
+static void found_end(struct node_op *op)
 {
-    if (selection_is_refused(op))
-        return;
     guard_stat(op->op.tree, op->op.caller, op->found, &op->found_stat);
     if (!op->found->class->follows)
         op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
     node_op_found_end(op);
+}
+
+static void all_found(struct node_op *op)
+{
+    if (!selection_is_refused(op))
+        decoded_inode_check(op, found_end);
 }
 
 static void all_inode_done(struct inode *inode)
@@ -220,6 +228,8 @@ const struct inode_ops all_attributes = {
     .must_wait = all_must_wait,
     .getattr = all_getattr,
     .found = all_found,
+    .save = decoded_inode_save,
+    .resume = decoded_inode_resume,
     .close = inode_records_close,
     .done = all_inode_done,
 };

@@ -241,7 +241,7 @@ static void stream_gave(struct all_stream_owner *owner, size_t got, enum error e
         error = ERROR_OUT_OF_MEMORY;
     reader->has_failed = error != ERROR_NONE;
     if (error != ERROR_NONE)
-        read_fail(reader, error, NULL);
+        read_fail(reader, error, owner->reason);
     reader_serve(reader);
     poll_wake(reader);
 }

@@ -4,7 +4,8 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/formats/format.h"
+#include "fs/kinds/records/replica.h"
+#include "fs/kinds/records/schema_fetch.h"
 #include "fs/tree/principals.h"
 
 enum {
@@ -35,6 +36,17 @@ struct all_stream {
     uint8_t *free_buffer;
 };
 
+struct stream_consumer {
+    struct client_consumer consumer;
+    struct schema_cursor schemas; /* These two are for `.decoded`. */
+    struct schema_fetch fetch;
+};
+
+static struct stream_consumer *own_of(struct client_consumer *consumer)
+{
+    return container_of(consumer, struct stream_consumer, consumer);
+}
+
 /* ---- the end ---- */
 
 static void free_if_over(struct all_stream *stream)
@@ -53,7 +65,8 @@ static void free_if_over(struct all_stream *stream)
 static void consumer_ended(struct client_consumer *consumer)
 {
     struct all_stream *stream = consumer->owner;
-    memory_free(consumer);
+    schema_fetch_stop(&own_of(consumer)->fetch);
+    memory_free(own_of(consumer));
     stream->consumers_open--;
     free_if_over(stream);
 }
@@ -139,9 +152,32 @@ static void step_soon(struct all_stream *stream)
         executor_post(tree_executor(stream->tree), &stream->task);
 }
 
+static enum error line_decode(struct client_consumer *consumer, const struct record_place *place,
+                              const struct record *record, struct text *line)
+{
+    return decoded_write(&own_of(consumer)->schemas, place, record, line);
+}
+
+static void schemas_fetched(struct schema_fetch *fetch, enum error error, const char *reason)
+{
+    struct client_consumer *consumer =
+        &container_of(fetch, struct stream_consumer, fetch)->consumer;
+    struct all_stream *stream = consumer->owner;
+    consumer->is_held = error != ERROR_NONE;
+    if (error != ERROR_NONE) {
+        stream->error = error;
+        stream->owner->reason = reason;
+    }
+    step_soon(stream);
+}
+
 static void consumer_arrived(struct client_consumer *consumer)
 {
     struct all_stream *stream = consumer->owner;
+    if (consumer->is_held)
+        schema_fetch_for_reader(&own_of(consumer)->fetch, stream->tree, stream->inode,
+                                &own_of(consumer)->schemas,
+                                consumer->end == INT64_MAX ? 0 : consumer->end);
     if (consumer->error != ERROR_NONE)
         stream->error = consumer->error;
     if (!stream->closing)
@@ -268,9 +304,13 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
 {
     const struct inode *topic = topic_around(stream->inode);
     const struct record_format *format = stream->inode->class->format;
-    struct client_consumer *consumer = memory_allocate(sizeof *consumer);
-    if (consumer == NULL)
+    struct stream_consumer *own = memory_allocate(sizeof *own);
+    if (own == NULL)
         return NULL;
+    struct client_consumer *consumer = &own->consumer;
+    own->schemas.set = &records_of(stream->inode)->schemas;
+    own->schemas.partition = (int32_t)index;
+    own->fetch.done = schemas_fetched;
     client_consumer_init(consumer, stream->tree->broker, principal_user(stream->owner->caller));
     consumer->owner = stream;
     consumer->topic_id = topic->topic_id;
@@ -280,6 +320,7 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
     consumer->end = edge->to;
     consumer->read_uncommitted = stream->tree->options.read_uncommitted;
     consumer->write_line = format == NULL ? NULL : format->write;
+    consumer->try_line = format_is_decoded(format) ? line_decode : NULL;
     consumer->fetch_bytes = FETCH_BYTES_MOST;
     if (stream->merge.count > STREAM_BYTES_MAX / 4 / FETCH_BYTES_MOST)
         consumer->fetch_bytes = STREAM_BYTES_MAX / 4 / (int32_t)stream->merge.count;

@@ -48,28 +48,77 @@ static bool write_reply(struct op *op)
     return reply_written(op->tree, op->fuse, container_of(op, struct append_op, op)->accepted);
 }
 
-/* Sends the batches. False: the topic's settings have changed, and they have to be built again. */
+/* False: the topic's settings have changed, and the batches have to be built again. Inside the
+ * monitor. */
+static bool settings_hold(struct append_op *op)
+{
+    struct appender *appender = appender_of(op->file);
+    struct append_settings settings = append_settings_of(op->op.tree, op->op.inode);
+    if (append_settings_equal(&settings, &op->settings))
+        return true;
+    (void)pthread_mutex_lock(&appender->writing);
+    appender->settings = settings;
+    appender->restored_to = op->restored_from;
+    lines_restore(&appender->lines, &op->previous);
+    (void)pthread_mutex_unlock(&appender->writing);
+    append_batches_free(op);
+    return false;
+}
+
 static bool write_send(struct append_op *op)
 {
     struct tree *tree = op->op.tree;
-    struct appender *appender = appender_of(op->file);
     monitor_enter(tree->monitor);
-    struct append_settings settings = append_settings_of(tree, op->op.inode);
-    bool is_current = append_settings_equal(&settings, &op->settings);
+    bool is_current = settings_hold(op);
     if (is_current) {
         op_enter(&op->op);
         append_send(op);
-    } else {
-        (void)pthread_mutex_lock(&appender->writing);
-        appender->settings = settings;
-        appender->restored_to = op->restored_from;
-        lines_restore(&appender->lines, &op->previous);
-        (void)pthread_mutex_unlock(&appender->writing);
-        append_batches_free(op);
     }
     monitor_leave(tree->monitor);
     return is_current;
 }
+
+/* ---- a write that has waited for schemas goes on in the pool ---- */
+
+static void write_rebuild(struct append_op *op);
+
+static void rebuild_run(struct work *work)
+{
+    struct append_op *op = container_of(work, struct append_op, work);
+    struct appender *appender = appender_of(op->file);
+    (void)pthread_mutex_lock(&appender->writing);
+    op->build_error = append_build(op);
+    (void)pthread_mutex_unlock(&appender->writing);
+}
+
+static void rebuild_done(struct work *work)
+{
+    struct append_op *op = container_of(work, struct append_op, work);
+    op->is_building = false;
+    open_file_release(op->op.tree, op->file);
+    if (op->op.complete) /* The mount is closing. */
+        lines_done(&op->previous);
+    else if (op->build_error == ERROR_PENDING)
+        append_await_schemas(op, write_rebuild);
+    else if (op->build_error != ERROR_NONE)
+        append_refuse(op, op->build_error);
+    else if (op->batches == NULL || settings_hold(op))
+        append_send(op);
+    else
+        write_rebuild(op);
+    op_unref(&op->op);
+}
+
+static void write_rebuild(struct append_op *op)
+{
+    open_file_hold(op->file);
+    atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
+    op->is_building = true;
+    op->work = (struct work){.run = rebuild_run, .done = rebuild_done};
+    executor_work(tree_executor(op->op.tree), &op->work);
+}
+
+/* ---- the request ---- */
 
 static void write_run(struct append_op *op, pid_t thread)
 {
@@ -93,7 +142,10 @@ static void write_run(struct append_op *op, pid_t thread)
     if (error != ERROR_NONE) {
         monitor_enter(tree->monitor);
         op_enter(&op->op);
-        append_refuse(op, error);
+        if (error == ERROR_PENDING)
+            append_await_schemas(op, write_rebuild);
+        else
+            append_refuse(op, error);
         monitor_leave(tree->monitor);
     }
     op_settle(&op->op);

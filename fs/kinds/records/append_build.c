@@ -3,6 +3,7 @@
 #include "fs/kinds/records/append_op.h"
 
 #include "base/memory.h"
+#include "base/typed_text.h"
 #include "fs/kinds/records/line_record.h"
 #include "record/build.h"
 #include "record/partitioner.h"
@@ -209,6 +210,46 @@ static enum error build_end(struct append_build *build, enum error error)
 static void line_refused(struct append_op *op, enum error error)
 {
     line_reason(op->file, error, op->reason, sizeof op->reason);
+    line_encoder_retry(&appender_of(op->file)->encoder);
+}
+
+/* Keeps the bytes for the next attempt, since they are only borrowed. */
+static enum error bytes_keep(struct append_op *op, struct slice bytes)
+{
+    if (op->copy.size == 0)
+        text_add_bytes(&op->copy, bytes.data, bytes.size);
+    return op->copy.failed ? ERROR_OUT_OF_MEMORY : ERROR_PENDING;
+}
+
+/* Notes the schemas that the remaining lines lack, so that one fetch brings them all. */
+static enum error schemas_want(struct append_op *op, struct lines_cut *cut)
+{
+    struct appender *appender = appender_of(op->file);
+    struct slice line;
+    while (appender->encoder.cursor.wanted_count < SCHEMA_WANTS_MAX &&
+           lines_cut_next(cut, &line) == ERROR_NONE)
+        (void)decoded_format.read(line, &appender->input);
+    enum error error = bytes_keep(op, op->bytes);
+    op->bytes.data = (const uint8_t *)op->copy.bytes;
+    return error;
+}
+
+/* Whether a line of several writes may be whole now, and lacks a schema. If that were fetched after
+ * close(2), a restart meanwhile would lose the line. */
+static bool joined_rest_lacks_schema(const struct lines_cut *cut)
+{
+    struct slice end = typed_trim(cut->rest), kept = lines_kept(cut->lines);
+    if (!cut->joins || !format_is_decoded(cut->format) || end.size == 0 ||
+        end.data[end.size - 1] != '}')
+        return false;
+    struct text line = {0};
+    text_add_bytes(&line, kept.data, kept.size);
+    text_add_bytes(&line, cut->rest.data, cut->rest.size);
+    bool lacks =
+        !line.failed && decoded_format.read(typed_without_mark(slice_from(line.bytes, line.size)),
+                                            cut->input) == ERROR_PENDING;
+    text_done(&line);
+    return lacks;
 }
 
 enum error append_build(struct append_op *op)
@@ -241,6 +282,9 @@ enum error append_build(struct append_op *op)
         line_refused(op, ended);
         lines_cut_refuse(&cut, ended);
         error = ended;
+    } else if (error == ERROR_PENDING || ended == ERROR_PENDING ||
+               (ended == ERROR_NOT_FOUND && joined_rest_lacks_schema(&cut))) {
+        error = schemas_want(op, &cut);
     } else if (error == ERROR_NONE && ended == ERROR_OUT_OF_MEMORY) {
         error = ended;
     }
@@ -259,7 +303,8 @@ enum error append_build_tail(struct append_op *op)
 {
     struct append_build build;
     struct lines *lines = &appender_of(op->file)->lines;
-    struct slice tail = lines_kept(lines);
+    bool has_waited = op->copy.size > 0;
+    struct slice tail = has_waited ? slice_from(op->copy.bytes, op->copy.size) : lines_kept(lines);
     if (tail.size == 0)
         return ERROR_NONE;
     if (!has_lines(op->op.inode) && !inode_is_blob(op->file->inode)) {
@@ -272,9 +317,12 @@ enum error append_build_tail(struct append_op *op)
     enum error error = build_line(&build, tail, 0);
     if (line_is_refused(error))
         line_refused(op, error);
+    if (error == ERROR_PENDING)
+        error = bytes_keep(op, tail);
     error = build_end(&build, error);
     blob_end(&build.appender->blob, lines);
-    lines_drop_kept(lines);
+    if (!has_waited)
+        lines_drop_kept(lines);
     if (error != ERROR_NONE)
         append_batches_free(op);
     return error;

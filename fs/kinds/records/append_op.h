@@ -9,6 +9,7 @@
 
 #include "client/producer.h"
 #include "fs/kinds/records/append.h"
+#include "fs/kinds/records/schema_fetch.h"
 #include "fs/tree/op.h"
 
 struct append_batch {
@@ -39,7 +40,7 @@ struct append_op {
     uint64_t position;     /* As the writer has it. */
     size_t accepted;       /* The answer when everything is stored, */
     uint64_t line_count;   /* and how many lines that is. */
-    char reason[200];      /* Why a line was refused. */
+    char reason[520];      /* Why a line was refused. */
     struct lines previous; /* The line begun before this write, for when nothing is stored. */
     struct append_settings settings;
     int64_t restored_from; /* appender.restored_to without the batches that are not stored. */
@@ -47,7 +48,14 @@ struct append_op {
     uint32_t pending;
     /* Completes the op. Inside the monitor. */
     void (*finish)(struct append_op *op, const struct append_outcome *outcome);
-    struct timer grace;        /* Runs after an interrupt. */
+    struct timer grace; /* Runs after an interrupt. */
+    /* A build that lacks schemas waits for them, with a copy of its bytes. */
+    struct text copy;
+    struct schema_fetch fetch;
+    void (*build_again)(struct append_op *op);
+    struct work work; /* Builds a write again, */
+    bool is_building; /* while this is set. */
+    enum error build_error;
     struct append_batch first; /* Most writes are one batch. */
 };
 
@@ -59,7 +67,7 @@ void append_route(struct append_op *op, size_t size, pid_t thread);
 /* ---- append_build.c; the file's `writing` lock is held ---- */
 
 /* Makes op->batches of the request's lines, and moves the state of the file on. On error there are
- * no batches. */
+ * no batches. PENDING: see append_await_schemas. */
 enum error append_build(struct append_op *op);
 
 /* Makes a batch of the line begun, and drops that line. A record that states its length and is cut
@@ -77,6 +85,10 @@ struct append_batch *append_batch_add(struct append_op *op, struct append_batch 
                                       int32_t partition, const struct partition_append *append);
 
 void append_batches_free(struct append_op *op);
+
+/* After a build has returned PENDING. Calls `build_again` when the schemas are there, or ends in
+ * op->finish. Inside the monitor, after op_enter. */
+void append_await_schemas(struct append_op *op, void (*build_again)(struct append_op *op));
 
 /* Both end in op->finish, perhaps from inside. Inside the monitor, after op_enter. */
 void append_send(struct append_op *op);

@@ -111,6 +111,7 @@ void append_refuse(struct append_op *op, enum error error)
     char found[REASON_BYTES];
     struct append_outcome outcome = {.error = error};
     const char *reason = op->reason;
+    executor_timer_stop(tree_executor(op->op.tree), &op->grace);
     if (reason[0] == '\0' && error == ERROR_INVALID_RECORD)
         reason = "the topic is compacted: its records need a key, and a line has none";
     else if (reason[0] == '\0')
@@ -201,7 +202,11 @@ static void abandon(struct append_op *op)
 
 static void grace_over(struct timer *timer)
 {
-    abandon(container_of(timer, struct append_op, grace));
+    struct append_op *op = container_of(timer, struct append_op, grace);
+    if (op->is_building || op->fetch.job != NULL)
+        op->op.cancel(&op->op);
+    else
+        abandon(op);
 }
 
 /* The records may be in the log already and cannot be taken back. The answer is waited for a moment
@@ -209,10 +214,38 @@ static void grace_over(struct timer *timer)
 static void op_cancel(struct op *op)
 {
     struct append_op *append = container_of(op, struct append_op, op);
-    if (op->tree->closing)
+    if (append->fetch.job != NULL) {
+        schema_fetch_stop(&append->fetch);
+        (void)snprintf(append->reason, sizeof append->reason,
+                       "the wait for a schema was ended; nothing is stored");
+        append_refuse(append, op->tree->closing ? ERROR_CLOSING : ERROR_INTERRUPTED);
+    } else if (op->tree->closing && append->is_building) {
+        executor_timer_stop(tree_executor(op->tree), &append->grace);
+        op_complete(op, ERROR_CLOSING, NULL);
+    } else if (op->tree->closing) {
         abandon(append);
-    else
+    } else {
         executor_timer_start(tree_executor(op->tree), &append->grace, INTERRUPT_GRACE_MS);
+    }
+}
+
+static void schemas_fetched(struct schema_fetch *fetch, enum error error, const char *reason)
+{
+    struct append_op *op = container_of(fetch, struct append_op, fetch);
+    if (error == ERROR_NONE) {
+        op->build_again(op);
+        return;
+    }
+    (void)snprintf(op->reason, sizeof op->reason, "%s; nothing is stored",
+                   reason != NULL ? reason : error_text(error));
+    append_refuse(op, error);
+}
+
+void append_await_schemas(struct append_op *op, void (*build_again)(struct append_op *op))
+{
+    op->build_again = build_again;
+    op->fetch.done = schemas_fetched;
+    schema_fetch_for_writer(&op->fetch, op->op.tree, op->file);
 }
 
 /* ---- memory ---- */
@@ -251,6 +284,7 @@ static void op_release(struct op *op)
 {
     struct append_op *append = container_of(op, struct append_op, op);
     append_batches_free(append);
+    text_done(&append->copy);
     memory_free(append);
 }
 

@@ -53,7 +53,8 @@ static void tail_finish(struct append_op *op, const struct append_outcome *outco
     if (file != NULL)
         appender_of(file)->tails_running--;
     bool is_told = file != NULL && waiters_tell(appender_of(file), error, reason);
-    if (is_told || (error == ERROR_CLOSING && kept_is_handed_over(tree->kept)))
+    bool is_saved = op->batches != NULL || file != NULL;
+    if (is_told || (error == ERROR_CLOSING && is_saved && kept_is_handed_over(tree->kept)))
         error = ERROR_NONE; /* The waiter or the next program reports it. */
     if (error != ERROR_NONE)
         report(REPORT_ERROR, "tail_not_stored", "",
@@ -120,10 +121,15 @@ static enum error tail_build(struct append_op *op)
     (void)pthread_mutex_lock(&appender->writing);
     appender->settings = append_settings_of(tree, op->file->inode);
     enum error error = append_build_tail(op);
+    if (error == ERROR_PENDING) { /* The line stays in the hand-over store, with its file. */
+        (void)pthread_mutex_unlock(&appender->writing);
+        return error;
+    }
     if (error != ERROR_NONE)
         appender->tail_error = error;
     kept_begin(tree->kept);
-    appender_save(tree, op->file, 0, 0);
+    if (!list_empty(&op->file->link))
+        appender_save(tree, op->file, 0, 0);
     if (inode_is_blob(op->file->inode))
         kept_drop(tree->kept, KEPT_KEY, op->file->kernel_number);
     if (op->batches != NULL)
@@ -131,6 +137,17 @@ static enum error tail_build(struct append_op *op)
     kept_end(tree->kept);
     (void)pthread_mutex_unlock(&appender->writing);
     return error;
+}
+
+static void tail_run(struct append_op *op)
+{
+    enum error error = tail_build(op);
+    if (error == ERROR_NONE)
+        append_send(op);
+    else if (error == ERROR_PENDING)
+        append_await_schemas(op, tail_run);
+    else
+        append_refuse(op, error);
 }
 
 void append_tail(struct tree *tree, struct open_file *file, uint64_t request)
@@ -149,11 +166,7 @@ void append_tail(struct tree *tree, struct open_file *file, uint64_t request)
     /* Earlier releases saved a tail's numbers under the kernel's request. */
     op->id = request != 0 ? request : kernel_number(kept_life(tree->kept), op);
     append_route(op, 0, 0);
-    enum error error = tail_build(op);
-    if (error == ERROR_NONE)
-        append_send(op);
-    else
-        append_refuse(op, error);
+    tail_run(op);
     op_settle(&op->op);
 }
 
@@ -222,7 +235,7 @@ void append_tails_send(struct tree *tree)
     {
         struct op *op = container_of(link, struct op, link);
         struct append_op *tail = container_of(op, struct append_op, op);
-        if (op->reply == tail_reply && tail->pending == 0)
+        if (op->reply == tail_reply && tail->pending == 0 && tail->fetch.job == NULL)
             append_send(tail);
     }
 }

@@ -14,6 +14,10 @@ void appender_init(struct open_file *file)
     codec_context_init(&appender->encoders);
     appender->restored_to = -1;
     appender->sticky = -1;
+    line_encoder_init(&appender->encoder);
+    appender->input.encoder = &appender->encoder;
+    if (format_is_decoded(file->inode->class->format))
+        appender->input.topic = topic_around(file->inode)->name;
     list_init(&appender->tail_waiters);
 }
 
@@ -23,6 +27,7 @@ void appender_done(struct tree *tree, struct open_file *file)
     (void)tree;
     lines_done(&appender->lines);
     record_input_done(&appender->input);
+    line_encoder_done(&appender->encoder);
     blob_done(&appender->blob);
     memory_free(appender->written);
     codec_context_done(&appender->encoders);
@@ -255,6 +260,16 @@ static void written_resume(struct open_file *file, const struct kept_write *was,
     appender->sticky = was->sticky_plus_one - 1;
 }
 
+static void subjects_resume(struct tree *tree, struct open_file *file)
+{
+    struct line_encoder *encoder = &appender_of(file)->encoder;
+    struct slice latest = kept_left(tree->kept, KEPT_SUBJECTS, file->kernel_number);
+    if (latest.size != sizeof encoder->latest)
+        return;
+    memcpy(encoder->latest, latest.data, latest.size);
+    kept_put(tree->kept, KEPT_SUBJECTS, file->kernel_number, latest.data, latest.size);
+}
+
 void appender_resume(struct tree *tree, struct open_file *file)
 {
     struct kept_write was;
@@ -264,6 +279,7 @@ void appender_resume(struct tree *tree, struct open_file *file)
     struct slice write = kept_left(tree->kept, KEPT_WRITE, file->kernel_number);
     appender->settings = append_settings_of(tree, file->inode);
     atomic_store(&appender->written_to, atomic_load(&file->end_told));
+    subjects_resume(tree, file);
     struct slice bits = kept_read(write, &was, sizeof was);
     if (slice_is_null(bits))
         return;

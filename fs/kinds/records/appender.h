@@ -5,7 +5,7 @@
 #define FS_APPENDER_H
 
 #include "fs/formats/blob.h"
-#include "fs/formats/format.h"
+#include "fs/formats/decoded.h"
 #include "fs/formats/lines.h"
 #include "fs/kinds/records/replica.h"
 #include "fs/tree/kept.h"
@@ -35,7 +35,8 @@ struct appender {
     /* Around the rest; may be taken inside the monitor, never the other way round. */
     pthread_mutex_t writing;
     struct lines lines;
-    struct record_input input; /* Files with a format: the line under way. */
+    struct record_input input;   /* Files with a format: the line under way. */
+    struct line_encoder encoder; /* For `.decoded`. */
     /* Stored batches keep their offsets, and the log ends here; -1: they get new ones. */
     int64_t restored_to;
     struct blob blob; /* Blobs: the record under way, whose bytes are in `lines`. */

@@ -8,6 +8,7 @@
 #include "fs/kinds/records/marks_file.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/text_position.h"
+#include "fs/kinds/records/topic_stat.h"
 #include "fs/tree/kept.h"
 #include "handle/broker.h"
 
@@ -188,6 +189,8 @@ static uint64_t number_of(struct tree *tree, const struct inode *inode, uint64_t
     if (records_of(inode)->partition != NULL &&
         partition_config(records_of(inode)->partition)->compacted)
         life = ((uint64_t)tree->started_ms << 20) + text_start;
+    if (format_is_decoded(inode->class->format))
+        life ^= (uint64_t)topic_state_of(topic_around(inode))->renewals << 48;
     return inode_number_in(inode, life);
 }
 
@@ -492,6 +495,8 @@ void partition_source_init(struct partition_source *from, struct tree *tree, str
                    .start_offset = records_of(file->inode)->base_offset,
                    .format = file->inode->class->format,
                    .marks = records_of(file->inode)->marks,
+                   .schemas = {.set = &records_of(file->inode)->schemas,
+                               .partition = file->inode->index},
                    .locate = partition_locate},
         .tree = tree,
         .inode = file->inode,

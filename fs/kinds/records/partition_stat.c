@@ -4,6 +4,7 @@
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/op_look.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/schema_fetch.h"
 #include "handle/broker.h"
 
 enum { STAT_BLOCK_BYTES = 512 };
@@ -143,10 +144,15 @@ bool selection_is_refused(struct node_op *op)
     return true;
 }
 
+static void found_look(struct node_op *op)
+{
+    node_op_look(op, op->found, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, found_looked);
+}
+
 static void partition_found(struct node_op *op)
 {
     if (!selection_is_refused(op))
-        node_op_look(op, op->found, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, found_looked);
+        decoded_inode_check(op, found_look);
 }
 
 /* ---- the hand-over ---- */
@@ -169,6 +175,7 @@ static void partition_save(struct tree *tree, const struct inode *inode, struct 
     saved->is_based = records->based;
     saved->keeps_number = records->keeps_number;
     kept_anchor(tree->kept, inode);
+    decoded_inode_save(tree, inode, saved);
 }
 
 static void partition_resume(struct tree *tree, struct inode *inode, const struct kept_inode *saved)
@@ -180,6 +187,7 @@ static void partition_resume(struct tree *tree, struct inode *inode, const struc
     records->based = saved->is_based;
     records->keeps_number = saved->keeps_number;
     records->size_is_wanted = true;
+    decoded_inode_resume(tree, inode, saved);
     (void)inode_replica(tree, inode); /* It is measured before the first request needs it. */
 }
 

@@ -14,6 +14,7 @@
 #include "fs/kinds/records/file_count.h"
 #include "fs/kinds/records/marks_file.h"
 #include "fs/kinds/records/rewrite.h"
+#include "fs/kinds/records/schema_fetch.h"
 #include "fs/kinds/records/text_position.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/op.h"
@@ -55,6 +56,7 @@ struct read_op {
     struct partition *waited; /* Counted, while it is waited for. */
     int64_t follow_ms;        /* Until a leader elsewhere is asked next. */
     struct file_count *count; /* Who wants to know where the file ends; NULL: nobody. */
+    struct schema_fetch fetch;
 };
 
 static void read_ask(struct read_op *read);
@@ -141,6 +143,26 @@ static void read_wait(struct read_op *read)
     }
 }
 
+static void schemas_fetched(struct schema_fetch *fetch, enum error error, const char *reason)
+{
+    struct read_op *read = container_of(fetch, struct read_op, fetch);
+    read->asked = UINT64_MAX; /* It is no sign of damage if the same place is wanted again. */
+    if (error != ERROR_NONE && read->count != NULL)
+        read->op.verb = "stat"; /* So that .errors has the reason. */
+    if (error == ERROR_NONE)
+        read_walk(read);
+    else
+        op_complete(&read->op, read->used > 0 ? ERROR_NONE : error, reason);
+}
+
+static void schemas_fetch(struct read_op *read)
+{
+    struct text_source *source = &read->from.source;
+    read->fetch.done = schemas_fetched;
+    schema_fetch_for_reader(&read->fetch, read->op.tree, read->op.inode, &source->schemas,
+                            source->end_offset);
+}
+
 static void walk_done(struct work *work)
 {
     struct read_op *read = container_of(work, struct read_op, work);
@@ -148,7 +170,9 @@ static void walk_done(struct work *work)
     if (!read->op.complete) {
         bool more = read->error == ERROR_NONE && read->used < read->size;
         bool is_at_end = more && read->used == 0 && !read->from.starved;
-        if (more && read->from.source.paused)
+        if (more && read->from.source.schemas.wanted_count > 0)
+            schemas_fetch(read);
+        else if (more && read->from.source.paused)
             read_walk(read);
         else if (is_at_end && read->waits && open_file_follows(read->file))
             read_wait(read);
@@ -383,6 +407,7 @@ static void read_cancel(struct op *op)
     executor_timer_stop(tree_executor(op->tree), &read->poll);
     remote_look_stop(&read->look);
     log_lookup_end(&read->lookup);
+    schema_fetch_stop(&read->fetch);
     client_request_cancel(&read->request);
     op_complete(op, ERROR_INTERRUPTED, NULL);
 }

@@ -194,6 +194,7 @@ void inode_records_close(struct inode *inode)
 void inode_records_done(struct inode *inode)
 {
     marks_free(records_of(inode)->marks);
+    schema_set_done(&records_of(inode)->schemas);
     inode_records_close(inode);
 }
 

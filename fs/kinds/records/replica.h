@@ -5,6 +5,7 @@
 #define FS_REPLICA_H
 
 #include "base/assertion.h"
+#include "fs/formats/schema_set.h"
 #include "fs/kinds/records/kinds_state.h"
 #include "log/lookup.h"
 #include "partition/partition.h"
@@ -43,6 +44,8 @@ struct inode_records {
     uint64_t counted_base;
     bool size_is_wanted; /* A reader may rely on the size that the kernel holds. */
     struct marks *marks; /* NULL: none, or no memory for them. */
+    /* Files of `.decoded`: see schema_fetch.h. Any thread may use the set. */
+    struct schema_set schemas;
 
     /* See growth.h and notifier.h. Any thread may read the two flags. */
     atomic_bool is_watched;

@@ -260,6 +260,23 @@ static bool line_pass(struct text_reader *reader, const struct text_source *sour
     return true;
 }
 
+/* PENDING: the schemas for the rest of the batch are to be fetched first. */
+static enum error line_write(struct text_reader *reader, struct text_source *source,
+                             const struct record *record)
+{
+    struct record later;
+    reader->line.size = 0;
+    if (!format_is_decoded(source->format)) {
+        source->format->write(&source->place, record, &reader->line);
+        return reader->line.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    }
+    enum error error = decoded_write(&source->schemas, &source->place, record, &reader->line);
+    while (error == ERROR_PENDING && source->schemas.wanted_count < SCHEMA_WANTS_MAX &&
+           record_walk_next(&reader->walk, &later) && later.offset < source->limit_offset)
+        error = decoded_write(&source->schemas, &source->place, &later, &reader->line);
+    return error;
+}
+
 /* The record as its format has it, unless it lies before the place that was looked for. */
 static enum error line_begin(struct text_reader *reader, struct text_source *source,
                              const struct record *record)
@@ -276,11 +293,10 @@ static enum error line_begin(struct text_reader *reader, struct text_source *sou
         reader->text_position += text_bytes;
         return ERROR_NONE;
     }
-    reader->line.size = 0;
-    source->format->write(&source->place, record, &reader->line);
-    if (reader->line.failed) {
+    enum error error = line_write(reader, source, record);
+    if (error != ERROR_NONE) {
         reader->next_offset = record->offset;
-        return ERROR_OUT_OF_MEMORY;
+        return error;
     }
     reader->text_position += text_bytes;
     reader->value = slice_from(reader->line.bytes, reader->line.size);
@@ -478,7 +494,8 @@ static enum error records_read(struct text_reader *reader, struct text_source *s
     if (error != ERROR_NONE)
         text_reader_unlocate(reader,
                              source->pool); /* The end too: an idle reader holds no block. */
-    if (error == ERROR_NOT_FOUND || used > 0)
+    source->paused = source->paused || error == ERROR_PENDING;
+    if (error == ERROR_NOT_FOUND || error == ERROR_PENDING || used > 0)
         error = ERROR_NONE;
     if (error == ERROR_NONE)
         *ret_size = used;
@@ -492,6 +509,7 @@ enum error text_reader_read(struct text_reader *reader, struct text_source *sour
     size_t again = position == 0 ? 0 : text_trail_copy(&reader->trail, position, out, size);
     size_t fresh = 0;
     source->paused = false;
+    source->schemas.wanted_count = 0;
     if (again < size) {
         enum error error =
             records_read(reader, source, position + again, out + again, size - again, &fresh);

@@ -18,7 +18,7 @@
 #ifndef FS_TEXT_READER_H
 #define FS_TEXT_READER_H
 
-#include "fs/formats/format.h"
+#include "fs/formats/decoded.h"
 #include "fs/kinds/records/batch_window.h"
 #include "fs/kinds/records/marks.h"
 #include "fs/tree/pool.h"
@@ -78,10 +78,12 @@ struct text_source {
     const struct record_format *format; /* NULL: values. */
     struct record_place place;          /* For the format. */
     struct marks *marks;                /* For the format; may be NULL. */
+    struct schema_cursor schemas;       /* For `.decoded`. */
 
     /* Set by `locate`: the place was below the log start, where reading goes on. */
     bool below_start;
-    /* Result: there is much to drop before `position`, and the same read goes on with it. */
+    /* Result: there is much to drop before `position`, or `schemas` wants some. The same read goes
+     * on afterwards. */
     bool paused;
     /* For `locate`: what text_position was among the records. It sets `moves`. */
     struct text_anchor *anchor;

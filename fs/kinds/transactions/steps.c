@@ -281,8 +281,8 @@ void steps_cut(struct steps *ret_steps, struct lines *lines, struct record_input
     lines_done(&previous);
     if (error == ERROR_NONE)
         return;
-    (void)snprintf(ret_steps->reason, sizeof ret_steps->reason, "line %u of the write: %s", count,
-                   input->reason[0] != '\0' ? input->reason : error_text(error));
+    (void)snprintf(ret_steps->reason, sizeof ret_steps->reason, "line %u of the write: %.160s",
+                   count, input->reason[0] != '\0' ? input->reason : error_text(error));
     steps_done(ret_steps);
     ret_steps->error = error;
     cut.taken = 0; /* The transaction is lost: nothing of the write counts. */

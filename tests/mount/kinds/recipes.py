@@ -34,10 +34,12 @@ CLAIM = "join .groups/$P/$P/claim"
 COMMIT = "write commit\n"
 SCHEMA = '{"type":"fixed","name":"n","size":$N}\n'
 ANY_SCHEMA = ("put .schemas/$P/compatibility NONE\n",)
+STRINGS = ('put .schemas/$P-value/new "string"\n',)
 RULE = "TOPIC LITERAL $P ALLOW READ * User:u$N\n"
 RULES = r"TOPIC LITERAL $P\sALLOW READ \* User:u(\d+)"
 
 RECORDS = Writer("$P/0", (LINE,), APPEND)
+ENCODED = Writer("$P/.decoded/0", (JSON,), APPEND, STRINGS, truth=holds("$P/.decoded/0"))
 FAILURES = Writer("", ("fail <$N>",), truth=lambda *_: (0, 0), items_per_restart=4)
 
 
@@ -82,6 +84,7 @@ RECIPES: dict[str, list[Sample]] = {
         appender("$P/0", "write <$N", "write >", "fsync"),
         appender("$P/.kv/0", KV),
         appender("$P/.json/0", JSON),
+        ENCODED,
         appender("$P/.bin/0", "bin <$N>"),
         appender("$P/.raw/0", "batch <$N>"),
         unended("$P/0"),
@@ -91,6 +94,7 @@ RECIPES: dict[str, list[Sample]] = {
         follower("$P/.follow/0", "$P/0"),
         follower("$P/.follow/.json/0@start", "$P/.json/0"),
         follower("$P/.follow/.kv/0", "$P/.kv/0", polls=True),
+        Reader("$P/.decoded/0", ("read",), READ, STRINGS, feed=ENCODED, same_as="$P/.decoded/0"),
     ],
     "all": [
         appender("$P/.all", LINE),
@@ -101,6 +105,8 @@ RECIPES: dict[str, list[Sample]] = {
         tail("$P/.all"), tail("$P/.json/all"), tail("$P/.kv/all@-1h"),
         follower("$P/.follow/all", "$P/0"),
         follower("$P/.follow/.json/all", "$P/.json/0", polls=True),
+        Reader("$P/.follow/.decoded/all", *POLLING, STRINGS, feed=ENCODED, same_as="$P/.decoded/0",
+               ends_at_signal=FOLLOWER),
     ],
     "blob": [
         Writer("$P/.blob/0", replace("<$N", ">"), piece="write x", may_be_lost_unseen=UNSEEN_CLOSE),

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A record as a line of `.decoded`. */
+#include "fs/formats/decoded.h"
+
+#include "fs/formats/json.h"
+#include "schema/json_print.h"
+
+/* The key or the value of a record. */
+struct part {
+    bool is_key;
+    struct slice bytes;
+    bool has_tag;
+    struct schema_datum datum;
+    struct schema_found found;
+    enum error error;
+    struct schema_problem problem;
+};
+
+/* Not zeroed first: the problem is large, and this runs twice for each record. */
+static void part_find(struct part *part, struct schema_cursor *cursor, const struct record *record,
+                      bool is_key)
+{
+    struct schema_tag tag;
+    part->is_key = is_key;
+    part->bytes = is_key ? record->key : record->value;
+    part->error = ERROR_NONE;
+    /* Ids begin at 1, and a small number of 8 bytes would look like the id 0. */
+    part->has_tag = !slice_is_null(part->bytes) &&
+                    schema_envelope_read(record, is_key, &tag, &part->datum) &&
+                    (tag.id > 0 || !uuid_is_zero(&tag.guid));
+    if (part->has_tag)
+        part->error =
+            schema_set_find(cursor, &tag, is_key, record->offset, &part->found, &part->problem);
+}
+
+static inline void name_put(struct text *line, const struct part *part, const char *ending)
+{
+    if (part->is_key)
+        json_print_word(line, ",\"key");
+    else
+        json_print_word(line, ",\"payload");
+    json_print_word(line, ending);
+}
+
+static enum error value_put(struct text *line, struct part *part)
+{
+    const struct schema *schema = part->found.schema;
+    if (schema_format_of(schema) == SCHEMA_PROTOBUF) {
+        name_put(line, part, "_message\":\""); /* A name has no character to escape. */
+        enum error error = schema_name(schema, part->datum, line, &part->problem);
+        if (error != ERROR_NONE)
+            return error;
+        json_print_word(line, "\"");
+    }
+    name_put(line, part, "\":");
+    return schema_decode(schema, part->datum, line, &part->problem);
+}
+
+static void part_put(struct text *line, struct part *part)
+{
+    if (!part->has_tag) {
+        name_put(line, part, "");
+        json_field_write(part->bytes, line);
+        return;
+    }
+    if (part->found.id != 0) {
+        name_put(line, part, "_schema_id\":");
+        json_print_integer(line, part->found.id);
+    }
+    size_t size = line->size;
+    if (part->error == ERROR_NONE)
+        part->error = value_put(line, part);
+    if (part->error == ERROR_NONE)
+        return;
+    line->size = size;
+    name_put(line, part, "_b64\":");
+    json_print_base64(line, part->bytes);
+}
+
+static void reason_put(struct text *line, const char *prefix, const char *reason)
+{
+    json_print_word(line, prefix);
+    escape_json(line, slice_of(reason));
+}
+
+enum error decoded_write(struct schema_cursor *cursor, const struct record_place *place,
+                         const struct record *record, struct text *line)
+{
+    struct part key, value;
+    part_find(&key, cursor, record, true);
+    part_find(&value, cursor, record, false);
+    if (cursor->wanted_count > 0)
+        return ERROR_PENDING;
+    json_head_write(place, record, line);
+    part_put(line, &key);
+    part_put(line, &value);
+    if (key.error == ERROR_OUT_OF_MEMORY || value.error == ERROR_OUT_OF_MEMORY)
+        return ERROR_OUT_OF_MEMORY;
+    if (key.error != ERROR_NONE)
+        reason_put(line, ",\"error\":\"key: ", key.problem.reason);
+    if (value.error != ERROR_NONE)
+        reason_put(line, key.error != ERROR_NONE ? "; payload: " : ",\"error\":\"payload: ",
+                   value.problem.reason);
+    if (key.error != ERROR_NONE || value.error != ERROR_NONE)
+        json_print_word(line, "\"");
+    json_print_word(line, "}\n");
+    return line->failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}

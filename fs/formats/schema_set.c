@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A table of the registry's answers, by tag and partition. */
+#include "fs/formats/schema_set.h"
+
+#include "base/table.h"
+
+#include <stdio.h>
+
+/* Without padding. It is a value of the hand-over store too, so it cannot change. */
+struct entry_head {
+    struct schema_tag tag;
+    int32_t partition;
+    int64_t unknown_to;
+    int32_t id;         /* Not 0: records from unknown_to on were decoded. */
+    uint32_t flaw_size; /* These bytes follow. */
+};
+
+enum { KEY_BYTES = offsetof(struct entry_head, unknown_to) };
+_Static_assert(sizeof(struct entry_head) == 40, "the hand-over store holds these bytes");
+
+/* An entry with a schema no longer changes, and stays as long as the set. */
+struct schema_entry {
+    UT_hash_handle hh;
+    struct schema *schema;
+    struct entry_head head;
+    char flaw[];
+};
+
+static struct schema_entry *entry_find(struct schema_set *set, const struct schema_tag *tag,
+                                       int32_t partition)
+{
+    const struct entry_head key = {.tag = *tag, .partition = partition};
+    struct schema_entry *entry;
+    HASH_FIND(hh, set->entries, &key, KEY_BYTES, entry);
+    return entry;
+}
+
+/* NULL: out of memory. */
+static struct schema_entry *entry_add(struct schema_set *set, const struct entry_head *head,
+                                      const void *flaw)
+{
+    struct schema_entry *entry = memory_allocate(sizeof *entry + head->flaw_size + 1);
+    if (entry == NULL)
+        return NULL;
+    entry->head = *head;
+    if (head->flaw_size > 0)
+        memcpy(entry->flaw, flaw, head->flaw_size);
+    HASH_ADD(hh, set->entries, head, KEY_BYTES, entry);
+    if (entry->hh.tbl == NULL) {
+        memory_free(entry);
+        return NULL;
+    }
+    set->unknown_count += head->id == 0;
+    return entry;
+}
+
+static enum error want(struct schema_cursor *cursor, const struct schema_tag *tag, int64_t offset)
+{
+    uint32_t at = 0;
+    while (at < cursor->wanted_count && memcmp(&cursor->wanted[at], tag, sizeof *tag) != 0)
+        at++;
+    if (at == cursor->wanted_count && at < SCHEMA_WANTS_MAX)
+        cursor->wanted[cursor->wanted_count++] = *tag;
+    if (cursor->wanted_to <= offset)
+        cursor->wanted_to = offset + 1;
+    return ERROR_PENDING;
+}
+
+static enum error unknown_explain(const struct schema_entry *entry, struct schema_problem *problem)
+{
+    char name[48] = "the GUID ";
+    const struct schema_tag *tag = &entry->head.tag;
+    if (tag->id != 0)
+        (void)snprintf(name, sizeof name, "the id %d", tag->id);
+    for (size_t i = 0, at = strlen(name); tag->id == 0 && i < UUID_BYTES; i++)
+        at +=
+            (size_t)snprintf(name + at, sizeof name - at, "%s%02x",
+                             i == 4 || i == 6 || i == 8 || i == 10 ? "-" : "", tag->guid.bytes[i]);
+    if (entry->head.flaw_size > 0)
+        return schema_refuse(problem, ERROR_NOT_FOUND, "the schema with %s cannot be parsed: %s",
+                             name, entry->flaw);
+    return schema_refuse(problem, ERROR_NOT_FOUND, "no schema has %s", name);
+}
+
+enum error schema_set_find(struct schema_cursor *cursor, const struct schema_tag *tag, bool is_key,
+                           int64_t offset, struct schema_found *ret_found,
+                           struct schema_problem *problem)
+{
+    const struct schema_entry *entry = cursor->last[is_key];
+    enum error error = ERROR_NONE;
+    if (entry == NULL || memcmp(&entry->head.tag, tag, sizeof *tag) != 0 ||
+        offset < entry->head.unknown_to) {
+        (void)pthread_mutex_lock(&cursor->set->lock);
+        entry = entry_find(cursor->set, tag, cursor->partition);
+        if (entry != NULL && offset < entry->head.unknown_to)
+            error = unknown_explain(entry, problem);
+        else if (entry == NULL || entry->schema == NULL)
+            error = want(cursor, tag, offset);
+        else
+            cursor->last[is_key] = entry;
+        (void)pthread_mutex_unlock(&cursor->set->lock);
+    }
+    *ret_found = error == ERROR_NONE ? (struct schema_found){entry->schema, entry->head.id}
+                                     : (struct schema_found){NULL, tag->id};
+    return error;
+}
+
+static enum error entry_update(struct schema_set *set, struct schema_entry *entry,
+                               const struct schema_answer *answer)
+{
+    if (entry->schema != NULL)
+        return ERROR_NONE; /* Another reader was faster. */
+    if (answer->schema == NULL && entry->head.id != 0)
+        return ERROR_STALE;
+    if (answer->schema == NULL) {
+        if (entry->head.unknown_to < answer->unknown_to)
+            entry->head.unknown_to = answer->unknown_to;
+        return ERROR_NONE;
+    }
+    if (entry->head.id == 0) {
+        entry->head.id = answer->id;
+        set->unknown_count--;
+    }
+    entry->schema = schema_hold(answer->schema);
+    return ERROR_NONE;
+}
+
+static void entry_write(const struct schema_entry *entry, struct text *bytes)
+{
+    text_add_bytes(bytes, &entry->head, sizeof entry->head);
+    text_add_bytes(bytes, entry->flaw, entry->head.flaw_size);
+}
+
+enum error schema_set_add(struct schema_set *set, const struct schema_answer *answer)
+{
+    const struct entry_head head = {.tag = answer->tag,
+                                    .partition = answer->partition,
+                                    .flaw_size =
+                                        answer->flaw == NULL ? 0 : (uint32_t)strlen(answer->flaw)};
+    (void)pthread_mutex_lock(&set->lock);
+    struct schema_entry *entry = entry_find(set, &answer->tag, answer->partition);
+    if (entry == NULL)
+        entry = entry_add(set, &head, answer->flaw);
+    enum error error = entry == NULL ? ERROR_OUT_OF_MEMORY : entry_update(set, entry, answer);
+    if (++set->change_count > 2 * HASH_COUNT(set->entries))
+        set->saves_changes = false;
+    if (error == ERROR_NONE && set->saves_changes)
+        entry_write(entry, &set->changes);
+    (void)pthread_mutex_unlock(&set->lock);
+    return error;
+}
+
+void schema_set_forget(struct schema_set *set, bool only_if_full)
+{
+    (void)pthread_mutex_lock(&set->lock);
+    if (set->unknown_count >= (only_if_full ? SCHEMA_UNKNOWN_MAX : 1)) {
+        for (struct schema_entry *entry = set->entries, *next; entry != NULL; entry = next) {
+            next = entry->hh.next;
+            if (entry->head.id != 0)
+                continue;
+            HASH_DEL(set->entries, entry);
+            memory_free(entry);
+        }
+        set->unknown_count = 0;
+        set->has_forgotten = true;
+        set->saves_changes = false;
+    }
+    (void)pthread_mutex_unlock(&set->lock);
+}
+
+bool schema_set_is_empty(struct schema_set *set)
+{
+    (void)pthread_mutex_lock(&set->lock);
+    bool is_empty = set->entries == NULL;
+    (void)pthread_mutex_unlock(&set->lock);
+    return is_empty;
+}
+
+bool schema_set_is_stale(struct schema_set *set,
+                         bool (*is_registered)(void *context, const struct schema_tag *tag),
+                         void *context)
+{
+    (void)pthread_mutex_lock(&set->lock);
+    bool is_stale = set->has_forgotten;
+    for (const struct schema_entry *entry = set->entries; entry != NULL && !is_stale;
+         entry = entry->hh.next) {
+        const struct entry_head *head = &entry->head;
+        bool was_registered = head->id != 0 || head->flaw_size > 0;
+        is_stale = (head->id != 0 && head->unknown_to > 0) ||
+                   was_registered != is_registered(context, &head->tag);
+    }
+    (void)pthread_mutex_unlock(&set->lock);
+    return is_stale;
+}
+
+bool schema_set_save(struct schema_set *set, bool needs_whole, struct text *ret_bytes)
+{
+    (void)pthread_mutex_lock(&set->lock);
+    bool is_whole = needs_whole || !set->saves_changes || set->changes.failed;
+    if (is_whole) {
+        text_done(&set->changes);
+        set->change_count = 0;
+        for (const struct schema_entry *entry = set->entries; entry != NULL; entry = entry->hh.next)
+            entry_write(entry, &set->changes);
+    }
+    *ret_bytes = set->changes;
+    set->changes = (struct text){0};
+    set->saves_changes = !ret_bytes->failed;
+    (void)pthread_mutex_unlock(&set->lock);
+    return is_whole;
+}
+
+enum error schema_set_load(struct schema_set *set, struct slice bytes)
+{
+    struct entry_head head;
+    enum error error = ERROR_NONE;
+    (void)pthread_mutex_lock(&set->lock);
+    for (size_t at = 0; error == ERROR_NONE && bytes.size - at >= sizeof head;
+         at += head.flaw_size) {
+        memcpy(&head, bytes.data + at, sizeof head);
+        at += sizeof head;
+        if (head.flaw_size > bytes.size - at)
+            break;
+        struct schema_entry *entry = entry_find(set, &head.tag, head.partition);
+        if (entry != NULL) { /* A later change. */
+            set->unknown_count -= entry->head.id == 0 && head.id != 0;
+            entry->head.unknown_to = head.unknown_to;
+            entry->head.id = head.id;
+        } else if (entry_add(set, &head, bytes.data + at) == NULL) {
+            error = ERROR_OUT_OF_MEMORY;
+        }
+    }
+    (void)pthread_mutex_unlock(&set->lock);
+    return error;
+}
+
+void schema_set_done(struct schema_set *set)
+{
+    struct schema_entry *entry = set->entries;
+    HASH_CLEAR(hh, set->entries);
+    while (entry != NULL) {
+        struct schema_entry *next = entry->hh.next;
+        schema_release(entry->schema);
+        memory_free(entry);
+        entry = next;
+    }
+    text_done(&set->changes);
+    *set = (struct schema_set){0};
+}

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The positions in a file of `.decoded` hold for the schemas of its inode only. */
+#include "fs/kinds/records/notifier.h"
+#include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/schema_fetch.h"
+#include "fs/kinds/records/topic_stat.h"
+#include "handle/broker.h"
+#include "registry/registry.h"
+
+struct check {
+    struct schema_fetch fetch;
+    struct node_op *op;
+    void (*found)(struct node_op *op);
+};
+
+static bool is_registered(void *registry, const struct schema_tag *tag)
+{
+    return registry_schema_find(registry, tag) != NULL;
+}
+
+/* The number stays while the file is being read, as in partition_file_renew. */
+static enum error renew(struct tree *tree, struct inode **inode)
+{
+    struct inode *old = *inode;
+    struct inode *fresh = inode_renew(&tree->inodes, old);
+    if (fresh == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    topic_state_of(topic_around(old))->renewals += !partition_file_is_read(tree, old);
+    notifier_wake(tree->kinds->notifier);
+    inode_unref(&tree->inodes, old, 1);
+    *inode = fresh;
+    return ERROR_NONE;
+}
+
+/* If the registry cannot be reached, the file goes on with the schemas that it has. */
+static void refreshed(struct schema_fetch *fetch, enum error error, const char *reason)
+{
+    struct check *check = container_of(fetch, struct check, fetch);
+    struct node_op *op = check->op;
+    struct tree *tree = op->op.tree;
+    bool is_stale =
+        error == ERROR_NONE &&
+        schema_set_is_stale(&records_of(op->found)->schemas, is_registered, tree->broker->registry);
+    (void)reason;
+    error = is_stale ? renew(tree, &op->found) : ERROR_NONE;
+    if (error == ERROR_NONE)
+        check->found(op);
+    else
+        node_op_done(op, error);
+}
+
+static void check_cancel(void *state)
+{
+    schema_fetch_stop(&((struct check *)state)->fetch);
+}
+
+void decoded_inode_check(struct node_op *op, void (*found)(struct node_op *op))
+{
+    static const struct op_state_class class = {sizeof(struct check), check_cancel, NULL};
+    if (!format_is_decoded(op->found->class->format) || notifier_is_own_name(op->name) ||
+        schema_set_is_empty(&records_of(op->found)->schemas)) {
+        found(op);
+        return;
+    }
+    struct check *check = node_op_state(op, &class);
+    if (check == NULL)
+        return;
+    *check = (struct check){.fetch.done = refreshed, .op = op, .found = found};
+    schema_fetch_refresh(&check->fetch, op->op.tree, PARTITION_STAT_WAIT_MS);
+}
+
+void decoded_inode_save(struct tree *tree, const struct inode *inode, struct kept_inode *saved)
+{
+    struct text bytes;
+    if (tree->kept == NULL || !format_is_decoded(inode->class->format))
+        return;
+    bool is_whole = schema_set_save(&records_of(inode)->schemas, saved != NULL, &bytes);
+    if (bytes.size > 0) /* Without memory the first entries are better than none. */
+        (is_whole ? ledger_put : ledger_add)(
+            kept_ledger(tree->kept), (struct ledger_key){KEPT_SCHEMAS, inode->kernel_number},
+            slice_from(bytes.bytes, bytes.size));
+    text_done(&bytes);
+}
+
+void decoded_inode_resume(struct tree *tree, struct inode *inode, const struct kept_inode *saved)
+{
+    (void)saved;
+    if (!format_is_decoded(inode->class->format))
+        return;
+    /* An entry that gets no memory is looked up again, with the same answer nearly always. */
+    (void)schema_set_load(&records_of(inode)->schemas,
+                          kept_left(tree->kept, KEPT_SCHEMAS, inode->kernel_number));
+    decoded_inode_save(tree, inode, &(struct kept_inode){0});
+}

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Loads of the registry with a deadline. They cannot be cancelled, so a job outlives its fetch. */
+#include "fs/kinds/records/schema_fetch.h"
+
+#include "fs/kinds/records/appender.h"
+#include "handle/broker.h"
+#include "registry/registry.h"
+
+#include <stdio.h>
+
+enum { RETRY_MS = 500, SUBJECT_BYTES = TOPIC_NAME_BYTES_MAX + sizeof "-value" };
+
+#define UNREACHABLE_REASON "the schemas cannot be read from the topic _schemas: see .health"
+#define GONE_REASON                                                                                \
+    "a schema of this file was deleted for good, and the node has restarted: open the file again"
+
+struct job_load {
+    struct registry_load load;
+    struct schema_job *job;
+    bool is_key;
+};
+
+struct schema_job {
+    struct schema_fetch *fetch; /* NULL: it was stopped, and only waits for the registry. */
+    struct tree *tree;
+    struct inode *inode;    /* A reader's, or NULL. */
+    struct open_file *file; /* A writer's, or NULL. */
+    int32_t partition;
+    int64_t unknown_to;
+    struct timer timer; /* The deadline, or a follower's next attempt. */
+    struct registry_wait refresh;
+    char subjects[2][SUBJECT_BYTES];
+    uint32_t pending;
+    uint32_t count;
+    struct job_load loads[];
+};
+
+static void schemas_release(struct schema_job *job)
+{
+    for (uint32_t i = 0; i < job->count; i++) {
+        schema_release(job->loads[i].load.schema);
+        job->loads[i].load.schema = NULL;
+    }
+}
+
+static void job_free(struct schema_job *job)
+{
+    schemas_release(job);
+    memory_free(job);
+}
+
+void schema_fetch_stop(struct schema_fetch *fetch)
+{
+    struct schema_job *job = fetch->job;
+    if (job == NULL)
+        return;
+    executor_timer_stop(tree_executor(job->tree), &job->timer);
+    fetch->job = NULL;
+    job->fetch = NULL;
+    if (job->pending == 0)
+        job_free(job);
+}
+
+static void job_end(struct schema_job *job, enum error error)
+{
+    struct schema_fetch *fetch = job->fetch;
+    const char *reason = error == ERROR_STALE ? GONE_REASON : UNREACHABLE_REASON;
+    schema_fetch_stop(fetch);
+    fetch->done(fetch, error, error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY ? NULL : reason);
+}
+
+static bool is_flawed(const struct registry_load *load)
+{
+    return load->error == ERROR_MALFORMED || load->error == ERROR_TOO_LARGE;
+}
+
+static enum error answer_take(const struct schema_job *job, const struct job_load *own,
+                              struct schema_set *set)
+{
+    const struct registry_load *load = &own->load;
+    struct schema_answer answer = {.tag = load->tag,
+                                   .partition = job->partition,
+                                   .id = load->id,
+                                   .schema = load->schema,
+                                   .unknown_to = job->unknown_to,
+                                   .flaw = is_flawed(load) ? load->problem.reason : NULL};
+    if (load->error != ERROR_NONE && load->error != ERROR_NOT_FOUND && !is_flawed(load))
+        return load->error;
+    if (slice_is_null(load->subject))
+        return schema_set_add(set, &answer);
+    bool is_absent = load->error == ERROR_NOT_FOUND;
+    appender_of(job->file)->encoder.latest[own->is_key] = is_absent ? SUBJECT_ABSENT : load->id;
+    answer.tag = (struct schema_tag){.id = load->id};
+    return is_absent ? ERROR_NONE : schema_set_add(set, &answer);
+}
+
+static enum error answers_take(const struct schema_job *job, struct schema_set *set)
+{
+    enum error error = ERROR_NONE;
+    schema_set_forget(set, true);
+    for (uint32_t i = 0; i < job->count && error == ERROR_NONE; i++)
+        error = answer_take(job, &job->loads[i], set);
+    return error;
+}
+
+/* The next program must make the same lines and batches, so the answers are saved before use. */
+static enum error answers_store(const struct schema_job *job)
+{
+    if (job->file == NULL) {
+        enum error error = answers_take(job, &records_of(job->inode)->schemas);
+        if (job->inode->is_kept)
+            decoded_inode_save(job->tree, job->inode, NULL);
+        return error;
+    }
+    struct appender *appender = appender_of(job->file);
+    (void)pthread_mutex_lock(&appender->writing);
+    enum error error = answers_take(job, &appender->encoder.set);
+    if (!list_empty(&job->file->link))
+        kept_put(job->tree->kept, KEPT_SUBJECTS, job->file->kernel_number, appender->encoder.latest,
+                 sizeof appender->encoder.latest);
+    (void)pthread_mutex_unlock(&appender->writing);
+    return error;
+}
+
+static bool job_follows(const struct schema_job *job)
+{
+    return job->inode != NULL && job->inode->class->follows;
+}
+
+static void load_done(struct registry_load *load)
+{
+    struct schema_job *job = container_of(load, struct job_load, load)->job;
+    if (--job->pending > 0)
+        return;
+    if (job->fetch == NULL) {
+        job_free(job);
+        return;
+    }
+    enum error error = answers_store(job);
+    if (job_follows(job) && error != ERROR_NONE && error_is_retriable(error))
+        executor_timer_start(tree_executor(job->tree), &job->timer, RETRY_MS);
+    else
+        job_end(job, error);
+}
+
+static void loads_start(struct schema_job *job)
+{
+    schemas_release(job);
+    job->pending = job->count;
+    for (uint32_t i = 0; i < job->count; i++) {
+        job->loads[i].job = job;
+        job->loads[i].load.done = load_done;
+        registry_load_start(job->tree->broker->registry, &job->loads[i].load);
+    }
+}
+
+static void timer_fired(struct timer *timer)
+{
+    struct schema_job *job = container_of(timer, struct schema_job, timer);
+    if (job_follows(job))
+        loads_start(job);
+    else
+        job_end(job, ERROR_REQUEST_TIMED_OUT);
+}
+
+/* With room for the wanted tags and two subjects. NULL: out of memory. */
+static struct schema_job *job_new(struct schema_fetch *fetch, struct tree *tree,
+                                  struct schema_cursor *cursor)
+{
+    struct schema_job *job =
+        memory_allocate(sizeof *job + (cursor->wanted_count + 2) * sizeof job->loads[0]);
+    ASSERT(fetch->job == NULL);
+    if (job != NULL) {
+        *job = (struct schema_job){.fetch = fetch,
+                                   .tree = tree,
+                                   .partition = cursor->partition,
+                                   .unknown_to = cursor->wanted_to,
+                                   .timer.fire = timer_fired,
+                                   .count = cursor->wanted_count};
+        for (uint32_t i = 0; i < job->count; i++)
+            job->loads[i].load.tag = cursor->wanted[i];
+    }
+    cursor->wanted_count = 0;
+    cursor->wanted_to = 0;
+    return fetch->job = job;
+}
+
+static void job_start(struct schema_fetch *fetch)
+{
+    struct schema_job *job = fetch->job;
+    if (job == NULL) {
+        fetch->done(fetch, ERROR_OUT_OF_MEMORY, NULL);
+    } else if (job->count == 0) { /* Another write of the file has taken the wants. */
+        job_end(job, ERROR_NONE);
+    } else {
+        if (!job_follows(job))
+            executor_timer_start(tree_executor(job->tree), &job->timer,
+                                 job->tree->options.write_timeout_ms);
+        loads_start(job);
+    }
+}
+
+void schema_fetch_for_reader(struct schema_fetch *fetch, struct tree *tree, struct inode *inode,
+                             struct schema_cursor *cursor, int64_t end_offset)
+{
+    if (cursor->wanted_to < end_offset)
+        cursor->wanted_to = end_offset;
+    struct schema_job *job = job_new(fetch, tree, cursor);
+    if (job != NULL)
+        job->inode = inode;
+    job_start(fetch);
+}
+
+void schema_fetch_for_writer(struct schema_fetch *fetch, struct tree *tree, struct open_file *file)
+{
+    struct appender *appender = appender_of(file);
+    (void)pthread_mutex_lock(&appender->writing);
+    struct schema_job *job = job_new(fetch, tree, &appender->encoder.cursor);
+    for (size_t is_key = 0; is_key < 2; is_key++) {
+        if (job != NULL && appender->encoder.wants_latest[is_key]) {
+            struct job_load *own = &job->loads[job->count++];
+            (void)snprintf(job->subjects[is_key], SUBJECT_BYTES, "%s-%s", appender->input.topic,
+                           is_key ? "key" : "value");
+            own->load.subject = slice_of(job->subjects[is_key]);
+            own->is_key = is_key;
+        }
+        appender->encoder.wants_latest[is_key] = false;
+    }
+    (void)pthread_mutex_unlock(&appender->writing);
+    if (job != NULL) {
+        job->file = file;
+        job->unknown_to = 1; /* A writer's lines all count as offset 0. */
+    }
+    job_start(fetch);
+}
+
+static void refreshed(struct registry_wait *wait, enum error error)
+{
+    struct schema_job *job = container_of(wait, struct schema_job, refresh);
+    job->pending = 0;
+    if (job->fetch == NULL)
+        job_free(job);
+    else
+        job_end(job, error);
+}
+
+void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, int64_t timeout_ms)
+{
+    struct schema_job *job = job_new(fetch, tree, &(struct schema_cursor){0});
+    if (job == NULL) {
+        fetch->done(fetch, ERROR_OUT_OF_MEMORY, NULL);
+        return;
+    }
+    job->pending = 1;
+    job->refresh.done = refreshed;
+    executor_timer_start(tree_executor(tree), &job->timer, timeout_ms);
+    registry_refresh(tree->broker->registry, &job->refresh);
+}

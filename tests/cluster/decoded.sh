@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# .decoded is the same on every node, with or without a replica. While the schemas cannot be read, a read fails and a
+# follower waits: no line says that a schema is unknown.
+. "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/cluster.sh"
+needs jq
+
+order() { echo "{\"type\":\"record\",\"name\":\"Order\",\"fields\":[{\"name\":\"id\",\"type\":\"long\"}${1:-}]}"; }
+orders() { seq "$1" "$2" | sed 's/.*/{"payload":{"id":&}}/'; }
+has_lines() { [ "$(wc -l < "$1")" -ge "$2" ]; }
+
+cluster_open 3
+node_options=(-o "timeo=$((2 * ${PATIENCE:-1}))")
+cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1
+mkdir "$(mount_of 1)"/{far,cold}
+order > "$(mount_of 1)/.schemas/far-value/new"
+for node in 2 3; do wait_for 20 test -e "$(mount_of "$node")/cold/2"; done
+owner=$(settled leader_of far 0)
+near=$(mount_of "$owner")
+far=$(mount_of $((owner % 3 + 1)))
+other=$(mount_of $(((owner + 1) % 3 + 1)))
+
+cat "$other/far/.follow/.decoded/0@start" > "$TEST_DIR/followed" &
+follower=$!
+orders 1 10000 >> "$far/far/.decoded/0"
+order ',{"name":"note","type":"string","default":"new"}' > "$near/.schemas/far-value/new"
+orders 10001 20000 >> "$far/far/.decoded/0"
+cat "$near/far/.decoded/0" > "$TEST_DIR/all"
+check_same 'lines that another node wrote are stored once' <(seq 20000) <(jq .payload.id "$TEST_DIR/all")
+check_equal 'by the version that a third one registered' '10000 null 10000 new' "$(jq -r .payload.note "$TEST_DIR/all" | uniq -c | xargs)"
+for file in 0 all; do check_same "a node without a replica shows the same $file" "$TEST_DIR/all" "$far/far/.decoded/$file"; done
+check_equal 'and the same size' "$(wc -c < "$TEST_DIR/all")" "$(stat -c %s "$other/far/.decoded/0")"
+wait_for 20 has_lines "$TEST_DIR/followed" 20000
+check_same 'a follower there gets the new version too' "$TEST_DIR/all" "$TEST_DIR/followed"
+kill "$follower"
+
+echo '{"payload_b64":"AAAAAAMC"}' >> "$near/far/.json/0"
+check_equal 'an unknown id has a reason' 'payload: no schema has the id 3' "$(tail -n 1 "$far/far/.decoded/0" | jq -r .error)"
+echo '"int"' > "$other/.schemas/late-value/new"
+check_equal 'until another node registers it' 1 "$(tail -n 1 "$far/far/.decoded/0" | jq .payload)"
+
+# The node that is left leads a partition, but cannot tell whether it has all schemas.
+left=$(($(settled leader_of _schemas 0) % 3 + 1))
+for partition in 0 1 2; do [ "$(leader_of cold "$partition")" != "$left" ] || break; done
+cold=$(mount_of "$left")/cold
+echo '{"payload_b64":"AAAAAAQC"}' >> "$cold/.json/$partition"
+exec 3< "$cold/.decoded/$partition" 4< "$cold/.follow/.decoded/$partition@start" 5>> "$cold/.decoded/$partition"
+for node in 1 2 3; do [ "$node" = "$left" ] || member_pause "$node"; done
+head -n 1 <&4 > "$TEST_DIR/followed" &
+follower=$!
+check_not 'without the registry a write fails' bash -c "echo '{\"payload\":1}' >&5 2> /dev/null"
+check_not 'and so does a read' bash -c "cat <&3 > '$TEST_DIR/read' 2> /dev/null"
+check_equal 'with no line' '' "$(cat "$TEST_DIR/read" "$TEST_DIR/followed")"
+check_equal 'and with a reason' 2 "$(grep -c 'the schemas cannot be read' "$(mount_of "$left")/.errors")"
+for node in 1 2 3; do [ "$node" = "$left" ] || member_resume "$node"; done
+check 'a follower has waited' wait "$follower"
+check_equal 'for the answer' 'payload: no schema has the id 4' "$(jq -r .error "$TEST_DIR/followed")"
+exec 3<&- 4<&- 5>&-
+finish
