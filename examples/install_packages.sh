@@ -15,13 +15,13 @@ go_minimum=1.23
 
 build_packages=(gcc g++ libc6-dev meson ninja-build pkgconf python3 fuse3 libfuse3-dev libuv1-dev
     libraft-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libssl-dev libjansson-dev libpcre2-dev libseccomp-dev
-    libevent-dev libprotobuf-dev libprotoc-dev librdkafka-dev uthash-dev libisal-dev kcat procps)
+    libevent-dev libprotobuf-dev libprotoc-dev librdkafka-dev uthash-dev libisal-dev jq kcat procps)
 image_packages=(binutils busybox ca-certificates curl netcat-openbsd)
 package_packages=(build-essential debhelper go-md2man)
 # Tests start these by themselves: they are installed without being started, now or at boot.
 service_packages=(logrotate logtail nginx postgresql prometheus rsyslog)
 test_packages=(attr bc bsdutils bubblewrap busybox ca-certificates ccache chromium clang clang-tidy-19 curl e2fsprogs xfsprogs git
-    inotify-tools iproute2 jq less lintian libcmocka-dev libfaketime llvm lsof make mold mypy nftables patch procps
+    inotify-tools iproute2 less lintian libcmocka-dev libfaketime llvm lsof make mold mypy nftables patch procps
     protobuf-compiler pyflakes3 python3-protobuf python3-venv python3-yaml rsync rust-coreutils shellcheck strace tar util-linux vde-switch
     vde-wirefilter vim zsh zstd
     aardvark-dns catatonit debootstrap dnsmasq-base docker-compose iptables netavark netcat-openbsd podman qemu-user runc
