@@ -56,7 +56,7 @@ static struct schema_entry *entry_add(struct schema_set *set, const struct entry
 
 static enum error want(struct schema_cursor *cursor, const struct schema_tag *tag, int64_t offset)
 {
-    uint32_t at = 0;
+    uint32_t at = cursor->wanted_count == SCHEMA_WANTS_MAX ? SCHEMA_WANTS_MAX : 0;
     while (at < cursor->wanted_count && memcmp(&cursor->wanted[at], tag, sizeof *tag) != 0)
         at++;
     if (at == cursor->wanted_count && at < SCHEMA_WANTS_MAX)
@@ -100,8 +100,9 @@ enum error schema_set_find(struct schema_cursor *cursor, const struct schema_tag
             cursor->last[is_key] = entry;
         (void)pthread_mutex_unlock(&cursor->set->lock);
     }
-    *ret_found = error == ERROR_NONE ? (struct schema_found){entry->schema, entry->head.id}
-                                     : (struct schema_found){NULL, tag->id};
+    *ret_found = (struct schema_found){.id = tag->id};
+    if (error == ERROR_NONE && entry != NULL)
+        *ret_found = (struct schema_found){entry->schema, entry->head.id};
     return error;
 }
 

@@ -14,7 +14,7 @@
 #include <pthread.h>
 
 enum {
-    SCHEMA_WANTS_MAX = 32,
+    SCHEMA_WANTS_MAX = 128, /* In one fetch. Each fetch means one more walk of the batch. */
     /* Binary values that only look like ids would fill the memory. Beyond this many, the ids
      * without a schema are forgotten and looked up again. */
     SCHEMA_UNKNOWN_MAX = 16384,

@@ -45,6 +45,7 @@ left=$(($(settled leader_of _schemas 0) % 3 + 1))
 for partition in 0 1 2; do [ "$(leader_of cold "$partition")" != "$left" ] || break; done
 cold=$(mount_of "$left")/cold
 echo '{"payload_b64":"AAAAAAQC"}' >> "$cold/.json/$partition"
+# shellcheck disable=SC2094 # One file is read and appended to on purpose.
 exec 3< "$cold/.decoded/$partition" 4< "$cold/.follow/.decoded/$partition@start" 5>> "$cold/.decoded/$partition"
 for node in 1 2 3; do [ "$node" = "$left" ] || member_pause "$node"; done
 head -n 1 <&4 > "$TEST_DIR/followed" &
@@ -52,7 +53,7 @@ follower=$!
 check_not 'without the registry a write fails' bash -c "echo '{\"payload\":1}' >&5 2> /dev/null"
 check_not 'and so does a read' bash -c "cat <&3 > '$TEST_DIR/read' 2> /dev/null"
 check_equal 'with no line' '' "$(cat "$TEST_DIR/read" "$TEST_DIR/followed")"
-check_equal 'and with a reason' 2 "$(grep -c 'the schemas cannot be read' "$(mount_of "$left")/.errors")"
+check_equal 'and with a reason' 'read write' "$(grep 'the schemas cannot be read' "$(mount_of "$left")/.errors" | cut -f 2 | grep -v stat | sort -u | xargs)"
 for node in 1 2 3; do [ "$node" = "$left" ] || member_resume "$node"; done
 check 'a follower has waited' wait "$follower"
 check_equal 'for the answer' 'payload: no schema has the id 4' "$(jq -r .error "$TEST_DIR/followed")"

@@ -23,13 +23,14 @@ struct fixture {
 
 static int fixture_up(void **state)
 {
-    static const char *const texts[SCHEMA_COUNT] = {
-        [ORDER] = "{\"type\":\"record\",\"name\":\"Order\",\"fields\":[{\"name\":\"id\",\"type\":"
-                  "\"long\"},{\"name\":\"tags\",\"type\":{\"type\":\"array\",\"items\":\"string\"},"
-                  "\"default\":[]}]}",
-        [NAME] = "\"string\"",
-        [MAYBE] = "[\"null\",\"int\"]",
-        [OPEN] = "{\"type\":\"object\"}"};
+    static const char order[] =
+        "{\"type\":\"record\",\"name\":\"Order\",\"fields\":[{\"name\":\"id\",\"type\":"
+        "\"long\"},{\"name\":\"tags\",\"type\":{\"type\":\"array\",\"items\":\"string\"},"
+        "\"default\":[]}]}";
+    static const char *const texts[SCHEMA_COUNT] = {[ORDER] = order,
+                                                    [NAME] = "\"string\"",
+                                                    [MAYBE] = "[\"null\",\"int\"]",
+                                                    [OPEN] = "{\"type\":\"object\"}"};
     struct schema_problem problem;
     struct fixture *f = *state = memory_allocate(sizeof *f);
     for (int id = ORDER; id < SCHEMA_COUNT; id++)

@@ -277,6 +277,7 @@ static void decoded_files_survive_refused_memory(void **state)
 {
     struct kernel kernel;
     begin(&kernel, *state);
+    fixture_raise_level(*state);
     assert_int_equal(store(&kernel, ".schemas/grows-value/new", "\"int\"\n"), 0);
     sweep(&kernel, append_decoded, 0);
     sweep(&kernel, read_decoded, 1);

@@ -86,7 +86,7 @@ static enum error answer_take(const struct schema_job *job, const struct job_loa
                                    .flaw = is_flawed(load) ? load->problem.reason : NULL};
     if (load->error != ERROR_NONE && load->error != ERROR_NOT_FOUND && !is_flawed(load))
         return load->error;
-    if (slice_is_null(load->subject))
+    if (job->file == NULL || slice_is_null(load->subject))
         return schema_set_add(set, &answer);
     bool is_absent = load->error == ERROR_NOT_FOUND;
     appender_of(job->file)->encoder.latest[own->is_key] = is_absent ? SUBJECT_ABSENT : load->id;
