@@ -3,6 +3,7 @@
  * stored schemas, and comparing. A job takes a few versions, so that its memory is bounded. */
 #define OPENSSL_SUPPRESS_DEPRECATED /* The plain functions of SHA-256 do not allocate. */
 
+#include "base/assertion.h"
 #include "handle/broker.h"
 #include "registry/change.h"
 
@@ -68,6 +69,7 @@ static bool job_is_full(const struct job *job)
 
 static struct job_item *job_add(struct job *job, const struct registry_schema *schema)
 {
+    ASSERT(job->change != NULL && job->count < job->capacity);
     struct job_item *item = &job->items[job->count++];
     parsing_init_stored(&item->parsing, job->change->registry, stored_schema_of(schema));
     job->bytes += item->parsing.bytes;

@@ -232,6 +232,7 @@ void schema_record_of_line(const uint8_t *line, struct schema_record *ret_record
 struct reading {
     struct arena arena;
     struct text key, extra, references;
+    struct slice text; /* The member "schema", if value_parse has taken it out. */
     bool lacked_memory;
 };
 
@@ -250,6 +251,50 @@ static struct slice string_of(const json_t *object, const char *name)
 {
     const json_t *value = json_object_get(object, name);
     return slice_from(json_string_value(value), json_string_length(value));
+}
+
+/* Unescapes the string whose content begins at `*at`, and moves behind its quote. Null: it is left
+ * to jansson, for a rare escape or a fault. */
+static struct slice string_take(struct reading *reading, const uint8_t **at, const uint8_t *end)
+{
+    uint8_t *bytes = arena_allocate(&reading->arena, (size_t)(end - *at) + 1);
+    size_t size = 0;
+    const uint8_t *from = *at;
+    for (; bytes != NULL && from < end && *from != '"' && *from >= ' '; from++) {
+        bool is_escaped = *from == '\\';
+        if (is_escaped && (++from == end || (*from != '"' && *from != '\\' && *from != 'n')))
+            return SLICE_NULL;
+        bytes[size++] = is_escaped && *from == 'n' ? '\n' : *from;
+    }
+    if (bytes == NULL || from == end || *from != '"' || !text_is_utf8(slice_from(bytes, size)))
+        return SLICE_NULL;
+    *at = from + 1;
+    return slice_from(bytes, size);
+}
+
+/* jansson reads long strings slowly, and a start reads every schema's text. So jansson gets the
+ * value with 0 in place of the text. */
+static json_t *value_parse(struct reading *reading, struct slice value)
+{
+    static const char name[] = ",\"schema\":\"";
+    const uint8_t *end = value.data + value.size;
+    const uint8_t *found = memmem(value.data, value.size, name, sizeof name - 1);
+    const uint8_t *at = found == NULL ? NULL : found + sizeof name - 1;
+    struct slice text = found == NULL ? SLICE_NULL : string_take(reading, &at, end);
+    size_t before = found == NULL ? 0 : (size_t)(found - value.data) + sizeof name - 2;
+    /* The member is not that of a nested object. */
+    if (slice_is_null(text) || memchr(value.data + 1, '{', before - 1) != NULL)
+        return object_parse(reading, value);
+    size_t size = before + 2 + (size_t)(end - at);
+    uint8_t *rest = arena_allocate(&reading->arena, size);
+    if (rest == NULL)
+        return object_parse(reading, value);
+    memcpy(rest, value.data, before);
+    rest[before] = '0';
+    rest[before + 1] = ' ';
+    memcpy(rest + before + 2, at, (size_t)(end - at));
+    reading->text = text;
+    return object_parse(reading, slice_from(rest, size));
 }
 
 /* INT32_MIN: it is missing, or out of range. */
@@ -299,6 +344,8 @@ static bool version_read(struct reading *reading, json_t *value, struct schema_r
     struct slice type = string_of(value, "schemaType");
     record->id = number_of(value, "id");
     record->text = string_of(value, "schema");
+    if (slice_is_null(record->text))
+        record->text = reading->text;
     record->is_deleted = json_is_true(json_object_get(value, "deleted"));
     record->has_unknown_format = !slice_is_null(type) && !schema_format_find(type, &record->format);
     record->has_rules = json_is_object(json_object_get(value, "metadata")) ||
@@ -390,7 +437,8 @@ void schema_record_parse(struct slice key, struct slice value, struct text *line
     arena_init(&reading.arena, ARENA_BYTES_MAX);
     bool is_record = key_read(&reading, key, &record);
     if (is_record && !record.is_tombstone) {
-        json_t *object = object_parse(&reading, value);
+        json_t *object = record.kind == SCHEMA_RECORD_VERSION ? value_parse(&reading, value)
+                                                              : object_parse(&reading, value);
         is_record = object != NULL && value_read(&reading, object, &record);
     }
     record.extra = slice_from(reading.extra.bytes, reading.extra.size);

@@ -5,6 +5,7 @@
  *   [fence --> read, decide --> NOOP in a transaction] --> append --> [commit --> plain NOOP]
  *                                                            '-- lost --> [claim] --> read, decide
  */
+#include "base/assertion.h"
 #include "base/byteorder.h"
 #include "client/produce.h"
 #include "handle/broker.h"
@@ -100,7 +101,9 @@ static enum error noop_make(struct registry *registry, enum schema_record_kind k
     const struct schema_record record = {.kind = kind, .id = registry->broker->node_id};
     record_add(change, &record);
     change->records.options.is_transactional = is_transactional;
-    return records_take(change, &registry->writer.noop);
+    enum error error = records_take(change, &registry->writer.noop);
+    ASSERT(error != ERROR_NONE || registry->writer.noop != NULL);
+    return error;
 }
 
 /* ---- reading again ---- */
@@ -182,6 +185,7 @@ static void race_lost(struct registry *registry, bool was_fenced)
     } else if (!has_moved) { /* The winner's records are not committed yet. */
         pause_and_read(registry, PAUSE_MS);
     } else if (writer->conflicts >= CONFLICTS_BEFORE_CLAIM) {
+        writer->conflicts = 0; /* Or two nodes would answer each other's claims with claims. */
         noop_send(registry, SCHEMA_RECORD_CLAIM, claimed);
     } else {
         read_again(registry);
@@ -500,6 +504,7 @@ void registry_writer_stop(struct registry *registry)
 {
     struct registry_writer *writer = &registry->writer;
     client_request_cancel(&writer->request);
+    client_transaction_cancel(&writer->transaction);
     if (timer_running(&writer->pause))
         pause_and_read(registry, 0);
 }

@@ -74,6 +74,19 @@ static void rewritten_records_keep_unknown_members(void **state)
     assert_int_equal(load(f, 3, NULL), ERROR_MALFORMED);
 }
 
+static void texts_are_read_with_every_escape(void **state)
+{
+    static const char *const texts[] = {"", "a\n\"b\\\"\xc3\xa4", "\t\x01", "\\n,\"schema\":\"x"};
+    struct broker_fixture *f = *state;
+    for (int id = 1; id <= 8; id++) {
+        foreign_put(f, "a", id, id, texts[id % 4],
+                    id > 4 ? "\"x\":{\"a\":1,\"schema\":\"no\"}," : "");
+        assert_int_equal(registry_read(f), ERROR_NONE);
+        assert_slice(registry_schema_find(f->broker.registry, &(struct schema_tag){.id = id})->text,
+                     texts[id % 4]);
+    }
+}
+
 static void a_tombstone_has_every_spelling_of_its_key(void **state)
 {
     struct broker_fixture *f = *state;
@@ -328,10 +341,30 @@ static void refused_memory_gives_no_wrong_answer(void **state)
     }
 }
 
+static void refused_memory_fails_a_fenced_write_or_none(void **state)
+{
+    struct broker_fixture *f = *state;
+    char subject[20], text[60];
+    bool has_fired = true;
+    assert_int_equal(add(f, "first", "\"int\""), 1);
+    for (int granted = 0; has_fired; granted++) {
+        (void)snprintf(subject, sizeof subject, "s%d", granted);
+        (void)snprintf(text, sizeof text, "{\"type\":\"fixed\",\"name\":\"f\",\"size\":%d}",
+                       granted);
+        memory_fault_arm(granted);
+        int32_t id = add(f, subject, text);
+        has_fired = memory_fault_fired();
+        memory_fault_arm(-1);
+        assert_true(id == granted + 2 || id == -50001);
+        assert_int_equal(add(f, subject, text), granted + 2);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_REGISTRY(rewritten_records_keep_unknown_members),
+        WITH_REGISTRY(texts_are_read_with_every_escape),
         WITH_REGISTRY(a_tombstone_has_every_spelling_of_its_key),
         WITH_REGISTRY(a_check_that_cannot_run_fails),
         WITH_REGISTRY(ids_of_contexts_and_of_odd_records_are_not_shared),
@@ -342,7 +375,11 @@ int main(void)
                                         registry_setup_mixed, registry_teardown),
         WITH_REGISTRY(a_transaction_that_was_left_open_is_ended),
         WITH_REGISTRY(a_stop_at_any_moment_answers_every_request),
+        cmocka_unit_test_setup_teardown(a_stop_at_any_moment_answers_every_request,
+                                        registry_setup_mixed, registry_teardown),
         WITH_REGISTRY(refused_memory_gives_no_wrong_answer),
+        cmocka_unit_test_setup_teardown(refused_memory_fails_a_fenced_write_or_none,
+                                        registry_setup_mixed, registry_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
