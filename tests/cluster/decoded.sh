@@ -8,7 +8,7 @@ needs jq
 
 order() { echo "{\"type\":\"record\",\"name\":\"Order\",\"fields\":[{\"name\":\"id\",\"type\":\"long\"}${1:-}]}"; }
 orders() { seq "$1" "$2" | sed 's/.*/{"payload":{"id":&}}/'; }
-has_lines() { [ "$(wc -l < "$1")" -ge "$2" ]; }
+has_lines() { [ -e "$1" ] && [ "$(wc -l < "$1")" -ge "$2" ]; }
 
 cluster_open 3
 node_options=(-o "timeo=$((2 * ${PATIENCE:-1}))")
@@ -51,7 +51,7 @@ for node in 1 2 3; do [ "$node" = "$left" ] || member_pause "$node"; done
 head -n 1 <&4 > "$TEST_DIR/followed" &
 follower=$!
 check_not 'without the registry a write fails' bash -c "echo '{\"payload\":1}' >&5 2> /dev/null"
-check_not 'and so does a read' bash -c "cat <&3 > '$TEST_DIR/read' 2> /dev/null"
+check_error 'and so does a read' 'timed out' bash -c "dd status=none <&3 > '$TEST_DIR/read'"
 check_equal 'with no line' '' "$(cat "$TEST_DIR/read" "$TEST_DIR/followed")"
 check_equal 'and with a reason' 'read write' "$(grep 'the schemas cannot be read' "$(mount_of "$left")/.errors" | cut -f 2 | grep -v stat | sort -u | xargs)"
 for node in 1 2 3; do [ "$node" = "$left" ] || member_resume "$node"; done

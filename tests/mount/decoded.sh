@@ -17,7 +17,7 @@ restart() {
     wait "$NODE_PID" 2> /dev/null
     start_node 3>&- 4>&-
 }
-has_lines() { [ "$(wc -l < "$1")" -ge "$2" ]; }
+has_lines() { [ -e "$1" ] && [ "$(wc -l < "$1")" -ge "$2" ]; }
 sizes_are_right() {
     local file
     for file; do [ "$(stat -c %s "$file")" = "$(wc -c < <(cat "$file"))" ] || return; done
