@@ -67,19 +67,21 @@ static bool job_is_full(const struct job *job)
     return job->count == job->capacity || job->bytes >= JOB_BYTES_MAX;
 }
 
-static struct job_item *job_add(struct job *job, const struct registry_schema *schema)
+static struct job_item *job_add(struct registry *registry, struct job *job,
+                                const struct registry_schema *schema)
 {
-    ASSERT(job->change != NULL && job->count < job->capacity);
+    ASSERT(job->count < job->capacity);
     struct job_item *item = &job->items[job->count++];
-    parsing_init_stored(&item->parsing, job->change->registry, stored_schema_of(schema));
+    parsing_init_stored(&item->parsing, registry, stored_schema_of(schema));
     job->bytes += item->parsing.bytes;
     return item;
 }
 
-static void job_start(struct job *job, void (*run)(struct work *), void (*done)(struct work *))
+static void job_start(struct registry *registry, struct job *job, void (*run)(struct work *),
+                      void (*done)(struct work *))
 {
     job->work = (struct work){.run = run, .done = done};
-    executor_work(job->change->registry->broker->executor, &job->work);
+    executor_work(registry->broker->executor, &job->work);
 }
 
 static void job_end(struct work *work)
@@ -188,12 +190,13 @@ bool judge_identify(struct change *change, const struct registry_subject *subjec
     if (job == NULL)
         return true;
     if (wants_other)
-        (void)job_add(job, other);
+        (void)job_add(change->registry, job, other);
     for (uint32_t i = 0; i < count && !job_is_full(job); i++) {
         if (lacks_identity(change, subject->versions[i]->schema))
-            job_add(job, subject->versions[i]->schema)->is_latest = i == count - 1;
+            job_add(change->registry, job, subject->versions[i]->schema)->is_latest =
+                i == count - 1;
     }
-    job_start(job, identify_run, identify_done);
+    job_start(change->registry, job, identify_run, identify_done);
     return true;
 }
 
@@ -235,7 +238,7 @@ void judge_parse(struct change *change)
         return;
     parsing_init(&candidate->parsing, change->registry, change->request->format,
                  change->request->text, text_slice(&candidate->references));
-    job_start(job, parse_run, job_end);
+    job_start(change->registry, job, parse_run, job_end);
 }
 
 /* ---- comparing ---- */
@@ -336,11 +339,11 @@ bool judge_compare(struct change *change, const struct registry_subject *subject
         const struct registry_version *version = subject->versions[i];
         if (!is_to_compare(candidate, version, only))
             continue;
-        struct job_item *item = job_add(job, version->schema);
+        struct job_item *item = job_add(change->registry, job, version->schema);
         item->number = version->number;
         item->is_latest = version == latest;
         candidate->compared_from = version->number;
     }
-    job_start(job, compare_run, compare_done);
+    job_start(change->registry, job, compare_run, compare_done);
     return true;
 }

@@ -262,7 +262,8 @@ static struct slice string_take(struct reading *reading, const uint8_t **at, con
     const uint8_t *from = *at;
     for (; bytes != NULL && from < end && *from != '"' && *from >= ' '; from++) {
         bool is_escaped = *from == '\\';
-        if (is_escaped && (++from == end || (*from != '"' && *from != '\\' && *from != 'n')))
+        from += is_escaped;
+        if (is_escaped && (from == end || (*from != '"' && *from != '\\' && *from != 'n')))
             return SLICE_NULL;
         bytes[size++] = is_escaped && *from == 'n' ? '\n' : *from;
     }
