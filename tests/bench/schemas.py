@@ -129,8 +129,9 @@ def measure_checks(bench: Bench, node: Node) -> None:
     """kcat sends the same records of 100 bytes to topics with and without a check."""
     records = int(2 * RECORDS * bench.scale)
     schema = {"schema": json.dumps({"type": "fixed", "name": "Bytes", "size": 95})}
-    settings = {"plain": {}, "ids": {"confluent.value.schema.validation": "true"},
-                "payloads": {"topicfs.schema.payload.validation": "value"}}
+    settings: dict[str, dict[str, str]] = {
+        "plain": {}, "ids": {"confluent.value.schema.validation": "true"},
+        "payloads": {"topicfs.schema.payload.validation": "value"}}
     source = bench.folder / "records"
     results: dict[str, list[Result]] = {topic: [] for topic in settings}
     for topic, keys in settings.items():
