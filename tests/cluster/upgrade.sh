@@ -40,6 +40,9 @@ level_is_raised() {
 group_features() {
     grep -cE '^(group|share|streams)\.version\s+1\s' "$(mount_of "$1")/.cluster/features"
 }
+check_schemas() {
+    /bin/echo "$1" > "$(mount_of 2)/port/.config/confluent.key.schema.validation"
+}
 limit_deliveries() {
     /bin/echo 3 > "$(mount_of 2)/.groups/my-group/.config/share.delivery.count.limit"
 }
@@ -69,6 +72,8 @@ for number in 2 3 1; do
     if [ "$number" = 2 ] && [ "$old_level" -lt 8 ]; then
         check_equal 'the new types of group wait too' 0 "$(group_features 2)"
         check_not 'and so do the settings of groups' limit_deliveries 2> /dev/null
+        check_not 'and checks of schemas' check_schemas true 2> /dev/null
+        check 'the old nodes keep that key while it is false' check_schemas false
     fi
     if [ "$number" = 3 ] && [ "$old_level" = 0 ]; then
         check_not 'no transaction begins while a node does not know them' transaction 3 early
@@ -83,6 +88,8 @@ done
 for number in "${NODES[@]}"; do check "node $number has the new level" wait_for 20 level_is_raised "$number"; done
 for number in "${NODES[@]}"; do check_equal "node $number has the new types of group" 3 "$(group_features "$number")"; done
 check 'a group takes a setting' limit_deliveries
+check 'a topic may check schemas' check_schemas true
+check_schemas false
 check 'transactions are served' transaction 30 late
 check_equal 'and committed records are read' "$committed" "$(once)"
 clients_work 1000 'on the new release'
