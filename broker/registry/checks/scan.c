@@ -197,11 +197,22 @@ static inline bool repeats(uint64_t passed, struct slice bytes)
            load_be32(bytes.data + 1) == passed;
 }
 
-/* Most records repeat the id of the one before. A header may name another schema. */
+/* The names of the headers that hold a schema's GUID begin with two underscores. */
+static __attribute__((noinline)) bool headers_may_name_schema(struct slice headers)
+{
+    struct slice name, value;
+    while (headers.size > 0 && record_header_next(&headers, &name, &value)) {
+        if (name.size > 2 && name.data[0] == '_' && name.data[1] == '_')
+            return true;
+    }
+    return false;
+}
+
+/* Most records repeat the id of the one before. */
 static void inspect(struct record_inspector *inspector, const struct record *record)
 {
     struct check_scan *scan = container_of(inspector, struct check_scan, inspector);
-    if (record->header_count > 0 ||
+    if ((record->header_count > 0 && headers_may_name_schema(record->headers)) ||
         (scan->rules.key.checks_id && !repeats(scan->passed[true], record->key)) ||
         (scan->rules.value.checks_id && !repeats(scan->passed[false], record->value)))
         inspect_fully(scan, record);
