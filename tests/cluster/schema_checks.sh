@@ -27,7 +27,7 @@ is_refused() { ! lines "$1" | send 2> /dev/null; }
 write() {
     case $2 in
     */.kv/*) printf 'key\t\\000\\000\\000\\000\\00%d\\004ab\n' "$3" ;;
-    */.json/*) object "$3" ;;
+    */.json/* | */.decoded/*) object "$3" ;;
     .tx) object "$3" && echo commit ;;
     */.bin/*) cat "$(mount_of "$leader")/plain$3/.bin/0" ;;
     */.raw/*) cat "$(mount_of "$leader")/plain$3/.raw/0" ;;
@@ -65,7 +65,7 @@ check 'nothing of the refused batches is stored' wait_for 10 has_records "$count
 for number in "$leader" "$other"; do
     point=$(mount_of "$number")
     place=$([ "$number" = "$leader" ] && echo 'at the leader' || echo 'through another node')
-    for file in orders/{0,.all,.kv/0,.kv/all,.json/0,.json/all,.bin/0,.blob/0,.blob/all,.raw/0} .tx; do
+    for file in orders/{0,.all,.kv/0,.kv/all,.json/0,.json/all,.decoded/0,.bin/0,.blob/0,.blob/all,.raw/0} .tx; do
         before=$(grep -c 'value: the schema with id 2 is not registered under the subject orders-value' "$point/.errors")
         check_error "$file refuses a wrong id $place" 'Invalid argument' write "$point" "$file" 2
         check 'and .errors says why' [ "$(grep -c 'id 2 is not registered' "$point/.errors")" -gt "$before" ]
@@ -74,7 +74,7 @@ for number in "$leader" "$other"; do
     done
 done
 check 'the files have stored only those' wait_for 10 has_records "$count"
-check 'the metrics count the refusals' grep -qx 'topicfs_schema_refused_records_total 26' "$(mount_of "$leader")/.metrics"
+check 'the metrics count the refusals' grep -qx 'topicfs_schema_refused_records_total 28' "$(mount_of "$leader")/.metrics"
 
 register orders-value third
 for number in $(seq 1000 1199); do printf '\0\0\0\0%b\010%d\n' "\\0$((number % 50 == 0 ? 3 : 1))" "$number"; done > mixed
