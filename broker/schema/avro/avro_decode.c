@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An Avro datum as JSON. A union shows its value bare, bytes are base64, and logical types are
- * strings. Without a text to write to, the same walk checks the datum. */
+/* An Avro datum as JSON. A union shows its value bare unless that is ambiguous, bytes are base64,
+ * and logical types are strings. Without a text to write to, the same walk checks the datum. */
 #include "schema/avro/avro_type.h"
 
 #include "base/varint.h"
@@ -181,6 +181,20 @@ static bool decode_blocks(struct decoder *decoder, const struct avro_type *type,
     return true;
 }
 
+static bool decode_branch(struct decoder *decoder, const struct avro_type *type,
+                          const struct avro_type *branch, const struct schema_path *path)
+{
+    if (type->named_shapes == 0 || decoder->json == NULL ||
+        !(type->named_shapes & avro_shape_of(branch)))
+        return decode(decoder, branch, path);
+    put(decoder, "{");
+    json_print_string(decoder->json, slice_of(avro_type_name(branch)));
+    put(decoder, ":");
+    bool is_decoded = decode(decoder, branch, path);
+    put(decoder, "}");
+    return is_decoded;
+}
+
 static bool decode_choice(struct decoder *decoder, const struct avro_type *type,
                           const struct schema_path *path)
 {
@@ -192,7 +206,7 @@ static bool decode_choice(struct decoder *decoder, const struct avro_type *type,
                       type->kind == AVRO_ENUM ? "the enum has no symbol of this number"
                                               : "the union has no branch of this number");
     if (type->kind == AVRO_UNION)
-        return decode(decoder, type->branches[index], path);
+        return decode_branch(decoder, type, type->branches[index], path);
     if (decoder->json != NULL)
         json_print_string(decoder->json, type->fields[index].name);
     return true;

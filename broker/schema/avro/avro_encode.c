@@ -251,17 +251,19 @@ static enum error encode_branch(struct encoder *encoder, const struct avro_type 
     return error;
 }
 
-/* "12" goes to a branch for strings before it is read as a number. */
+/* Branches of the value's own shape come first: "12" is a string before it is a number. */
 static enum error try_branches(struct encoder *encoder, const struct avro_type *type,
                                const json_t *value, const struct schema_path *path)
 {
     bool was_quiet = encoder->is_quiet;
     enum error error = ERROR_INVALID_RECORD;
+    unsigned shape = json_is_string(value) ? SHAPE_STRING
+                     : json_is_real(value) ? SHAPE_REAL
+                                           : SHAPE_INTEGER;
     encoder->is_quiet = true;
     for (uint32_t i = 0; i < 2 * type->count && error == ERROR_INVALID_RECORD; i++) {
         const struct avro_type *branch = type->branches[i % type->count];
-        bool is_late = json_is_string(value) && branch->kind >= AVRO_INT &&
-                       branch->kind <= AVRO_DOUBLE && branch->logical == AVRO_PLAIN;
+        bool is_late = avro_shape_of(branch) != shape;
         if (is_late == (i >= type->count))
             error = encode_branch(encoder, type, i % type->count, value, path);
     }
@@ -269,21 +271,38 @@ static enum error try_branches(struct encoder *encoder, const struct avro_type *
     return error;
 }
 
+/* The branch that {"NAME": value} names. A full name comes before a short one. NULL: none. */
+static const json_t *named_branch(const struct avro_type *type, const json_t *value,
+                                  uint32_t *ret_index)
+{
+    for (uint32_t i = 0; i < 2 * type->count && json_object_size(value) == 1; i++) {
+        const char *name = avro_type_name(type->branches[i % type->count]);
+        const json_t *inner =
+            json_object_get(value, i < type->count ? name : avro_short_name(name));
+        *ret_index = i % type->count;
+        if (inner != NULL)
+            return inner;
+    }
+    return NULL;
+}
+
 static enum error encode_union(struct encoder *encoder, const struct avro_type *type,
                                const json_t *value, const struct schema_path *path)
 {
-    enum error error = try_branches(encoder, type, value, path);
+    uint32_t index = 0;
+    const json_t *inner = encoder->is_default ? NULL : named_branch(type, value, &index);
+    encoder->steps -= type->count / STEPS_PER_BYTE;
+    /* Where decoding names no branch, a bare record or map may have a member of that name. */
+    enum error error = inner != NULL && type->named_shapes != 0
+                           ? ERROR_INVALID_RECORD
+                           : try_branches(encoder, type, value, path);
     if (error != ERROR_INVALID_RECORD)
         return error;
+    if (inner != NULL)
+        return encode_branch(encoder, type, index, inner, path);
     uint32_t candidates = 0;
     uint32_t candidate = 0;
     for (uint32_t i = 0; i < type->count; i++) {
-        const char *name = avro_type_name(type->branches[i]);
-        const json_t *inner = json_object_get(value, name);
-        if (inner == NULL)
-            inner = json_object_get(value, avro_short_name(name));
-        if (inner != NULL && json_object_size(value) == 1 && !encoder->is_default)
-            return encode_branch(encoder, type, i, inner, path);
         if (type->branches[i]->kind != AVRO_NULL) {
             candidates++;
             candidate = i;

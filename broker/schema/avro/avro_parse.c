@@ -292,6 +292,7 @@ static const struct avro_type *union_parse(struct parser *parser, const json_t *
     if (type == NULL || type->branches == NULL)
         return NULL;
     const struct avro_type **sorted = type->branches + count;
+    unsigned shapes = 0;
     type->kind = AVRO_UNION;
     for (; type->count < count; type->count++) {
         const struct avro_type *branch =
@@ -301,6 +302,10 @@ static const struct avro_type *union_parse(struct parser *parser, const json_t *
         if (branch->kind == AVRO_UNION)
             return refuse(parser, "a union within a union");
         type->branches[type->count] = sorted[type->count] = branch;
+        /* A bare value would not say which branch it is. A named one is an object itself. */
+        if (shapes & avro_shape_of(branch))
+            type->named_shapes |= avro_shape_of(branch) | SHAPE_OBJECT;
+        shapes |= avro_shape_of(branch);
     }
     qsort(sorted, count, sizeof(struct avro_type *), by_branch);
     for (size_t i = 1; i < count; i++) {

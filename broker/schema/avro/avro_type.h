@@ -39,6 +39,17 @@ enum avro_logical {
     AVRO_LOCAL_TIMESTAMP,
 };
 
+/* What a type's values are in JSON, as bits. */
+enum avro_shape {
+    SHAPE_NULL = 1,
+    SHAPE_BOOLEAN = 2,
+    SHAPE_INTEGER = 4,
+    SHAPE_REAL = 8,
+    SHAPE_STRING = 16,
+    SHAPE_ARRAY = 32,
+    SHAPE_OBJECT = 64,
+};
+
 struct avro_type;
 
 /* A field of a record, or a symbol of an enum. */
@@ -61,9 +72,10 @@ struct avro_type {
     struct avro_field *fields;
     const struct avro_field **sorted;  /* The fields by name. */
     const struct avro_type **branches; /* Of a union; of an array or a map the one in it. */
-    bool has_default;                  /* An enum has a symbol that stands for unknown ones. */
-    json_int_t size;                   /* Of a fixed. */
-    uint32_t number;                   /* Named types count from 0, those of references first. */
+    unsigned named_shapes; /* Branches of a union with these shapes are shown with their name. */
+    bool has_default;      /* An enum has a symbol that stands for unknown ones. */
+    json_int_t size;       /* Of a fixed. */
+    uint32_t number;       /* Named types count from 0, those of references first. */
     UT_hash_handle hh;
 };
 
@@ -79,6 +91,17 @@ struct avro {
 static inline const struct avro *avro_of(const struct schema *schema)
 {
     return (const struct avro *)schema;
+}
+
+static inline unsigned avro_shape_of(const struct avro_type *type)
+{
+    static const uint8_t shapes[AVRO_KINDS] = {
+        [AVRO_NULL] = SHAPE_NULL,    [AVRO_BOOLEAN] = SHAPE_BOOLEAN, [AVRO_INT] = SHAPE_INTEGER,
+        [AVRO_LONG] = SHAPE_INTEGER, [AVRO_FLOAT] = SHAPE_REAL,      [AVRO_DOUBLE] = SHAPE_REAL,
+        [AVRO_BYTES] = SHAPE_STRING, [AVRO_STRING] = SHAPE_STRING,   [AVRO_RECORD] = SHAPE_OBJECT,
+        [AVRO_ENUM] = SHAPE_STRING,  [AVRO_FIXED] = SHAPE_STRING,    [AVRO_ARRAY] = SHAPE_ARRAY,
+        [AVRO_MAP] = SHAPE_OBJECT};
+    return type->logical != AVRO_PLAIN ? SHAPE_STRING : shapes[type->kind];
 }
 
 extern const char *const avro_kind_names[AVRO_KINDS];
