@@ -5,7 +5,6 @@ It needs wrk, kcat, and a Python with the packages of tests/clients/serializers/
 
 import argparse
 import json
-import os
 import pathlib
 import re
 import subprocess
@@ -142,7 +141,7 @@ def measure_checks(bench: Bench, node: Node) -> None:
     source.write_bytes((b"\0" + number.to_bytes(4, "big") + b"x" * 95 + b"|") * records)
     for _ in range(2 * bench.arguments.rounds):
         for topic, runs in results.items():
-            os.sync()
+            bench.settle(2 * 2 * RECORDS * 110)
             before = contenders.cpu_seconds(node.pid)
             seconds = table.seconds_of("kcat", "-P", "-b", node.address, "-t", topic, "-p", 0, "-D", "|", "-l", source)
             runs.append({"rate": records / seconds, "cpu": (contenders.cpu_seconds(node.pid) - before) * 1e9 / records})
