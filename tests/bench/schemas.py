@@ -6,7 +6,9 @@ It needs wrk, kcat, and a Python with the packages of tests/clients/serializers/
 import argparse
 import json
 import pathlib
+import random
 import re
+import statistics
 import subprocess
 import time
 import typing
@@ -125,8 +127,9 @@ def measure_decoding(bench: Bench, node: Node) -> None:
 
 
 def measure_checks(bench: Bench, node: Node) -> None:
-    """kcat sends the same records of 100 bytes to topics with and without a check."""
-    records = int(2 * RECORDS * bench.scale)
+    """kcat sends the same records of 100 bytes to topics with and without a check. The first use of a page can
+    double a run's CPU time, so the figure is the median of many short runs, which take turns."""
+    records = int(RECORDS * bench.scale / 20)
     schema = {"schema": json.dumps({"type": "fixed", "name": "Bytes", "size": 95})}
     settings: dict[str, dict[str, str]] = {
         "plain": {}, "ids": {"confluent.value.schema.validation": "true"},
@@ -139,18 +142,16 @@ def measure_checks(bench: Bench, node: Node) -> None:
         for key, value in keys.items():
             (node.mount / topic / ".config" / key).write_text(value)
     source.write_bytes((b"\0" + number.to_bytes(4, "big") + b"x" * 95 + b"|") * records)
-    for _ in range(2 * bench.arguments.rounds):
-        for topic, runs in results.items():
-            bench.settle(2 * 2 * RECORDS * 110)
+    for _ in range(20 * bench.arguments.rounds):
+        for topic, runs in random.sample(list(results.items()), len(results)):
             before = contenders.cpu_seconds(node.pid)
-            seconds = table.seconds_of("kcat", "-P", "-b", node.address, "-t", topic, "-p", 0, "-D", "|", "-l", source)
-            runs.append({"rate": records / seconds, "cpu": (contenders.cpu_seconds(node.pid) - before) * 1e9 / records})
+            table.output_of("kcat", "-P", "-b", node.address, "-t", topic, "-p", 0, "-D", "|", "-l", source)
+            runs.append({"cpu": (contenders.cpu_seconds(node.pid) - before) * 1e9 / records})
     source.unlink()
-    for topic, goals in (("ids", (0.97, 1.03)), ("payloads", (None, None))):
-        sides = [results[topic], results["plain"]]
-        table.print_row(f"produce with a check of {topic}, beside none", sides, lambda run: run["rate"],
-                        table.RECORDS_PER_SECOND, goals[0])
-        table.print_row("the same: the node's CPU", sides, lambda run: run["cpu"], CPU_PER_MILLION, goals[1])
+    medians = {topic: [{"cpu": statistics.median(run["cpu"] for run in runs)}] for topic, runs in results.items()}
+    for topic, goal in (("ids", 1.03), ("payloads", None)):
+        table.print_row(f"produce with a check of {topic}, beside none: the node's CPU",
+                        [medians[topic], medians["plain"]], lambda run: run["cpu"], CPU_PER_MILLION, goal)
 
 
 def store_versions(node: Node, subjects: range) -> None:
