@@ -31,7 +31,7 @@ static const struct foreign foreigners[] = {
     {"listener.name.*", NULL, NULL},
     {"delegation.token.*", NULL, NULL},
     {"connection*", NULL, NULL},
-    /* Of newer releases, and of features that are not here. */
+    /* Keys of newer releases, and of features that are not here. */
     {"group.consumer.*", NULL, NULL},
     {"group.share.*", NULL, NULL},
     {"group.streams.*", NULL, NULL},

@@ -23,7 +23,7 @@ struct node_link {
     struct share_leader leader;
     struct broker *broker;
     struct topic_making *making; /* One dead letter topic is made at a time. NULL: none is. */
-    enum error making_error;     /* Of the last one, until it is told. */
+    enum error making_error;     /* The error of the last one, until it is told. */
 };
 
 struct topic_making {

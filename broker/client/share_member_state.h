@@ -12,7 +12,8 @@
 #include "wire/api_share_fetch.h"
 
 enum {
-    SHARE_VERSION = 2, /* Of ShareFetch and ShareAcknowledge: the first with renewals. */
+    SHARE_VERSION =
+        2, /* The version of ShareFetch and ShareAcknowledge: the first with renewals. */
     SHARE_ANSWER_WAIT_MS = 3000,
     SHARE_ID_BYTES_MAX = 36,
     SHARE_RUNS = 8,

@@ -22,7 +22,7 @@ struct adoption {
     struct adopted_topic *next;
     uint32_t partition_count_most;
     struct catalog_assignment *assignments; /* One a partition, all alike. */
-    struct catalog_pair setting;            /* Of an internal topic. */
+    struct catalog_pair setting;            /* The setting of an internal topic. */
     struct failure *failure;                /* While the directories are looked at. */
     enum error error;
     struct work work;

@@ -406,7 +406,7 @@ static enum error sync_now(struct group_coordinator *coordinator, struct group_s
         return error;
     if (sync->generation_id != group->generation_id)
         return ERROR_ILLEGAL_GENERATION;
-    if (group_is_downgraded(group)) /* Its members have each been told their own protocol. */
+    if (group_is_downgraded(group)) /* Each member was told their own protocol. */
         return ERROR_REBALANCE_IN_PROGRESS;
     if (names_differ(sync->protocol_type, group->protocol_type) ||
         names_differ(sync->protocol_name, group->protocol_name))

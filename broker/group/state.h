@@ -177,7 +177,7 @@ static inline bool group_has_classic_record(const struct group *group)
 /* ---- coordinator.c ---- */
 /* Drops the groups of a partition from memory. */
 void group_shard_forget(struct group_coordinator *coordinator, int32_t shard);
-/* Of either kind: classic ones, or those of its epochs. */
+/* Counts classic members, or the members of a group with epochs. */
 uint32_t group_member_count(const struct group *group);
 enum group_rule group_rule(const struct group_coordinator *coordinator);
 /* The partition of __consumer_offsets where this node looks for the group. */

@@ -40,7 +40,7 @@ struct http_server {
     pthread_t event_thread; /* The same, set by the thread itself before its first request. */
     bool has_thread;
     atomic_bool stops;
-    atomic_size_t answered_bytes; /* Of the application, on their way to the event thread. */
+    atomic_size_t answered_bytes; /* The application's answers, on their way to the event thread. */
     int wake;                     /* An eventfd: a call is done, or the server stops. */
     struct http_worker worker;
     struct event_base *base;

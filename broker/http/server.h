@@ -32,7 +32,7 @@ struct http_service {
 /* All zero: the limits above, and one request on each connection. */
 struct http_limits {
     size_t body_bytes;
-    size_t bodies_bytes; /* Of all requests together. Beyond it large ones get 503. */
+    size_t bodies_bytes; /* For all requests together. Beyond it large ones get 503. */
     size_t unsent_bytes;
     size_t connections;
     int request_seconds;

@@ -137,7 +137,7 @@ enum registry_action {
     REGISTRY_CHECK,   /* Against `version`, or with 0 against what the level names. */
     REGISTRY_DELETE_VERSION,
     REGISTRY_DELETE_SUBJECT,
-    REGISTRY_SET_CONFIG, /* Those of `settings` that are set, but the mode. */
+    REGISTRY_SET_CONFIG, /* The fields of `settings` that are set, but the mode. */
     REGISTRY_DELETE_CONFIG,
     REGISTRY_SET_MODE,
     REGISTRY_DELETE_MODE,
@@ -166,7 +166,7 @@ struct registry_request {
     /* After an error, its message. After REGISTRY_CHECK, a line for each reason against. */
     struct text message;
     bool is_cut_off;   /* More text could mend the schema. */
-    int32_t *versions; /* Those that REGISTRY_DELETE_SUBJECT deleted. */
+    int32_t *versions; /* The versions that REGISTRY_DELETE_SUBJECT deleted. */
     uint32_t version_count;
     struct uuid guid; /* After REGISTRY_REGISTER and REGISTRY_LOOK_UP. */
     /* The implementation's own. */

@@ -309,7 +309,7 @@ static struct stored_schema *schema_enter(struct registry *registry,
 static void schema_leave(struct registry *registry, struct registry_version *version)
 {
     struct stored_schema *schema = stored_schema_of(version->schema);
-    if (reference_next(registry, version, NULL) != NULL) { /* Its referrers mean something else. */
+    if (reference_next(registry, version, NULL) != NULL) { /* The referrers' meaning changes. */
         cache_empty(registry);
         registry->upheaval = registry->generation;
     }

@@ -54,7 +54,7 @@ struct stored_subject {
     struct registry_subject shown;
     UT_hash_handle hh;
     uint32_t version_capacity;
-    uint64_t generation; /* Of its last change. */
+    uint64_t generation; /* Set at the last change. */
     bool has_config;
     struct heritage *config_heritage, *mode_heritage;
     char name[];
@@ -82,7 +82,7 @@ struct registry_writer {
     struct client_request request;
     struct client_transaction transaction;
     struct buffer *batch, *noop;
-    enum error outcome; /* Of the append, while the transaction is ended. */
+    enum error outcome; /* The append's result, while the transaction is ended. */
     bool is_fenced;     /* No older producer of the transactional id can write any more. */
     int64_t fenced_end;
     uint32_t conflicts;

@@ -173,9 +173,9 @@ static bool print_quickly(struct text *text, double value, bool is_float)
     return false;
 }
 
-/* What the loop over printf gives, in whole numbers, for sizes that it prints without an exponent.
- * The value is mantissa / 2^shift. Digits read back the same if they are less than half a step of
- * the mantissa away. Below a power of two the steps are half as large. */
+/* Gives the result of the loop over printf, in whole numbers, for sizes that it prints without an
+ * exponent. The value is mantissa / 2^shift. Digits read back the same if they are less than half a
+ * step of the mantissa away. Below a power of two the steps are half as large. */
 static bool print_exactly(struct text *text, double value, bool is_float)
 {
     const int bits = is_float ? 24 : 53, first = is_float ? 6 : 15;

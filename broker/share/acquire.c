@@ -74,7 +74,7 @@ static enum error undeliverable_skip(struct reading *reading)
         error =
             log_aborted_between(reading->log, reading->first, batches[count - 1].last_offset + 1,
                                 &arena, &aborted, &aborted_count);
-    int64_t from = reading->first; /* Of the stretch that is being skipped; -1: none is. */
+    int64_t from = reading->first; /* The start of the skipped stretch; -1: none is. */
     for (uint32_t i = 0; i < count && error == ERROR_NONE; i++) {
         if (is_aborted(&batches[i], aborted, aborted_count)) {
             from = from >= 0 ? from : batches[i - 1].last_offset + 1;

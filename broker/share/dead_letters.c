@@ -7,7 +7,7 @@
 #include "share/persist.h"
 
 enum {
-    SOURCE_BYTES_MAX = 8 << 20, /* Of the log, that one job looks through. */
+    SOURCE_BYTES_MAX = 8 << 20, /* Bytes of the log that one job looks through. */
     RETRY_FIRST_MS = 50,
     RETRY_DOUBLINGS_MAX = 6,
 };

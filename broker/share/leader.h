@@ -21,7 +21,7 @@ struct share_figures {
     struct share_counts counts;
     uint32_t sessions;
     int64_t letters_waiting; /* Records whose dead letter is not written yet. */
-    int64_t letters_stuck;   /* Those among them whose last attempt failed. */
+    int64_t letters_stuck;   /* Letters whose last attempt failed. */
 };
 
 struct share_leader {

@@ -16,7 +16,7 @@ static const char exhausted_text[] = "Offset delivery count exceeded the thresho
 
 struct source {
     const struct letter_batch *letters;
-    uint64_t position; /* Of the next batch, in the slice. */
+    uint64_t position; /* The start of the next batch, in the slice. */
     bool has_batch;
     struct batch_header header;
     uint8_t *bytes; /* The whole batch; NULL: it is not read. */

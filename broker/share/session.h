@@ -25,7 +25,7 @@ struct share_entry {
     struct list link;
     struct share_place place;
     struct share_partition *share; /* Counted; NULL: none yet. */
-    uint64_t read;                 /* Of persist_verify; 0: the state has to be read again. */
+    uint64_t read;                 /* For persist_verify; 0: the state has to be read again. */
     bool is_forgotten;             /* It is not fetched, and stays only while it has locks. */
 };
 
@@ -40,8 +40,8 @@ struct share_session {
     struct share_leader *leader;
     struct slice group_id;
     uint64_t owner;
-    uint64_t connection_id; /* Of the request that opened it; 0: this node's mount. */
-    int32_t epoch;          /* Of the next request. */
+    uint64_t connection_id; /* The connection that opened it; 0: this node's mount. */
+    int32_t epoch;          /* Expected in the next request. */
     struct share_entry *entries;
     struct list order; /* The entry that gave records last is at the end. */
     struct share_session_fetch *fetch;

@@ -12,7 +12,7 @@
 
 #define SHARE_STATE_TOPIC "__share_group_state"
 
-/* Of one key. A leader's window has at most 10,000 offsets, so it never needs more. */
+/* For one key. A leader's window has at most 10,000 offsets, so it never needs more. */
 enum { STATE_RANGES_MAX = 16384 };
 
 struct state_coordinator;
@@ -55,8 +55,9 @@ int32_t state_key_shard(const struct state_key *key, uint32_t shard_count);
 bool state_key_parse(struct slice text, struct state_key *ret_key);
 
 struct state_value {
-    int32_t state_epoch;     /* Set by the group's coordinator at each initialization. */
-    int32_t leader_epoch;    /* Of the newest leader that has read the state. -1: none has. */
+    int32_t state_epoch; /* Set by the group's coordinator at each initialization. */
+    int32_t
+        leader_epoch; /* The epoch of the newest leader that has read the state. -1: none has. */
     int64_t start_offset;    /* -1: the leader decides by share.auto.offset.reset. */
     int32_t completed_count; /* Finished records from the start offset on. -1: not known. */
     struct state_ranges ranges;

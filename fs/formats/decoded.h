@@ -34,7 +34,7 @@ struct line_encoder {
     struct schema_cursor cursor;
     int32_t latest[2]; /* The id of the latest version of TOPIC-value and TOPIC-key. */
     bool wants_latest[2];
-    struct text bytes[2]; /* Of the line that was read last. */
+    struct text bytes[2]; /* The last line's key and value. */
 };
 
 /* For a zeroed one, which must not move afterwards. */

@@ -14,7 +14,7 @@ void json_head_write(const struct record_place *place, const struct record *reco
                      struct text *line);
 void json_field_write(struct slice bytes, struct text *line);
 
-/* What a line of `.decoded` says about its key or payload. */
+/* The fields of a line of `.decoded` for its key or payload. */
 struct json_typed {
     struct slice json;    /* The text of the value, in the line. Null: absent, or in base64. */
     struct slice message; /* Null: not said. */

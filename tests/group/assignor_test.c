@@ -17,7 +17,7 @@ struct world {
 };
 
 struct score {
-    uint64_t squares; /* Of the members' counts: the less, the more even. */
+    uint64_t squares; /* The sum over the members' counts: the less, the more even. */
     uint32_t kept;
 };
 

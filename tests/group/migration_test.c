@@ -81,7 +81,7 @@ static void an_eager_member_goes_through_an_upgrade_and_a_downgrade(void **state
     assert_text(classic.joiner.join.protocol_name, "range");
     pause_here(node);
     assert_error(classic_step(&classic), ERROR_NONE);
-    assert_int_equal(classic.syncer.sync.assignment.data[1], 3); /* Its subscription's version. */
+    assert_int_equal(classic.syncer.sync.assignment.data[1], 3); /* The subscription's version. */
     consumer_follow(&consumer);
     pause_here(node);
     assert_group(node, "Stable", 2, 2);

@@ -15,7 +15,7 @@ struct task_bits {
 
 struct stream_thread {
     struct node *node;
-    struct arena arena; /* Of the last request and its answer. */
+    struct arena arena; /* Holds the last request and its answer. */
     struct group_call call;
     struct streams_creator creator;
     const char *topology; /* As in topology_text.h. */

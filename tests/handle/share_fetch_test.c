@@ -93,7 +93,7 @@ static void locks_end_unless_they_are_renewed(void **state)
     rig_run_for(rig, 20000);
     expect(member_ack(&ann, 0, 4, ACKNOWLEDGE_RENEW), "0:ack=INVALID_REQUEST");
     ann.asked.is_renew_ack = true;
-    expect(member_fetch(&ann), "INVALID_REQUEST"); /* Its limits are not 0. */
+    expect(member_fetch(&ann), "INVALID_REQUEST"); /* The limits are not 0. */
     ann.epoch--;
     ann.asked = (struct share_fetch_request){.is_renew_ack = true};
     member_note(&ann, 0, 0, 4, ACKNOWLEDGE_RENEW);

@@ -282,7 +282,7 @@ static void ignore(struct state_request *request)
     (void)request;
 }
 
-/* What the share coordinator has for a partition of "jobs"; -2: nothing. */
+/* The share coordinator's state for a partition of "jobs"; -2: nothing. */
 static int64_t stored_start(struct broker_fixture *f, int32_t index)
 {
     struct state_request request = {

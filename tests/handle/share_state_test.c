@@ -250,7 +250,7 @@ static void the_ranges_of_a_key_are_limited(void **state)
     assert_int_equal(write_many(f, 1, STATE_RANGES_MAX + 1), ERROR_INVALID_REQUEST);
     assert_int_equal(write_many(f, 1, STATE_RANGES_MAX), ERROR_NONE);
     assert_int_equal(write_many(f, 1000000, 1), ERROR_INVALID_REQUEST);
-    simulated_executor_run_for(f->executor, PRUNE_MS + 1000); /* Its snapshot fits a batch. */
+    simulated_executor_run_for(f->executor, PRUNE_MS + 1000); /* The snapshot fits a batch. */
     reload(f);
     assert_string_equal(read_state(f, 0, 0), "1 0 1-1:2*1 3-3:2*1 5-5:2*1 7-7:2*1");
 }

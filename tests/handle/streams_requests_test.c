@@ -65,7 +65,7 @@ static void *ask_as_ann(struct broker_fixture *f, struct exchange *exchange)
     return exchange_answer(exchange);
 }
 
-static char detail[1000]; /* Of the last join's status. Empty: it had none. */
+static char detail[1000]; /* The last join's status. Empty: it had none. */
 
 /* `change` may alter the changelog of subtopology 1. */
 static int16_t join_with(struct broker_fixture *f,

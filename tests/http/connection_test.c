@@ -16,7 +16,7 @@ struct fixture {
     struct sockaddr_in address;
     sem_t taken;
     struct http_response *held; /* The last request for /hold. */
-    char body[200];             /* Of the last response. */
+    char body[200];             /* The last response's body. */
 };
 
 static void take(void *context, const struct http_request *request, struct http_response *response)

@@ -56,7 +56,7 @@ struct member {
     struct share_rig *rig;
     const char *id;
     uint64_t connection_id;
-    int32_t epoch;            /* Of the next request. */
+    int32_t epoch;            /* For the next request. */
     uint32_t partition_count; /* It fetches the first so many. */
     /* The limits of its fetches: 500 records, 1 MiB, no wait. */
     struct share_fetch_request asked;

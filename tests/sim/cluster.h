@@ -391,7 +391,7 @@ void cluster_groups_applied(const struct cluster_node *node);
 /* The node has reported records at their delivery limit. */
 void cluster_groups_limit_reported(struct cluster_node *node, const char *topic, int32_t partition,
                                    const char *detail);
-/* What is still to come after the faults have ended. NULL: nothing, and the clients stop. */
+/* The work that is left after the faults have ended. NULL: nothing, and the clients stop. */
 const char *cluster_groups_unfinished(struct cluster *cluster);
 /* Prints how often the seeds so far have met each situation. False: one was never met. */
 bool cluster_groups_reached_all(void);

@@ -27,8 +27,8 @@ enum {
     CREATE_VERSION = 7,
     RECORDS_MAX = 5,
     VALUE_BYTES = 16,
-    GROUPS_PAUSE_MS_MAX = 3000, /* Of a producer whose records the queue must deliver. */
-    KEYS = 8,                   /* Of each producer, in turn. */
+    GROUPS_PAUSE_MS_MAX = 3000, /* For a producer whose records the queue must deliver. */
+    KEYS = 8,                   /* For each producer, in turn. */
 };
 
 static const char topic_name[] = "t";

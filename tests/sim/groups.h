@@ -105,8 +105,8 @@ struct classic_state {
     bool is_doubtful;  /* A rebalance may have passed it by since its last assignment. */
     bool had_leader;   /* In its last join; a consumer group names none. */
     bool has_joined;   /* Under its present id. */
-    uint32_t metadata; /* What it knew of the topics at its last join. */
-    uint32_t count;    /* Of the members that it assigns to, as the leader. */
+    uint32_t metadata; /* The view of the topics at its last join. */
+    uint32_t count;    /* The members that it assigns to, as the leader. */
     char ids[2 * GROUP_MEMBERS_MAX][GROUPS_ID_BYTES];
     uint32_t shares[2 * GROUP_MEMBERS_MAX];
 };
@@ -136,7 +136,7 @@ struct groups_member {
     uint32_t reported;    /* The owned ones in its last heartbeat that listed them. */
     bool sends_all, sends_subscription, sends_owned; /* In its next or present heartbeat. */
     bool owes_report;  /* The coordinator may be waiting for it to revoke. */
-    bool lost_answer;  /* Of its last heartbeat. */
+    bool lost_answer;  /* The last heartbeat got no answer. */
     int64_t revoke_ms; /* It keeps what it must revoke until then. */
     int64_t lease_ms;  /* The coordinator may not remove it before. */
     bool needs_offsets;
@@ -192,12 +192,12 @@ struct client_groups {
     bool is_calm, is_over;
     bool is_shifted;                        /* The shifting group was deleted for the last time. */
     uint32_t fetched_anew;                  /* The units that it has fetched since. */
-    int32_t coordinator, coordinator_epoch; /* Of all groups, by the newest catalog. */
+    int32_t coordinator, coordinator_epoch; /* For all groups, by the newest catalog. */
     struct uuid topic_ids[GROUPS_TOPICS];
     uint32_t existing;       /* The units that some node has known of. */
-    uint32_t added;          /* Those of them that came after their topic. */
+    uint32_t added;          /* Partitions that came after their topic. */
     uint32_t queued;         /* The units that a share member was given. */
-    uint32_t added_to_queue; /* Those that came after that in their topic: they start at 0. */
+    uint32_t added_to_queue; /* Partitions that came after that in their topic: they start at 0. */
     /* Rises while a node knows no such topic. A deleted topic loses its locks. */
     uint32_t absences[CLUSTER_NODES][GROUPS_TOPICS];
     struct member_group groups[GROUP_KINDS];
@@ -257,9 +257,9 @@ void *member_call_open(struct groups_member *member, int16_t key, int16_t versio
 const void *member_answer(struct groups_member *member);
 /* Deals with the codes that a client survives, and fails the seed for others. True: no error. */
 bool member_error_take(struct groups_member *member, int16_t code, const char *request);
-/* Its last request has restarted its session. */
+/* The member's last request has restarted its session. */
 void member_renew_lease(struct groups_member *member);
-/* Its process ends, and another begins later. `has_left`: the coordinator has said so. */
+/* The member's process ends, and another begins later. `has_left`: the coordinator has said so. */
 void member_end(struct groups_member *member, bool has_left);
 /* Fills in the one partition of a commit. */
 void member_commit_send(struct client_call *call, const char *group,
@@ -306,7 +306,7 @@ void groups_shifter_act(struct client_groups *all);
 void queue_consumers_init(struct client_groups *all);
 void queue_consumer_act(struct groups_member *member);
 bool queue_consumer_is_busy(const struct groups_member *member);
-/* Its process has ended: its connections close. */
+/* The member's process has ended: its connections close. */
 void queue_consumer_end(struct groups_member *member);
 
 /* ---- groups_records.c ---- */
@@ -323,7 +323,7 @@ struct delivery {
     struct groups_moment asked;
     uint32_t unanswered;  /* From records_fetch_begins. */
     bool is_record;       /* Otherwise a control record or a hole. */
-    bool is_damaged;      /* Its batch may have rotted. */
+    bool is_damaged;      /* The record's batch may have rotted. */
     uint32_t transaction; /* 0: none. */
 };
 

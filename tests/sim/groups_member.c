@@ -236,7 +236,7 @@ static void offset_check(const struct groups_member *member, int unit, int64_t o
 {
     const struct unit_history *history = &member->group->units[unit];
     bool may_be_hidden = unit < TOPIC_UNITS && member->call.cluster->trash_next_ms > 0;
-    if (member->group->kind == KIND_SHIFTING) /* Its offsets are deleted with it. */
+    if (member->group->kind == KIND_SHIFTING) /* The group's offsets are deleted with it. */
         return;
     if (offset < 0 && (member->floors[unit] == 0 || may_be_hidden))
         return;

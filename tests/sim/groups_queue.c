@@ -27,7 +27,7 @@ struct record_lock {
 };
 
 struct client_session {
-    int32_t epoch; /* Of the next request; 0: there is no session. */
+    int32_t epoch; /* For the next request; 0: there is no session. */
     uint32_t units;
     uint64_t connection;
 };

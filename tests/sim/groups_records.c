@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What has happened to each record of the queue. Checked:
+/* The history of each record of the queue. Checked:
  *
  *   it is not delivered after an acceptance or rejection of it was answered
  *   its delivery count rises under one leader, and past an answered release under any leader
@@ -27,7 +27,7 @@ struct record_fate {
     int32_t released_count; /* The last release that was answered, and when. */
     uint64_t released_tick;
     uint64_t settled_tick; /* When an acceptance or rejection was answered; 0: never. */
-    int32_t settlers;      /* Those that were sent and not refused. */
+    int32_t settlers;      /* Acknowledgements that were sent and not refused. */
     bool was_rejected;     /* A rejection was sent. */
     bool is_reported;      /* A leader has counted it at its delivery limit. */
     bool is_passed, is_dead_letter;

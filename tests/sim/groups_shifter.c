@@ -22,7 +22,7 @@ struct groups_shifter {
     struct member_group *group;
     int32_t coordinator; /* -1: to be found. */
     int64_t next_ms;
-    int64_t start;  /* Of q-0, after the last change. */
+    int64_t start;  /* The start of q-0, after the last change. */
     bool is_known;  /* That change was answered. */
     uint32_t quiet; /* By quiet_of when it was sent. */
 };

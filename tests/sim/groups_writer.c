@@ -31,7 +31,7 @@ struct groups_writer {
     uint32_t transaction;
     int batches_left;
     int unit;
-    int32_t count; /* Of the batch under way. */
+    int32_t count; /* Records in the batch under way. */
     bool aborts;
     const struct member_group *tried;
 };

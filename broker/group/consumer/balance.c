@@ -21,7 +21,7 @@
 enum { WORK_BASE = 40 << 20, WORK_PER_SHARE = 16 };
 
 struct flow_node {
-    int64_t cost;        /* Of the cheapest path that ends here. */
+    int64_t cost;        /* The cost of the cheapest path that ends here. */
     uint32_t first, end; /* The node's run of `arcs`. */
     uint32_t current;    /* The arcs before this one bring nothing more in this round. */
     uint32_t load;       /* A member's sum of counts. */

@@ -22,8 +22,8 @@ struct uniform_pool {
 
 /* A share while partitions are picked. */
 struct uniform_pick {
-    uint32_t seen;  /* Of its owned partitions. */
-    uint32_t given; /* Of its count. */
+    uint32_t seen;  /* The owned partitions that were visited. */
+    uint32_t given; /* The partitions that were picked so far. */
     uint32_t next;  /* In the ring of its pool's shares. */
 };
 

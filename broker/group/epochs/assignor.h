@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What an assignor of partitions gets and gives. Assignors are pure functions. */
+/* The input and the result of an assignor of partitions. Assignors are pure functions. */
 #ifndef BROKER_GROUP_EPOCHS_ASSIGNOR_H
 #define BROKER_GROUP_EPOCHS_ASSIGNOR_H
 
@@ -13,9 +13,9 @@ struct assignor_topic {
 struct assignor_member {
     struct slice id;
     struct slice instance_id; /* Null: dynamic. */
-    const uint32_t *topics;   /* Its subscription, as ascending indexes of the input's topics. */
+    const uint32_t *topics;   /* The subscription, as ascending indexes of the input's topics. */
     uint32_t topic_count;
-    /* Its target so far. It may name partitions that are gone or that it does not subscribe to,
+    /* The target so far. It may name partitions that are gone or that it does not subscribe to,
      * and after a failover another member's target may name the same. */
     const struct units *previous;
     struct units target; /* The result, in any order. Empty at first; the caller frees it. */

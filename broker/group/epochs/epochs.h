@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What consumer, share and streams groups have in common: epochs, sessions, targets, the walk of
+/* The common core of consumer, share and streams groups: epochs, sessions, targets, the walk of
  * each member to its target, and the five records that store them.
  *
  *   a subscription, a member or a topic changes     the group epoch rises
@@ -29,7 +29,7 @@ enum {
     EPOCH_JOIN = 0,
     EPOCH_LEAVE = -1,
     EPOCH_LEAVE_STATIC = -2,
-    EPOCH_ID_BYTES_MAX = 1024, /* Of a member, instance, rack or process id. */
+    EPOCH_ID_BYTES_MAX = 1024, /* For a member, instance, rack or process id. */
     EPOCH_TOPICS_MAX = 100000, /* In the subscriptions of one group. */
 };
 
@@ -40,9 +40,9 @@ enum epoch_member_state { MEMBER_STABLE, MEMBER_UNREVOKED, MEMBER_UNRELEASED };
 enum epoch_record {
     EPOCH_RECORD_GROUP,        /* The group epoch and the hash of its topics. */
     EPOCH_RECORD_TARGET_EPOCH, /* The assignment epoch and its time. */
-    EPOCH_RECORD_MEMBER,       /* Who it is and what it subscribes to. */
+    EPOCH_RECORD_MEMBER,       /* The member's client and subscription. */
     EPOCH_RECORD_TARGET,
-    EPOCH_RECORD_CURRENT, /* Its epochs, state, and assigned and revoking units. */
+    EPOCH_RECORD_CURRENT, /* The member's epochs, state, and assigned and revoking units. */
     EPOCH_RECORD_COUNT
 };
 
@@ -78,7 +78,7 @@ struct epoch_topic {
 
 /* The first field of a type's own struct. */
 struct epoch_group {
-    struct group *base; /* Its id, partition, offsets and writes. */
+    struct group *base; /* Holds the id, partition, offsets and writes. */
     const struct epoch_type *type;
     struct group_settings settings; /* As of the request or timer that is being served. */
     int32_t epoch, assignment_epoch;
@@ -100,11 +100,12 @@ struct epoch_group {
     bool is_loading; /* Limits do not apply to what is stored. */
 };
 
-/* What differs between the types. A function that is marked "may be NULL" has no default. */
+/* The operations of one type. A function that is marked "may be NULL" has no default. */
 struct epoch_type {
     enum group_type type;
-    size_t group_bytes, member_bytes; /* Of the type's own structs, which start zero-filled. */
-    bool is_shared;                   /* Many members may hold a unit, and none is revoked. */
+    size_t group_bytes,
+        member_bytes; /* Sizes of the type's own structs, which start zero-filled. */
+    bool is_shared;   /* Many members may hold a unit, and none is revoked. */
     int16_t records[EPOCH_RECORD_COUNT];
     int16_t other_record; /* One more record type, whose key begins with the group's id. */
 
@@ -214,7 +215,7 @@ void epoch_group_assigned(struct epoch_group *group);
 
 /* ---- admission.c ---- */
 
-/* Who a heartbeat says that it is from. */
+/* The member that a heartbeat claims to be from. */
 struct epoch_claim {
     struct slice member_id, instance_id;
     int32_t epoch;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of this folder share, and what the coordinator calls for a group that has epochs.
+/* Functions for the files of this folder, and for the coordinator of a group that has epochs.
  * The types of group use epochs.h only. */
 #ifndef BROKER_GROUP_EPOCHS_INSIDE_H
 #define BROKER_GROUP_EPOCHS_INSIDE_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What an operator does to the state of a share group without members: setting start offsets,
+/* An operator's changes of the state of a share group without members: setting start offsets,
  * deleting the state of topics, and deleting all of it. */
 #include "group/share/share.h"
 

@@ -25,7 +25,7 @@ struct pool {
     const struct assignor_topic *topics;
     uint32_t topic_count;
     const size_t *starts; /* For each topic, its first place. One more marks the end. */
-    struct place *places; /* Of all pools. */
+    struct place *places; /* One array for all pools. */
     struct taker **takers;
     uint32_t taker_count;
     uint32_t sharing, quota;

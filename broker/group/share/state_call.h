@@ -30,7 +30,7 @@ struct state_call {
     enum state_call_kind kind;
     struct slice group_id;
     int32_t state_epoch;      /* For INITIALIZE. */
-    struct state_item *items; /* Those of one topic should stand together. */
+    struct state_item *items; /* Items of one topic should stand together. */
     uint32_t count;
     bool is_cancelled; /* The caller may set it at any time: nothing more is sent. */
     void (*done)(struct state_call *call);

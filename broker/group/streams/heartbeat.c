@@ -13,8 +13,8 @@ struct heartbeat {
     struct streams_group_heartbeat_response *response;
     struct group_call *call;
     struct streams_creator *creator;
-    struct topology *sent; /* Of a join, unless the group has taken it. */
-    struct units tasks;    /* Of the request. */
+    struct topology *sent; /* A join's topology, unless the group has taken it. */
+    struct units tasks;    /* The tasks in the request. */
     struct epoch_claim claim;
     struct streams_group *group;
     struct streams_member *member;

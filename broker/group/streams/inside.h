@@ -22,7 +22,7 @@ struct streams_member {
     struct streams_process *process; /* NULL only until its first heartbeat or record is read. */
     struct list process_link;
     int32_t topology_epoch;
-    struct slice host; /* Of its endpoint for interactive queries. Null: it has none. */
+    struct slice host; /* The host for interactive queries. Null: it has none. */
     int32_t port;
     struct slice tags; /* Keys and values in turn, as compact strings. Null: none. */
 };

@@ -36,7 +36,7 @@ struct holder {
 struct task_copies {
     const struct sticky_subtopology *subtopology;
     int32_t partition;
-    struct holder *holders; /* Those that had it active come first. */
+    struct holder *holders; /* Members that had it active come first. */
     int32_t *members;       /* The active copy's, then the standbys'. */
     uint32_t count, wanted;
 };
@@ -46,7 +46,7 @@ struct sticky {
     struct arena arena;
     struct task_copies *tasks; /* By subtopology and partition. */
     uint32_t task_count, copy_count;
-    uint32_t *first_tasks; /* Of each subtopology. */
+    uint32_t *first_tasks; /* One for each subtopology. */
     struct node *members, *processes;
     struct heap *members_of, all_processes;
     uint32_t quota, spare; /* Active tasks of each member, and how many members get one more. */

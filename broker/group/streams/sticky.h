@@ -12,7 +12,7 @@
 
 #include "group/epochs/units.h"
 
-enum { STICKY_STANDBYS_MAX = 15 }; /* Of one task. */
+enum { STICKY_STANDBYS_MAX = 15 }; /* For one task. */
 
 struct sticky_subtopology {
     struct uuid source;
@@ -22,7 +22,7 @@ struct sticky_subtopology {
 
 struct sticky_member {
     uint32_t process; /* Below the input's process_count. */
-    /* Its target so far. It may name tasks that are gone, or that other members have too. */
+    /* The target so far. It may name tasks that are gone, or that other members have too. */
     const struct units *previous;
     struct units target; /* The result, in any order. Empty at first; the caller frees it. */
 };

@@ -16,7 +16,7 @@ extern const struct epoch_type streams_type;
 
 /* An internal topic that the topology needs and the cluster lacks. */
 struct streams_new_topic {
-    const struct streams_group_topology_value_topic_info *info; /* Its name, factor and settings. */
+    const struct streams_group_topology_value_topic_info *info; /* The name, factor and settings. */
     uint32_t partition_count;
 };
 

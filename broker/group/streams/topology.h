@@ -36,10 +36,10 @@ enum topology_topic_kind {
 
 struct topology_topic {
     enum topology_topic_kind kind;
-    const struct streams_group_topology_value_topic_info *info; /* Of an internal topic. */
+    const struct streams_group_topology_value_topic_info *info; /* Only for an internal topic. */
     struct subtopology *reader;                                 /* NULL: it is no input. */
     uint32_t writer_count; /* Subtopologies that have it as a sink. */
-    uint32_t existing;     /* Its partitions in the catalog, for topology_lay_out. 0: missing. */
+    uint32_t existing;     /* The partitions in the catalog, for topology_lay_out. 0: missing. */
     uint32_t partitions;   /* How many it must have: a result of topology_lay_out. */
 };
 

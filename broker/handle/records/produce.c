@@ -60,7 +60,7 @@ struct produce {
     struct enrolled_batch *enrolled; /* One a part; NULL: nobody was asked. */
     uint32_t checks_running;
     bool has_checks;       /* A topic of it checks schemas. */
-    bool waits_for_checks; /* Its turn has come. */
+    bool waits_for_checks; /* The batches are appended once the running checks have ended. */
     bool prepared;
     bool transactional; /* A batch of it is. */
     bool failed;        /* A part failed: closes the connection with acks=0. */

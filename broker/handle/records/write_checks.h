@@ -18,7 +18,7 @@
 /* The caller owns it until `done`, and leaves the batch as it is. */
 struct write_check {
     const struct partition *partition; /* Read by `start` only. */
-    const struct batch_header *header; /* Of a batch whose records decode. */
+    const struct batch_header *header; /* The batch's records must decode. */
     /* NONE, INVALID_RECORD, WRITE_CHECK_UNAVAILABLE or OUT_OF_MEMORY. The middle two have a
      * refusal, which lives until `done` returns. */
     void (*done)(struct write_check *check, enum error error, const struct batch_refusal *refusal);

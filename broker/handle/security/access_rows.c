@@ -89,7 +89,7 @@ const struct access_row access_rows[] = {
 
     EACH(API_FIND_COORDINATOR, ACL_GROUP, ACL_DESCRIBE),
     EACH(API_FIND_COORDINATOR, ACL_TRANSACTIONAL_ID, ACL_DESCRIBE),
-    EACH(API_FIND_COORDINATOR, ACL_CLUSTER, ACL_CLUSTER_ACTION), /* Of share partitions. */
+    EACH(API_FIND_COORDINATOR, ACL_CLUSTER, ACL_CLUSTER_ACTION), /* For share partitions. */
     NAMED(API_JOIN_GROUP, ACL_GROUP, ACL_READ, join_group, group_id),
     NAMED(API_SYNC_GROUP, ACL_GROUP, ACL_READ, sync_group, group_id),
     NAMED(API_HEARTBEAT, ACL_GROUP, ACL_READ, heartbeat, group_id),

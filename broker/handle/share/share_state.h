@@ -12,7 +12,7 @@ struct share_state {
     struct broker *broker;
     struct state_coordinator *coordinator;
     struct state_service service;
-    struct list calls; /* Of the service: state_calls.c. */
+    struct list calls; /* The service's calls: state_calls.c. */
     bool stopping;
 };
 

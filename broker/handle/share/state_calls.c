@@ -25,7 +25,7 @@ struct rounds {
     struct state_call *call;
     struct timer timer;
     struct list lanes;
-    struct arena arena; /* Of this round. */
+    struct arena arena; /* Lasts for this round. */
     int64_t deadline_ms, pause_ms;
     uint32_t under_way;
     bool has_failed; /* An item of this round is to be retried. */

@@ -308,7 +308,7 @@ static enum error encode_union(struct encoder *encoder, const struct avro_type *
             candidate = i;
         }
     }
-    if (candidates == 1 && !encoder->is_quiet) /* Its own reason says more. */
+    if (candidates == 1 && !encoder->is_quiet) /* The branch's own reason says more. */
         return encode_branch(encoder, type, candidate, value, path);
     return REFUSE(encoder, path,
                   "no branch of the union takes the value; write {\"%.60s\": value} to name one",

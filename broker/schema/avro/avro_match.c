@@ -199,7 +199,7 @@ static bool any_branch_reads(struct matcher *matcher, const struct avro_type *re
     matcher->is_quiet = was_quiet;
     if (is_read || was_quiet)
         return is_read;
-    if (nearest != NULL) /* Its own differences say more. */
+    if (nearest != NULL) /* The branch's own differences say more. */
         return reads(matcher, nearest, writer);
     return differ(matcher, "no branch of a union takes \"%.60s\"; keep that branch",
                   avro_type_name(writer));

@@ -39,7 +39,7 @@ enum avro_logical {
     AVRO_LOCAL_TIMESTAMP,
 };
 
-/* What a type's values are in JSON, as bits. */
+/* The JSON shapes of a type's values, as bits. */
 enum avro_shape {
     SHAPE_NULL = 1,
     SHAPE_BOOLEAN = 2,
@@ -64,11 +64,11 @@ struct avro_type {
     enum avro_kind kind;
     enum avro_logical logical;
     int32_t scale;      /* The digits behind the point, of a decimal or of seconds. */
-    int32_t precision;  /* Of a decimal. */
+    int32_t precision;  /* A decimal's digits. */
     const json_t *json; /* The object that defines it; NULL for a bare name and a union. */
-    const char *name;   /* Of a named type, in full: "shop.Order". */
-    const char *space;  /* Its namespace; "": none. */
-    uint32_t count;     /* Of the fields or the branches. */
+    const char *name;   /* A named type's full name: "shop.Order". */
+    const char *space;  /* The namespace; "": none. */
+    uint32_t count;     /* Counts fields or branches. */
     struct avro_field *fields;
     const struct avro_field **sorted;  /* The fields by name. */
     const struct avro_type **branches; /* Of a union; of an array or a map the one in it. */
@@ -112,7 +112,7 @@ extern const char *const avro_kind_names[AVRO_KINDS];
 enum error avro_parse_types(struct avro *avro, const json_t *json, struct schema_problem *problem);
 /* "Order" of "shop.Order". */
 const char *avro_short_name(const char *name);
-/* Its full name, or that of its kind. */
+/* The type's full name, or that of its kind. */
 const char *avro_type_name(const struct avro_type *type);
 /* NULL: the record has no such field, or the enum no such symbol. */
 const struct avro_field *avro_field_find(const struct avro_type *type, struct slice name);

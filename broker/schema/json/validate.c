@@ -277,7 +277,7 @@ static enum error check_choices(struct validator *validator, const struct json_n
     if (error != ERROR_NONE || branches->count == 0 || passes == 1 ||
         (passes > 1 && list == LIST_ANY_OF))
         return error;
-    if (only != NULL && !validator->is_quiet) /* Its own reason says more. */
+    if (only != NULL && !validator->is_quiet) /* The branch's own reason says more. */
         return validate(validator, only, instance);
     return REFUSE(validator, instance, "the value fits %lld branches of %s", (long long)passes,
                   json_list_keywords[list]);

@@ -383,7 +383,7 @@ static void subject_remove(struct node_op *op)
     char reason[GUARD_REASON_BYTES];
     const struct registry_user user = {.broker = op->op.tree->broker,
                                        .principal = node_op_user(op)};
-    /* Its class gives no right, so the guard words the refusal by the row of `.schemas`. */
+    /* The class gives no right, so the guard words the refusal by the row of `.schemas`. */
     static const struct inode_class row_class = {.name = "schemas"};
     const struct inode row = {.class = &row_class};
     if (op->op.caller == NULL || registry_allows(&user, RIGHT_DELETE, wanted.subject)) {
