@@ -153,6 +153,9 @@ static enum error records_acquire(struct reading *reading)
     struct window *window = &reading->share->window;
     bool committed = reading->settings.read_committed;
     int64_t end = committed ? reading->offsets.last_stable_offset : reading->offsets.high_watermark;
+    /* After a read error the log shows less than is committed, which is no hole to skip. */
+    if (end > log_visible_offset(reading->log))
+        end = log_visible_offset(reading->log);
     enum error error = window_trim(window, reading->offsets.log_start_offset);
     if (error != ERROR_NONE ||
         !window_wanted(window, reading->rules.max_locks, ask->max_records, &reading->first,

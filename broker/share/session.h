@@ -40,8 +40,9 @@ struct share_session {
     struct share_leader *leader;
     struct slice group_id;
     uint64_t owner;
-    uint64_t connection_id; /* The connection that opened it; 0: this node's mount. */
-    int32_t epoch;          /* Expected in the next request. */
+    uint64_t exchange_count; /* Counts its requests. */
+    uint64_t connection_id;  /* The connection that opened it; 0: this node's mount. */
+    int32_t epoch;           /* Expected in the next request. */
     struct share_entry *entries;
     struct list order; /* The entry that gave records last is at the end. */
     struct share_session_fetch *fetch;

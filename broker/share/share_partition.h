@@ -51,6 +51,7 @@ struct share_partition {
 
     struct list fetchers; /* In the order of their arrival. */
     struct list acknowledgers;
+    uint64_t acknowledged_by, acknowledged_in; /* The last owner, and its exchange_count then. */
     struct share_waiter *turn;    /* It reads the log; the others would read the same records. */
     struct share_waiter *offered; /* It is being woken. */
     struct task serve;

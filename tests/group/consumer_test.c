@@ -256,6 +256,14 @@ static void a_refused_join_leaves_nothing(void **state)
     assert_error(commit_nothing(node), ERROR_NONE);
     a.request.subscribed_topic_names_count = 100001;
     assert_error(consumer_send(&a), ERROR_INVALID_REQUEST);
+    char *long_name = test_calloc(5 << 20, 1);
+    consumer_subscribe(&a, "orders");
+    a.topics[0] = slice_from(long_name, 5 << 20);
+    assert_error(consumer_send(&a), ERROR_INVALID_REQUEST);
+    test_free(long_name);
+    consumer_subscribe(&a, "orders");
+    a.request.member_id = slice_from("a\0x", 3);
+    assert_error(consumer_send(&a), ERROR_INVALID_REQUEST);
     a.request.server_assignor = slice_of("sticky");
     assert_error(consumer_send(&a), ERROR_UNSUPPORTED_ASSIGNOR);
     node_crash(node);

@@ -106,6 +106,10 @@ static void locks_end_unless_they_are_renewed(void **state)
     expect(member_fetch(&bob), "0:0-4x2");
     assert_in_range(now_ms(rig) - began_ms, 50000, 50200);
     expect(member_ack(&ann, 0, 4, ACCEPT), "0:ack=INVALID_RECORD_STATE");
+    bob.repeats = true;
+    bob.partition_count = 2;
+    member_note(&bob, 1, 1, 1, ACCEPT);
+    expect(member_ack(&bob, 0, 0, ACCEPT), "0:ack=INVALID_REQUEST");
 }
 
 static void waiting_members_are_served_in_order(void **state)

@@ -233,7 +233,7 @@ void member_note(struct member *member, int32_t partition, int64_t first, int64_
         __typeof__((body)->topics->partitions) parts = (body)->topics->partitions =                \
             arena_allocate_array(arena, (member)->partition_count, sizeof *parts);                 \
         for (uint32_t i = 0; i < (member)->partition_count; i++) {                                 \
-            parts[i].partition_index = (int32_t)i;                                                 \
+            parts[i].partition_index = (member)->repeats ? 0 : (int32_t)i;                         \
             parts[i].acknowledgement_batches = arena_allocate_array(                               \
                 arena, MEMBER_ACKS_MAX, sizeof *parts->acknowledgement_batches);                   \
         }                                                                                          \

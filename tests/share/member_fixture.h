@@ -58,6 +58,7 @@ struct member {
     uint64_t connection_id;
     int32_t epoch;            /* For the next request. */
     uint32_t partition_count; /* It fetches the first so many. */
+    bool repeats;             /* It lists partition 0 in the place of each. */
     /* The limits of its fetches: 500 records, 1 MiB, no wait. */
     struct share_fetch_request asked;
     struct ack acks[MEMBER_ACKS_MAX]; /* For the next request, in order. */

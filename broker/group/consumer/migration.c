@@ -87,6 +87,8 @@ static struct group_join join_of(const struct group_member *member)
 static enum error adopt_member(struct epoch_group *group, const struct group_member *classic,
                                const struct decoded_member *decoded)
 {
+    if (epoch_member_find(group, slice_of(classic->id)) != NULL)
+        return ERROR_EXISTS; /* A stored record can name a member twice. */
     struct epoch_member *member = epoch_member_add(group, slice_of(classic->id));
     if (member == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -114,6 +116,8 @@ static enum error convert(struct group *base, struct group_call *call,
         error = adopt_member(group, container_of(link, struct group_member, link), decoded++);
     if (error != ERROR_NONE) {
         (void)epoch_group_delete(group); /* It has no records, so this cannot fail. */
+        if (error == ERROR_EXISTS)
+            return refuse_upgrade(base, call, "two of its members have one id");
         return error == ERROR_TOO_LARGE
                    ? refuse_upgrade(base, call, "it subscribes to too many topics")
                    : error;

@@ -160,16 +160,22 @@ static enum error join(struct epoch_group *group, const struct epoch_claim *clai
     return epoch_member_set_instance(*ret_member, claim->instance_id);
 }
 
+/* A classic group keeps ids as C strings, so two that differ behind a NUL would become one. */
+static bool is_id(struct slice id)
+{
+    return id.size == 0 ||
+           (id.size <= EPOCH_ID_BYTES_MAX && memchr(id.data, '\0', id.size) == NULL);
+}
+
 enum error epoch_member_admit(struct epoch_group *group, const struct epoch_claim *claim,
                               struct group_call *call, struct epoch_member **ret_member,
                               bool *ret_is_new)
 {
     ASSERT(claim->epoch >= EPOCH_JOIN);
     *ret_is_new = false;
-    if (claim->member_id.size > EPOCH_ID_BYTES_MAX ||
-        claim->instance_id.size > EPOCH_ID_BYTES_MAX) {
+    if (!is_id(claim->member_id) || !is_id(claim->instance_id)) {
         (void)group_call_refuse(call, ERROR_INVALID_REQUEST,
-                                "MemberId and InstanceId can have at most %d bytes.",
+                                "MemberId and InstanceId can have at most %d bytes, and no NUL.",
                                 EPOCH_ID_BYTES_MAX);
         return ERROR_INVALID_REQUEST;
     }

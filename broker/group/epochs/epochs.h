@@ -29,8 +29,9 @@ enum {
     EPOCH_JOIN = 0,
     EPOCH_LEAVE = -1,
     EPOCH_LEAVE_STATIC = -2,
-    EPOCH_ID_BYTES_MAX = 1024, /* For a member, instance, rack or process id. */
-    EPOCH_TOPICS_MAX = 100000, /* In the subscriptions of one group. */
+    EPOCH_ID_BYTES_MAX = 1024,       /* For a member, instance, rack or process id. */
+    EPOCH_TOPICS_MAX = 100000,       /* In the subscriptions of one group. */
+    EPOCH_NAMES_BYTES_MAX = 4 << 20, /* The topic names of one member. */
 };
 
 enum epoch_member_state { MEMBER_STABLE, MEMBER_UNREVOKED, MEMBER_UNRELEASED };

@@ -42,8 +42,10 @@ static void call_prepare(struct group_call *call, enum error error)
         call->message = SLICE_NULL;
     call->error = error == ERROR_OUT_OF_MEMORY ? ERROR_COORDINATOR_NOT_AVAILABLE : error;
     if (error == ERROR_TOO_LARGE)
-        (void)group_call_refuse(call, ERROR_INVALID_REQUEST,
-                                "A group can subscribe to at most %d topics.", EPOCH_TOPICS_MAX);
+        (void)group_call_refuse(
+            call, ERROR_INVALID_REQUEST,
+            "A group can subscribe to at most %d topics, and a member to %d bytes of names.",
+            EPOCH_TOPICS_MAX, EPOCH_NAMES_BYTES_MAX);
     call->task.run = call_task;
     list_init(&call->task.link);
 }

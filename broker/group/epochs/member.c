@@ -209,7 +209,10 @@ enum error epoch_member_set_topics(struct epoch_member *member, const struct sli
 {
     struct epoch_group *group = member->group;
     struct names names;
-    if (group->is_indexed && count > EPOCH_TOPICS_MAX)
+    size_t size = 0;
+    for (uint32_t i = 0; i < count && count <= EPOCH_TOPICS_MAX; i++)
+        size += topics[i].size;
+    if (group->is_indexed && (count > EPOCH_TOPICS_MAX || size > EPOCH_NAMES_BYTES_MAX))
         return ERROR_TOO_LARGE;
     if (!names_make(topics, count, &names))
         return ERROR_OUT_OF_MEMORY;

@@ -142,6 +142,12 @@ static enum error part_acknowledge(struct share_part *part, struct share_session
         return share_session_entry(session, &part->place) != NULL
                    ? ERROR_INVALID_RECORD_STATE
                    : ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    /* Each listing of a partition walks its window, so a request may have only one. */
+    if (share->acknowledged_by == session->owner &&
+        share->acknowledged_in == session->exchange_count)
+        return ERROR_INVALID_REQUEST;
+    share->acknowledged_by = session->owner;
+    share->acknowledged_in = session->exchange_count;
     part->waiter.wake = part_stored;
     return share_waiter_acknowledge(&part->waiter, share, session->owner, part->acknowledgements,
                                     part->acknowledgement_count);
@@ -154,6 +160,7 @@ void share_exchange_acknowledge(struct share_exchange *exchange, struct share_se
     struct share_settings settings;
     broker_share_settings(request->broker, session->group_id, &settings);
     exchange->lock_duration_ms = settings.lock_duration_ms;
+    session->exchange_count++;
     for (uint32_t i = 0; i < exchange->acknowledged_count; i++) {
         struct share_part *part = &exchange->acknowledged[i];
         part->error = part_acknowledge(part, session, may_renew);
