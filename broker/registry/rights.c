@@ -97,3 +97,22 @@ bool registry_shows_schema(const struct registry *registry, const struct registr
     }
     return search.is_found;
 }
+
+const struct registry_reference *registry_denied_reference(const struct registry *registry,
+                                                           const struct registry_user *user,
+                                                           const struct registry_request *request)
+{
+    for (uint32_t i = 0; i < request->reference_count; i++) {
+        const struct registry_reference *reference = &request->references[i];
+        if (registry_allows(user, RIGHT_READ, reference->subject))
+            continue;
+        const struct registry_subject *subject =
+            registry_subject_find(registry, reference->subject);
+        const struct registry_version *version =
+            reference->version < 0 ? NULL
+                                   : registry_version_find(subject, reference->version, true);
+        if (version == NULL || !registry_shows_version(registry, user, version))
+            return reference;
+    }
+    return NULL;
+}

@@ -42,5 +42,11 @@ bool registry_shows_version(const struct registry *registry, const struct regist
 /* Whether one of its versions may be read. */
 bool registry_shows_schema(const struct registry *registry, const struct registry_user *user,
                            const struct registry_schema *schema);
+/* A reference makes its version readable to the readers of the new one, and refusals quote it. So
+ * the user must be able to read it already. Returns the first reference that is not allowed, or
+ * NULL. */
+const struct registry_reference *registry_denied_reference(const struct registry *registry,
+                                                           const struct registry_user *user,
+                                                           const struct registry_request *request);
 
 #endif

@@ -185,6 +185,27 @@ static void the_subjects_of_a_topic_follow_its_rights(void **state)
     end(&kernel, principals);
 }
 
+static void a_schema_refers_only_to_what_its_user_may_read(void **state)
+{
+    static const char body[] = "{\"schema\":\"[\\\"S\\\"]\",\"references\":"
+                               "[{\"name\":\"S\",\"subject\":\"secret-value\",\"version\":1}]}\n";
+    struct kernel kernel;
+    struct principals *principals = begin(&kernel, *state);
+    fixture_raise_level(*state);
+    assert_int_equal(kernel_append(&kernel, ".schemas/secret-value/new",
+                                   "{\"type\":\"fixed\",\"name\":\"S\",\"size\":1}\n"),
+                     0);
+    rule(&kernel, "TOPIC LITERAL mine ALLOW WRITE * User:ann\n");
+    kernel.caller.uid = ANN;
+    assert_int_equal(kernel_append(&kernel, ".schemas/mine-value/new", body), EACCES);
+    assert_int_equal(kernel_cat(&kernel, ".schemas/mine-value/1", text, sizeof text), ENOENT);
+    assert_int_equal(kernel_cat(&kernel, ".errors", text, sizeof text), 0);
+    assert_non_null(strstr(text, "User:ann needs DESCRIBE on TOPIC secret"));
+    rule(&kernel, "TOPIC LITERAL secret ALLOW DESCRIBE * User:ann\n");
+    assert_int_equal(kernel_append(&kernel, ".schemas/mine-value/new", body), 0);
+    end(&kernel, principals);
+}
+
 static void what_no_rule_allows_is_not_there(void **state)
 {
     struct kernel kernel;
@@ -350,6 +371,7 @@ int main(void)
         WITH_BROKER(every_row_is_of_a_file),
         WITH_BROKER(what_no_rule_allows_is_not_there),
         WITH_BROKER(the_subjects_of_a_topic_follow_its_rights),
+        WITH_BROKER(a_schema_refers_only_to_what_its_user_may_read),
         WITH_BROKER(a_refusal_names_the_rule),
         WITH_BROKER(failures_of_others_are_no_attribute),
         WITH_BROKER(a_revocation_ends_open_files),

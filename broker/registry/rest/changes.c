@@ -115,25 +115,14 @@ static void print_outgoing(struct rest_call *call)
 
 /* ---- rights ---- */
 
-/* A reference makes its version readable to the readers of this subject, and refusals quote it. So
- * the user must be able to read it already. False: the call was denied. */
+/* False: the call was denied. */
 static bool references_allowed(struct rest_call *call)
 {
-    for (uint32_t i = 0; i < call->change.reference_count; i++) {
-        const struct registry_reference *reference = &call->change.references[i];
-        if (registry_allows(&call->user, RIGHT_READ, reference->subject))
-            continue;
-        const struct registry_subject *subject =
-            registry_subject_find(call->registry, reference->subject);
-        const struct registry_version *version =
-            reference->version < 0 ? NULL
-                                   : registry_version_find(subject, reference->version, true);
-        if (version == NULL || !registry_shows_version(call->registry, &call->user, version)) {
-            rest_deny(call, RIGHT_READ, reference->subject);
-            return false;
-        }
-    }
-    return true;
+    const struct registry_reference *denied =
+        registry_denied_reference(call->registry, &call->user, &call->change);
+    if (denied != NULL)
+        rest_deny(call, RIGHT_READ, denied->subject);
+    return denied == NULL;
 }
 
 void rest_change(struct rest_call *call)

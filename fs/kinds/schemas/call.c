@@ -5,6 +5,7 @@
 #include "fs/kinds/schemas/written.h"
 #include "fs/tree/kept.h"
 #include "handle/security/access.h"
+#include "registry/rights.h"
 
 enum { LOOK_MS = 50, ARENA_BYTES_MAX = 256 << 20 };
 
@@ -142,14 +143,44 @@ static void written_run(struct work *work)
     call->error = written_read(call->request.text, &call->arena, &call->request, &call->problem);
 }
 
+/* False: the op has failed. */
+static bool references_allowed(struct schemas_call *call)
+{
+    const struct registry_user user = {.broker = call->broker, .principal = node_op_user(call->op)};
+    const struct registry_reference *denied =
+        registry_denied_reference(call->broker->registry, &user, &call->request);
+    if (denied == NULL)
+        return true;
+    struct registry_demand demand = registry_demand_of(RIGHT_READ, denied->subject);
+    node_op_fail(call->op,
+                 demand.resource == ACL_TOPIC ? ERROR_TOPIC_AUTHORIZATION_FAILED
+                                              : ERROR_CLUSTER_AUTHORIZATION_FAILED,
+                 "%.*s needs %s on %s %.*s for a reference", SLICE_PRINT(user.principal),
+                 acl_word_name(ACL_WORD_OPERATION, (int)demand.operation),
+                 acl_word_name(ACL_WORD_RESOURCE, (int)demand.resource), SLICE_PRINT(demand.name));
+    return false;
+}
+
+static void references_known(struct registry_wait *wait, enum error error)
+{
+    struct schemas_call *call = container_of(wait, struct schemas_call, wait);
+    if (error == ERROR_NONE && is_awaited(call) && references_allowed(call))
+        registry_request_start(call->broker->registry, &call->request);
+    else
+        call_end(call, error, SLICE_NULL);
+}
+
 static void written_done(struct work *work)
 {
     struct schemas_call *call = container_of(work, struct schemas_call, work);
     call->look.fire = look;
-    if (call->error == ERROR_NONE && is_awaited(call))
-        registry_request_start(call->broker->registry, &call->request);
-    else
+    call->wait.done = references_known;
+    if (call->error != ERROR_NONE || !is_awaited(call))
         call_end(call, call->error, slice_of(call->problem));
+    else if (call->request.reference_count > 0 && call->op->op.caller != NULL)
+        registry_refresh(call->broker->registry, &call->wait);
+    else
+        registry_request_start(call->broker->registry, &call->request);
 }
 
 /* The mount waits for its own job of the pool, which is short. */
