@@ -105,6 +105,13 @@ kill $second_pid
 wait $second_pid
 REGISTRY=$old
 
+# Another registry has given the same id to a schema in a context.
+point_id=$(call GET /subjects/point/versions/1 | jq .id) guid=11111111-2222-3333-4444-555555555555
+jq -nc --argjson id "$point_id" --arg guid $guid '{subject: ":.team:line", version: 1} | {
+    key: {keytype: "SCHEMA", subject, version, magic: 1} | tojson,
+    payload: (. + {$id, $guid, schemaType: "PROTOBUF", schema: "syntax = \"proto3\"; message Line {}"}) | tojson}' >> "$MOUNT/_schemas/.json/0"
+check 'a GUID gives its own descriptor' grep -aq Line <(call GET "/schemas/guids/$guid?format=serialized" | jq -r .schema | base64 -d)
+
 # Large bodies. curl sends `Expect` with them.
 large() {
     { printf '{"schema":"{\\"type\\":\\"record\\",\\"name\\":\\"Large\\",\\"fields\\":[],\\"doc\\":\\"'

@@ -124,9 +124,9 @@ static void loaded(struct registry_load *load)
     else if (load->error == ERROR_NONE)
         rest_work(call, serialize, rest_answer);
     else if (load->error == ERROR_NOT_FOUND)
-        rest_refuse(call, CODE_NO_SCHEMA, "Schema %d not found", load->tag.id);
+        rest_refuse(call, CODE_NO_SCHEMA, "Schema not found");
     else if (load->error == ERROR_MALFORMED || load->error == ERROR_TOO_LARGE)
-        rest_refuse(call, CODE_BAD_SCHEMA, "Schema %d cannot be parsed: %s", load->tag.id,
+        rest_refuse(call, CODE_BAD_SCHEMA, "Schema %d cannot be parsed: %s", load->id,
                     load->problem.reason);
     else
         rest_refuse_for_store(call, load->error);
@@ -145,5 +145,8 @@ void rest_answer_schema(struct rest_call *call, const struct registry_schema *sc
     }
     rest_suspend(call);
     call->load = (struct registry_load){.tag = {.id = schema->id}, .done = loaded};
+    /* In a context the same id stands for another schema. */
+    if (registry_schema_find(call->registry, &call->load.tag) != schema)
+        call->load.tag = (struct schema_tag){.guid = schema->guid};
     registry_load_start(call->registry, &call->load);
 }
