@@ -41,8 +41,8 @@ check_equal 'has its name escaped' 'orders-value shop%2Feu' "$(ls .schemas | pas
 
 check_equal 'the level is that of registries' BACKWARD "$(cat .schemas/orders-value/compatibility)"
 check_error 'another word is none' 'Invalid argument' bash -c 'echo BACK > .schemas/orders-value/compatibility'
-echo FULL > .schemas/.compatibility
-check_equal 'one for all' FULL "$(cat .schemas/orders-value/compatibility)"
+echo full > .schemas/.compatibility
+check_equal 'one for all, in any case of letters' FULL "$(cat .schemas/orders-value/compatibility)"
 echo NONE > .schemas/orders-value/compatibility
 check_equal 'and one for a subject' "NONE FULL" "$(cat .schemas/{orders-value,shop%2Feu}/compatibility | paste -sd ' ')"
 check 'which then takes anything' register orders-value '"string"'
@@ -82,7 +82,7 @@ check_error 'a referenced version stays' 'not permitted' rm .schemas/orders-valu
 check 'a schema of 1 MiB is taken' register large "{\"type\":\"int\",\"doc\":\"$(printf '%*s' $((1 << 20)) '')\"}"
 check 'a comment may come first' register comment $'// a\n/* b\n*/\n"int"'
 check_equal 'and is no schema of its own' 1 "$(cd .schemas/comment && echo [0-9]*)"
-echo READONLY > .schemas/event/.mode
+echo readonly > .schemas/event/.mode
 check_equal 'a subject has a mode' $'READONLY\nREADWRITE' "$(cat .schemas/event/.mode .schemas/.mode)"
 check_error 'which is heeded' 'not permitted' rmdir .schemas/event
 cd / && stop_node

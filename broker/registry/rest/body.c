@@ -4,6 +4,7 @@
 #include "registry/rest/body.h"
 
 #include "base/json_document.h"
+#include "base/typed_text.h"
 
 #include <ctype.h>
 
@@ -198,7 +199,8 @@ enum rest_code rest_body_read(struct slice body, struct arena *arena,
     struct json_document document;
     struct arena scratch;
     arena_init(&scratch, DOCUMENT_SPARE_BYTES + DOCUMENT_BYTES_PER_BYTE * body.size);
-    enum error error = json_document_parse(body, 0, BODY_DEPTH_MAX, &scratch, &document);
+    enum error error =
+        json_document_parse(typed_without_mark(body), 0, BODY_DEPTH_MAX, &scratch, &document);
     if (error == ERROR_NONE && json_is_object(document.root)) {
         read_root(&reader, document.root, request);
     } else {

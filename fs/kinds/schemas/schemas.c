@@ -15,7 +15,10 @@
 #include "registry/rights.h"
 #include "schema/json_print.h"
 
+#include <ctype.h>
 #include <stdio.h>
+
+enum { WORD_BYTES_MAX = 32 };
 
 static struct registry *registry_of(const struct node_op *op)
 {
@@ -187,11 +190,23 @@ static void level_render(struct node_op *op)
     schemas_refresh(op, level_known);
 }
 
+/* The REST API takes levels and modes in lower case too. A longer text is neither. */
+static struct slice word_in_capitals(struct slice word, uint8_t out[WORD_BYTES_MAX])
+{
+    if (word.size > WORD_BYTES_MAX)
+        return word;
+    for (size_t i = 0; i < word.size; i++)
+        out[i] = (uint8_t)toupper(word.data[i]);
+    return slice_from(out, word.size);
+}
+
 static void level_store(struct node_op *op)
 {
+    uint8_t letters[WORD_BYTES_MAX];
     const struct registry_request wanted = {.action = REGISTRY_SET_CONFIG,
                                             .subject = subject_name(op->op.inode->parent),
-                                            .settings.compatibility = op->input};
+                                            .settings.compatibility =
+                                                word_in_capitals(op->input, letters)};
     schemas_change(op, &wanted);
 }
 
@@ -221,9 +236,11 @@ static void mode_render(struct node_op *op)
 
 static void mode_store(struct node_op *op)
 {
-    const struct registry_request wanted = {.action = REGISTRY_SET_MODE,
-                                            .subject = subject_name(op->op.inode->parent),
-                                            .settings.mode = registry_mode_find(op->input)};
+    uint8_t letters[WORD_BYTES_MAX];
+    const struct registry_request wanted = {
+        .action = REGISTRY_SET_MODE,
+        .subject = subject_name(op->op.inode->parent),
+        .settings.mode = registry_mode_find(word_in_capitals(op->input, letters))};
     schemas_change(op, &wanted);
 }
 

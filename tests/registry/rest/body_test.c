@@ -49,6 +49,7 @@ static void mistakes_have_their_codes(void **state)
     } cases[] = {
         {"", REGISTRY_REGISTER, 400},
         {"[]", REGISTRY_REGISTER, 400},
+        {"\xef\xbb\xbf{\"schema\":\"\"}", REGISTRY_REGISTER, 0},
         {"{}", REGISTRY_CHECK, 42201},
         {"{\"schema\":{}}", REGISTRY_REGISTER, 42201},
         {"{\"schema\":\"\",\"schemaType\":\"XML\"}", REGISTRY_REGISTER, 42201},
