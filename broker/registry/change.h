@@ -57,7 +57,7 @@ struct candidate {
 struct change {
     struct registry *registry;
     struct registry_request *request;
-    struct list link; /* In the writer's queue. */
+    struct list link; /* In the writer's queue, or in that of the candidates. */
     struct registry_wait wait;
     int64_t deadline_ms;
     uint64_t first_generation;
@@ -65,6 +65,9 @@ struct change {
     bool only_fences;    /* It has no request: see registry_end_transaction. */
     bool is_in_doubt;    /* An append failed, and may be stored. */
     bool is_written;
+    bool is_queued; /* It has waited for its share, and has not parsed since. */
+    size_t share;   /* Its part of the budget for candidates, which it keeps to its end. */
+    struct task admission;
     struct candidate candidate;
     struct batch_builder records;
     enum error records_error;
@@ -94,6 +97,8 @@ bool judge_identify(struct change *change, const struct registry_subject *subjec
 bool judge_compare(struct change *change, const struct registry_subject *subject,
                    const struct registry_version *only, const struct level *level);
 void candidate_forget(struct candidate *candidate);
+/* Passes the share of an ending change on. */
+void judge_leave(struct change *change);
 
 /* writer.c. A step adds records, and then calls change_write. */
 void change_add(struct change *change, const struct schema_record *record,

@@ -25,12 +25,17 @@ static bool refuse_if_needed(struct change *change, const struct registry_versio
     /* Older nodes do not read the record of the highest id. */
     bool frees_id = is_permanent && version->schema->id == registry->highest_id &&
                     catalog_level(registry->broker->catalog) < CATALOG_LEVEL_GROUP_TYPES;
-    if (referrer != NULL)
+    /* The referrer is not named: the user may have no right to read its subject. */
+    if (referrer != NULL && referrer->is_deleted)
         change_refuse(
             change, CODE_REFERENCED,
-            "version %d of subject \"%.*s\" refers to version %d: delete that one first%s",
-            referrer->number, SLICE_PRINT(referrer->subject->name), version->number,
-            referrer->is_deleted ? ", permanently" : "");
+            "a softly deleted version refers to version %d: delete that one first, permanently",
+            version->number);
+    else if (referrer != NULL)
+        change_refuse(change, CODE_REFERENCED,
+                      "another version refers to version %d: delete that one first. The route "
+                      "/subjects/SUBJECT/versions/%d/referencedby lists the ids",
+                      version->number, version->number);
     else if (frees_id)
         change_refuse(change, CODE_NOT_PERMITTED,
                       "the highest id cannot be deleted permanently until every node is upgraded");

@@ -12,6 +12,10 @@
 
 enum { JOB_VERSIONS_MAX = 64, JOB_BYTES_MAX = 4 << 20, REASONS_BYTES_MAX = 16 << 10 };
 
+/* A small request may refer to large schemas, so the budget counts the texts with their references.
+ * The least share also bounds the number of jobs. */
+enum { CANDIDATE_BYTES_MAX = 8 << 20, SHARE_BYTES_MIN = 128 << 10 };
+
 static const struct level levels[] = {
     {"NONE", false, false, false},
     {"BACKWARD", true, false, false},
@@ -200,6 +204,51 @@ bool judge_identify(struct change *change, const struct registry_subject *subjec
     return true;
 }
 
+/* ---- the budget for candidates ---- */
+
+static bool share_fits(const struct registry *registry, size_t share)
+{
+    return registry->candidate_bytes == 0 ||
+           registry->candidate_bytes + share <= CANDIDATE_BYTES_MAX;
+}
+
+static void admitted(struct task *task)
+{
+    change_step(container_of(task, struct change, admission));
+}
+
+/* False: the change waits in the queue. One that has a share never waits again, because it may have
+ * the turn to write, for which the other holders wait. */
+static bool share_take(struct change *change, size_t bytes)
+{
+    struct registry *registry = change->registry;
+    size_t share = bytes < SHARE_BYTES_MIN ? SHARE_BYTES_MIN : bytes;
+    change->is_queued = change->share == 0 &&
+                        !(list_empty(&registry->candidate_queue) && share_fits(registry, share));
+    if (change->is_queued)
+        list_push(&registry->candidate_queue, &change->link);
+    else
+        registry->candidate_bytes = registry->candidate_bytes - change->share + share;
+    change->share = share;
+    return !change->is_queued;
+}
+
+void judge_leave(struct change *change)
+{
+    struct registry *registry = change->registry;
+    ASSERT(registry->candidate_bytes >= change->share);
+    registry->candidate_bytes -= change->share;
+    while (!list_empty(&registry->candidate_queue)) {
+        struct change *next = container_of(registry->candidate_queue.next, struct change, link);
+        if (!share_fits(registry, next->share))
+            return;
+        list_remove(&next->link);
+        registry->candidate_bytes += next->share;
+        next->admission.run = admitted;
+        executor_post(registry->broker->executor, &next->admission);
+    }
+}
+
 /* ---- the schema of the request ---- */
 
 void candidate_forget(struct candidate *candidate)
@@ -233,12 +282,15 @@ static void parse_run(struct work *work)
 void judge_parse(struct change *change)
 {
     struct candidate *candidate = &change->candidate;
-    struct job *job = job_new(change, 0);
-    if (job == NULL)
-        return;
     parsing_init(&candidate->parsing, change->registry, change->request->format,
                  change->request->text, text_slice(&candidate->references));
-    job_start(change->registry, job, parse_run, job_end);
+    if (!share_take(change, candidate->parsing.bytes)) {
+        candidate_forget(candidate);
+        return;
+    }
+    struct job *job = job_new(change, 0);
+    if (job != NULL)
+        job_start(change->registry, job, parse_run, job_end);
 }
 
 /* ---- comparing ---- */

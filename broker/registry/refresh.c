@@ -244,6 +244,7 @@ enum error registry_new(struct broker *broker, struct registry **ret_registry)
     index_init(&registry->guids);
     index_init(&registry->referrers);
     list_init(&registry->cache);
+    list_init(&registry->candidate_queue);
     list_init(&registry->reader.serving);
     list_init(&registry->reader.waiting);
     registry->reader.task.run = round_begin;

@@ -73,6 +73,7 @@ void change_finish(struct change *change)
     }
     registry_writer_leave(change);
     candidate_forget(&change->candidate);
+    judge_leave(change);
     text_done(&change->candidate.references);
     batch_builder_done(&change->records);
     memory_free(change);
@@ -133,6 +134,8 @@ void change_fail(struct change *change, enum error error)
         if (change->is_in_doubt)
             text_add(&request->message, "the write was not confirmed, so the change may be stored: "
                                         "repeating it is safe");
+        else if (change->is_queued && error == ERROR_REQUEST_TIMED_OUT)
+            text_add(&request->message, "too many schemas are being checked at once: try again");
         else
             text_add(&request->message, "the topic " REGISTRY_TOPIC " cannot be used now: %s",
                      error_text(error));

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules of the requests that bring a schema: register, look up and check. */
+#include "handle/broker.h"
 #include "registry/change.h"
 
 #include <stdlib.h>
@@ -188,6 +189,13 @@ static void version_write(struct change *change, const struct registry_schema *k
 {
     struct registry_request *request = change->request;
     const struct candidate *candidate = &change->candidate;
+    /* An older node that deletes the version would write it again without its references. */
+    if (request->reference_count > 0 &&
+        catalog_level(change->registry->broker->catalog) < CATALOG_LEVEL_GROUP_TYPES) {
+        change_refuse(change, CODE_NOT_PERMITTED,
+                      "a schema with references cannot be registered until every node is upgraded");
+        return;
+    }
     /* An import keeps the text, and with it the GUID that records carry. */
     bool keeps_text = is_imported(change) && !candidate->normalizes && text_is_utf8(request->text);
     struct schema_record record = {.kind = SCHEMA_RECORD_VERSION,

@@ -112,6 +112,9 @@ struct registry {
     size_t cache_bytes;
     uint64_t walks;
 
+    size_t candidate_bytes;      /* The sum of the changes' shares. */
+    struct list candidate_queue; /* struct change: they wait for a share. */
+
     struct registry_reader reader;
     struct registry_writer writer;
 };

@@ -4,6 +4,7 @@
 #include "registry/registry_fixture.h"
 
 #include <cmocka.h>
+#include <malloc.h>
 #include <stdio.h>
 
 #define RECORD(fields) "{\"type\":\"record\",\"name\":\"R\",\"fields\":[" fields "]}"
@@ -152,6 +153,10 @@ static void a_referenced_version_stays(void **state)
     assert_int_equal(count, 2);
     assert_int_equal(CODE(DELETE_VERSION, "address", .version = 1), 42206);
     assert_int_equal(CODE(DELETE_SUBJECT, "address", .id = 0), 42206);
+    /* The user may have no right to know the subjects that refer to it. */
+    assert_string_equal(ASK(DELETE_SUBJECT, "address", .id = 0).message,
+                        "another version refers to version 1: delete that one first. The route "
+                        "/subjects/SUBJECT/versions/1/referencedby lists the ids");
     assert_int_equal(CODE(DELETE_SUBJECT, "order", .id = 0), 0);
     assert_int_equal(CODE(DELETE_SUBJECT, "copy", .id = 0), 0);
     assert_int_equal(CODE(DELETE_VERSION, "address", .version = 1), 0);
@@ -177,6 +182,79 @@ static void references_have_limits(void **state)
     foreign_put(f, "s0", 1, 9000, ADDRESS,
                 "\"references\":[{\"name\":\"s5\",\"subject\":\"s5\",\"version\":1}],");
     assert_non_null(strstr(add_referring(f, "c", ORDER, "s7", 1).message, "is part of a cycle"));
+}
+
+static void references_wait_until_every_node_is_upgraded(void **state)
+{
+    struct broker_fixture *f = *state;
+    assert_int_equal(add(f, "address", ADDRESS), 1);
+    struct registry_call call = add_referring(f, "order", ORDER, "address", 1);
+    assert_int_equal(call.request.code, 42205);
+    assert_non_null(strstr(call.message, "until every node is upgraded"));
+    fixture_raise_level(f);
+    assert_int_equal(add_referring(f, "order", ORDER, "address", 1).request.id, 2);
+}
+
+enum { CROWD = 64 };
+
+struct crowd {
+    struct registry_call calls[CROWD];
+    size_t peak_bytes;
+};
+
+static size_t heap_bytes(void)
+{
+    struct mallinfo2 heap = mallinfo2();
+    return heap.uordblks + heap.hblkhd;
+}
+
+static bool is_crowd_answered(void *context)
+{
+    struct crowd *crowd = context;
+    size_t bytes = heap_bytes();
+    crowd->peak_bytes = bytes > crowd->peak_bytes ? bytes : crowd->peak_bytes;
+    for (int i = 0; i < CROWD; i++) {
+        if (!crowd->calls[i].is_done)
+            return false;
+    }
+    return true;
+}
+
+static void crowd_begin(struct broker_fixture *f, struct crowd *crowd)
+{
+    static struct registry_reference reference;
+    reference = (struct registry_reference){slice_of("Address"), slice_of("address"), 1};
+    for (int i = 0; i < CROWD; i++)
+        call_begin(
+            f->broker.registry, &crowd->calls[i],
+            &(struct registry_request){.action = i % 2 == 0 ? REGISTRY_CHECK : REGISTRY_REGISTER,
+                                       .subject = slice_of("order"),
+                                       .text = slice_of(i % 4 == 1 ? "\"Unknown\"" : ORDER),
+                                       .references = &reference,
+                                       .reference_count = 1});
+}
+
+static void requests_that_refer_to_a_large_schema_take_turns(void **state)
+{
+    static char large[(1 << 20) + 100];
+    static struct crowd crowd;
+    struct broker_fixture *f = *state;
+    (void)snprintf(large, sizeof large,
+                   "{\"type\":\"record\",\"name\":\"Address\",\"fields\":[],\"doc\":\"%*s\"}",
+                   1 << 20, "");
+    assert_int_equal(add(f, "address", large), 1);
+    size_t before = heap_bytes();
+    crowd_begin(f, &crowd);
+    assert_true(simulated_executor_run_until(f->executor, is_crowd_answered, &crowd, 60000));
+    for (int i = 0; i < CROWD; i++)
+        assert_int_equal(crowd.calls[i].request.code, i % 4 == 1 ? 42201 : 0);
+    /* Seven at once, each with the version that it is compared with. All at once take 240 MB. */
+    assert_in_range(crowd.peak_bytes, 0, before + (100 << 20));
+    /* A stop answers those that still wait. */
+    crowd_begin(f, &crowd);
+    call_await(f, &crowd.calls[0]);
+    registry_restart(f);
+    assert_true(is_crowd_answered(&crowd));
 }
 
 static void deleting_takes_two_steps(void **state)
@@ -280,6 +358,9 @@ int main(void)
         WITH_REGISTRY(a_long_history_is_searched_and_compared_whole),
         WITH_REGISTRY(a_referenced_version_stays),
         WITH_REGISTRY(references_have_limits),
+        cmocka_unit_test_setup_teardown(references_wait_until_every_node_is_upgraded,
+                                        registry_setup_mixed, registry_teardown),
+        WITH_REGISTRY(requests_that_refer_to_a_large_schema_take_turns),
         WITH_REGISTRY(deleting_takes_two_steps),
         WITH_REGISTRY(modes_decide_what_changes),
         WITH_REGISTRY(only_changes_are_audited),
