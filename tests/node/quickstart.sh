@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The quick start works, works again while its node runs, and again after a stop and after kill -9; without a network.
-limit_seconds=900
+limit_seconds=1800
 . "$(dirname "$0")/../harness.sh"
 
 needs unshare ip

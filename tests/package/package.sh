@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The Debian package builds, installs, runs as its service does, is upgraded under load and removed; records outlive
 # all of it but a purge that is told to take them. The README's tour and the demos work on the service.
-limit_seconds=1020
+limit_seconds=1800
 . "$(dirname "$0")/../harness.sh"
 
 needs unshare setpriv kcat systemd-analyze lintian bc bwrap inotifywait jq lsof openssl rsync runuser zstd

@@ -73,8 +73,8 @@ check_equal 'the group is where kcat left it' 5 "$(output_of 'cat /mnt/kafka/.gr
 check 'and was sent back: it lags by all' grep -qE '^orders[[:blank:]]+0[[:blank:]]+0[[:blank:]]+5[[:blank:]]+5' \
     <(output_of 'cat /mnt/kafka/.groups/billing/.lag')
 check_equal 'a queue gives each job once' $'1\n2\n3' \
-    "$(output_of 'for _ in 1 2 3; do head -n 1 /mnt/kafka/.groups/workers/jobs/take; done')"
-check_equal 'jq reads an Avro record' 1999 "$(output_of 'jq .payload.cents /mnt/kafka/prices/.decoded/0')"
+    "$(output_of 'for _ in 1 2 3; do head -n 1 /mnt/kafka/.groups/workers/errands/take; done')"
+check_equal 'jq reads an Avro record' 1999 "$(output_of 'jq .payload.cents /mnt/kafka/quotes/.decoded/0')"
 check_equal 'the node is well' ok "$(output_of 'cat /mnt/kafka/.health' | cut -c 1-2)"
 check 'the reason of a refusal is told' grep -q 'mkdir.*two.*EINVAL.*a topic name is' <(output_of 'tail -n 1 /mnt/kafka/.errors')
 check 'the manual is a page' [ "$(output_of 'cat /mnt/kafka/.help' | wc -l)" -ge 20 ]
