@@ -388,6 +388,7 @@ static void serve(struct node *node)
         return;
     }
     node->state = NODE_RUNNING;
+    registry_port_report(node);
     reserve_begin(node);
     http_port_show_pages(node->http, node->control.monitor, &node->core.broker);
     node_readiness_update(node);

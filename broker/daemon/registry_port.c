@@ -191,13 +191,6 @@ enum error registry_port_serve(struct node *node)
 {
     struct registry_port *port = &node->registry_port;
     const struct endpoint *listener = &node->settings->listeners[port->listener];
-    /* A notice: of several nodes on one machine only the first can have the default. */
-    if (port->refusal.code != ERROR_NONE && !node->registry_refusal_is_reported)
-        report(REPORT_NOTICE, "registry_port_refused", "",
-               "reason=\"%s\" lost=\"the schema registry's REST API on this node\" do=\"set " KEY
-               " to a free port, or to none\"",
-               port->refusal.where);
-    node->registry_refusal_is_reported = port->refusal.code != ERROR_NONE;
     if (!port->is_bound)
         return ERROR_NONE;
     const struct rest_options options = {.socket = port->socket,
@@ -209,12 +202,24 @@ enum error registry_port_serve(struct node *node)
                                          .tls = node->certificates.contexts[port->listener],
                                          .oauth = node->token_keys.listeners[port->listener]};
     port->is_bound = false;
-    enum error error = rest_open(&options, &port->rest);
-    if (error == ERROR_NONE)
+    return rest_open(&options, &port->rest);
+}
+
+void registry_port_report(struct node *node)
+{
+    const struct registry_port *port = &node->registry_port;
+    /* A notice: of several nodes on one machine only the first can have the default. */
+    if (port->refusal.code != ERROR_NONE && !node->registry_refusal_is_reported)
+        report(REPORT_NOTICE, "registry_port_refused", "",
+               "reason=\"%s\" lost=\"the schema registry's REST API on this node\" do=\"set " KEY
+               " to a free port, or to none\"",
+               port->refusal.where);
+    node->registry_refusal_is_reported = port->refusal.code != ERROR_NONE;
+    if (port->rest != NULL)
         report(REPORT_INFO, "registry_started", "", "host=\"%s\" port=%u tls=%s listener=%s",
-               port->endpoint.host, port->endpoint.port, options.tls == NULL ? "no" : "yes",
-               listener->name);
-    return error;
+               port->endpoint.host, port->endpoint.port,
+               node->certificates.contexts[port->listener] == NULL ? "no" : "yes",
+               node->settings->listeners[port->listener].name);
 }
 
 void registry_port_close(struct registry_port *port)

@@ -28,6 +28,8 @@ enum error registry_port_check(const struct settings *settings, struct failure *
 enum error registry_port_bind(struct node *node);
 /* Once the node runs. Clients that came earlier have waited in the backlog. */
 enum error registry_port_serve(struct node *node);
+/* Comes once the node has started, so that a start that fails prints only its reason. */
+void registry_port_report(struct node *node);
 /* After the core is closed, and before the certificates and the monitor are freed. */
 void registry_port_close(struct registry_port *port);
 
