@@ -28,6 +28,7 @@ VARYING = {"port", "cluster_id", "topic_id", "host", "log_dir", "total_bytes", "
 # What differs, as "CALL PLACE-IN-THE-ANSWER", and why.
 EXPECTED = {
     r".*\.topicfs\.": "this is ours",
+    r".*\.confluent\.(key|value)\.": "Apache Kafka does not check records against schemas",
     r".*\.min\.insync\.replicas\.config_source": "Apache Kafka sets it for the cluster when it formats",
     r"create_topics.*\.retention\.ms\.value": "records stay for ever here unless a limit is set",
     r"create_topics, validated only .*\.num_partitions": "the test sets num.partitions=3",

@@ -90,7 +90,9 @@ class Group:
         self.ends: collections.Counter[Place] = collections.Counter()
         self.counts: dict[str, list[int]] = collections.defaultdict(list)  # Delivery counts by value.
         self.readers: set[str] = set()
-        self.settled: set[str] = set()
+        self.settled: dict[str, str] = {}  # The member, by value.
+        self.loses_locks = False  # A member may still report what a dead leader gave it, after another has settled that.
+        self.revokes_late = False
         self.faults: list[str] = []
         client.groups[self.name] = self
         cluster.create(self.name)
@@ -100,18 +102,20 @@ class Group:
         with self.lock:
             if event in ("assigned", "revoked"):
                 place = words[0], int(words[1])
-                if self.owners.pop(place, member) != member:
+                owner = self.owners.pop(place, member)
+                if owner != member and not self.revokes_late:
                     self.faults.append(f"{place} is {event} at {member} while another member has it")
-                if event == "assigned":
-                    self.owners[place] = member
+                if event == "assigned" or owner != member:
+                    self.owners[place] = member if event == "assigned" else owner
                 self.moves.append((member, event))
             elif event == "record":
-                if words[3].split(":")[1:] != list(words[:3]) or words[3] in self.settled:
+                is_settled = words[3] in self.settled and (self.settled[words[3]] == member or not self.loses_locks)
+                if words[3].split(":")[1:] != list(words[:3]) or is_settled:
                     self.faults.append(f"{member} got a wrong or settled record: {words}")
                 self.counts[words[3]].append(int(words[4]))
                 self.readers.add(member)
             elif event == "settled":
-                self.settled.add(words[0])
+                self.settled[words[0]] = member
             elif event == "stopped":
                 self.running.remove(member)
             else:
@@ -139,6 +143,8 @@ class Group:
     def start(self, member: str, kind: str, *instance: str, topic: str | None = None) -> None:
         """Starts a member."""
         self.running.add(member)
+        # In a transaction franz-go may report a partition as revoked to the coordinator before its callback has run.
+        self.revokes_late = kind == "copier" and self.client.name == "franz-go"
         self.client.tell("start", f"{self.name}/{member}", kind, self.name, topic or self.name, *instance)
 
     def stop(self, *members: str) -> None:

@@ -140,7 +140,8 @@ def failover(cluster: Cluster, clients: list[Client], pipes: str) -> None:
     """Kills each node in turn, and so every coordinator and leader. A member joins and one leaves while it is down.
 
     No lock is renewed: the Java client 4.3.1 stops for good when commitSync goes to two nodes and only the first to
-    answer had a renewal.
+    answer had a renewal. librdkafka has no copier here: if the group's coordinator dies just before
+    send_offsets_to_transaction, it drops that broker, never looks for the new coordinator, and never returns.
     """
     def ask(words: str) -> None:
         with open(f"{pipes}/asks", "w", encoding="ascii") as asks:
@@ -151,6 +152,7 @@ def failover(cluster: Cluster, clients: list[Client], pipes: str) -> None:
 
     def begin(client: Client, kind: str) -> tuple[Group, str]:
         group = Group(cluster, client, kind, VERBS)
+        group.loses_locks = True
         if kind == "share":
             # Kills and closes use up deliveries, and no record may reach the limit.
             group.configure({"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "10",
@@ -183,7 +185,8 @@ def failover(cluster: Cluster, clients: list[Client], pipes: str) -> None:
         if kind == "copier":
             group.require_copied()
 
-    groups = [begin(client, kind) for client in clients for kind in ("consumer", "copier", "share")]
+    groups = [begin(client, kind) for client in clients for kind in ("consumer", "copier", "share")
+              if (client.name, kind) != ("librdkafka", "copier")]
     for number in range(4):
         if number > 0:
             for group, _ in groups:
