@@ -31,6 +31,8 @@ func write(address, prefix, label string) {
 		config := sarama.NewConfig()
 		config.Producer.Return.Successes = true // What a SyncProducer asks for.
 		config.Producer.Partitioner = sarama.NewManualPartitioner
+		// Its default is acks=1, and such a record can be lost when balancing moves a leader.
+		config.Producer.RequiredAcks = sarama.WaitForAll
 		check(config.Producer.Compression.UnmarshalText([]byte(codec)))
 		producer, err := sarama.NewSyncProducer([]string{address}, config)
 		check(err)
