@@ -13,9 +13,9 @@ struct run_layout {
 
 /* `array` points to structs with the fields topic_id, partitions and partitions_count. */
 #define RUN_LAYOUT(array)                                                                          \
-    ((struct run_layout){sizeof *(array), offsetof(typeof(*(array)), topic_id),                    \
-                         offsetof(typeof(*(array)), partitions),                                   \
-                         offsetof(typeof(*(array)), partitions_count)})
+    ((struct run_layout){sizeof *(array), offsetof(__typeof__(*(array)), topic_id),                \
+                         offsetof(__typeof__(*(array)), partitions),                               \
+                         offsetof(__typeof__(*(array)), partitions_count)})
 
 /* One struct for each run, in the order of the units. Other fields are zero. NULL: out of memory.
  */
