@@ -14,6 +14,11 @@
 
 #include "sim/cluster_call.h"
 
+/* The generated structs of messages have long names, so these files use __auto_type. */
+#ifdef __clang__
+#pragma clang diagnostic ignored "-Wgnu-auto-type"
+#endif
+
 enum {
     GROUPS_SESSION_MS = 3000,
     GROUPS_REBALANCE_MS = 4000,

@@ -26,10 +26,10 @@ struct schema_rules schema_rules_of(const struct config_set *node, const struct 
                             config_topic_boolean(node, topic, "confluent.value.schema.validation");
     if (!schema_rules_are_on(&rules))
         return rules;
-    rules.key.strategy =
-        strategy_of(config_topic_value(node, topic, "confluent.key.subject.name.strategy", NULL));
-    rules.value.strategy =
-        strategy_of(config_topic_value(node, topic, "confluent.value.subject.name.strategy", NULL));
+    rules.key.strategy = (uint8_t)strategy_of(
+        config_topic_value(node, topic, "confluent.key.subject.name.strategy", NULL));
+    rules.value.strategy = (uint8_t)strategy_of(
+        config_topic_value(node, topic, "confluent.value.subject.name.strategy", NULL));
     return rules;
 }
 
