@@ -267,7 +267,7 @@ static void node_open(struct node *node)
     struct net_options net = {
         .monitor = node->monitor,
         .broker = &node->broker,
-        .handler = {node_supports, node_admit, node_prepare, node_begin},
+        .handler = {node_supports, node_admit, node_prepare, node_begin, NULL},
         .listeners = &listener,
         .listener_count = 1,
         .limits = net_limits_default(),

@@ -171,7 +171,7 @@ void node_start_secure(struct node *node, const struct net_limits *limits, struc
     struct net_options options = {
         .monitor = node->monitor,
         .broker = &node->broker,
-        .handler = {node_supports, node_admit, node_prepare, node_start_request},
+        .handler = {node_supports, node_admit, node_prepare, node_start_request, NULL},
         .listeners = listeners,
         .listener_count = tls == NULL ? 1 : 2,
         .limits = *limits,

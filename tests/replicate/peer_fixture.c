@@ -202,7 +202,7 @@ void answerer_restart(struct answerer *answerer)
     struct net_options options = {
         .monitor = answerer->monitor,
         .broker = &answerer->broker,
-        .handler = {answerer_supports, answerer_admit, answerer_prepare, answerer_begin},
+        .handler = {answerer_supports, answerer_admit, answerer_prepare, answerer_begin, NULL},
         .listeners = &listener,
         .listener_count = 1,
         .limits = net_limits_default(),
