@@ -409,7 +409,8 @@ static void step_write(struct model *model)
         return;
     memcpy(model->sent, model->stored, sizeof model->sent);
     model->sent_start = window->start;
-    for (const struct window_run *run = window->runs; run < window->runs + window->count; run++) {
+    for (uint32_t at = 0; at < window->count; at++) {
+        const struct window_run *run = &window->runs[at];
         for (int64_t i = run->first; i <= run->last && !window_run_is_stored(window, run); i++) {
             assert_int_not_equal(run->state, DELIVERY_ACQUIRED);
             model->sent[i] = (struct modelled){.state = run->state, .count = run->count};
