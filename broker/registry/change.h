@@ -66,7 +66,7 @@ struct change {
     bool is_in_doubt;    /* An append failed, and may be stored. */
     bool is_written;
     bool is_queued; /* It has waited for its share, and has not parsed since. */
-    size_t share;   /* Its part of the budget for candidates, which it keeps to its end. */
+    size_t share;   /* The bytes of the budget for candidates that this change holds. */
     struct task admission;
     struct candidate candidate;
     struct batch_builder records;
