@@ -14,6 +14,8 @@
 #   heal N                         all of these are over
 #   leader_of TOPIC PARTITION      the node that leads it, as the living see it; -1: none
 #   settled leader_of ...          the same, once there is one; also `settled controller`
+#                                  The controller evens out the leaders 5 s after its start and after a return of a node.
+#                                  A test that relies on a leader for longer sets auto.leader.rebalance.enable=false
 #   isr_of TOPIC PARTITION         "1,2,3"
 #   controller                     who leads the metadata quorum
 #   living                         a node that answers

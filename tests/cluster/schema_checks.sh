@@ -38,7 +38,7 @@ write() {
 }
 
 cluster_open 3
-cluster_start transaction.state.log.num.partitions=3 confluent.value.schema.validation=true
+cluster_start transaction.state.log.num.partitions=3 confluent.value.schema.validation=true auto.leader.rebalance.enable=false
 cd "$TEST_DIR" || exit 1
 mkdir "$(mount_of 1)"/{orders,plain1,plain2}
 for topic in orders plain1 plain2; do wait_for 20 is_everywhere "$topic/0"; done

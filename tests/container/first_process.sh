@@ -21,6 +21,7 @@ stop_container kafka
 check 'SIGTERM stops it cleanly' log_has kafka event=node_stopped
 
 podman start kafka > /dev/null
+check 'it starts again' wait_for 20 port_answers 9092
 check_equal 'the records are there after a restart' one "$(consume orders 0)"
 kill -KILL "$(pgrep -P "$(podman container inspect -f '{{.State.Pid}}' kafka)" -x topicfs)"
 check 'the container ends with the node' wait_for 10 container_ended kafka
