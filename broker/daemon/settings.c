@@ -22,6 +22,7 @@
 struct loading {
     struct config_set *config;
     struct failure *failure;
+    struct settings *tolerant; /* Keeps the warnings of put_tolerantly. NULL: it refuses instead. */
 };
 
 /* A line of JAAS text or of a private key in PEM is read as a key when the line before it is not
@@ -114,10 +115,37 @@ enum error settings_put_key(struct config_set *config, const char *key, const ch
     return put(&loading, key, value);
 }
 
+/* Release 0.1 started with any value of these keys, because it had no such groups. */
+static bool was_ignored(const char *key)
+{
+    static const char *const prefixes[] = {"group.consumer.", "group.share.", "group.streams.",
+                                           "share.", "errors.deadletterqueue."};
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
+        if (strncmp(key, prefixes[i], strlen(prefixes[i])) == 0)
+            return true;
+    }
+    return false;
+}
+
+static enum error put_tolerantly(const struct loading *loading, const char *key, const char *value)
+{
+    if (loading->tolerant == NULL || !was_ignored(key))
+        return put(loading, key, value);
+    struct failure why = {0};
+    enum error error = settings_put_key(loading->config, key, value, &why);
+    if (error != ERROR_INVALID_CONFIG)
+        return error;
+    (void)config_set_remove(loading->config, key);
+    settings_tolerate(loading->tolerant, "the default applies instead: %s", why.where);
+    return ERROR_NONE;
+}
+
 static enum error put_property(void *context, const char *key, const char *value,
                                struct failure *failure)
 {
-    return settings_put_key(context, key, value, failure);
+    struct loading loading = *(const struct loading *)context;
+    loading.failure = failure;
+    return put_tolerantly(&loading, key, value);
 }
 
 static enum error load_override(const struct loading *loading, const char *text)
@@ -129,22 +157,25 @@ static enum error load_override(const struct loading *loading, const char *text)
     char *key = memory_copy_text(text, (size_t)(equals - text));
     if (key == NULL)
         return ERROR_OUT_OF_MEMORY;
-    enum error error = put(loading, key, equals + 1);
+    enum error error = put_tolerantly(loading, key, equals + 1);
     memory_free(key);
     return error;
 }
 
-static enum error load_config(const struct options *options, struct config_set *config,
+static enum error load_config(const struct options *options, struct settings *settings,
                               struct failure *failure)
 {
-    struct loading loading = {.config = config, .failure = failure};
+    struct config_set *config = settings->config;
+    /* Release 0.1 had no --container, so no such configuration has started before. */
+    struct loading loading = {
+        .config = config, .failure = failure, .tolerant = options->container ? NULL : settings};
     const struct environment environment = environment_of_process();
     const char *file = options->config_file;
     if (file == NULL && options->container)
         file = environment_config_file(&environment);
     enum error error = ERROR_NONE;
     if (file != NULL)
-        error = settings_file_load(file, put_property, config, failure);
+        error = settings_file_load(file, put_property, &loading, failure);
     if (error == ERROR_NONE && options->container)
         error = environment_apply(&environment, config, failure);
     for (size_t i = 0; error == ERROR_NONE && i < options->override_count; i++)
@@ -375,7 +406,7 @@ enum error settings_load(const struct options *options, struct settings *ret_set
     struct settings settings = {.container = options->container};
     enum error error = config_set_new(&settings.config);
     if (error == ERROR_NONE)
-        error = load_config(options, settings.config, failure);
+        error = load_config(options, &settings, failure);
     if (error == ERROR_NONE)
         error = make_stores_absolute(settings.config);
     if (error == ERROR_NONE)

@@ -35,7 +35,7 @@ struct settings {
     bool tells_neighbours; /* See net_listener_options. */
     struct budgets budgets;
     struct net_limits limits;
-    char tolerated[SETTINGS_TOLERATED_MAX][SETTINGS_REASON_BYTES]; /* settings_refuse_new. */
+    char tolerated[SETTINGS_TOLERATED_MAX][SETTINGS_REASON_BYTES]; /* settings_tolerate. */
     uint32_t tolerated_count;
 };
 
@@ -68,8 +68,11 @@ enum error settings_choose_listeners(struct settings *settings, struct failure *
 /* The last part of settings_load: refuses what release 0.1 accepted by mistake. */
 enum error settings_check(struct settings *settings, struct failure *failure);
 
-/* INVALID_CONFIG with this reason. With a data directory of an earlier release it returns
- * ERROR_NONE instead, and keeps the reason for settings_report_tolerated. */
+/* Keeps the reason why a setting is wrong, for the warning of settings_report_tolerated. */
+void settings_tolerate(struct settings *settings, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* INVALID_CONFIG with this reason. With a data directory of an earlier release it tolerates the
+ * setting instead, and returns ERROR_NONE. */
 enum error settings_refuse_new(struct settings *settings, struct failure *failure,
                                const char *format, ...) __attribute__((format(printf, 3, 4)));
 void settings_report_tolerated(const struct settings *settings);

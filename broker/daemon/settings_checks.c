@@ -12,6 +12,18 @@
 #include <stdlib.h>
 #include <strings.h>
 
+void settings_tolerate(struct settings *settings, const char *format, ...)
+{
+    /* The warnings beyond the limit appear when the first ones have been corrected. */
+    if (settings->tolerated_count == SETTINGS_TOLERATED_MAX)
+        return;
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(settings->tolerated[settings->tolerated_count++], SETTINGS_REASON_BYTES, format,
+                    arguments);
+    va_end(arguments);
+}
+
 enum error settings_refuse_new(struct settings *settings, struct failure *failure,
                                const char *format, ...)
 {
@@ -22,9 +34,7 @@ enum error settings_refuse_new(struct settings *settings, struct failure *failur
     va_end(arguments);
     if (!settings->earlier_data)
         return failure_because(failure, ERROR_INVALID_CONFIG, "%s", reason);
-    /* The warnings beyond the limit appear when the first ones have been corrected. */
-    if (settings->tolerated_count < SETTINGS_TOLERATED_MAX)
-        memcpy(settings->tolerated[settings->tolerated_count++], reason, sizeof reason);
+    settings_tolerate(settings, "%s", reason);
     return ERROR_NONE;
 }
 
@@ -40,8 +50,8 @@ void settings_report_tolerated(const struct settings *settings)
         /* Reports with the same subject would be taken for repetitions. */
         (void)snprintf(subject, sizeof subject, "number=%u", i + 1);
         report(REPORT_WARNING, "setting_tolerated", subject,
-               "reason=\"%s\" lost=nothing do=\"correct it: only a data directory of an earlier "
-               "release starts with it\"",
+               "reason=\"%s\" lost=nothing do=\"correct it: the node starts with it only because "
+               "an earlier release did\"",
                reason);
     }
 }

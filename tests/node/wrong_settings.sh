@@ -84,7 +84,8 @@ refused 'belongs to cluster shop, but cluster.id is other' cluster.id=other
 
 rm -r "$TEST_DIR/data"
 wrong=(process.roles=broker "advertised.listeners=PLAINTEXT://$every_address:$PORT" principal.builder.class=org.example.Names
-    'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,PLAINTEXT:SSL' security.inter.broker.protocol=SSL)
+    'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,PLAINTEXT:SSL' security.inter.broker.protocol=SSL
+    group.share.max.size=5000 group.consumer.migration.policy=sideways)
 TOPICFS=$TOPICFS_OLD start_node "${wrong[@]}"
 produce orders 0 <<< 'from the last release'
 stop_node
