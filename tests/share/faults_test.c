@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Share fetches after a read error of the log, and after the loss of their stored state. */
+#include "group/group.h"
+#include "group/share/requests.h"
+#include "log/log_state.h"
+#include "share/member_fixture.h"
+
+#include <cmocka.h>
+
+#define expect(got, expected) assert_string_equal(got, expected)
+
+/* Offsets 0 to 29 of partition 0, in three batches. */
+static struct log *fill(struct share_rig *rig)
+{
+    struct log *log;
+    for (int i = 0; i < 3; i++)
+        fixture_append(rig->f, "orders", 0, 10, -1);
+    rig_run_for(rig, 100);
+    struct partition *partition =
+        partition_table_find(rig->f->broker.partitions, slice_of("orders"), 0);
+    assert_int_equal(partition_log(partition, &log), ERROR_NONE);
+    return log;
+}
+
+static void a_failed_read_is_an_error_and_skips_nothing(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1);
+    (void)fill(rig);
+    simulated_storage_fail(rig->f->storage, &(struct simulated_fault){.operations = SIMULATED_READ,
+                                                                      .path_part = "orders-0",
+                                                                      .error = ERROR_STORAGE,
+                                                                      .persistent = true});
+    expect(member_fetch(&ann), "0:STORAGE");
+    simulated_storage_fail_end(rig->f->storage);
+    expect_state(rig, "0");
+    expect(member_fetch(&ann), "0:0-29x1");
+}
+
+/* A read error in log_visible_advance leaves the visible offset below the high watermark. A read
+ * there finds no batch, as in a hole of compaction. */
+static void committed_records_that_are_not_visible_yet_are_no_hole(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1);
+    struct log *log = fill(rig);
+    assert_int_equal(OUTSIDE(log_visible_rewind(log, 10)), ERROR_NONE);
+    expect(member_fetch(&ann), "0:0-9x1");
+    expect(member_fetch(&ann), "");
+    expect(member_ack(&ann, 0, 9, ACKNOWLEDGE_ACCEPT), "");
+    expect_state(rig, "10");
+    fixture_append(rig->f, "orders", 0, 10, -1);
+    expect(member_fetch(&ann), "0:10-39x1");
+}
+
+static void set_start(struct share_rig *rig, int64_t start)
+{
+    struct exchange exchange;
+    struct alter_share_group_offsets_request_partition partition = {.start_offset = start};
+    struct alter_share_group_offsets_request_topic topic = {
+        .topic_name = slice_of("orders"), .partitions = &partition, .partitions_count = 1};
+    struct alter_share_group_offsets_request *body =
+        exchange_begin(rig->f, &exchange, API_ALTER_SHARE_GROUP_OFFSETS, 0);
+    body->group_id = slice_of("g");
+    body->topics = &topic;
+    body->topics_count = 1;
+    exchange_start(rig->f, &exchange);
+    rig_run_for(rig, 1000);
+    const struct alter_share_group_offsets_response *answer = exchange_answer(&exchange);
+    assert_kafka_error(answer->error_code, ERROR_NONE);
+    assert_kafka_error(answer->responses->partitions->error_code, ERROR_NONE);
+    exchange_done(&exchange);
+}
+
+/* The repair that topicfs-groups(7) describes. */
+static void setting_the_start_offset_repairs_a_lost_state(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1);
+    assert_true(group_coordinator_change_over(rig->f->broker.groups));
+    fixture_set(rig->f, "offsets.topic.num.partitions", "1");
+    (void)group_coordinator_check(rig->f->broker.groups, slice_of("g"));
+    (void)fill(rig);
+    set_start(rig, 20); /* The group now lists the partition as initialized. */
+    rig_delete_state(rig, 0);
+    expect(member_fetch(&ann), "0:UNKNOWN_SERVER");
+    set_start(rig, 10);
+    expect(member_fetch(&ann), "0:10-29x1");
+    expect(member_ack(&ann, 10, 29, ACKNOWLEDGE_ACCEPT), "");
+    expect_state(rig, "30");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_SHARES(a_failed_read_is_an_error_and_skips_nothing),
+        WITH_SHARES(committed_records_that_are_not_visible_yet_are_no_hole),
+        WITH_SHARES(setting_the_start_offset_repairs_a_lost_state),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
