@@ -42,7 +42,8 @@ void worker_waits_check(struct worker *worker, const struct assigned *lost)
 void worker_await_commit(struct worker *worker, struct commit_wait *wait)
 {
     list_push(&worker->commit_waits, &wait->link);
-    worker_waits_check(worker, NULL);
+    if (wait->delivery == NULL) /* One write can add a wait for a delivery with each line. */
+        worker_waits_check(worker, NULL);
 }
 
 /* ---- both requests ---- */
