@@ -135,6 +135,23 @@ rmdir "$topic"
 check_error 'so does the deletion of the topic' 'Stale file handle' bash -c 'read -r job <&5'
 exec 5<&-
 
+use_queue probed < <(seq 2)
+exec 5< "$queue/take"
+read -r -u 5 job # The node is a member now, and would acquire at once.
+for _ in $(seq 10); do
+    read -r -t 0 < "$queue/take"
+    dd if="$queue/next" iflag=nonblock status=none
+done 2> /dev/null
+echo 3 >> "$topic/0"
+check_equal 'opening, asking once and closing uses up no delivery' 2 "$(timeout 20 head -n 1 <&5)"
+exec 5< "$queue/claim"
+read -r -u 5 id job
+yes "$id" | head -c 1048576 > ids
+timeout 20 dd if=ids of="$queue/ack" bs=1M 2> /dev/null # If the kernel splits it, the second part is refused.
+check 'a write of many equal ids does not stall the node' test $? -ne 124
+check 'and settles the record' wait_for 10 start_is 3
+exec 5<&-
+
 # ---- a lock lasts as long as its reader ----
 use_queue slow < <(seq 300)
 echo 2000 > "$group/.config/share.record.lock.duration.ms"

@@ -200,8 +200,8 @@ static void tx_read(struct tree *tree, struct fuse_req *request, struct open_fil
 static bool tx_poll(struct tree *tree, struct open_file *file, bool notifies)
 {
     struct tx *tx = *tx_at(file);
-    (void)tree, (void)notifies; /* The reader always notifies. */
-    return tx->reader == NULL || worker_poll(tx->reader, file);
+    (void)tree;
+    return tx->reader == NULL || worker_poll(tx->reader, file, notifies);
 }
 
 /* ---- opening and closing ---- */

@@ -432,7 +432,7 @@ struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *call
 void tx_end(struct tx *tx)
 {
     if (tx->reader != NULL) { /* The reader outlives the file. */
-        (void)worker_poll(tx->reader, NULL);
+        (void)worker_poll(tx->reader, NULL, false);
         worker_keep(tx->reader, 0);
     }
     tx->file = 0;

@@ -82,8 +82,8 @@ static enum error queue_resume(struct tree *tree, struct open_file *file,
 
 static bool queue_poll(struct tree *tree, struct open_file *file, bool notifies)
 {
-    (void)tree, (void)notifies; /* The worker always notifies. */
-    return worker_poll(*worker_at(file), file);
+    (void)tree;
+    return worker_poll(*worker_at(file), file, notifies);
 }
 
 static void queue_finish(struct tree *tree, struct open_file *file)

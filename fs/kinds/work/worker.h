@@ -50,8 +50,8 @@ void worker_write(struct tree *tree, struct fuse_req *request, struct worker *wo
 
 /* file_ops.poll for the file that reads through the worker: whether a record is there. It takes and
  * confirms nothing. The file is woken when a record comes, until worker_close or a call with NULL.
- */
-bool worker_poll(struct worker *worker, struct open_file *file);
+ * `waits` is file_ops.poll's `notifies`. */
+bool worker_poll(struct worker *worker, struct open_file *file, bool waits);
 
 /* ---- the reader of `.tx` ---- */
 

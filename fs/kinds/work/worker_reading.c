@@ -197,19 +197,22 @@ static bool is_ready(struct worker *worker)
     return worker->shared.ahead != NULL || partition_with_record(worker) != NULL;
 }
 
-/* In a share group only acquiring a record tells that there is one. The next read gets it. */
-static void record_await(struct worker *worker)
+/* In a share group only acquiring a record tells that there is one. The next read gets it.
+ * A first probe that does not wait acquires nothing: a loop that opens, probes and closes would use
+ * up the deliveries of records that it never sees. */
+static void record_await(struct worker *worker, bool waits)
 {
-    worker->shared.is_awaited = true;
+    worker->shared.is_awaited = waits || worker->shared.was_probed;
+    worker->shared.was_probed = true;
     worker_queue_ask(worker);
 }
 
-bool worker_poll(struct worker *worker, struct open_file *file)
+bool worker_poll(struct worker *worker, struct open_file *file, bool waits)
 {
     worker->polled = file;
     if (is_ready(worker))
         return true;
-    record_await(worker);
+    record_await(worker, waits);
     return false;
 }
 
@@ -343,7 +346,7 @@ void worker_read(struct tree *tree, struct fuse_req *request, struct worker *wor
     worker_serve(worker);
     if (!waits && !read->op.complete) {
         read->would_wait = true;
-        record_await(worker);
+        record_await(worker, false);
         worker_op_cancel(&read->op);
     }
     monitor_leave(tree->monitor);

@@ -51,6 +51,7 @@ struct worker_shared {
     uint32_t held_count;
     struct client_delivery *ahead; /* One of `held` that no read has begun; or NULL. */
     bool is_awaited;               /* poll(2) or a read with O_NONBLOCK has found no record. */
+    bool was_probed;               /* One of those has come before. */
     const struct client_delivery *cautious_of;
     struct timer caution; /* While it runs no further record is acquired. */
 };
