@@ -37,6 +37,7 @@ struct sampler {
     uint32_t picture_age; /* In steps. */
     uint32_t rest_steps;
     int64_t pictured_index; /* The metadata that the last picture had. */
+    bool has_writes;        /* In this step. They may be committed only after its picture. */
     bool has_changed;       /* Records or commits came since, or the lag was moving. */
     bool has_copies;
     double lag;
@@ -49,7 +50,7 @@ static void put_traffic(void *context, const struct uuid *topic_id,
 {
     struct sampler *sampler = context;
     const struct catalog_topic *topic = catalog_topic_find_id(sampler->broker->catalog, topic_id);
-    sampler->has_changed = true;
+    sampler->has_writes = sampler->has_changed = true;
     if (topic != NULL && !topic->internal) {
         sampler->traffic.records += traffic.records;
         sampler->traffic.bytes += traffic.bytes;
@@ -102,6 +103,7 @@ static void put_counters(struct sampler *sampler)
 {
     struct storage_space space;
     sampler->traffic = (struct partition_traffic){0};
+    sampler->has_writes = false;
     partition_table_take_traffic(sampler->broker->partitions, put_traffic, sampler);
     history_put(sampler->history, HISTORY_RECORDS,
                 (double)sampler->traffic.records / sampler->seconds);
@@ -145,7 +147,7 @@ static void put_lags(struct sampler *sampler, const struct picture *picture)
         sum += lag;
         entries += 1 + group->offset_count;
     }
-    sampler->has_changed = sum != sampler->lag || picture->groups_missing;
+    sampler->has_changed = sampler->has_writes || sum != sampler->lag || picture->groups_missing;
     sampler->lag = sum;
     sampler->picture_age = 0;
     sampler->rest_steps = 1 + entries / ENTRIES_PER_STEP;

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "commit_fixture.h"
+#include "handle/produce_fixture.h"
 #include "page/history.h"
 
 #include <cmocka.h>
@@ -56,6 +57,34 @@ static void traffic_lag_and_latency_are_recorded(void **state)
     assert_null(f->broker.history);
 }
 
+static void a_record_that_is_committed_after_the_step_counts_as_lag(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct sampler *sampler;
+    struct exchange exchange;
+    (void)fixture_topic(f, "orders", 1);
+    commit_offset(f, slice_of("billing"), "orders", 0, 0);
+    assert_int_equal(sampler_open(NULL, &f->broker, &sampler), ERROR_NONE);
+    struct buffer *batch = batch_make(5, SIMULATED_WALL_CLOCK_MS);
+    struct produce_request_partition_produce_data data = {.records.data =
+                                                              slice_from(batch->data, batch->size)};
+    struct produce_request_topic_produce_data topic = {slice_of("orders"), {{0}}, &data, 1};
+    struct produce_request *body = exchange_begin(f, &exchange, API_PRODUCE, 9);
+    body->acks = 0;
+    body->topic_data = &topic;
+    body->topic_data_count = 1;
+    exchange_start(f, &exchange);
+    while (exchange.done == 0) /* It is answered before the sync. */
+        assert_true(simulated_executor_step(f->executor));
+    sampler_step(sampler);
+    assert_last(f, HISTORY_LAG, 0);
+    step(f, sampler);
+    assert_last(f, HISTORY_LAG, 5);
+    exchange_done(&exchange);
+    buffer_unref(batch);
+    sampler_close(sampler);
+}
+
 /* A picture needs memory, so a step without an allocation has taken none. */
 static void an_idle_node_takes_no_picture(void **state)
 {
@@ -80,6 +109,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(traffic_lag_and_latency_are_recorded),
+        WITH_BROKER(a_record_that_is_committed_after_the_step_counts_as_lag),
         WITH_BROKER(an_idle_node_takes_no_picture),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
