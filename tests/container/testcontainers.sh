@@ -7,7 +7,7 @@ limit_seconds=600 # The first run fetches and compiles their libraries.
 # shellcheck source=../clients/cache.sh
 . "$source_root/tests/clients/cache.sh"
 
-needs java javac mvn go python3 node npm
+needs java javac mvn go python3 node npm setpriv
 programs=$source_root/tests/container/testcontainers
 # The tag of examples/container.md: Python and Node take it for Confluent's version.
 tagged=$IMAGE:7.9.0
@@ -49,6 +49,9 @@ prepare "$modules" fetch_node
 
 make_image "$tagged"
 start_docker_api
+setpriv --pdeathsig KILL python3 "$programs/whole_copies.py" /run/relay.sock /run/docker.sock > "$TEST_DIR/relay.log" 2>&1 &
+wait_for 20 grep -qs listening "$TEST_DIR/relay.log"
+DOCKER_HOST=unix:///run/relay.sock
 passes Java 'KafkaContainer ConfluentKafkaContainer' \
     java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx256M -cp "$jars/*" "$programs/Records.java"
 passes Go KRaft "$built/records"
