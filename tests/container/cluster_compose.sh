@@ -26,8 +26,8 @@ is_one_cluster() {
     done
 }
 
-is_healthy() {
-    podman exec "$(container_of kafka-2)" wget -qO- http://localhost:9644/metrics | grep -x 'topicfs_healthy 1' > /dev/null
+has_metric() {
+    podman exec "$(container_of kafka-2)" wget -qO- http://localhost:9644/metrics | grep -x "$1" > /dev/null
 }
 
 is_replicated() {
@@ -49,7 +49,9 @@ runs() {
     check "$style: three brokers are one cluster" wait_for 30 is_one_cluster
     check "$style: a topic has three replicas" wait_for 30 is_replicated
     check "$style: records are written" write < <(seq 50)
-    check "$style: the cluster is healthy" wait_for 30 is_healthy
+    check "$style: the cluster is healthy" wait_for 30 has_metric 'topicfs_healthy 1'
+    # Where the file has fewer controllers, brokers get votes some time after they have joined.
+    check "$style: three nodes or more vote" wait_for 30 has_metric 'topicfs_quorum_voters [3-5]'
     podman kill "$(container_of "$2")" > /dev/null
     check "$style: and written without $2" write < <(seq 51 100)
     check "$style: a group reads them all" wait_for 30 group_reads_all

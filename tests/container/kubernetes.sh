@@ -46,8 +46,9 @@ get() {
 is_alive() { get "$1" "$liveness" > /dev/null; }
 is_ready() { get "$1" "$readiness" > /dev/null; }
 
+# Without -E kcat gives up when its first connection fails, as one to a deleted pod does.
 client() {
-    kcat -b "$bootstrap" -m 30 \
+    kcat -E -b "$bootstrap" -m 30 \
         -X reconnect.backoff.max.ms=200 -X socket.connection.setup.timeout.ms=1000 "$@" 2>> "$TEST_DIR/kcat.log"
 }
 
@@ -55,9 +56,27 @@ produce_orders() {
     client -P -t orders -X acks=all -X enable.idempotence=true -X message.timeout.ms=$((30000 * ${PATIENCE:-1}))
 }
 
-# The sizes that the ISRs of the topic have, as pod $1 knows them.
-in_sync_counts() {
-    client -b "${addresses[$1]}:9092" -L -J -t orders | jq '.topics[0].partitions[].isrs | length' | sort -u | xargs
+# The number of ISRs that have pod $1, as it knows them. Another pod may drop out for a moment on a busy machine.
+in_sync_count() {
+    client -b "${addresses[$1]}:9092" -L -J -t orders | jq "[.topics[0].partitions[].isrs[] | select(.id == $1)] | length"
+}
+
+# Whether every pod lists these ids. A ready pod may not have heard yet of one that came after it.
+all_list() {
+    local address
+    for address in "${addresses[@]}"; do
+        [ "$(client -b "$address:9092" -L -J | jq -c '[.brokers[].id] | sort')" = "$1" ] || return 1
+    done
+}
+
+racks_are() {
+    [ "$(podman exec topicfs-0-topicfs kafka-broker-api-versions --bootstrap-server "$bootstrap" |
+        sed -n 's/.* rack: \([a-z]*\).*/\1/p' | sort | xargs)" = "$1" ]
+}
+
+# A leader that has just taken over may not know yet that the last records are committed.
+all_are_read() {
+    cmp <(sort "$TEST_DIR/written") <(client -C -t orders -e -q | sort)
 }
 
 make_image
@@ -77,13 +96,11 @@ check_not 'but not ready' is_ready 0
 pod_start 1
 pod_start 2
 for pod in 0 1 2; do check "pod $pod becomes ready" pod_await $pod; done
-check_equal 'they are one cluster, with the ordinals as ids' '[0,1,2]' "$(client -L -J | jq -c '[.brokers[].id] | sort')"
+check 'they are one cluster, with the ordinals as ids' wait_for 20 all_list '[0,1,2]'
 
 check 'a topic is created through the Service' \
     podman exec topicfs-0-topicfs kafka-topics --bootstrap-server "$bootstrap" --create --topic orders --partitions 6
-check_equal 'the zones are the racks' 'east north west' \
-    "$(podman exec topicfs-0-topicfs kafka-broker-api-versions --bootstrap-server "$bootstrap" |
-        sed -n 's/.* rack: \([a-z]*\).*/\1/p' | sort | xargs)"
+check 'the zones are the racks' wait_for 20 racks_are 'east north west'
 
 # One producer writes numbers through all that follows. It fails if a record is not acknowledged in time.
 mkfifo "$TEST_DIR/stop"
@@ -104,15 +121,15 @@ for pod in 2 1 0; do
     [ $pod != 2 ] || rm -r "$pods/data-topicfs-2"
     pod_start $pod
     check "pod $pod comes back" pod_await $pod
-    check_equal 'and is ready only when every replica is in sync' 3 "$(in_sync_counts $pod)"
+    check_equal 'and is ready only when all its replicas are in sync' 6 "$(in_sync_count $pod)"
 done
 echo >&"$stop"
 check 'no write failed' wait "$producer"
 printf 'without %d\n' 0 1 2 >> "$TEST_DIR/written"
-check_same 'every record is there once' <(sort "$TEST_DIR/written") <(client -C -t orders -e -q | sort)
+check 'every record is there once' wait_for 10 all_are_read
 
 pod_start 3
 check 'a fourth pod without a zone joins' pod_await 3
-check_equal 'and the others kept their ids' '[0,1,2,3]' "$(client -L -J | jq -c '[.brokers[].id] | sort')"
+check 'and the others kept their ids' wait_for 20 all_list '[0,1,2,3]'
 kill "$dns"
 finish

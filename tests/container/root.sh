@@ -11,8 +11,10 @@ check 'a node starts under any uid with a read-only root' wait_for 10 log_has ka
 BOOTSTRAP=127.0.0.1:9092
 produce orders 0 <<< first
 check_equal 'a record passes through the published port' first "$(consume orders 0)"
-check_equal 'the default user is not root, and finds another container by name' 1000:0 \
-    "$(podman run --rm "$IMAGE" bash -c 'nc -z kafka 9092 && sleep 0.1 && echo "$(id -u):$(id -g)"')"
+start_container neighbour "$IMAGE" sleep 1000
+check_equal 'the default user is not root' 1000:0 "$(podman exec neighbour bash -c 'sleep 0.1 && echo "$(id -u):$(id -g)"')"
+# Podman's DNS server reloads whenever a container starts or ends, and nobody waits for that.
+check 'and finds another container by name' wait_for 10 podman exec neighbour nc -z kafka 9092
 check 'any uid writes the directories for data and scripts' podman run --rm --user 4711:4711 "$IMAGE" sh -c \
     'touch /var/lib/kafka/data/a /bitnami/kafka/a /tmp/a /mnt/kafka/a /etc/confluent/docker/a a && ! touch /usr/bin/a 2> /dev/null'
 check 'curl and wget run, and the certificates and licences are there' podman exec kafka sh -c \
