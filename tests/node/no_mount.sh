@@ -19,13 +19,14 @@ without_right=(setpriv --bounding-set=-sys_admin env PATH=/nowhere)
 
 # start_node would wait for a mount.
 start() {
-    "$@" "${settings[@]}" 2> "$NODE_LOG" &
+    : > "$NODE_LOG" # A redirection of the background job could come after the first grep.
+    "$@" "${settings[@]}" 2>> "$NODE_LOG" &
     NODE_PID=$!
     wait_for 20 grep -q event=node_started "$NODE_LOG" || fail 'the node started'
     http=127.0.0.1:$(sed -n 's/.* event=http_started .* port=\([0-9]*\).*/\1/p' "$NODE_LOG")
 }
 page_says() { curl -s "http://$http/" | grep -q -e "$1"; }
-healthy() { curl -s "http://$http/metrics" | sed -n 's/^topicfs_healthy //p'; }
+healthy_is() { curl -s "http://$http/metrics" | grep -qx "topicfs_healthy $1"; }
 status_says() { tac "$TEST_DIR/notified" | grep -m 1 '^STATUS=' | grep -q "$1"; }
 
 check_error 'a node that is started by hand refuses' '/dev/fuse is missing' "$TOPICFS" -f "${settings[@]}"
@@ -35,7 +36,7 @@ check 'a container without the device serves the port' produce orders 0 <<< one
 check_equal 'and says in one line how to get the mount' 1 "$(grep -c -e '--device /dev/fuse --cap-add SYS_ADMIN' "$NODE_LOG")"
 check_not 'which is no error' grep -q 'level=error' "$NODE_LOG"
 check 'the page has the note' page_says 'not mounted: this container has no /dev/fuse'
-check_equal 'and the node is healthy' 1 "$(healthy)"
+check 'and the node is healthy' wait_for 10 healthy_is 1 # A slow sync is a fault while it lasts.
 check_not 'it starts no process for the mount' pgrep -P "$NODE_PID"
 stop_node
 
@@ -52,11 +53,11 @@ start "${service[@]}"
 check_equal 'the service serves the port' one "$(consume orders 0)"
 check 'its status line says why there is no mount' wait_for 5 status_says 'not mounted: .*/dev/fuse is missing.*modprobe fuse'
 check 'so does the page' page_says 'not mounted: .*/dev/fuse is missing'
-check_equal 'and that is a fault' 0 "$(healthy)"
+check 'and that is a fault' healthy_is 0
 mknod /dev/fuse c 10 229
 check 'it mounts when the device appears' wait_for 10 mount_answers
 check 'and the status line is clear' wait_for 5 status_says 'all in sync$'
-check_equal 'as is the health' ok "$(cat "$MOUNT/.health")"
+check 'as is the health' wait_for 10 grep -qx ok "$MOUNT/.health"
 stop_node
 
 start "${without_right[@]}" "$(command -v env)" "${service[@]:1}"
@@ -68,7 +69,7 @@ kill "$manager"
 start "${without_right[@]}" "$TOPICFS" --container
 check 'a container with the device and without the right names the flags' \
     grep -q 'level=error.*event=not_mounted.*--cap-add SYS_ADMIN' "$NODE_LOG"
-check_equal 'and is not healthy' 0 "$(healthy)"
+check 'and is not healthy' healthy_is 0
 check_not 'every line is a report' grep -v event= "$NODE_LOG"
 stop_node
 finish

@@ -24,7 +24,14 @@ run_other() {
     wait $!
 }
 
-start_node
+# The Kafka port answers before the node has bound the registry's.
+start() {
+    : > "$NODE_LOG"
+    start_node
+    wait_for 20 grep -q event=node_started "$NODE_LOG" || fail 'the node started'
+}
+
+start
 has .id 1 POST /subjects/first/versions '{"schema":"\"string\""}'
 run_other second "${other[@]}"
 check_equal 'a busy default port is told once' 1 "$(grep -c event=registry_port_refused second.log)"
@@ -35,12 +42,12 @@ for mistake in '8081|is not HOST:PORT' ':8082|is not loopback' 'OUTER://127.0.0.
 done
 kill -USR2 "$NODE_PID"
 check 'the node hands over to the next program' wait "$NODE_PID"
-start_node
+start
 answers '["first"]' GET /subjects
 stop_node
 
 rm data/topicfs.registry # Earlier releases did not write it.
-start_node
+start
 check_not 'an upgraded node leaves the port alone' port_answers 8081
 stop_node
 

@@ -59,7 +59,7 @@ kafka-console-producer "${at[@]}" --topic later <<< hello
 wait "$reader"
 check_equal 'a consumer waits for the node and for its topic' '0 hello' "$? $(< first)"
 check 'cub finds one broker' cub kafka-ready -b "$BOOTSTRAP" 1 60
-check_error 'and not two' 'Expected 2 brokers but found only 1' cub kafka-ready 2 1 -b "$BOOTSTRAP"
+check_error 'and not two' 'Expected 2 brokers but found only 1' cub kafka-ready 2 "${PATIENCE:-1}" -b "$BOOTSTRAP"
 
 check_error 'an unknown option is named' '--zookeeper is not supported' kafka-topics --zookeeper x:2181 --list
 check_error 'an unknown key of the formatter too' 'print.kye is not supported' \
@@ -146,7 +146,7 @@ check_error 'Kerberos' 'sasl.mechanism=GSSAPI is not supported' lists "$users"
 shows_renewed() {
     openssl s_client -connect "$users" -CAfile root.crt -verify_return_error -verify_hostname renewed < /dev/null > /dev/null 2>&1
 }
-cp cut.jks node.jks
+mv cut.jks node.jks
 check 'the node reports a truncated store' wait_for 20 grep -q 'event=certificate_refused.*truncated' "$NODE_LOG"
 mv renewed.jks node.jks
 check 'and takes a new one' wait_for 20 shows_renewed

@@ -19,7 +19,8 @@ refused() {
     local text=$1 setting overrides=()
     shift
     for setting in "${own[@]}" "$@"; do overrides+=(--override "$setting"); done
-    check_error "$* is refused" "$text" timeout 5 "$TOPICFS" -f --no-mount --override "log.dirs=$TEST_DIR/data" "${overrides[@]}"
+    check_error "$* is refused" "$text" timeout $((5 * ${PATIENCE:-1})) \
+        "$TOPICFS" -f --no-mount --override "log.dirs=$TEST_DIR/data" "${overrides[@]}"
 }
 
 starts() {

@@ -80,7 +80,7 @@ check 'the reason of a refusal is told' grep -q 'mkdir.*two.*EINVAL.*a topic nam
 check 'the manual is a page' [ "$(output_of 'cat /mnt/kafka/.help' | wc -l)" -ge 20 ]
 three=$(output_of ./examples/three_nodes.sh)
 check 'the cluster forms' grep -q '^formed in [0-9]* ms' <<< "$three"
-check 'in under 10 s' [ "$(sed -n 's/^formed in \([0-9]*\) ms/\1/p' <<< "$three")" -lt 10000 ]
+check 'in under 10 s' [ "$(sed -n 's/^formed in \([0-9]*\) ms/\1/p' <<< "$three")" -lt $((10000 * ${PATIENCE:-1})) ]
 check 'and loses nothing with its leader' grep -q '^all 2000 lines are there' <<< "$three"
 check_equal 'what one node wrote another reads' 'paid on node 2' \
     "$(output_of 'timeout 10 tail -n 1 -f ~/topicfs-three/3/mount/payments/0 | head -n 1')"
