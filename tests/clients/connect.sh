@@ -26,7 +26,8 @@ connect() {
 # $KILL_LEADER in their environment. $KILL_LEADER TOPIC kills a node that leads a partition of it, never the first.
 # With two_listeners=yes each node has a second listener, and $OUTSIDE is the first node's.
 # With has_registries=yes each serves the schema registry, at its address in cluster_registries.
-two_listeners=no has_registries=no
+# Node ids follow the order of the ports. With has_fixed_ids=yes the node in cluster/N has the id N.
+two_listeners=no has_registries=no has_fixed_ids=no
 connect_cluster() {
     local number
     [ -z "${TOPICFS_PEER:-}" ] || finish # Three nodes of somebody else's cannot be killed from here.
@@ -73,6 +74,7 @@ start_cluster_node() {
         --override inter.broker.listener.name=PLAINTEXT)
     for setting in $(registry_setting) "${cluster_settings[@]}"; do overrides+=(--override "$setting"); done
     [ $has_registries = no ] || overrides+=(--override "topicfs.registry.listener=${cluster_registries[$1 - 1]}")
+    [ $has_fixed_ids = no ] || overrides+=(--override "node.id=$1")
     "$TOPICFS" -f --no-mount --override "topicfs.nodes=$nodes" --override "log.dirs=$TEST_DIR/cluster/$1" \
         --override "listeners=${cluster_listeners[$1 - 1]}" --override num.partitions=3 \
         --override "topicfs.token.file=$TEST_DIR/cluster/token" --override group.initial.rebalance.delay.ms=300 \
@@ -82,6 +84,12 @@ start_cluster_node() {
 
 cluster_is_up() {
     kcat -L -m 2 -b "$BOOTSTRAP" 2> /dev/null | grep -q '3 brokers'
+}
+
+cluster_is_in_sync() {
+    local listing
+    listing=$(kcat -L -b "$BOOTSTRAP" 2> /dev/null) && grep -q '3 brokers' <<< "$listing" &&
+        ! grep 'isrs:' <<< "$listing" | grep -qvE 'isrs: [0-9]+,[0-9]+,[0-9]+'
 }
 
 # Ends the test as it stands; nodes that nobody killed have run to the end and stop in good order.

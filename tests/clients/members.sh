@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Consumer and share groups with the Java client, librdkafka and franz-go: on one node, and on three that are killed in turn.
-limit_seconds=600
+limit_seconds=900
 . "$(dirname "$0")/connect.sh"
 . "$suite_dir/java/prepare.sh"
 . "$suite_dir/python/prepare.sh"
@@ -27,12 +27,6 @@ run_scenarios() {
         "librdkafka=$environment/bin/python $programs/librdkafka_members.py" "franz-go=$TEST_DIR/franz-go"
 }
 
-all_in_sync() {
-    local listing
-    listing=$(kcat -L -b "$BOOTSTRAP" 2> /dev/null) && grep -q '3 brokers' <<< "$listing" &&
-        ! grep 'isrs:' <<< "$listing" | grep -qvE 'isrs: [0-9]+,[0-9]+,[0-9]+'
-}
-
 node_kill() {
     kill -KILL "$(< "$TEST_DIR/cluster/$1.pid")" || return
     wait "$(< "$TEST_DIR/cluster/$1.pid")" 2> /dev/null
@@ -40,7 +34,7 @@ node_kill() {
 }
 
 node_start() {
-    start_cluster_node "$1" && wait_for 60 all_in_sync
+    start_cluster_node "$1" && wait_for 60 cluster_is_in_sync
 }
 
 quick=(group.{consumer,share}.{min.heartbeat,heartbeat,assignment}.interval.ms=200 group.share.min.record.lock.duration.ms=1000)

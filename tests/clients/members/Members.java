@@ -27,6 +27,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 public final class Members extends Thread implements ConsumerRebalanceListener {
     private static final Duration POLL = Duration.ofMillis(100);
+    private static final Duration CLOSE = Duration.ofSeconds(3);
     private static String bootstrap;
     private final String name;
     private final String kind;
@@ -146,6 +147,8 @@ public final class Members extends Thread implements ConsumerRebalanceListener {
                     }
                 }));
             }
+            // A consumer that has had a session with a dead node waits for the whole timeout, by default 30 s.
+            consumer.close(CLOSE);
         }
     }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A group under test: its topic, the records written to it, and all that its members report."""
 import collections
+import contextlib
 import os
 import subprocess
 import threading
@@ -50,9 +51,16 @@ class Cluster:
 
     def __init__(self, bootstrap: str, prefix: str) -> None:
         self.bootstrap, self.prefix = bootstrap, prefix
+        self.live_address = bootstrap.split(",")[0]
         self.settings = {"bootstrap.servers": bootstrap, "log_level": 0}
         self.admin = AdminClient(self.settings)
         self.producer = Producer(self.settings | {"enable.idempotence": True})
+
+    def configure(self, group: str, settings: dict[str, str]) -> None:
+        """Sets keys of a group. A node has them once it knows a topic that was created later."""
+        entries = [ConfigEntry(*setting, incremental_operation=AlterConfigOpType.SET) for setting in settings.items()]
+        resource = ConfigResource(ResourceType.GROUP, group, incremental_configs=entries)
+        self.admin.incremental_alter_configs([resource])[resource].result()
 
     def create(self, topic: str) -> None:
         """A topic on all nodes."""
@@ -70,16 +78,20 @@ class Cluster:
                 time.sleep(0.02)
 
     def ask_coordinator(self, group: str, api: str, version: int, body: dict[str, Any]) -> dict[str, Any]:
-        """For requests that librdkafka cannot send. All nodes must be up."""
-        address = self.bootstrap.split(",")[0]
-        found = Connection(address).ask("find_coordinator", 3, {"Key": group})
-        return Connection(address if found["ErrorCode"] else f"{found['Host']}:{found['Port']}").ask(api, version, body)
+        """For requests that librdkafka cannot send. Without a coordinator, a live node answers with an error."""
+        node = Connection(self.live_address)
+        found = node.ask("find_coordinator", 3, {"Key": group})
+        if found["ErrorCode"] == 0:
+            with contextlib.suppress(ConnectionRefusedError):
+                node = Connection(f"{found['Host']}:{found['Port']}")
+        return node.ask(api, version, body)
 
 
 class Group:
     """The topic has the group's name. The value of a record is VERB:TOPIC:PARTITION:OFFSET."""
 
-    def __init__(self, cluster: Cluster, client: Client, words: str, verbs: tuple[str, ...] = ("accept",)) -> None:
+    def __init__(self, cluster: Cluster, client: Client, words: str, verbs: tuple[str, ...] = ("accept",),
+                 settings: dict[str, str] | None = None) -> None:
         self.cluster, self.client, self.verbs = cluster, client, verbs
         self.name = f"{cluster.prefix}.{client.name}.{words}"
         self.lock = threading.Lock()
@@ -90,32 +102,52 @@ class Group:
         self.ends: collections.Counter[Place] = collections.Counter()
         self.counts: dict[str, list[int]] = collections.defaultdict(list)  # Delivery counts by value.
         self.readers: set[str] = set()
-        self.settled: dict[str, str] = {}  # The member, by value.
-        self.loses_locks = False  # A member may still report what a dead leader gave it, after another has settled that.
-        self.revokes_late = False
+        self.settled: set[str] = set()
+        self.loses_locks = False
+        self.settled_at_start: dict[str, set[str]] = {}  # By member.
+        self.settled_at_kill: dict[str, int] = {}  # The last delivery count, by value.
+        self.open_at_kill: set[str] = set()
+        self.skips_revocations = False
         self.faults: list[str] = []
         client.groups[self.name] = self
+        if settings:
+            cluster.configure(self.name, settings)
         cluster.create(self.name)
+
+    def note_kill(self) -> None:
+        """Comes just before a node is killed."""
+        with self.lock:
+            self.open_at_kill |= set(self.written) - self.settled
+            self.settled_at_kill = {value: max(self.counts[value]) for value in self.settled - self.open_at_kill}
+
+    def was_settled(self, member: str, value: str, count: int) -> bool:
+        """Whether this delivery began after the record was settled.
+
+        A member can report a delivery late, when its lock has ended and another member has settled the record. Such a
+        delivery has a lower count. It has the same count if a leader died in between, because locks are not stored.
+        A lost acknowledgement repeats the count too, but for a record that was settled before the kill.
+        """
+        if not self.loses_locks:
+            return value in self.settled
+        return value in self.settled_at_start[member] or count >= self.settled_at_kill.get(value, count + 1)
 
     def note(self, member: str, event: str, *words: str) -> None:
         """Checks the rules that hold at all times."""
         with self.lock:
             if event in ("assigned", "revoked"):
                 place = words[0], int(words[1])
-                owner = self.owners.pop(place, member)
-                if owner != member and not self.revokes_late:
+                if self.owners.pop(place, member) != member and not (event == "assigned" and self.skips_revocations):
                     self.faults.append(f"{place} is {event} at {member} while another member has it")
-                if event == "assigned" or owner != member:
-                    self.owners[place] = member if event == "assigned" else owner
+                if event == "assigned":
+                    self.owners[place] = member
                 self.moves.append((member, event))
             elif event == "record":
-                is_settled = words[3] in self.settled and (self.settled[words[3]] == member or not self.loses_locks)
-                if words[3].split(":")[1:] != list(words[:3]) or is_settled:
+                if words[3].split(":")[1:] != list(words[:3]) or self.was_settled(member, words[3], int(words[4])):
                     self.faults.append(f"{member} got a wrong or settled record: {words}")
                 self.counts[words[3]].append(int(words[4]))
                 self.readers.add(member)
             elif event == "settled":
-                self.settled[words[0]] = member
+                self.settled.add(words[0])
             elif event == "stopped":
                 self.running.remove(member)
             else:
@@ -142,9 +174,11 @@ class Group:
 
     def start(self, member: str, kind: str, *instance: str, topic: str | None = None) -> None:
         """Starts a member."""
-        self.running.add(member)
-        # In a transaction franz-go may report a partition as revoked to the coordinator before its callback has run.
-        self.revokes_late = kind == "copier" and self.client.name == "franz-go"
+        with self.lock:
+            self.running.add(member)
+            self.settled_at_start[member] = set(self.settled)
+        # franz-go's GroupTransactSession calls OnPartitionsRevoked only for the first revocation of each transaction.
+        self.skips_revocations = kind == "copier" and self.client.name == "franz-go"
         self.client.tell("start", f"{self.name}/{member}", kind, self.name, topic or self.name, *instance)
 
     def stop(self, *members: str) -> None:
@@ -168,6 +202,7 @@ class Group:
                 self.written.append(f"{self.verbs[offset % len(self.verbs)]}:{place[0]}:{place[1]}:{offset}")
                 self.cluster.producer.produce(place[0], self.written[-1], partition=place[1])
             self.ends[place] += count
+        self.cluster.producer.poll(0)  # Delivered records fill its queue until it is polled.
 
     def read_all(self) -> None:
         """Waits until every record has been delivered."""
@@ -199,16 +234,8 @@ class Group:
         except KafkaException as error:
             return str(error)
 
-    def configure(self, settings: dict[str, str]) -> None:
-        """Sets keys of the group, and waits until they can be read back."""
-        entries = [ConfigEntry(*setting, incremental_operation=AlterConfigOpType.SET) for setting in settings.items()]
-        resource = ConfigResource(ResourceType.GROUP, self.name, incremental_configs=entries)
-        self.cluster.admin.incremental_alter_configs([resource])[resource].result()
-        self.wait(lambda: settings.items() <= {key: entry.value for key, entry in self.cluster.admin.describe_configs(
-            [resource])[resource].result().items()}.items(), "the settings are in force")
-
     def is_shared_evenly(self) -> bool:
-        """Whether the members of a share group have equal parts."""
+        """Whether the members of a share group have equal parts. A member's part changes only with its heartbeat."""
         answer = self.cluster.ask_coordinator(self.name, "share_group_describe", 1, {"GroupIds": [self.name]})
         parts = [len(topic["Partitions"]) for member in answer["Groups"][0]["Members"]
                  for topic in member["Assignment"]["TopicPartitions"]]

@@ -118,19 +118,21 @@ def transactions(cluster: Cluster, client: Client) -> None:
 
 def queue(cluster: Cluster, client: Client) -> None:
     """share members accept, release, reject and renew; a record that always fails ends at the delivery limit"""
-    group = Group(cluster, client, "queue", (*VERBS, "renew", "poison"))
-    group.configure({"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "3"})
+    group = Group(cluster, client, "queue", (*VERBS, "renew", "poison"),
+                  {"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "3"})
     for member in "abc":
         group.start(member, "share")
     # The Java client drops its acknowledgements for a partition that it has just lost, so only later records count.
     group.wait(group.is_shared_evenly, "each member has two partitions")
-    group.write(1)
-    group.wait(lambda: group.readers == group.running and group.lags() == [0] * PARTITIONS, "each member gets records")
+    group.wait(lambda: group.readers == group.running, "each member gets records", group.write)
+    group.read_all()
+    group.wait(lambda: group.lags() == [0] * PARTITIONS, "the first records are finished")
+    early = len(group.written)
     group.write(28)
     group.read_all()
     group.wait(lambda: group.lags() == [0] * PARTITIONS, "the lag is 0")
     group.stop()
-    for value in group.written[PARTITIONS:]:
+    for value in group.written[early:]:
         verb, counts = value.split(":")[0], group.counts[value]
         group.require(counts == {"release": [1, 2], "poison": [1, 2, 3]}.get(verb, [1]), f"{value} came with {counts}")
         group.require((value in group.settled) == (verb != "poison"), f"{value} is settled")
@@ -141,7 +143,8 @@ def failover(cluster: Cluster, clients: list[Client], pipes: str) -> None:
 
     No lock is renewed: the Java client 4.3.1 stops for good when commitSync goes to two nodes and only the first to
     answer had a renewal. librdkafka has no copier here: if the group's coordinator dies just before
-    send_offsets_to_transaction, it drops that broker, never looks for the new coordinator, and never returns.
+    send_offsets_to_transaction, it drops that broker, never looks for the new coordinator, and never returns
+    (librdkafka's issue 5511).
     """
     def ask(words: str) -> None:
         with open(f"{pipes}/asks", "w", encoding="ascii") as asks:
@@ -151,13 +154,12 @@ def failover(cluster: Cluster, clients: list[Client], pipes: str) -> None:
                 raise Failure(words)
 
     def begin(client: Client, kind: str) -> tuple[Group, str]:
-        group = Group(cluster, client, kind, VERBS)
+        # Kills and closes use up deliveries, and no record may reach the limit.
+        settings = {"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "10",
+                    "share.record.lock.duration.ms": "6000"}
+        group = Group(cluster, client, kind, VERBS, settings if kind == "share" else None)
         group.loses_locks = True
-        if kind == "share":
-            # Kills and closes use up deliveries, and no record may reach the limit.
-            group.configure({"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "10",
-                             "share.record.lock.duration.ms": "6000"})
-        elif kind == "copier":
+        if kind == "copier":
             cluster.create(group.name + ".out")
         group.start("stays", kind)
         return group, kind
@@ -169,6 +171,7 @@ def failover(cluster: Cluster, clients: list[Client], pipes: str) -> None:
         group.start(f"m{number}", kind)
         if kind == "share":
             group.wait(lambda: f"m{number}" in group.readers, "the new member gets records", group.write)
+            group.wait(group.is_shared_evenly, "each member has found the coordinator")
         else:
             group.balance()
         # Not sooner: a member that has not found the new coordinator cannot leave, and stays until its session ends.
@@ -191,6 +194,9 @@ def failover(cluster: Cluster, clients: list[Client], pipes: str) -> None:
         if number > 0:
             for group, _ in groups:
                 group.write(50)
+            for group, _ in groups:
+                group.note_kill()
+            cluster.live_address = cluster.bootstrap.split(",")[number % 3]
             ask(f"kill {number}")
         when = f"kill {number} of 3" if number else "three nodes"
         run_all({f"{when}: {group.client.name}: the {kind} group takes a member and gets every record":
