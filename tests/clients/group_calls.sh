@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Requests of consumer, share and streams groups, right and wrong ones, get the same answers from us as from Apache
 # Kafka, field by field.
-limit_seconds=600
+limit_seconds=900
 . "$(dirname "$0")/connect.sh"
 . "$suite_dir/java/prepare.sh"
 . "$suite_dir/python/prepare.sh"
@@ -17,7 +17,8 @@ settings=(group.{consumer,share,streams}.{assignment.interval.ms=0,min.heartbeat
     group.{,streams.}initial.rebalance.delay.ms=0 group.{consumer,share}.max.size=10
     group.share.min.record.lock.duration.ms=1000 {offsets.topic,share.coordinator.state.topic,transaction.state.log}.num.partitions=1
     log.retention.ms=-1)
-apache_settings=$(printf '%s\n' "${settings[@]}")
+# A write that timed out on a busy machine would be sent again, and change an epoch twice.
+apache_settings=$(printf '%s\n' "${settings[@]}" offsets.commit.timeout.ms=60000 share.coordinator.write.timeout.ms=60000)
 connect "${settings[@]}"
 start_apache_kafka
 "$environment/bin/python" -B "$suite_dir/beside/group_calls.py" "$BOOTSTRAP" "$APACHE" "$PREFIX" "$@" || fail_quietly $?

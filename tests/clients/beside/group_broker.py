@@ -88,10 +88,19 @@ class GroupBroker(Broker):
             "Configs": configs}]})
 
     def configure(self, settings: Answer) -> None:
-        """Sets the group's keys and waits until they are in force."""
+        """Sets the group's keys and waits until they are in force.
+
+        Apache Kafka shows a change a moment before it obeys it. It has obeyed once it shows a later change.
+        """
+        def wait_until_shown(group: str, keys: Answer) -> None:
+            self.wait_for(lambda answer: {one["Name"]: one["Value"] for one in answer["Results"][0]["Configs"]} == keys,
+                          "describe_configs", 4, self.settings_request(list(keys), group), silent=True)
         self.alter(settings)
-        self.wait_for(lambda answer: {one["Name"]: one["Value"] for one in answer["Results"][0]["Configs"]} == settings,
-                   "describe_configs", 4, self.settings_request(list(settings)), silent=True)
+        wait_until_shown(self.group, settings)
+        later = {"streams.initial.rebalance.delay.ms": str(len(self.said))}
+        self.alter(later, group=self.topic + ".later")
+        self.said.pop()
+        wait_until_shown(self.topic + ".later", later)
 
     def settings_request(self, keys: list[str] | None, group: str | None = None) -> Answer:
         """The body of DescribeConfigs for the group."""

@@ -183,6 +183,8 @@ def main() -> None:
     stories = [story for story in STORIES if not wanted or re.match("|".join(wanted), story.__name__)]
     expected = Expected(EXPECTED)
     failed = 0
+    for address in (ours, theirs):  # The share coordinator loads at its first use, and requests may fail meanwhile.
+        share.begin(GroupBroker(address, f"{prefix}.first"))
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
         told = [[pool.submit(tell, story, address, prefix) for address in (ours, theirs)] for story in stories]
         for story, (first, second) in zip(stories, told):

@@ -268,8 +268,12 @@ def share_locks(one: GroupBroker) -> None:
     begin(one, 1, record_lock_duration_ms="1000", delivery_count_limit="2")
     a, b = Session(one, "a"), Session(one, "b")
     a.fetch()
+    # The second lock is long, so that b still holds it when a acknowledges. A renewal then shortens it.
+    one.configure({"share.record.lock.duration.ms": "60000"})
     b.fetch()
     a.acknowledge((0, 0, [ACCEPT]))
+    one.configure({"share.record.lock.duration.ms": "1000"})
+    b.acknowledge((0, 0, [RENEW]), IsRenewAck=True)
     offsets(one, 0)
 
 
