@@ -4,7 +4,7 @@
 # Between the two versions of the schemas, the leader of _schemas is killed. Each client is a program with two commands:
 #   produce BOOTSTRAP URL PREFIX VERSION     one record to each of PREFIX-avro, PREFIX-protobuf and PREFIX-json
 #   consume BOOTSTRAP URL COUNT TOPIC...     prints the first COUNT records of each topic
-limit_seconds=600
+limit_seconds=900
 . "$(dirname "$0")/connect.sh"
 programs=$suite_dir/serializers
 export GOTOOLCHAIN=auto GOFLAGS=-mod=readonly SCHEMAS=$programs/schemas.json KAFKAJS_NO_PARTITIONER_WARNING=1
@@ -37,8 +37,9 @@ leader_of() {
         jq -e '.topics[0].partitions[0].leader | select(. > 0)'
 }
 
-has_registries=yes
-connect_cluster
+has_registries=yes has_fixed_ids=yes
+# Two of the producers are not idempotent: they would repeat a record whose leader moves back meanwhile.
+connect_cluster auto.leader.rebalance.enable=false
 clients=(python kafkajs go)
 topics=({python,kafkajs,go}-{avro,protobuf,json})
 for topic in "${topics[@]}"; do

@@ -21,6 +21,7 @@ check 'the application builds' javac -nowarn -d "$TEST_DIR/classes" -cp "$jars/*
 connect "${settings[@]}"
 run_shop "$BOOTSTRAP"
 
+has_fixed_ids=yes
 connect_cluster "${settings[@]}" default.replication.factor=3
 export KILL_COORDINATOR=$TEST_DIR/kill_coordinator
 cat > "$KILL_COORDINATOR" <<KILL
