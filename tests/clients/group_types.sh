@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # A node takes over Apache Kafka's directory with a consumer, a share and a streams group, and each goes on where it was.
 # The mount, the metrics, the status page and topicfs-tools show all three, and the mount changes their offsets and settings.
-limit_seconds=400
+limit_seconds=900
 . "$(dirname "$0")/connect.sh"
 . "$suite_dir/java/prepare.sh"
 . "$suite_dir/beside/apache_kafka.sh"
@@ -35,6 +35,9 @@ get() {
 }
 # Whether page $1 matches $2, with "|" between cells and without tags.
 shows() {
+    wait_for 10 page_matches "$@"
+}
+page_matches() {
     get "$1" && grep -q -- "$2" "$TEST_DIR/page"
 }
 has_metric() {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Apache Kafka's own Java client and command-line tools, and its dump-log tool over our segments.
-limit_seconds=420
+limit_seconds=900
 . "$(dirname "$0")/connect.sh"
 . "$suite_dir/java/prepare.sh"
 

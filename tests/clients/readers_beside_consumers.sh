@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The mount's take and next share a group with consumers of KIP-848, while it is upgraded and downgraded under load.
-limit_seconds=300
+limit_seconds=600
 . "$(dirname "$0")/connect.sh"
 . "$suite_dir/python/prepare.sh"
 

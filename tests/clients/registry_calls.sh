@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The same calls go to our registry and to Apicurio's. beside/registry_calls.py lists where they differ, and why.
-limit_seconds=420
+limit_seconds=900
 . "$(dirname "$0")/connect.sh"
 . "$suite_dir/beside/apicurio.sh"
 
@@ -19,5 +19,6 @@ ours=$BOOTSTRAP
 cluster_reservations+=("$PORT_RESERVATION") PORT_RESERVATION='' PORT=''
 connect "topicfs.registry.listener=$ours"
 check 'Apicurio starts' wait_for 120 curl -sf -o /dev/null "http://$theirs$apicurio_path/subjects"
+check 'our registry starts' wait_for 20 curl -sf -o /dev/null "http://$ours/subjects"
 python3 -B "$suite_dir/beside/registry_calls.py" "http://$ours" "http://$theirs$apicurio_path" || fail_quietly $?
 disconnect

@@ -39,17 +39,12 @@ restart_in_turn() {
         kill -TERM "$(cat "$TEST_DIR/cluster/$number.pid")"
         wait "$(cat "$TEST_DIR/cluster/$number.pid")" || return 1
         start_cluster_node "$number"
-        wait_for 60 all_in_sync || return 1
+        wait_for 60 cluster_is_in_sync || return 1
     done
-}
-
-all_in_sync() {
-    [ "$(kcat -L -b "$BOOTSTRAP" 2> /dev/null | grep -cE 'isrs: [0-9]+,[0-9]+,[0-9]+')" -ge "$partitions" ]
 }
 
 two_listeners=yes
 connect_cluster
-partitions=$(awk '!/^#/ { n += $2 } END { print n }' "$programs/scenario")
 mkfifo "$TEST_DIR/asks" "$TEST_DIR/answers"
 exec {asks}<> "$TEST_DIR/asks" # Opened both ways: waits for no other end.
 run_traffic() {

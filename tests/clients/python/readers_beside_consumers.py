@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """readers_beside_consumers.py MOUNT BOOTSTRAP PREFIX: `cat take` and `cat next` in a group with KIP-848 consumers."""
 import collections
+import os
 import subprocess
 import sys
 import threading
@@ -13,7 +14,7 @@ from confluent_kafka.admin import AdminClient
 
 MOUNT, BOOTSTRAP, PREFIX = Path(sys.argv[1]), sys.argv[2], sys.argv[3]
 PARTITIONS = 12
-SECONDS = 60
+SECONDS = 60 * int(os.environ.get("PATIENCE", "1"))
 
 
 class Reader:

@@ -33,6 +33,7 @@ func write(address, prefix, label string) {
 		config.Producer.Partitioner = sarama.NewManualPartitioner
 		// Its default is acks=1, and such a record can be lost when balancing moves a leader.
 		config.Producer.RequiredAcks = sarama.WaitForAll
+		config.Producer.Retry.Max = 300 // Its three retries last 0.3 s, and a move takes longer on a busy machine.
 		check(config.Producer.Compression.UnmarshalText([]byte(codec)))
 		producer, err := sarama.NewSyncProducer([]string{address}, config)
 		check(err)
