@@ -3,6 +3,9 @@
  * records with the real library. */
 #include "schema/schema_fixture.h"
 
+#include "base/base64.h"
+#include "base/varint.h"
+
 #define P3 "syntax='proto3';"
 #define P2 "syntax='proto2';"
 #define IMPORT(name) "import 'google/protobuf/" name ".proto';"
@@ -155,6 +158,7 @@ static void a_file_past_a_limit_is_refused(void **state)
     static const char *const rows[][4] = {
         {"", "message A {", "", "nest too deeply"},
         {"option (a) = {", "b <", "};", "nest too deeply"},
+        {"option (a) = { b:", "[", "};", "nest too deeply"},
         {"option (a)", ".b", "= 1;", "nest too deeply"},
         {"message A", "a", "{}", "a full name has too many bytes"},
         {"message A { reserved 1", ",1", ";}", "too many imports, ranges or options"},
@@ -172,6 +176,62 @@ static void a_file_past_a_limit_is_refused(void **state)
         assert_refused(slice_of(text.bytes), ERROR_TOO_LARGE, rows[i][3]);
         text_done(&text);
     }
+}
+
+/* Makes the bytes the content of a field. `tag` has the wire type LENGTH. */
+static void wrap(struct text *bytes, const char *tag)
+{
+    uint8_t size[VARLONG_BYTES_MAX];
+    struct text outer = {0};
+    text_add(&outer, "%s", tag);
+    text_add_bytes(&outer, size, varlong_unsigned_write(size, bytes->size));
+    text_add_bytes(&outer, bytes->bytes, bytes->size);
+    text_done(bytes);
+    *bytes = outer;
+}
+
+static void options_in_a_descriptor_have_the_limits_of_text(void **state)
+{
+    static const char *const pieces[] = {"a{", "# }\na{", "\x12\5\x0a\1a\x10\1"};
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        char text[2048];
+        struct text bytes = {0};
+        for (int count = 0; count < 101; count++)
+            text_add(&bytes, "%s", pieces[i]);
+        if (i < 2)
+            wrap(&bytes, "\x42"); /* aggregate_value; the last piece is a part of the name. */
+        wrap(&bytes, "\xba\x3e"); /* uninterpreted_option */
+        wrap(&bytes, "\x42");     /* options */
+        assert_refused(slice_of(base64_encode(slice_from(bytes.bytes, bytes.size), text)),
+                       ERROR_TOO_LARGE, "nest too deeply");
+        text_done(&bytes);
+    }
+}
+
+static void a_long_chain_of_messages_is_refused(void **state)
+{
+    struct text text = {0};
+    (void)state;
+    text_add(&text, P2 IMPORT("descriptor") "extend google.protobuf.FileOptions {"
+                                            "optional M0 o = 5000; } option (o) = {};");
+    for (int i = 0; i <= 10000; i++)
+        text_add(&text, "message M%d { optional M%d a = 1; }", i, i < 10000 ? i + 1 : 0);
+    assert_refused(slice_of(text.bytes), ERROR_TOO_LARGE, "too many messages");
+    text_done(&text);
+}
+
+static void a_group_is_declared_by_its_field(void **state)
+{
+    (void)state;
+    /* The descriptor of a message A whose field is a group of the type A. */
+    assert_refused(slice_of("IhIKAUESDQoBYRgBIAEoCjICLkE="), ERROR_MALFORMED, "A.a: a group");
+    assert_refused(slice_of(P2 "message A { optional group G = 1 { option map_entry = true;"
+                               "optional int32 a = 1; optional int32 b = 2; } }"),
+                   ERROR_MALFORMED, "A.g: a group");
+    schema_release(proto(P2 "message A { extensions 1 to 9; extend A { optional group InA = 1 {} }"
+                            "oneof o { group One = 10 { repeated group Two = 1 {} } } }"
+                            "extend A { optional group Top = 2 {} }"));
 }
 
 static void changes_of_fields_are_judged(void **state)
@@ -365,6 +425,9 @@ int main(void)
         cmocka_unit_test(imports_come_from_references),
         cmocka_unit_test(a_wrong_file_is_refused_with_its_place),
         cmocka_unit_test(a_file_past_a_limit_is_refused),
+        cmocka_unit_test(options_in_a_descriptor_have_the_limits_of_text),
+        cmocka_unit_test(a_long_chain_of_messages_is_refused),
+        cmocka_unit_test(a_group_is_declared_by_its_field),
         cmocka_unit_test(changes_of_fields_are_judged),
         cmocka_unit_test(records_have_their_zero_values),
         cmocka_unit_test(repeated_occurrences_are_merged),

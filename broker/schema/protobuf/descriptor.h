@@ -20,6 +20,9 @@ enum {
     /* The library needs some hundred bytes for a token, and 2 KiB for a declaration. */
     PROTOBUF_TOKENS_MAX = 1000000,
     PROTOBUF_DECLARATIONS_MAX = 200000, /* With those of the imports. */
+    /* Messages with a field of a named type. For options the library follows a chain of them by
+     * recursion, with about 450 bytes of stack for each. */
+    PROTOBUF_LINKED_MESSAGES_MAX = 10000,
     PROTOBUF_PRINTED_BYTES_MAX = 16 << 20,
     PROTOBUF_REASON_BYTES = 400,
     PROTOBUF_NO_ONEOF = -1,

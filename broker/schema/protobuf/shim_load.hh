@@ -35,14 +35,16 @@ struct build_errors : pb::DescriptorPool::ErrorCollector {
 
 /* Refuses text on which the parser would overflow the stack or multiply its input. Returns the line
  * and column of the end. */
-std::pair<int, int> check_tokens(const string &text)
+std::pair<int, int> check_tokens(const string &text, pb::io::Tokenizer::CommentStyle comments)
 {
     enum { SHARED_OPTIONS_MAX = 16 };
     syntax_errors left_to_the_parser;
     pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
     pb::io::Tokenizer tokens(&input, &left_to_the_parser);
+    tokens.set_comment_style(comments);
     int braces = 0;
     int angles = 0;
+    int squares = 0;
     int dots = 0;
     int ranges = 0;
     for (int count = 1; tokens.Next(); count++) {
@@ -52,8 +54,9 @@ std::pair<int, int> check_tokens(const string &text)
         char sign = tokens.current().type == pb::io::Tokenizer::TYPE_SYMBOL ? word[0] : ' ';
         braces = std::max(0, braces + (sign == '{') - (sign == '}'));
         angles = std::max(0, angles + (sign == '<') - (sign == '>'));
+        squares = std::max(0, squares + (sign == '[') - (sign == ']'));
         dots = strchr("=;,{}", sign) != nullptr ? 0 : dots + (sign == '.');
-        if (std::max(braces + angles, dots) > PROTOBUF_BRACKETS_MAX)
+        if (std::max(braces + angles + squares, dots) > PROTOBUF_BRACKETS_MAX)
             refuse_size("brackets or names nest too deeply", PROTOBUF_BRACKETS_MAX);
         if (tokens.previous().text == "extensions" &&
             tokens.current().type == pb::io::Tokenizer::TYPE_INTEGER)
@@ -69,7 +72,7 @@ void read_text(const string &text, FileDescriptorProto &proto)
 {
     if (text.find('\0') != string::npos || !pb::internal::IsStructurallyValidUTF8(text))
         throw refusal{PROTOBUF_MALFORMED, "the text is not UTF-8, or has a NUL byte"};
-    std::pair<int, int> end = check_tokens(text);
+    std::pair<int, int> end = check_tokens(text, pb::io::Tokenizer::CPP_COMMENT_STYLE);
     syntax_errors errors;
     pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
     pb::io::Tokenizer tokens(&input, &errors);
@@ -114,6 +117,15 @@ void drop_default_json_name(pb::FieldDescriptorProto &field)
         field.clear_json_name();
 }
 
+/* A descriptor can hold an option that is still text, which the library then parses. */
+void check_option(const pb::UninterpretedOption &option)
+{
+    if (option.name_size() > PROTOBUF_BRACKETS_MAX)
+        refuse_size("brackets or names nest too deeply", PROTOBUF_BRACKETS_MAX);
+    if (option.has_aggregate_value())
+        check_tokens(option.aggregate_value(), pb::io::Tokenizer::SH_COMMENT_STYLE);
+}
+
 /* Checks the limits on names and lists in `part` and below it. Returns the number of declarations
  * there. */
 int prepare(pb::Message &part, size_t name_size, bool drops_options)
@@ -136,6 +148,9 @@ int prepare(pb::Message &part, size_t name_size, bool drops_options)
         if (count > PROTOBUF_LIST_MAX && (is_option || pb::HasSuffixString(key, "_range") ||
                                           pb::HasSuffixString(key, "dependency")))
             refuse_size("too many imports, ranges or options in one place", PROTOBUF_LIST_MAX);
+        for (int i = 0; is_option && i < count; i++)
+            check_option(static_cast<const pb::UninterpretedOption &>(
+                access.GetRepeatedMessage(part, member, i)));
         if (is_option && drops_options) {
             for (int i = count - 1; i >= 0; i--) {
                 const auto &option = static_cast<const pb::UninterpretedOption &>(
@@ -154,6 +169,42 @@ int prepare(pb::Message &part, size_t name_size, bool drops_options)
                         name_size, drops_options);
     }
     return declarations;
+}
+
+int count_linked(const pb::RepeatedPtrField<pb::DescriptorProto> &messages)
+{
+    int count = 0;
+    for (const pb::DescriptorProto &message : messages)
+        count += count_linked(message.nested_type()) +
+                 std::any_of(message.field().begin(), message.field().end(),
+                             [](const auto &field) { return field.has_type_name(); });
+    return count;
+}
+
+/* The library lets a descriptor's group have any type, and would print a circle of them without
+ * end. It also checks the shape of a map's entry only where that is no group. */
+void check_group(const FieldDescriptor &field, const Descriptor *scope)
+{
+    if (field.type() != FieldDescriptor::TYPE_GROUP)
+        return;
+    const Descriptor &type = *field.message_type();
+    string name = type.name();
+    pb::LowerString(&name);
+    if (type.file() != field.file() || type.containing_type() != scope || name != field.name() ||
+        type.options().map_entry())
+        throw refusal{PROTOBUF_MALFORMED,
+                      field.full_name().substr(0, 120) +
+                          ": a group is declared by its field, and is no entry of a map"};
+}
+
+void check_groups(const Descriptor &message)
+{
+    for (int i = 0; i < message.field_count(); i++)
+        check_group(*message.field(i), &message);
+    for (int i = 0; i < message.extension_count(); i++)
+        check_group(*message.extension(i), &message);
+    for (int i = 0; i < message.nested_type_count(); i++)
+        check_groups(*message.nested_type(i));
 }
 
 class loader
@@ -183,6 +234,7 @@ class loader
     std::map<string, const protobuf_source *> sources;
     std::set<string> loading;
     int declarations = 0;
+    int linked_messages = 0;
 
     /* Other registries do not resolve options. A file is therefore still readable if only its
      * options are wrong, without those that do not change its records. */
@@ -193,6 +245,10 @@ class loader
         if (declarations > PROTOBUF_DECLARATIONS_MAX)
             refuse_size("the file and its imports have too many declarations",
                         PROTOBUF_DECLARATIONS_MAX);
+        linked_messages += count_linked(proto.message_type());
+        if (linked_messages > PROTOBUF_LINKED_MESSAGES_MAX)
+            refuse_size("too many messages of the file and its imports use other types",
+                        PROTOBUF_LINKED_MESSAGES_MAX);
         const FileDescriptor *file = pool.BuildFileCollectingErrors(proto, &errors);
         if (file == nullptr && errors.only_in_options) {
             flaw = errors.first;
@@ -201,6 +257,10 @@ class loader
         }
         if (file == nullptr)
             throw refusal{PROTOBUF_MALFORMED, errors.first};
+        for (int i = 0; i < file->extension_count(); i++)
+            check_group(*file->extension(i), nullptr);
+        for (int i = 0; i < file->message_type_count(); i++)
+            check_groups(*file->message_type(i));
         all.push_back(file);
         return file;
     }
