@@ -159,6 +159,29 @@ static void a_schema_that_cannot_be_parsed_lets_no_payload_pass(void **state)
     refused(f, value(ORDER_2), "its schema cannot be parsed");
 }
 
+/* The inspector runs on the network's threads, whose stacks are too small for JSON Schema. */
+static void only_the_pool_checks_json_payloads(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct write_checks *seam = f->broker.write_checks;
+    const struct record records[] = {value(ORDER_1), value(BYTES("\0\0\0\0\2[]"))};
+    const struct catalog_topic *topic = catalog_topic_find(f->broker.catalog, slice_of("orders"));
+    struct arena arena;
+    configure(f, "orders", payloads, "value");
+    version_put(f, "orders-value", 2, "{\\\"maxItems\\\":0}\",\"schemaType\":\"JSON", false);
+    refused(f, value(BYTES("\0\0\0\0\2[1]")), "maxItems is 0");
+    arena_init(&arena, 1 << 20);
+    for (size_t i = 0; i < COUNT(records); i++) {
+        stored(f, records[i]);
+        struct record_inspector *inspector =
+            seam->begin(seam, partition_table_find_id(f->broker.partitions, &topic->id, 0), &arena);
+        assert_non_null(inspector);
+        inspector->inspect(inspector, &records[i]);
+        assert_int_equal(seam->end(inspector), i == 0);
+    }
+    arena_done(&arena);
+}
+
 static void a_deleted_version_stops_counting(void **state)
 {
     struct broker_fixture *f = *state;
@@ -440,6 +463,7 @@ int main(void)
         WITH_CHECKS(a_header_wins_over_the_prefix),
         WITH_CHECKS(strategies_choose_the_subject),
         WITH_CHECKS(a_schema_that_cannot_be_parsed_lets_no_payload_pass),
+        WITH_CHECKS(only_the_pool_checks_json_payloads),
         WITH_CHECKS(a_deleted_version_stops_counting),
         WITH_CHECKS(a_wait_for_a_schema_keeps_the_order),
         WITH_CHECKS(unknown_ids_force_few_refreshes),

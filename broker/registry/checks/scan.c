@@ -146,7 +146,7 @@ static enum error name_judge(struct check_scan *scan, const struct schema_rule *
     return names_hold(&entry->names, name) ? ERROR_NONE : refuse_missing(scan, rule, name, verdict);
 }
 
-/* INVALID_RECORD and TOO_LARGE have a problem. OUT_OF_MEMORY. */
+/* INVALID_RECORD and TOO_LARGE have a problem. OUT_OF_MEMORY. PENDING: only the pool can judge. */
 static enum error side_judge(struct check_scan *scan, const struct record *record, bool is_key,
                              struct verdict *verdict)
 {
@@ -176,9 +176,12 @@ static enum error side_judge(struct check_scan *scan, const struct record *recor
     enum error error = rule->strategy == SUBJECT_BY_TOPIC
                            ? ERROR_NONE
                            : name_judge(scan, rule, entry, datum, verdict);
-    if (error == ERROR_NONE && rule->checks_payload)
-        error = schema_validate(entry->schema, datum, &verdict->problem);
-    return error;
+    if (error != ERROR_NONE || !rule->checks_payload)
+        return error;
+    /* JSON Schema can take half a MiB of stack. The inspector leaves such a batch to the pool. */
+    if (!scan->is_on_pool && schema_format_of(entry->schema) == SCHEMA_JSON)
+        return ERROR_PENDING;
+    return schema_validate(entry->schema, datum, &verdict->problem);
 }
 
 /* ---- along with the other checks of Produce ---- */
@@ -336,6 +339,7 @@ enum error check_scan_batch(struct check_scan *scan, const struct batch_header *
     struct record_walk walk;
     struct record record;
     check_findings_done(findings);
+    scan->is_on_pool = true;
     if (header->record_count == 0) /* Compaction has emptied it. */
         return ERROR_NONE;
     codec_context_init(&context);

@@ -57,6 +57,7 @@ struct check_scan {
     struct check_table *table; /* May be NULL. */
     struct schema_rules rules;
     const char *topic;
+    bool is_on_pool;    /* Otherwise it may run on a thread of the network, with a small stack. */
     bool has_passed;    /* All records so far. */
     uint64_t passed[2]; /* The last id that passed without more checks: values, keys. */
     struct text name;
