@@ -9,6 +9,10 @@
 #define TREE(type)                                                                                 \
     "{'definitions':{'n':" CLOSED("'v':{'type':'" type "'},'more':{'items':{'$ref':"               \
                                   "'#/definitions/n'}}") "},'$ref':'#/definitions/n'}"
+/* A record `a` with a member of the type `b`, which leads back to `a`. */
+#define CIRCLE(type)                                                                               \
+    "'definitions':{'a':" OPEN("'b':{'$ref':'#/definitions/b'},'v':{'type':'" type                 \
+                               "'}") ",'b':" OPEN("'a':{'$ref':'#/definitions/a'}") "}"
 
 static void each_keyword_takes_and_refuses(void **state)
 {
@@ -48,6 +52,11 @@ static void each_keyword_takes_and_refuses(void **state)
          "null", "''", "expected null"},
         {TREE("integer"), "{'more':[{'v':1}]}", "{'more':[{},{'v':''}]}",
          "more[1].v: expected integer"},
+        {"{'$ref':'http://example.org/draft-07/schema#'}", "{'a':1}", "1", "boolean or object"},
+        {"{'$ref':'https://example.org/draft/2020-12/meta/core'}", "true", "1", "or object"},
+        {"{'allOf':[{'$ref':'http://example.org/draft-04/schema#/properties/title'}],"
+         "'type':'string'}",
+         "''", "1", "expected string"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -89,6 +98,22 @@ static void readers_take_what_the_rules_say(void **state)
         {"{'allOf':[{'minimum':1}]}", "{'allOf':[{'maximum':9},{'minimum':2}]}", NULL},
         {TREE("number"), TREE("integer"), NULL},
         {TREE("integer"), TREE("number"), "v: number cannot be read as integer"},
+        /* `b` seems to hold while `a` is being compared for a branch, which then fails. */
+        {"{" CIRCLE("integer") ","
+                               "'properties':{'x':{'anyOf':[{'$ref':'#/definitions/a'},true]},"
+                               "'y':{'$ref':'#/definitions/b'}}}",
+         "{" CIRCLE("number") ","
+                              "'properties':{'x':{'$ref':'#/definitions/a'},"
+                              "'y':{'$ref':'#/definitions/b'}}}",
+         "y.a.v: number cannot be read as integer"},
+        {"{'properties':{'a':true},'additionalProperties':false,'patternProperties':{'a':false}}",
+         "{'properties':{'a':true},'additionalProperties':false}", "a: any type cannot be read"},
+        {"{'properties':{'a':true},'additionalProperties':false,'patternProperties':{'b':false}}",
+         "{'properties':{'a':true},'additionalProperties':false}", NULL},
+        {"{'unevaluatedItems':false}", "{'prefixItems':[true],'unevaluatedItems':false}",
+         "[]: any type cannot be read"},
+        {"{'unevaluatedProperties':false}",
+         "{'patternProperties':{'a':true},'unevaluatedProperties':false}", "\"a\" is gone"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
@@ -159,6 +184,59 @@ static void endless_checks_give_no_verdict(void **state)
     schema_release(slow);
 }
 
+/* Each start of the search runs to the end of the string. */
+static void a_quadratic_search_gives_no_verdict(void **state)
+{
+    struct schema *schema = parsed(SCHEMA_JSON, json("{'pattern':'[0-9]+@'}"));
+    struct text value = {0};
+    (void)state;
+    text_add(&value, "\"%02000d @\"", 0);
+    assert_not_encoded(schema, value.bytes, "too many steps");
+    text_done(&value);
+    schema_release(schema);
+}
+
+/* The two middle parts are repeated, with a running number between them. */
+static void add_list(struct text *text, const char *const parts[4], int count)
+{
+    text_add(text, "%s", json(parts[0]));
+    for (int i = 0; i < count; i++)
+        text_add(text, "%s%s%d%s", i > 0 ? "," : "", json(parts[1]), i, json(parts[2]));
+    text_add(text, "%s", json(parts[3]));
+}
+
+static void short_patterns_cannot_take_much_memory(void **state)
+{
+    struct text text = {0};
+    struct schema *schema;
+    struct schema_problem problem;
+    (void)state;
+    add_list(&text, (const char *[]){"{'anyOf':[", "{'pattern':'(?:abcdefgh){2500}", "'}", "]}"},
+             1500);
+    assert_int_equal(schema_parse(SCHEMA_JSON, slice_of(text.bytes), NULL, 0, &schema, &problem),
+                     ERROR_MALFORMED);
+    assert_contains(problem.reason, "64 MiB");
+    text_done(&text);
+}
+
+static void each_written_property_costs_a_step(void **state)
+{
+    struct text texts[3] = {0};
+    (void)state;
+    add_list(&texts[0],
+             (const char *[]){"{'anyOf':[", "{'additionalProperties':false,'title':'", "'}", "]}"},
+             3300);
+    add_list(&texts[1], (const char *[]){"{'type':'object','properties':{", "'", "':true", "}}"},
+             3300);
+    struct schema *reader = parsed(SCHEMA_JSON, texts[0].bytes);
+    struct schema *writer = parsed(SCHEMA_JSON, texts[1].bytes);
+    assert_int_equal(schema_reads(reader, writer, 0, &texts[2]), ERROR_TOO_LARGE);
+    schema_release(reader);
+    schema_release(writer);
+    for (int i = 0; i < 3; i++)
+        text_done(&texts[i]);
+}
+
 static void memory_may_run_out_anywhere(void **state)
 {
     (void)state;
@@ -178,6 +256,9 @@ int main(void)
         cmocka_unit_test(wrong_schemas_are_refused_with_their_path),
         cmocka_unit_test(references_and_forms),
         cmocka_unit_test(endless_checks_give_no_verdict),
+        cmocka_unit_test(a_quadratic_search_gives_no_verdict),
+        cmocka_unit_test(short_patterns_cannot_take_much_memory),
+        cmocka_unit_test(each_written_property_costs_a_step),
         cmocka_unit_test(memory_may_run_out_anywhere),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -23,7 +23,8 @@ struct question {
 struct answer {
     UT_hash_handle hh;
     struct question question;
-    bool differs, is_told;
+    uint32_t round; /* A yes counts only in the round that gave it. */
+    bool differs, is_told, is_reused;
 };
 
 struct comparer {
@@ -31,8 +32,9 @@ struct comparer {
     struct arena arena;
     struct json_node anything;
     int64_t steps;
-    uint32_t depth, reason_count;
+    uint32_t depth, reason_count, round;
     bool is_quiet, is_lenient;
+    bool has_doubt; /* A question has counted as yes, and then its answer was no. */
     enum error error;
     const struct schema_path *path;
     struct text *reasons;
@@ -146,8 +148,12 @@ static bool arrays_hold(struct comparer *comparer, struct question question)
     const struct json_node *writer = question.writer;
     bool holds = count_holds(comparer, question, COUNT_ITEMS);
     for (uint32_t i = 0;
-         i <= reader->lists[LIST_PREFIX].count || i <= writer->lists[LIST_PREFIX].count; i++)
-        holds &= takes_at(comparer, NULL, whole(element_of(reader, i), element_of(writer, i)));
+         i <= reader->lists[LIST_PREFIX].count || i <= writer->lists[LIST_PREFIX].count; i++) {
+        struct question element = whole(element_of(reader, i), element_of(writer, i));
+        if (element.reader == NULL && element.writer != NULL)
+            element.reader = reader->parts[PART_UNEVALUATED_ITEMS];
+        holds &= takes_at(comparer, NULL, element);
+    }
     if (reader->is_unique && !writer->is_unique)
         return differ(comparer, "uniqueItems is new; it may only go");
     if (reader->parts[PART_CONTAINS] != NULL && writer->parts[PART_CONTAINS] == NULL)
@@ -167,6 +173,13 @@ static const struct json_node *without_ref(const struct json_node *node)
     return node;
 }
 
+/* The schema of a property that no pattern matches either. */
+static const struct json_node *unmatched(const struct json_node *node)
+{
+    return node->parts[PART_ADDITIONAL] != NULL ? node->parts[PART_ADDITIONAL]
+                                                : node->parts[PART_UNEVALUATED_PROPERTIES];
+}
+
 /* The schema of a property that `properties` does not name. */
 static const struct json_node *unnamed(struct comparer *comparer, const struct json_node *node,
                                        const char *name)
@@ -179,8 +192,7 @@ static const struct json_node *unnamed(struct comparer *comparer, const struct j
         if (matches)
             return patterns->each[i].node;
     }
-    return node->parts[PART_ADDITIONAL] != NULL ? node->parts[PART_ADDITIONAL]
-                                                : node->parts[PART_UNEVALUATED_PROPERTIES];
+    return unmatched(node);
 }
 
 static bool property_holds(struct comparer *comparer, const struct json_entry *read,
@@ -244,10 +256,33 @@ static bool entries_hold(struct comparer *comparer, struct question question, en
     return true;
 }
 
+/* A pattern also applies to the properties that have a schema of their own. */
+static bool new_patterns_hold(struct comparer *comparer, struct question question)
+{
+    const struct json_entries *patterns = &question.reader->lists[LIST_PATTERNS];
+    const struct json_entries *written = &question.writer->lists[LIST_PROPERTIES];
+    for (uint32_t i = 0; i < patterns->count; i++) {
+        const struct json_entry *pattern = &patterns->each[i];
+        if (json_entry_find(&question.writer->lists[LIST_PATTERNS], pattern->name) != NULL)
+            continue;
+        for (uint32_t j = 0; j < written->count && comparer->error == ERROR_NONE; j++) {
+            const struct json_entry *entry = &written->each[j];
+            bool matches = false;
+            comparer->error = json_pattern_search(pattern->pattern, slice_of(entry->name),
+                                                  &comparer->steps, &matches);
+            if (matches && !takes_at(comparer, entry->name, whole(pattern->node, entry->node)))
+                return false;
+        }
+    }
+    return true;
+}
+
 static bool objects_hold(struct comparer *comparer, struct question question)
 {
     const struct json_node *reader = question.reader;
     const struct json_node *writer = question.writer;
+    comparer->steps -= (int64_t)json_array_size(reader->required) +
+                       writer->lists[LIST_PROPERTIES].count + writer->lists[LIST_PATTERNS].count;
     bool holds = required_holds(comparer, reader, writer);
     for (uint32_t i = 0; i < reader->lists[LIST_PROPERTIES].count; i++)
         holds &= property_holds(comparer, &reader->lists[LIST_PROPERTIES].each[i], writer);
@@ -256,9 +291,8 @@ static bool objects_hold(struct comparer *comparer, struct question question)
             const struct json_entry *entry = &writer->lists[list].each[i];
             if (json_entry_find(&reader->lists[list], entry->name) != NULL)
                 continue;
-            const struct json_node *rest = list == LIST_PATTERNS
-                                               ? reader->parts[PART_ADDITIONAL]
-                                               : unnamed(comparer, reader, entry->name);
+            const struct json_node *rest =
+                list == LIST_PATTERNS ? unmatched(reader) : unnamed(comparer, reader, entry->name);
             if (rest != NULL && rest->types == 0 && entry->node->types != 0)
                 holds = differ(comparer,
                                "\"%.60s\" is gone, and \"additionalProperties\" is false; keep the "
@@ -273,6 +307,7 @@ static bool objects_hold(struct comparer *comparer, struct question question)
            part_holds(comparer, question, PART_NAMES) &&
            part_holds(comparer, question, PART_UNEVALUATED_PROPERTIES) &&
            entries_hold(comparer, question, LIST_PATTERNS) &&
+           new_patterns_hold(comparer, question) &&
            entries_hold(comparer, question, LIST_DEPENDENT) &&
            entries_hold(comparer, question, LIST_DEPENDENT_REQUIRED);
 }
@@ -430,10 +465,17 @@ static bool takes(struct comparer *comparer, struct question question)
     bool was_quiet = comparer->is_quiet;
     HASH_FIND(hh, comparer->answers, &question, sizeof question, answer);
     comparer->depth++;
-    if (answer == NULL && (answer = answer_new(comparer, question)) != NULL) {
+    if (answer == NULL)
+        answer = answer_new(comparer, question);
+    else
+        answer->is_reused = true;
+    if (answer != NULL && !answer->differs && answer->round != comparer->round) {
+        answer->round = comparer->round;
+        answer->is_reused = false;
         comparer->is_quiet = true;
         answer->differs = !keywords_hold(comparer, question) && !narrower_holds(comparer, question);
         comparer->is_quiet = was_quiet;
+        comparer->has_doubt |= answer->differs && answer->is_reused;
     }
     if (answer != NULL && answer->differs && !was_quiet && !answer->is_told) {
         answer->is_told = true;
@@ -453,8 +495,13 @@ enum error json_schema_reads(const struct schema *reader, const struct schema *w
     for (int kind = 0; kind < COUNT_KINDS; kind++)
         comparer.anything.counts[kind].most = INT64_MAX;
     arena_init(&comparer.arena, JSON_ARENA_BYTES_MAX);
-    bool is_taken = takes(&comparer, whole(((const struct json_schema *)reader)->root,
-                                           ((const struct json_schema *)writer)->root));
+    bool is_taken;
+    do { /* Each further round starts with more questions whose answer is no. */
+        comparer.round++;
+        comparer.has_doubt = false;
+        is_taken = takes(&comparer, whole(((const struct json_schema *)reader)->root,
+                                          ((const struct json_schema *)writer)->root));
+    } while (is_taken && comparer.has_doubt);
     if (!is_taken && comparer.reason_count == 0)
         (void)differ(&comparer, "the schema does not take all written values");
     HASH_CLEAR(hh, comparer.answers);

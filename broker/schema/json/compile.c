@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum { PATTERN_BYTES_MAX = 8192, PATTERNS_MAX = 20000 };
+enum { PATTERN_BYTES_MAX = 8192, PATTERNS_MAX = 20000, COMPILED_BYTES_MAX = 64 << 20 };
 
 /* A document, or a subschema with an `$id`: the base of the references in it. */
 struct scope {
@@ -57,6 +57,15 @@ static void *checked(struct compiler *compiler, void *memory)
 static void *allocate(struct compiler *compiler, size_t count, size_t size)
 {
     return checked(compiler, arena_allocate_array(&compiler->schema->arena, count, size));
+}
+
+static void node_init(struct json_node *node, const json_t *json)
+{
+    node->json = json;
+    node->types = json_is_false(json) ? 0 : TYPE_ANY;
+    for (int kind = 0; kind < COUNT_KINDS; kind++)
+        node->counts[kind].most = INT64_MAX;
+    node->counts[COUNT_CONTAINS].least = 1;
 }
 
 /* ---- places ---- */
@@ -116,6 +125,28 @@ static void take_places(struct compiler *compiler, const json_t *json, struct sc
     }
 }
 
+/* As for `$schema`, the path alone names the draft. */
+static bool is_metaschema(const char *uri)
+{
+    static const char *const paths[] = {"/draft-04/schema", "/draft-06/schema", "/draft-07/schema",
+                                        "/draft/2019-09/", "/draft/2020-12/"};
+    bool is_found = false;
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+        is_found |= strstr(uri, paths[i]) != NULL;
+    return is_found;
+}
+
+/* The metaschemas are not built in. A whole one takes any schema, and a part of one any value. */
+static const struct json_node *metaschema_node(struct compiler *compiler, const char *fragment)
+{
+    struct json_node *node = allocate(compiler, 1, sizeof *node);
+    if (node != NULL) {
+        node_init(node, json_true());
+        node->types = fragment[0] == '\0' ? TYPE_OBJECT | TYPE_BOOLEAN : TYPE_ANY;
+    }
+    return node;
+}
+
 /* A reference's name is taken as it is written, too: it need not be a URI. */
 static void resolve(struct compiler *compiler, struct known *known)
 {
@@ -132,6 +163,10 @@ static void resolve(struct compiler *compiler, struct known *known)
     if (known->ref[0] == '#' && is_pointer)
         own = (struct known){.json = known->scope.root, .scope = known->scope};
     const json_t *target = is_pointer ? uri_follow_pointer(own.json, fragment) : own.json;
+    if (own.json == NULL && is_metaschema(uri)) {
+        known->node.parts[PART_REF] = metaschema_node(compiler, fragment);
+        return;
+    }
     if (target == NULL) {
         compiler->error = schema_refuse(
             compiler->problem, ERROR_MALFORMED,
@@ -159,8 +194,9 @@ static const pcre2_code *compile_pattern(struct compiler *compiler, const char *
     struct json_pattern *pattern = allocate(compiler, 1, sizeof *pattern);
     if (checked(compiler, (void *)whole.data) == NULL || pattern == NULL)
         return NULL;
-    enum error error =
-        regex_compile(whole, PCRE2_ALT_BSUX | PCRE2_DOLLAR_ENDONLY, &pattern->code, why);
+    /* A possessive repeat is one step, however many characters it takes. */
+    const uint32_t options = PCRE2_ALT_BSUX | PCRE2_DOLLAR_ENDONLY | PCRE2_NO_AUTO_POSSESS;
+    enum error error = regex_compile(whole, options, &pattern->code, why);
     if (error == ERROR_OUT_OF_MEMORY)
         return checked(compiler, NULL);
     if (error != ERROR_NONE) {
@@ -173,6 +209,8 @@ static const pcre2_code *compile_pattern(struct compiler *compiler, const char *
     size_t size = 0;
     (void)pcre2_pattern_info(pattern->code, PCRE2_INFO_SIZE, &size);
     compiler->schema->schema.memory_bytes += size;
+    if (compiler->schema->schema.memory_bytes > COMPILED_BYTES_MAX)
+        (void)refuse(compiler, path, keyword, "patterns that compile to at most 64 MiB in all");
     return pattern->code;
 }
 
@@ -261,15 +299,6 @@ static void take_required(struct compiler *compiler, struct json_node *node, con
         node->required = names;
     else
         (void)refuse(compiler, path, keyword, "an array of names");
-}
-
-static void node_init(struct json_node *node, const json_t *json)
-{
-    node->json = json;
-    node->types = json_is_false(json) ? 0 : TYPE_ANY;
-    for (int kind = 0; kind < COUNT_KINDS; kind++)
-        node->counts[kind].most = INT64_MAX;
-    node->counts[COUNT_CONTAINS].least = 1;
 }
 
 static void take_entry(struct compiler *compiler, struct json_entry *entry, enum json_list list,
