@@ -44,6 +44,10 @@ static void values_go_both_ways(void **state)
         {"['string','bytes']", "{'bytes':'AA=='}", BYTES("\2\2\0"), NULL},
         {"['null','float','double']", "{'double':0.123456789012}", SLICE_NULL, NULL},
         {"['double','long','string']", "2", BYTES("\2\4"), NULL},
+        {"['string','double']", "{'double':'NaN'}", SLICE_NULL, NULL},
+        {"['float','string']", "{'float':'-Infinity'}", BYTES("\0\0\0\x80\xff"), NULL},
+        {"['string','double']", "1e+308", SLICE_NULL, NULL},
+        {"['null','double']", "'NaN'", SLICE_NULL, NULL},
         {"['long','double']", "2.0", SLICE_NULL, NULL},
         {"[{'type':'map','values':'int'},'int']", "{'int':1}", BYTES("\0\2\6int\2\0"), NULL},
         {"[" HOLDING(
@@ -124,6 +128,24 @@ static void small_records_cannot_stand_for_huge_ones(void **state)
     schema_release(endless);
 }
 
+/* Both branches are tried at each level of the default, so the string is read 1024 times. */
+static void long_strings_count_in_the_check_of_defaults(void **state)
+{
+    struct text text = {0};
+    (void)state;
+    text_add(&text, "%s",
+             json("{'type':'record','name':'A','fields':[{'name':'v','type':['double','A',"
+                  "{'type':'map','values':['double','A',{'type':'record','name':'B','fields':["
+                  "{'name':'v','type':['double','A','B']}]}]}],'default':"));
+    for (int i = 0; i < 10; i++)
+        text_add(&text, "{\"v\":");
+    text_add(&text, "\"x%0500000d\"}}}}}}}}}}}]}", 0);
+    struct schema *schema = parsed(SCHEMA_AVRO, text.bytes);
+    assert_contains(schema->flaw, "too many branches");
+    schema_release(schema);
+    text_done(&text);
+}
+
 static void references_add_types_and_are_not_printed(void **state)
 {
     struct schema_source source = {slice_of("shop.Order"), slice_of(json(ORDER))};
@@ -185,6 +207,7 @@ int main(void)
         cmocka_unit_test(the_calendar_agrees_with_the_c_library),
         cmocka_unit_test(a_refusal_names_the_field),
         cmocka_unit_test(small_records_cannot_stand_for_huge_ones),
+        cmocka_unit_test(long_strings_count_in_the_check_of_defaults),
         cmocka_unit_test(references_add_types_and_are_not_printed),
         cmocka_unit_test(the_header_wins_over_the_prefix),
         cmocka_unit_test(memory_may_run_out_anywhere),

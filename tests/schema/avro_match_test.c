@@ -67,10 +67,31 @@ static void readers_read_what_the_rules_say(void **state)
         assert_reads(SCHEMA_AVRO, cases[i].reader, cases[i].writer, cases[i].difference);
 }
 
+/* All records have the short name R, and only the reader's last one reads any of the writer's. */
+static void the_pairs_of_records_are_limited(void **state)
+{
+    struct text texts[3] = {0};
+    (void)state;
+    for (int i = 0; i < 720; i++) {
+        text_add(&texts[0], "%s" RECORD("n%d.R", FIELD("a", "\"int\"")), i == 0 ? "[" : ",", i);
+        text_add(&texts[1], "%s" RECORD("n%d.R", ""), i == 0 ? "[" : ",", i);
+    }
+    text_add(&texts[0], "," RECORD("R", "") "]");
+    text_add(&texts[1], "]");
+    struct schema *reader = parsed(SCHEMA_AVRO, texts[0].bytes);
+    struct schema *writer = parsed(SCHEMA_AVRO, texts[1].bytes);
+    assert_int_equal(schema_reads(reader, writer, 0, &texts[2]), ERROR_TOO_LARGE);
+    schema_release(reader);
+    schema_release(writer);
+    for (int i = 0; i < 3; i++)
+        text_done(&texts[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(readers_read_what_the_rules_say),
+        cmocka_unit_test(the_pairs_of_records_are_limited),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -181,11 +181,21 @@ static bool decode_blocks(struct decoder *decoder, const struct avro_type *type,
     return true;
 }
 
+/* NaN and the infinities are shown as strings. All bits of their exponent are set. */
+static bool looks_like_string(const struct decoder *decoder, const struct avro_type *branch)
+{
+    ptrdiff_t size = branch->kind == AVRO_FLOAT ? 4 : 8;
+    unsigned exponent = branch->kind == AVRO_FLOAT ? 0x7f80 : 0x7ff0;
+    return avro_shape_of(branch) == SHAPE_REAL && decoder->end - decoder->at >= size &&
+           ((decoder->at[size - 1] << 8 | decoder->at[size - 2]) & exponent) == exponent;
+}
+
 static bool decode_branch(struct decoder *decoder, const struct avro_type *type,
                           const struct avro_type *branch, const struct schema_path *path)
 {
-    if (type->named_shapes == 0 || decoder->json == NULL ||
-        !(type->named_shapes & avro_shape_of(branch)))
+    bool is_named = (type->named_shapes != 0 && (type->named_shapes & avro_shape_of(branch))) ||
+                    (type->has_reals_and_strings && looks_like_string(decoder, branch));
+    if (!is_named || decoder->json == NULL)
         return decode(decoder, branch, path);
     put(decoder, "{");
     json_print_string(decoder->json, slice_of(avro_type_name(branch)));

@@ -212,6 +212,7 @@ static enum error encode_record(struct encoder *encoder, const struct avro_type 
         const struct avro_field *field = &type->fields[i];
         struct schema_path step = {.parent = path, .name = field->name};
         const json_t *member = json_object_get(value, (const char *)field->name.data);
+        encoder->steps -= (int64_t)(field->name.size / STEPS_PER_BYTE);
         error = member != NULL ? encode(encoder, field->type, member, &step)
                                : encode_default(encoder, field, &step);
     }
@@ -360,6 +361,8 @@ static enum error encode(struct encoder *encoder, const struct avro_type *type, 
                          const struct schema_path *path)
 {
     int nests = type->kind == AVRO_RECORD || type->kind == AVRO_ARRAY || type->kind == AVRO_MAP;
+    /* A string costs its length also where it does not fit. */
+    encoder->steps -= (int64_t)(json_string_length(value) / STEPS_PER_BYTE);
     if (--encoder->steps < 0 || encoder->bytes->size > encoder->size_max)
         return schema_refuse_at(encoder->problem, ERROR_TOO_LARGE, path,
                                 "the value is too large, or fits too many branches of unions");

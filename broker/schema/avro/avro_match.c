@@ -6,7 +6,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { COMPARISONS_MAX = 10000000, DEPTH_MAX = 5 * SCHEMA_DEPTH_MAX, REASONS_MAX = 10 };
+enum {
+    COMPARISONS_MAX = 10000000,
+    PAIRS_MAX = 500000,
+    DEPTH_MAX = 5 * SCHEMA_DEPTH_MAX,
+    REASONS_MAX = 10
+};
 
 struct pair {
     UT_hash_handle hh;
@@ -47,7 +52,8 @@ __attribute__((format(printf, 2, 3))) static bool differ(struct matcher *matcher
 static bool count_comparison(struct matcher *matcher)
 {
     if (matcher->error == ERROR_NONE &&
-        (++matcher->comparisons > COMPARISONS_MAX || matcher->depth > DEPTH_MAX))
+        (++matcher->comparisons > COMPARISONS_MAX || matcher->depth > DEPTH_MAX ||
+         HASH_COUNT(matcher->seen) > PAIRS_MAX))
         matcher->error = ERROR_TOO_LARGE;
     return matcher->error == ERROR_NONE;
 }

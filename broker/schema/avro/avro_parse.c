@@ -307,6 +307,7 @@ static const struct avro_type *union_parse(struct parser *parser, const json_t *
             type->named_shapes |= avro_shape_of(branch) | SHAPE_OBJECT;
         shapes |= avro_shape_of(branch);
     }
+    type->has_reals_and_strings = (shapes & SHAPE_REAL) && (shapes & SHAPE_STRING);
     qsort(sorted, count, sizeof(struct avro_type *), by_branch);
     for (size_t i = 1; i < count; i++) {
         if (by_branch(&sorted[i - 1], &sorted[i]) == 0)

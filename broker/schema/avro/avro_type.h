@@ -73,9 +73,10 @@ struct avro_type {
     const struct avro_field **sorted;  /* The fields by name. */
     const struct avro_type **branches; /* Of a union; of an array or a map the one in it. */
     unsigned named_shapes; /* Branches of a union with these shapes are shown with their name. */
-    bool has_default;      /* An enum has a symbol that stands for unknown ones. */
-    json_int_t size;       /* Of a fixed. */
-    uint32_t number;       /* Named types count from 0, those of references first. */
+    bool has_reals_and_strings; /* Among the branches of a union. */
+    bool has_default;           /* An enum has a symbol that stands for unknown ones. */
+    json_int_t size;            /* Of a fixed. */
+    uint32_t number;            /* Named types count from 0, those of references first. */
     UT_hash_handle hh;
 };
 
