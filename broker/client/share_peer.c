@@ -367,6 +367,9 @@ static void acknowledge(struct share_peer *peer, uint32_t count)
     body->share_session_epoch = share_peer_epoch(peer);
     qsort((void *)due, due_at(peer, due), sizeof(void *), by_place);
     ranges_fill(peer, due, count, ranges);
+    /* The handler has a limit of its own. Giving up on a slow disk would leave the outcomes in
+     * doubt, and `take` skips such records. */
+    peer->request.waits_for_handler = true;
     peer_send(peer, acknowledged);
 }
 

@@ -228,6 +228,20 @@ static void a_search_waits_until_the_leader_has_stored_its_releases(void **state
     owner_end(&owner, true, "1=NONE 2=NONE");
 }
 
+static void a_slow_write_costs_no_lock_and_leaves_no_doubt(void **state)
+{
+    struct share_rig *rig = *state;
+    struct owner owner;
+    begin(&owner, rig);
+    rig->write_error = ERROR_COORDINATOR_NOT_AVAILABLE;
+    settle(&owner, 0, CLIENT_ACCEPT);
+    expect_after(&owner, LOCK_MS / 4, "");
+    rig->write_error = ERROR_NONE;
+    expect_after(&owner, SOON_MS, "0=NONE");
+    owner_end(&owner, true, "1=NONE 2=NONE");
+    expect_state(rig, "1 1-2x1=0");
+}
+
 static void a_search_goes_past_lower_offsets(void **state)
 {
     struct owner owner;
@@ -337,6 +351,7 @@ int main(void)
         WITH_QUEUE(after_a_new_leader_only_the_record_that_another_took_is_lost),
         WITH_QUEUE(a_finished_record_that_comes_back_is_not_given_again),
         WITH_QUEUE(a_search_waits_until_the_leader_has_stored_its_releases),
+        WITH_QUEUE(a_slow_write_costs_no_lock_and_leaves_no_doubt),
         WITH_QUEUE(a_search_goes_past_lower_offsets),
         WITH_QUEUE(the_next_program_goes_on_with_the_records),
         WITH_QUEUE(a_full_group_still_gives_records),
