@@ -16,6 +16,7 @@
 #   settled leader_of ...          the same, once there is one; also `settled controller`
 #                                  The controller evens out the leaders 5 s after its start and after a return of a node.
 #                                  A test that relies on a leader for longer sets auto.leader.rebalance.enable=false
+#   "${STEADY_LEADERS[@]}"         that setting, and a session that a short stall does not outlast
 #   isr_of TOPIC PARTITION         "1,2,3"
 #   controller                     who leads the metadata quorum
 #   living                         a node that answers
@@ -27,6 +28,8 @@ declare -A delay_pids=() delay_inputs=()
 declare -A member_hidden=() # nodes that are paused (who looks at their mount hangs) or know only what was
 cluster_settings=()
 cluster_port=9092
+# shellcheck disable=SC2034 # The tests use it.
+STEADY_LEADERS=(auto.leader.rebalance.enable=false "broker.session.timeout.ms=$((2000 * ${PATIENCE:-1}))")
 
 cluster_open() {
     local number
@@ -169,6 +172,8 @@ member_kill() {
 member_pause() {
     member_hidden[$1]=paused
     kill -STOP "${member_pids[$1]}"
+    # The other threads go on answering until one thread has had the processor and taken the signal.
+    wait_for 5 grep -qs '^State:.*stop' /proc/"${member_pids[$1]}"/task/*/status
 }
 
 member_resume() {

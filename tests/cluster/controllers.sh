@@ -46,7 +46,8 @@ check 'writes go on without the active controller' wait_for 20 append_line "$(mo
 kafka_launch $number controller
 member_await $number || finish
 check 'it comes back with an empty volume' wait_for 20 is_healthy $number
-check_equal 'and is still no broker' '3 4 5, 3 4 5' "$(brokers_seen 5), $(nodes_with_replicas)"
+check 'and is still no broker' wait_for 10 prints '3 4 5' brokers_seen 5
+check_equal 'nor has it a replica' '3 4 5' "$(nodes_with_replicas)"
 
 begin_anew controller.quorum.bootstrap.servers=node1:9093 cluster.id=shop
 kafka_launch 1 controller

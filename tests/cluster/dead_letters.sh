@@ -18,7 +18,7 @@ letters() { timeout 30 kcat -C -q -e -b "$(address_of "$(living)")" -t dlq.jobs 
 letter() { echo "$1 topic=jobs,partition=0,offset=$(($1 - 1)),group=work,delivery.count=$2,message=Offset $3."; }
 
 cluster_open 3
-cluster_start offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
+cluster_start "${STEADY_LEADERS[@]}" offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
 cd "$TEST_DIR" || exit 1
 one=$(mount_of 1)
 mkdir "$one"/{jobs,dlq.jobs}
@@ -28,6 +28,7 @@ echo dlq.jobs > "$one/.groups/work/.config/errors.deadletterqueue.topic.name"
 echo true > "$one/.groups/work/.config/errors.deadletterqueue.copy.record.enable"
 wait_for 20 isr_is_full jobs 0 3
 leader=$(settled leader_of jobs 0)
+wait_for 10 grep -qsx true "$(mount_of "$leader")/.groups/work/.config/errors.deadletterqueue.copy.record.enable"
 seq 100 >> "$one/jobs/0"
 
 python3 -B "$worker" hold "$BOOTSTRAP" > held 2> hold.err &
@@ -41,7 +42,9 @@ wait "$holder" 2> /dev/null
 check 'the jobs of a killed member come again before their locks end' wait_for 5 grep -qx '1 2' delivered
 
 check 'the health names letters that the topic does not allow' wait_for 20 health_has '^dead letters: 11 records'
-check 'the errors say why' grep -q 'share_dead_letter_failed.*lacks errors.deadletterqueue.group.enable' "$(mount_of "$leader")/.errors"
+# The line names offset 6 only when its outcome, the last of all, is stored. So the kill below loses none.
+check 'the errors say why' wait_for 20 \
+    grep -q 'share_dead_letter_failed.* offset=6 .*lacks errors.deadletterqueue.group.enable' "$(mount_of "$leader")/.errors"
 check 'and name the record at its limit' grep -q 'share_delivery_limit topic=jobs partition=0 group="work" offset=6 ' "$(mount_of "$leader")/.errors"
 check 'the metrics count it' grep -qx 'topicfs_share_records_total{event="delivery_limit"} 1' "$(mount_of "$leader")/.metrics"
 check 'the group waits at the first letter' wait_for 10 starts_at 6

@@ -12,7 +12,7 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l < "$1")" -ge "$2" ]; }
 
 cluster_open 3
 node_options=(-o "timeo=$((2 * ${PATIENCE:-1}))")
-cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1
+cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1
 mkdir "$(mount_of 1)"/{far,cold}
 order > "$(mount_of 1)/.schemas/far-value/new"
 for node in 2 3; do wait_for 20 test -e "$(mount_of "$node")/cold/2"; done

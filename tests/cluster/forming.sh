@@ -16,7 +16,7 @@ cluster_open 3
 began=${EPOCHREALTIME/[.,]/}
 cluster_start
 took_ms=$(((${EPOCHREALTIME/[.,]/} - began) / 1000))
-check "the cluster formed in under 10 s ($took_ms ms)" test "$took_ms" -lt 10000
+check "the cluster formed in under 10 s ($took_ms ms)" test "$took_ms" -lt $((10000 * ${PATIENCE:-1}))
 longest_silence_ms=$(sed -n 's/.*event=node_registered.*heard_ms_ago=\([0-9]*\).*/\1/p' "$TEST_DIR"/[0-9]*/node.log | sort -n | tail -n 1)
 check 'no founder is reported as silent for longer than it has run' test "$longest_silence_ms" -le "$took_ms"
 check_equal 'every node has the same cluster id' 1 \

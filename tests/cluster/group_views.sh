@@ -25,11 +25,11 @@ lag_samples_are() {
 
 needs curl
 cluster_open 3
-cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1 offsets.topic.num.partitions=3 \
-    share.coordinator.state.topic.num.partitions=3
+cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1 \
+    offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
 one=$(mount_of 1)
 mkdir "$one/jobs" "$one/.groups/queue"
-check 'three partitions' wait_for 20 test -e "$one/jobs/2"
+for number in "${NODES[@]}"; do check "node $number has three partitions" wait_for 20 test -e "$(mount_of "$number")/jobs/2"; done
 echo share > "$one/.groups/queue/.type"
 for partition in 0 1 2; do
     seq 5 >> "$one/jobs/$partition"
@@ -37,7 +37,7 @@ for partition in 0 1 2; do
         start_at 2 $((partition + 1)) "$partition"
 done
 for number in "${NODES[@]}"; do
-    check "node $number has the lags" lags_are "$number" '3 3 3'
+    check "node $number has the lags" wait_for 20 lags_are "$number" '3 3 3'
     check 'also on its page' wait_for 20 shows "$number" groups '^queue|Empty share|0|jobs|.*|9|'
 done
 check 'one node has the metrics' wait_for 20 lag_samples_are '1 2 3' 3

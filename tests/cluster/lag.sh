@@ -12,12 +12,12 @@ samples() {
         awk -v begin="$1" 'index($0, begin) == 1 { print $NF }' | sort -n | xargs
 }
 
-lag_is() {
-    [ "$(samples 'kafka_consumergroup_lag{consumergroup="billing",topic="far"')" = "$1" ]
+samples_are() {
+    [ "$(samples "$2")" = "$1" ]
 }
 
 cluster_open 3
-cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1
+cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1
 one=$(mount_of 1)
 mkdir "$one/far"
 check 'three partitions' wait_for 20 test -e "$one/far/2"
@@ -27,10 +27,10 @@ seq 20 >> "$one/far/1"
 seq 30 >> "$one/far/2"
 mkdir "$one/.groups/billing"
 for partition in 0 1 2; do echo 5 > "$one/.groups/billing/far/$partition"; done
-check 'its coordinator tells the lag of all three' wait_for 20 lag_is '5 15 25'
+check 'its coordinator tells the lag of all three' wait_for 20 samples_are '5 15 25' 'kafka_consumergroup_lag{consumergroup="billing",topic="far"'
 check_equal 'each partition is told of once' '10 20 30' "$(samples 'kafka_topic_partition_current_offset{topic="far"')"
-check_equal 'the controller counts the nodes' 3 "$(samples 'kafka_brokers ')"
-check_equal 'one controller' '0 0 1' "$(samples kafka_controller_kafkacontroller_activecontrollercount)"
+check 'the controller counts the nodes' wait_for 20 samples_are 3 'kafka_brokers '
+check 'one controller' wait_for 20 samples_are '0 0 1' kafka_controller_kafkacontroller_activecontrollercount
 check_equal 'three voters' '3 3 3' "$(samples topicfs_quorum_voters)"
 
 # The status page of every node has the lag of the whole group.
@@ -48,6 +48,5 @@ gone=$(leader_of far 0)
 if [ "$gone" = 1 ]; then kept=2; else kept=1; fi
 member_kill "$gone"
 NODES=("$kept")
-healthy() { [ "$(samples topicfs_healthy)" = 0 ]; }
-check 'a node that is gone is no good health' wait_for 30 healthy
+check 'a node that is gone is no good health' wait_for 30 samples_are 0 topicfs_healthy
 finish

@@ -8,7 +8,7 @@ limit_seconds=180
 . "$(dirname "$0")/cluster.sh"
 
 cluster_open 3
-cluster_start offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
+cluster_start "${STEADY_LEADERS[@]}" offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
 cd "$TEST_DIR" || exit 1
 one=$(mount_of 1)
 queue_at() { echo "$(mount_of "$1")/.groups/work/$2"; }

@@ -42,6 +42,10 @@ stored() {
         sed -n "s/^{\"subject\":\"\($2[^\"]*\)\",\"version\":[0-9]*,\"id\":\([0-9]*\),.*/\1 \2/p" | sort
 }
 
+has_stored() {
+    [ "$(stored "$1" "$2" | wc -l)" -ge "$3" ]
+}
+
 has_acknowledged() {
     [ "$(wc -l < "$TEST_DIR/new.acknowledged")" -ge "$1" ]
 }
@@ -63,6 +67,7 @@ old_level=$(level 1)
 
 race_start mixed 8
 race_end 'beside the last release'
+wait_for 20 has_stored read_committed mixed 24 # A commit is answered before its marker is written.
 check_equal 'each of them has an id of its own' '24 24' \
     "$(stored read_committed mixed | wc -l) $(stored read_committed mixed | cut -d ' ' -f 2 | sort -u | wc -l)"
 check_equal 'the last release shows them all' 24 "$(cat "$(mount_of 1)"/.schemas/*/1 | sort -u | wc -l)"
@@ -76,11 +81,12 @@ kills=$((1 + REGISTRATIONS / 1000))
 for ((kill = 1; kill <= kills; kill++)); do
     wait_for 120 has_acknowledged $((REGISTRATIONS * kill / (kills + 1))) || fail 'the registrations go on'
     wait_for 60 isr_is_full _schemas 0 3 || fail 'the replicas of _schemas are in sync'
-    victim=$(leader_of _schemas 0)
+    victim=$(settled leader_of _schemas 0)
     member_kill "$victim"
     member_start "$victim"
 done
 race_end 'with kills'
+wait_for 20 has_stored read_uncommitted new "$(wc -l < "$TEST_DIR/new.acknowledged")" # The leader may just have moved back.
 check_equal 'the topic has exactly the acknowledged ids, also for a reader of uncommitted records' \
     "$(sort "$TEST_DIR/new.acknowledged")" "$(stored read_uncommitted new)"
 check_equal 'no id names two schemas' '' "$(stored read_committed '' | cut -d ' ' -f 2 | sort | uniq -d)"

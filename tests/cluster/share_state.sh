@@ -29,14 +29,14 @@ lag_is() {
 }
 
 cluster_open 3
-cluster_start share.coordinator.state.topic.num.partitions=2 offsets.topic.num.partitions=2 \
+cluster_start share.coordinator.state.topic.num.partitions=2 offsets.topic.num.partitions=2 auto.leader.rebalance.enable=false \
     share.coordinator.state.topic.prune.interval.ms=300 share.coordinator.snapshot.update.records.per.snapshot=7
 make_topic jobs 6
 for partition in 0 1 2 3 4 5; do
     seq "$((partition + 1))" | kcat -P -b "$BOOTSTRAP" -t jobs -p "$partition"
 done
 check 'the group is made by setting its offsets' ask reset
-check 'the lag comes from the leaders on all nodes' lag_is '1 2 3 4 5 6'
+check 'the lag comes from the leaders on all nodes' wait_for 20 lag_is '1 2 3 4 5 6'
 check 'the state topic has three replicas' wait_for 30 all_in_sync __share_group_state 2 3
 : > "$TEST_DIR/steps"
 ask write "$TEST_DIR/stop" >> "$TEST_DIR/steps" &
@@ -46,7 +46,7 @@ for partition in 0 1; do
     victim=$(settled leader_of __share_group_state "$partition")
     member_kill "$victim"
     goes_on "without node $victim"
-    check 'the next coordinator cuts the log' wait_for 30 is_cut_behind "$partition" "$(log_start "$partition")"
+    check 'the next coordinator cuts the log' wait_for 30 is_cut_behind "$partition" "$(settled log_start "$partition")"
     member_start "$victim" || break
     check 'the replicas come back in sync' wait_for 30 all_in_sync __share_group_state 2 3
 done

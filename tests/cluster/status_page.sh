@@ -13,8 +13,8 @@ shows() {
 
 needs curl
 cluster_open 3
-cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1 group.initial.rebalance.delay.ms=0 \
-    topicfs.balance.bytes.per.second=50000 replica.fetch.max.bytes=50000
+cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1 \
+    group.initial.rebalance.delay.ms=0 topicfs.balance.bytes.per.second=50000 replica.fetch.max.bytes=50000
 one=$(mount_of 1)
 mkdir "$one/far"
 check 'three partitions' wait_for 20 test -e "$one/far/2"
@@ -32,14 +32,15 @@ for number in "${NODES[@]}"; do
 done
 kill -KILL "$member"
 wait "$member" 2> /dev/null
-check "another node's plots" shows 1 'node?id=2' 'Disk used[0-9.]*%Node 2'
-check 'the drain is shown' shows 1 '' 'Draining node 3'
+# A page waits a second for other nodes, and then comes without their part.
+check "another node's plots" wait_for 30 shows 1 'node?id=2' 'Disk used[0-9.]*%Node 2'
+check 'the drain is shown' wait_for 20 shows 1 '' 'Draining node 3'
 check 'the move has a time left' wait_for 60 shows 2 '' 'Moving replicas to node [12][0-9]*% · about [0-9]* \(s\|min\) left'
-check 'and its partition a share' shows 1 'topic?name=far' '[12] copies [0-9]*%'
+check 'and its partition a share' wait_for 20 shows 1 'topic?name=far' '[12] copies [0-9]*%'
 
 member_kill 3
 check 'a node that is gone is named' wait_for 30 shows 1 '' '^node 3|down|'
-check 'the plots say that they lack it' shows 1 '' 'Cluster, all nodes.*, without node 3'
+check 'the plots say that they lack it' wait_for 20 shows 1 '' 'Cluster, all nodes.*, without node 3'
 check 'sums say that they are incomplete' wait_for 30 shows 1 topics '^far 1 without a leader|3|.*|≥ 16,000|'
-check 'and the page says why' shows 1 topics 'No leader told the end of'
+check 'and the page says why' wait_for 20 shows 1 topics 'No leader told the end of'
 finish

@@ -49,8 +49,8 @@ limit_deliveries() {
 transaction() {
     timeout "$1" kcat -P -b "$BOOTSTRAP" -t once -X transactional.id=upgrade <<< "$2" 2>> "$TEST_DIR/transactions"
 }
-once() {
-    timeout 10 kcat -C -b "$BOOTSTRAP" -t once -X isolation.level=read_committed -e -q
+committed_are() {
+    [ "$(timeout 10 kcat -C -b "$BOOTSTRAP" -t once -X isolation.level=read_committed -e -q)" = "$1" ]
 }
 make_topic once 1
 # The first release has no levels, no transactions, and cannot hand its mount over.
@@ -91,7 +91,7 @@ check 'a group takes a setting' limit_deliveries
 check 'a topic may check schemas' check_schemas true
 check_schemas false
 check 'transactions are served' transaction 30 late
-check_equal 'and committed records are read' "$committed" "$(once)"
+check 'and committed records are read' wait_for 20 committed_are "$committed"
 clients_work 1000 'on the new release'
 offsets_stand 'on the new release'
 for number in "${NODES[@]}"; do

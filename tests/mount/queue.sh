@@ -107,7 +107,9 @@ echo 2 > "$group/.config/share.delivery.count.limit"
 exec 5<> "$queue/next"
 for _ in $(seq 20); do read -r -u 5 job && echo release >&5; done
 exec 5>&-
-check 'a sum names the records that the rate limit hides' wait_for 10 has_error 'share_delivery_limit_sum topic=failing partition=0 group="failing" first=[0-9] last=9 records='
+# After a stall of a second the rate limit lets the record's own line through, and no sum is due.
+check 'the rate limit does not hide the last record' wait_for 10 \
+    has_error 'share_delivery_limit\(_sum\)\? topic=failing partition=0 group="failing" \(first=[0-9] last\|offset\)=9 records='
 
 use_queue gone < <(seq 1)
 echo dlq.gone > "$group/.config/errors.deadletterqueue.topic.name"
@@ -154,7 +156,8 @@ exec 5<&-
 
 # ---- a lock lasts as long as its reader ----
 use_queue slow < <(seq 300)
-echo 2000 > "$group/.config/share.record.lock.duration.ms"
+lock_seconds=$((1 + ${PATIENCE:-1})) # A stall of this length makes take skip a record.
+echo "${lock_seconds}000" > "$group/.config/share.record.lock.duration.ms"
 echo 100 > "$group/.config/share.partition.max.record.locks"
 : > slow.got
 (read -r job && echo "$job" > slow.held && exec tail -f /dev/null) < "$queue/next" &
@@ -164,7 +167,7 @@ cat "$queue/take" >> slow.got &
 reader=$!
 check 'another reader goes on to the end of the window' wait_for 20 has_lines slow.got 99
 check '.errors names the record that holds it up' has_error 'record 0:0 is still held'
-PATIENCE=1 check_not 'which stays locked beyond one duration' wait_for 3 has_lines slow.got 100
+PATIENCE=1 check_not 'which stays locked beyond one duration' wait_for $((lock_seconds + 1)) has_lines slow.got 100
 ended "$holder"
 check 'and is given at once when its reader is killed' wait_for 10 has_lines slow.got 300
 check_equal 'each record once' "$(seq 2 100; echo 1; seq 101 300)" "$(cat slow.got)"

@@ -19,6 +19,10 @@ health_says() {
     timeout 5 grep -q "$1" "$(mount_of "$(living)")/.health"
 }
 
+holds_all() {
+    seq 100 | cmp -s - "$1"
+}
+
 scene_open 'A disk is lost' 3
 cluster_settings=(broker.session.timeout.ms=3000 broker.heartbeat.interval.ms=500 topicfs.mount.keep.ms=0)
 for number in 1 2 3; do member_launch "$number" "$cluster_list" "node.id=$number"; done
@@ -35,7 +39,7 @@ check 'the new disk is in sync' wait_for 20 isr_is_full kept 0 3
 check 'and holds the records' grep -qa 100 "$TEST_DIR"/2/data/kept-0/*.log
 member_kill 1
 check 'it votes: without node 1 a topic is made' wait_for 30 mkdir "$(mount_of 2)/later"
-check 'and no record is lost' wait_for 20 cmp -s <(seq 100) "$(mount_of 2)/kept/0"
+check 'and no record is lost' wait_for 20 holds_all "$(mount_of 2)/kept/0"
 member_start 1
 
 member_open 4
