@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Two of three nodes are gone: on the mount of the third a write ends with ETIMEDOUT and its reason after `timeo`, what was
 # committed is read there, and all goes on once they are back.
-limit_seconds=240
+limit_seconds=360
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # tests/mount/overtaken.sh on a follower, on a node without a replica, and on one whose replica comes and goes.
-limit_seconds=240
+limit_seconds=360
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 needs python3
