@@ -61,7 +61,7 @@ nothing_is_set_aside() {
 }
 
 scene_open 'An old disk is restored' 3
-cluster_start
+cluster_start "${STEADY_LEADERS[@]}"
 mkdir "$(mount_of 1)/t"
 touch "$(mount_of 1)"/t/{1,2}
 spread=(t/0 t/1 t/2)
@@ -112,6 +112,9 @@ lose_newer_records() {
     for number in "${NODES[@]}"; do member_pause "$number"; done
     for number in "${NODES[@]}"; do member_kill "$number"; done
     member_hidden=()
+    # Only the records are to be old. An election since the copy would make the node an old voter, which waits for all.
+    rm -r "$TEST_DIR/old/raft"
+    mv "$TEST_DIR/$old/data/raft" "$TEST_DIR/old"
     put_back "$old"
 }
 
