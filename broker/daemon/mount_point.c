@@ -85,8 +85,10 @@ enum error mount_point_check(const struct settings *settings, struct failure *fa
     if (path == NULL || mount_point_lacks_device(settings))
         return ERROR_NONE;
     struct stat status;
-    if (keeper_look(path))
+    if (keeper_look(path)) {
+        keeper_inherited_close(path);
         return ERROR_NONE; /* It was checked before, and nobody answers there now. */
+    }
     if (settings->container) {
         /* A volume at /mnt hides the image's directory. If this fails, the mount reports it. */
         (void)mkdir(path, 0755);

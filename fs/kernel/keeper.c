@@ -7,16 +7,21 @@
 #include "fs/kernel/mount_point.h"
 #include "fs/process/parcel.h"
 #include "fs/process/writer.h"
+#include "fs/tree/ledger.h"
+#include "fs/tree/values.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/un.h>
 #include <time.h>
@@ -147,6 +152,7 @@ struct waiting {
     struct held *each;
     size_t count, capacity;
     int64_t look_ms; /* When the signalled callers are looked at next; INT64_MAX: there are none. */
+    struct ledger *ledger; /* Only read. NULL until a close needs it. */
 };
 
 static int64_t now_ms(void)
@@ -306,7 +312,35 @@ static bool abandoned_store(struct keeper *keeper, const struct device_mark *mar
            request_store(keeper, slice_from(&mark->flushed_file, sizeof mark->flushed_file)) >= 0;
 }
 
-/* Everything but looks at the root waits for the next node. */
+static struct slice file_value(const struct keeper *keeper, struct waiting *waiting,
+                               enum kept_kind kind, uint64_t file)
+{
+    int copy = waiting->ledger == NULL ? fcntl(keeper->ledger, F_DUPFD_CLOEXEC, 0) : -1;
+    if (copy >= 0 && ledger_new(copy, &waiting->ledger) != ERROR_NONE)
+        (void)close(copy);
+    return waiting->ledger == NULL ? SLICE_NULL
+                                   : ledger_left(waiting->ledger, (struct ledger_key){kind, file});
+}
+
+/* Each command of a script closes the files that it has inherited. If that waited, a script with an
+ * open file could not start the next node. A later close, or the release, stores the value. But the
+ * last node may have begun to store it for a close that is asked again. */
+static bool closes_inherited_file(const struct keeper *keeper, struct waiting *waiting,
+                                  const struct device_mark *mark)
+{
+    struct kept_file file;
+    pid_t writer = 0;
+    if (mark->flushed_file == 0 || mark->is_again)
+        return false;
+    (void)kept_read(file_value(keeper, waiting, KEPT_FILE, mark->flushed_file), &file, sizeof file);
+    struct slice saved = file_value(keeper, waiting, KEPT_WRITER, mark->flushed_file);
+    if (saved.size == sizeof writer)
+        memcpy(&writer, saved.data, sizeof writer);
+    return writer_is_other_process(mark->thread, file.opener) && !writer_is_killed(mark->thread) &&
+           (writer_is_other_process(mark->thread, writer) || !writer_is_well(writer));
+}
+
+/* Everything but looks at the root and some closes waits for the next node. */
 static void request_read(struct keeper *keeper, uint8_t *buffer, struct waiting *waiting)
 {
     ssize_t got = read(keeper->device, buffer, DEVICE_REQUEST_BYTES_MAX);
@@ -319,7 +353,7 @@ static void request_read(struct keeper *keeper, uint8_t *buffer, struct waiting 
                            keeper->gid);
     } else if (mark.interrupts != 0) {
         waiting_interrupt(waiting, keeper, mark.interrupts, request);
-    } else if (abandoned_store(keeper, &mark)) {
+    } else if (abandoned_store(keeper, &mark) || closes_inherited_file(keeper, waiting, &mark)) {
         device_answer_error(keeper->device, mark.answer_to, 0);
     } else if (!device_mark_has_answer(&mark)) {
         if (!keeper->asks_again)
@@ -374,6 +408,7 @@ void keeper_wait(struct keeper *keeper)
         waiting_end(&waiting, keeper->device, buffer);
     if (left_ms <= 0 && keeper->unmounts)
         unmount(keeper);
+    ledger_free(waiting.ledger);
     memory_free(waiting.each);
     memory_free(buffer);
 }
@@ -404,6 +439,30 @@ bool keeper_look(const char *path)
     struct question question = {.version = KEEPER_VERSION, .only_looks = true};
     (void)snprintf(question.wanted.path, sizeof question.wanted.path, "%s", path);
     return ask(&question, &answer, files) && answer.kind == ANSWER_KEPT;
+}
+
+/* The kernel answers this from memory. */
+static bool device_find(int directory, const char *path, struct statx *ret_status)
+{
+    return statx(directory, path, AT_EMPTY_PATH | AT_STATX_DONT_SYNC, 0, ret_status) == 0;
+}
+
+void keeper_inherited_close(const char *path)
+{
+    struct statx mount, status;
+    bool is_mounted =
+        device_find(AT_FDCWD, path, &mount) && (mount.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+    DIR *files = is_mounted ? opendir("/proc/self/fd") : NULL;
+    if (files == NULL)
+        return;
+    for (const struct dirent *entry; (entry = readdir(files)) != NULL;) {
+        int file = (int)strtol(entry->d_name, NULL, 10);
+        if (file > STDERR_FILENO && device_find(file, "", &status) &&
+            status.stx_dev_major == mount.stx_dev_major &&
+            status.stx_dev_minor == mount.stx_dev_minor)
+            (void)close(file);
+    }
+    (void)closedir(files);
 }
 
 bool keeper_take(const struct kept_mount *wanted, struct keeper *ret_keeper,

@@ -56,6 +56,10 @@ void keeper_wait(struct keeper *keeper);
 /* Whether a mount at the path is being kept: nobody would answer who looks into it. */
 bool keeper_look(const char *path);
 
+/* Closes the files of that mount which this process has inherited, except the standard ones. They
+ * would never be released, and the node would wait for itself when it ends. */
+void keeper_inherited_close(const char *path);
+
 /* Whether one is kept there, and not of another kind, which is unmounted then. The files and the
  * point of `ret_keeper` are what was kept. */
 bool keeper_take(const struct kept_mount *wanted, struct keeper *ret_keeper,

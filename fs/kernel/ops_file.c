@@ -202,6 +202,9 @@ static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, 
     };
     if (ops_file_forbidden(request, number, file, "write", NEED_WRITE))
         return;
+    pid_t thread = fuse_req_ctx(request)->pid;
+    if (file->ops->flush != NULL && !file->skips_flush && thread != file->opener)
+        kept_put(tree->kept, KEPT_WRITER, file->kernel_number, &thread, sizeof thread);
     if (kept_was_written(file, op_asked(), &accepted))
         (void)fuse_reply_write(request, accepted);
     else if (file->ops->write == NULL)

@@ -194,6 +194,9 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
     }
     former_set(kept_files(tree->kept), id, file);
     kept_open(tree, file);
+    struct slice writer = kept_left(tree->kept, KEPT_WRITER, id);
+    if (!slice_is_null(writer))
+        kept_put(tree->kept, KEPT_WRITER, id, writer.data, writer.size);
     flock_resume(tree, file);
 }
 

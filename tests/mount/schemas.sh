@@ -85,5 +85,23 @@ check_equal 'and is no schema of its own' 1 "$(cd .schemas/comment && echo [0-9]
 echo readonly > .schemas/event/.mode
 check_equal 'a subject has a mode' $'READONLY\nREADWRITE' "$(cat .schemas/event/.mode .schemas/.mode)"
 check_error 'which is heeded' 'not permitted' rmdir .schemas/event
+
+# The script that holds files open starts the next node. Its commands inherit the files, and so does the node.
+mkdir held blobs
+echo '"long"' > .schemas/held-value/new
+exec 5> .schemas/held/new 6> blobs/.blob/0 7>> held/.decoded/0 8> held/.config/retention.ms
+printf '"str' >&5
+env printf 'a ' >&6
+printf '{"payload":' >&7
+printf 36 >&8
+cd / && kill_node
+check 'a command that inherits them does not wait for a node' timeout 20 true
+start_node
+printf 'ing"' >&5 && printf blob >&6 && printf '7}' >&7 && printf 00000 >&8
+exec 5>&- 6>&- 7>&- 8>&-
+cd "$MOUNT" || exit 1
+check_equal 'values go on after kill -9' '"string" 3600000' "$(cat .schemas/held/latest held/.config/retention.ms | paste -sd ' ')"
+check_equal 'as does a blob' 'a blob' "$(cat blobs/0)"
+check 'the node does not hold the files, so an unended line is stored' wait_for 10 grep -q '"payload":7}' held/.decoded/0
 cd / && stop_node
 finish
