@@ -117,6 +117,10 @@ void change_refuse(struct change *change, int32_t code, const char *format, ...)
     while (whole.size > 0 && !text_is_utf8(whole)) /* It was cut within a character. */
         whole.size--;
     text_add_bytes(&request->message, whole.data, whole.size);
+    if (request->message.failed) { /* A refusal without its reason would look final. */
+        change_fail(change, ERROR_OUT_OF_MEMORY);
+        return;
+    }
     request->code = code;
     request->error = error_of_code(code);
     change_finish(change);
