@@ -4,6 +4,8 @@
  *   registry_refresh --> ListOffsets at the leader --> Fetch, parse (pool), apply --> done
  *         '-- a round has asked already --> the next round */
 #include "base/assertion.h"
+#include "base/byteorder.h"
+#include "base/report.h"
 #include "handle/broker.h"
 #include "registry/change.h"
 #include "wire/api_metadata.h"
@@ -34,6 +36,37 @@ static void aborted_line_write(const struct record_place *place, const struct re
     text_add_bytes(line, &parsed, sizeof parsed);
 }
 
+/* ---- a deleted topic ---- */
+
+/* Known ids are answered without a refresh, so the state must go as soon as its topic does. */
+static void topic_check(struct registry *registry)
+{
+    const struct catalog_topic *topic =
+        catalog_topic_find(registry->broker->catalog, slice_of(REGISTRY_TOPIC));
+    const struct uuid id = topic == NULL ? UUID_ZERO : topic->id;
+    atomic_store(&registry->topic_mark, load_be64(id.bytes) ^ load_be64(id.bytes + 8));
+    if (registry->reader.is_reading || uuid_is_zero(&registry->topic_id) ||
+        uuid_equals(&id, &registry->topic_id))
+        return;
+    if (registry->highest_id > 0)
+        report(REPORT_WARNING, "schemas_topic_deleted", "",
+               "lost=\"the schemas up to id %d; their ids will be given again\" do=\"if that was a "
+               "mistake, move _schemas back from .trash before a schema is registered\"",
+               registry->highest_id);
+    state_empty(registry);
+}
+
+static void catalog_applied(struct catalog_watcher *watcher, int64_t index)
+{
+    (void)index;
+    topic_check(container_of(watcher, struct registry, watcher));
+}
+
+const atomic_uint_fast64_t *registry_topic_mark(const struct registry *registry)
+{
+    return &registry->topic_mark;
+}
+
 /* ---- a round ---- */
 
 static void round_finish(struct registry *registry)
@@ -43,6 +76,7 @@ static void round_finish(struct registry *registry)
     executor_timer_stop(registry->broker->executor, &reader->deadline);
     reader->is_reading = false;
     registry->is_whole |= reader->error == ERROR_NONE;
+    topic_check(registry);
     list_move(&reader->serving, &served);
     for (struct list *link; (link = list_take(&served)) != NULL;) {
         struct registry_wait *wait = container_of(link, struct registry_wait, link);
@@ -250,6 +284,9 @@ enum error registry_new(struct broker *broker, struct registry **ret_registry)
     registry->reader.task.run = round_begin;
     registry->reader.deadline.fire = deadline_passed;
     registry_writer_init(registry);
+    registry->watcher.applied = catalog_applied;
+    catalog_watch(broker->catalog, &registry->watcher);
+    topic_check(registry);
     *ret_registry = registry;
     return ERROR_NONE;
 }
@@ -273,6 +310,7 @@ void registry_free(struct registry *registry)
     if (registry == NULL)
         return;
     ASSERT(registry_idle(registry));
+    catalog_unwatch(registry->broker->catalog, &registry->watcher);
     state_empty(registry);
     client_transaction_done(&registry->writer.transaction);
     memory_free(registry->own);

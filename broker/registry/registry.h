@@ -10,6 +10,8 @@
 #include "base/table.h"
 #include "schema/envelope.h"
 
+#include <stdatomic.h>
+
 struct broker;
 struct registry; /* broker->registry. It reads nothing until it is asked. */
 
@@ -85,6 +87,9 @@ struct registry_wait {
 void registry_refresh(struct registry *registry, struct registry_wait *wait);
 /* Rises with every record that is applied. */
 uint64_t registry_generation(const struct registry *registry);
+/* Stands for the id of the topic `_schemas`, also across restarts; 0: there is none. Schema ids
+ * hold for one such topic only. Any thread may read it. */
+const atomic_uint_fast64_t *registry_topic_mark(const struct registry *registry);
 
 /* These answer from memory. NULL: not known. */
 const struct registry_subject *registry_subject_find(const struct registry *registry,

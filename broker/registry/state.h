@@ -3,6 +3,7 @@
 #ifndef BROKER_REGISTRY_STATE_H
 #define BROKER_REGISTRY_STATE_H
 
+#include "catalog/catalog.h"
 #include "client/consumer.h"
 #include "client/transaction.h"
 #include "registry/index.h"
@@ -95,6 +96,8 @@ struct registry {
     bool is_stopping;
     uint32_t under_way; /* Requests and loads. */
 
+    struct catalog_watcher watcher;
+    atomic_uint_fast64_t topic_mark;
     struct uuid topic_id; /* Zero: there is no topic. */
     int64_t next;         /* The state is that of the records before this offset. */
     bool is_whole;        /* A refresh has succeeded since the state was last emptied. */

@@ -11,12 +11,13 @@ struct entry_head {
     struct schema_tag tag;
     int32_t partition;
     int64_t unknown_to;
-    int32_t id;         /* Not 0: records from unknown_to on were decoded. */
-    uint32_t flaw_size; /* These bytes follow. */
+    uint64_t topic_mark; /* The set's, in the store only. */
+    int32_t id;          /* Not 0: records from unknown_to on were decoded. */
+    uint32_t flaw_size;  /* These bytes follow. */
 };
 
 enum { KEY_BYTES = offsetof(struct entry_head, unknown_to) };
-_Static_assert(sizeof(struct entry_head) == 40, "the hand-over store holds these bytes");
+_Static_assert(sizeof(struct entry_head) == 48, "the hand-over store holds these bytes");
 
 /* An entry with a schema no longer changes, and stays as long as the set. */
 struct schema_entry {
@@ -82,6 +83,25 @@ static enum error unknown_explain(const struct schema_entry *entry, struct schem
     return schema_refuse(problem, ERROR_NOT_FOUND, "no schema has %s", name);
 }
 
+/* Under the lock, or once the cursor has found a schema. */
+static bool is_outdated(const struct schema_set *set)
+{
+    return set->topic_mark != 0 && set->current_mark != NULL &&
+           set->topic_mark != atomic_load_explicit(set->current_mark, memory_order_relaxed);
+}
+
+enum error schema_set_bind(struct schema_set *set, const atomic_uint_fast64_t *current_mark)
+{
+    (void)pthread_mutex_lock(&set->lock);
+    if (set->current_mark == NULL)
+        set->current_mark = current_mark;
+    if (set->topic_mark == 0)
+        set->topic_mark = atomic_load(current_mark);
+    enum error error = is_outdated(set) ? ERROR_STALE : ERROR_NONE;
+    (void)pthread_mutex_unlock(&set->lock);
+    return error;
+}
+
 enum error schema_set_find(struct schema_cursor *cursor, const struct schema_tag *tag, bool is_key,
                            int64_t offset, struct schema_found *ret_found,
                            struct schema_problem *problem)
@@ -89,9 +109,9 @@ enum error schema_set_find(struct schema_cursor *cursor, const struct schema_tag
     const struct schema_entry *entry = cursor->last[is_key];
     enum error error = ERROR_NONE;
     if (entry == NULL || memcmp(&entry->head.tag, tag, sizeof *tag) != 0 ||
-        offset < entry->head.unknown_to) {
+        offset < entry->head.unknown_to || is_outdated(cursor->set)) {
         (void)pthread_mutex_lock(&cursor->set->lock);
-        entry = entry_find(cursor->set, tag, cursor->partition);
+        entry = is_outdated(cursor->set) ? NULL : entry_find(cursor->set, tag, cursor->partition);
         if (entry != NULL && offset < entry->head.unknown_to)
             error = unknown_explain(entry, problem);
         else if (entry == NULL || entry->schema == NULL)
@@ -126,10 +146,12 @@ static enum error entry_update(struct schema_set *set, struct schema_entry *entr
     return ERROR_NONE;
 }
 
-static void entry_write(const struct schema_entry *entry, struct text *bytes)
+static void entry_write(struct schema_set *set, const struct schema_entry *entry)
 {
-    text_add_bytes(bytes, &entry->head, sizeof entry->head);
-    text_add_bytes(bytes, entry->flaw, entry->head.flaw_size);
+    struct entry_head head = entry->head;
+    head.topic_mark = set->topic_mark;
+    text_add_bytes(&set->changes, &head, sizeof head);
+    text_add_bytes(&set->changes, entry->flaw, head.flaw_size);
 }
 
 enum error schema_set_add(struct schema_set *set, const struct schema_answer *answer)
@@ -146,7 +168,7 @@ enum error schema_set_add(struct schema_set *set, const struct schema_answer *an
     if (++set->change_count > 2 * HASH_COUNT(set->entries))
         set->saves_changes = false;
     if (error == ERROR_NONE && set->saves_changes)
-        entry_write(entry, &set->changes);
+        entry_write(set, entry);
     (void)pthread_mutex_unlock(&set->lock);
     return error;
 }
@@ -202,7 +224,7 @@ bool schema_set_save(struct schema_set *set, bool needs_whole, struct text *ret_
         text_done(&set->changes);
         set->change_count = 0;
         for (const struct schema_entry *entry = set->entries; entry != NULL; entry = entry->hh.next)
-            entry_write(entry, &set->changes);
+            entry_write(set, entry);
     }
     *ret_bytes = set->changes;
     set->changes = (struct text){0};
@@ -222,6 +244,8 @@ enum error schema_set_load(struct schema_set *set, struct slice bytes)
         at += sizeof head;
         if (head.flaw_size > bytes.size - at)
             break;
+        if (set->topic_mark == 0)
+            set->topic_mark = head.topic_mark;
         struct schema_entry *entry = entry_find(set, &head.tag, head.partition);
         if (entry != NULL) { /* A later change. */
             set->unknown_count -= entry->head.id == 0 && head.id != 0;

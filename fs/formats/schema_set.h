@@ -12,6 +12,7 @@
 #include "schema/envelope.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 enum {
     SCHEMA_WANTS_MAX = 128, /* In one fetch. Each fetch means one more walk of the batch. */
@@ -26,6 +27,9 @@ struct schema_entry;
 struct schema_set {
     pthread_mutex_t lock;
     struct schema_entry *entries;
+    /* See schema_set_bind. Each is set once. */
+    uint64_t topic_mark;
+    const atomic_uint_fast64_t *current_mark;
     uint32_t unknown_count;
     bool has_forgotten;
     /* See schema_set_save. Changes are saved one by one until they outnumber the entries. */
@@ -65,6 +69,11 @@ struct schema_answer {
     int64_t unknown_to;    /* for the records below this offset, */
     const char *flaw;      /* or it cannot be parsed for this reason. */
 };
+
+/* Ties the set to the topic `_schemas` that `current_mark` stands for now (0: none yet). Another
+ * topic has other schemas under the same ids. So while the mark is another, the set wants every
+ * schema again, and this returns STALE. */
+enum error schema_set_bind(struct schema_set *set, const atomic_uint_fast64_t *current_mark);
 
 /* STALE: the previous program decoded with a schema that is gone. OUT_OF_MEMORY. */
 enum error schema_set_add(struct schema_set *set, const struct schema_answer *answer);

@@ -233,7 +233,7 @@ static void an_answer_holds_for_its_records_also_after_a_restart(void **state)
     assert_true(schema_set_is_stale(set, is_below, &(int){ORDER + 1}));
 
     assert_false(schema_set_save(set, false, &changes));
-    assert_int_equal(changes.size, 40);
+    assert_int_equal(changes.size, 48);
     text_add_bytes(&f->line, changes.bytes, changes.size);
     text_done(&changes);
     assert_int_equal(schema_set_load(&next, slice_from(f->line.bytes, f->line.size)), ERROR_NONE);

@@ -51,6 +51,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct executor executor = {&ops};
     struct broker broker = {.executor = &executor};
     struct registry *registry;
+    ASSERT(catalog_new(&executor, &broker.catalog) == ERROR_NONE);
     ASSERT(registry_new(&broker, &registry) == ERROR_NONE);
     for (const uint8_t *end; size > 0 && (end = memchr(data, '\n', size)) != NULL;) {
         const uint8_t *bar = memchr(data, '|', (size_t)(end - data));
@@ -70,5 +71,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         data = end + 1;
     }
     registry_free(registry);
+    catalog_free(broker.catalog);
     return 0;
 }

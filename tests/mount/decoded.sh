@@ -153,5 +153,30 @@ check_same 'and each line is stored once' <(seq 0 40000) <(jq .payload.id big/.d
 check_equal 'by the version that it began with' 1 "$(jq .payload_schema_id big/.decoded/0 | sort -u)"
 check_equal 'tail finds the end' '39999 40000' "$(tail -n 2 big/.decoded/0 | jq .payload.id | paste -sd ' ')"
 
+# ---- another topic _schemas, in which id 1 is another schema ----
+mkdir renewed
+echo '{"payload_schema_id":1,"payload":{"id":1}}' >> renewed/.decoded/0
+last_record() { tail -n 1 renewed/.decoded/0 | jq -c '.error // .payload' && jq -c '.error // .payload' renewed/.decoded/all | tail -n 1; }
+before=$(last_record)
+exec 3< renewed/.decoded/0 4< renewed/.decoded/all 5>> big/.decoded/0
+echo '{"payload":{"id":1}}' >&5
+cat <&3 > /dev/null
+rmdir _schemas
+check 'the deletion of _schemas is reported' wait_for 5 grep -q event=schemas_topic_deleted "$NODE_LOG"
+check_equal 'and its ids are unknown' '"payload: no schema has the id 1"' "$(last_record | uniq)"
+echo '"string"' > .schemas/renewed-value/new
+echo '{"payload":"new"}' >> renewed/.decoded/0
+for when in 'before a restart' 'after a restart'; do
+    check_equal "$when a new reader has the new schema" '"new"' "$(last_record | uniq)"
+    check_error 'an open file does not use the old one' 'Stale file handle' bash -c 'cat <&3'
+    check_error 'nor does a file of all partitions' 'Stale file handle' bash -c 'cat <&4'
+    check_error 'nor a writer' 'Stale file handle' bash -c 'echo "{\"payload\":{\"id\":2}}" >&5'
+    [ "$when" = 'after a restart' ] || restart KILL
+done
+exec 3<&- 4<&- 5>&-
+deleted=$(echo .trash/_schemas*)
+rmdir _schemas && mv "$deleted" _schemas
+check_equal 'the topic comes back from the trash with its schemas' "$(head -n 1 <<< "$before")" "$(head -n 1 renewed/.decoded/0 | jq -c .payload)"
+
 cd / && stop_node
 finish

@@ -264,9 +264,11 @@ static void subjects_resume(struct tree *tree, struct open_file *file)
 {
     struct line_encoder *encoder = &appender_of(file)->encoder;
     struct slice latest = kept_left(tree->kept, KEPT_SUBJECTS, file->kernel_number);
-    if (latest.size != sizeof encoder->latest)
+    if (latest.size != sizeof encoder->latest + sizeof encoder->set.topic_mark)
         return;
-    memcpy(encoder->latest, latest.data, latest.size);
+    memcpy(encoder->latest, latest.data, sizeof encoder->latest);
+    memcpy(&encoder->set.topic_mark, latest.data + sizeof encoder->latest,
+           sizeof encoder->set.topic_mark);
     kept_put(tree->kept, KEPT_SUBJECTS, file->kernel_number, latest.data, latest.size);
 }
 

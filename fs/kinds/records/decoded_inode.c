@@ -38,9 +38,10 @@ static void refreshed(struct schema_fetch *fetch, enum error error, const char *
     struct check *check = container_of(fetch, struct check, fetch);
     struct node_op *op = check->op;
     struct tree *tree = op->op.tree;
-    bool is_stale =
-        error == ERROR_NONE &&
-        schema_set_is_stale(&records_of(op->found)->schemas, is_registered, tree->broker->registry);
+    struct registry *registry = tree->broker->registry;
+    struct schema_set *set = &records_of(op->found)->schemas;
+    bool is_stale = schema_set_bind(set, registry_topic_mark(registry)) != ERROR_NONE ||
+                    (error == ERROR_NONE && schema_set_is_stale(set, is_registered, registry));
     (void)reason;
     error = is_stale ? renew(tree, &op->found) : ERROR_NONE;
     if (error == ERROR_NONE)

@@ -12,7 +12,7 @@ enum { RETRY_MS = 500, SUBJECT_BYTES = TOPIC_NAME_BYTES_MAX + sizeof "-value" };
 
 #define UNREACHABLE_REASON "the schemas cannot be read from the topic _schemas: see .health"
 #define GONE_REASON                                                                                \
-    "a schema of this file was deleted for good, and the node has restarted: open the file again"
+    "a schema of this file was deleted for good, or the topic _schemas was: open the file again"
 
 struct job_load {
     struct registry_load load;
@@ -27,7 +27,8 @@ struct schema_job {
     struct open_file *file; /* A writer's, or NULL. */
     int32_t partition;
     int64_t unknown_to;
-    struct timer timer; /* The deadline, or a follower's next attempt. */
+    uint64_t topic_mark; /* The registry's, when the loads began. */
+    struct timer timer;  /* The deadline, or a follower's next attempt. */
     struct registry_wait refresh;
     char subjects[2][SUBJECT_BYTES];
     uint32_t pending;
@@ -94,9 +95,14 @@ static enum error answer_take(const struct schema_job *job, const struct job_loa
     return is_absent ? ERROR_NONE : schema_set_add(set, &answer);
 }
 
+static const atomic_uint_fast64_t *current_mark(const struct schema_job *job)
+{
+    return registry_topic_mark(job->tree->broker->registry);
+}
+
 static enum error answers_take(const struct schema_job *job, struct schema_set *set)
 {
-    enum error error = ERROR_NONE;
+    enum error error = schema_set_bind(set, current_mark(job));
     schema_set_forget(set, true);
     for (uint32_t i = 0; i < job->count && error == ERROR_NONE; i++)
         error = answer_take(job, &job->loads[i], set);
@@ -116,8 +122,9 @@ static enum error answers_store(const struct schema_job *job)
     (void)pthread_mutex_lock(&appender->writing);
     enum error error = answers_take(job, &appender->encoder.set);
     if (!list_empty(&job->file->link))
-        kept_put(job->tree->kept, KEPT_SUBJECTS, job->file->kernel_number, appender->encoder.latest,
-                 sizeof appender->encoder.latest);
+        kept_put_with(job->tree->kept, KEPT_SUBJECTS, job->file->kernel_number,
+                      appender->encoder.latest, sizeof appender->encoder.latest,
+                      slice_from(&appender->encoder.set.topic_mark, sizeof(uint64_t)));
     (void)pthread_mutex_unlock(&appender->writing);
     return error;
 }
@@ -127,6 +134,8 @@ static bool job_follows(const struct schema_job *job)
     return job->inode != NULL && job->inode->class->follows;
 }
 
+static void loads_start(struct schema_job *job);
+
 static void load_done(struct registry_load *load)
 {
     struct schema_job *job = container_of(load, struct job_load, load)->job;
@@ -134,6 +143,11 @@ static void load_done(struct registry_load *load)
         return;
     if (job->fetch == NULL) {
         job_free(job);
+        return;
+    }
+    if (job->topic_mark !=
+        atomic_load(current_mark(job))) { /* The answers may be of either topic. */
+        loads_start(job);
         return;
     }
     enum error error = answers_store(job);
@@ -146,6 +160,7 @@ static void load_done(struct registry_load *load)
 static void loads_start(struct schema_job *job)
 {
     schemas_release(job);
+    job->topic_mark = atomic_load(current_mark(job));
     job->pending = job->count;
     for (uint32_t i = 0; i < job->count; i++) {
         job->loads[i].job = job;
