@@ -20,12 +20,28 @@ static int64_t days_before(int64_t year, int month)
     return 365 * year + leap_days + days[month - 1] + (month > 2 && is_leap(year));
 }
 
-static char *put_digits(char *out, int64_t value, int count, char behind)
+static inline char *put_pair(char *out, uint32_t value, char behind)
 {
-    for (int i = count - 1; i >= 0; i--, value /= 10)
-        out[i] = (char)('0' + value % 10);
-    out[count] = behind;
-    return out + count + 1;
+    out[0] = (char)('0' + value / 10);
+    out[1] = (char)('0' + value % 10);
+    out[2] = behind;
+    return out + 3;
+}
+
+/* Neri and Schneider's method, without a loop. Its years begin in March, so that a leap day comes
+ * last. It counts from 400 years before the year 0, so that no number is negative. */
+static char *put_date(char *out, uint32_t days_since_0)
+{
+    enum { CYCLE_DAYS = 146097, DAYS_BEFORE_MARCH = 60, MARCH_TO_JANUARY_DAYS = 306 };
+    uint32_t quarters = 4 * (days_since_0 + CYCLE_DAYS - DAYS_BEFORE_MARCH) + 3;
+    uint32_t in_century = quarters % CYCLE_DAYS | 3;
+    uint32_t day = in_century % 1461 / 4;
+    uint32_t is_next_year = day >= MARCH_TO_JANUARY_DAYS;
+    uint32_t year = quarters / CYCLE_DAYS * 100 + in_century / 1461 + is_next_year - 400;
+    uint32_t fifths = 5 * day + 461;
+    out = put_pair(put_pair(out, year / 100, '-') - 1, year % 100, '-');
+    out = put_pair(out, fifths / 153 - 12 * is_next_year, '-');
+    return put_pair(out, fifths % 153 / 5 + 1, 'T');
 }
 
 size_t calendar_print(struct calendar_time time, int decimals, char out[CALENDAR_TEXT_BYTES])
@@ -33,24 +49,19 @@ size_t calendar_print(struct calendar_time time, int decimals, char out[CALENDAR
     const int64_t first = -(int64_t)DAYS_BEFORE_1970 * DAY_SECONDS;
     if (time.seconds < first || time.seconds >= first + days_before(YEARS, 1) * DAY_SECONDS)
         return 0;
-    int64_t day = (time.seconds - first) / DAY_SECONDS;
-    int64_t second = (time.seconds - first) % DAY_SECONDS;
-    int64_t year = day * 400 / 146097 + 1;
-    while (days_before(year, 1) > day)
-        year--;
-    int month = (int)((day - days_before(year, 1)) / 31) + 1;
-    month += days_before(year, month + 1) <= day;
-    char *at = put_digits(out, year, 4, '-');
-    at = put_digits(at, month, 2, '-');
-    at = put_digits(at, day - days_before(year, month) + 1, 2, 'T');
-    at = put_digits(at, second / 3600, 2, ':');
-    at = put_digits(at, second / 60 % 60, 2, ':');
-    at = put_digits(at, second % 60, 2, decimals > 0 ? '.' : 'Z');
-    int64_t fraction = time.nanoseconds;
-    for (int i = decimals; i < 9; i++)
-        fraction /= 10;
-    if (decimals > 0)
-        at = put_digits(at, fraction, decimals, 'Z');
+    uint64_t seconds = (uint64_t)(time.seconds - first);
+    uint32_t second = (uint32_t)(seconds % DAY_SECONDS);
+    char *at = put_date(out, (uint32_t)(seconds / DAY_SECONDS));
+    at = put_pair(at, second / 3600, ':');
+    at = put_pair(at, second / 60 % 60, ':');
+    at = put_pair(at, second % 60, decimals > 0 ? '.' : 'Z');
+    uint32_t rest = (uint32_t)time.nanoseconds;
+    for (int i = 0; i < decimals; i += 3, rest = rest % 1000000 * 1000)
+        (void)put_pair(at + i, rest / 10000000, (char)('0' + rest / 1000000 % 10));
+    if (decimals > 0) {
+        at += decimals;
+        *at++ = 'Z';
+    }
     return (size_t)(at - out);
 }
 

@@ -163,6 +163,8 @@ static bool print_quickly(struct text *text, double value, bool is_float)
         if (size * scale >= limit)
             break;
         double digits = (double)(int64_t)(size * scale + 0.5);
+        if (fabs(size * scale - digits) > digits * 1e-6) /* Far off: no division is needed. */
+            continue;
         if (is_float ? (float)digits / (float)scale != (float)size : digits / scale != size)
             continue;
         print_digits(text, signbit(value), (uint64_t)(int64_t)digits, decimals);

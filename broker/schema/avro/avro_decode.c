@@ -127,20 +127,39 @@ static bool decode_real(struct decoder *decoder, bool is_float, const struct sch
     return true;
 }
 
+/* A call of memcpy costs more than copying a short name. The two pieces may overlap. */
+static inline char *name_copy(char *out, struct slice name)
+{
+    if (name.size > 16 || name.size < 2)
+        return mempcpy(out, name.data, name.size);
+    if (name.size >= 8) {
+        memcpy(out, name.data, 8);
+        memcpy(out + name.size - 8, name.data + name.size - 8, 8);
+    } else if (name.size >= 4) {
+        memcpy(out, name.data, 4);
+        memcpy(out + name.size - 4, name.data + name.size - 4, 4);
+    } else {
+        memcpy(out, name.data, 2);
+        out[name.size - 1] = (char)name.data[name.size - 1];
+    }
+    return out + name.size;
+}
+
 static bool decode_record(struct decoder *decoder, const struct avro_type *type,
                           const struct schema_path *path)
 {
+    struct schema_path step = {.parent = path};
     put(decoder, "{");
     for (uint32_t i = 0; i < type->count; i++) {
-        struct schema_path step = {.parent = path, .name = type->fields[i].name};
-        char *out =
-            decoder->json == NULL ? NULL : json_print_room(decoder->json, step.name.size + 4);
+        const struct slice name = type->fields[i].name;
+        char *out = decoder->json == NULL ? NULL : json_print_room(decoder->json, name.size + 4);
+        step.name = name;
         if (out != NULL) {
             const char *start = out;
             if (i > 0)
                 *out++ = ',';
             *out++ = '"';
-            out = mempcpy(out, step.name.data, step.name.size);
+            out = name_copy(out, name);
             *out++ = '"';
             *out++ = ':';
             decoder->json->size += (size_t)(out - start);

@@ -65,18 +65,24 @@ void avro_time_print(const struct avro_type *type, int64_t value, struct text *j
         time.seconds = value / unit - (ticks < 0);
         time.nanoseconds = (int32_t)((ticks < 0 ? ticks + unit : ticks) * (1000000000 / unit));
     }
-    char text[CALENDAR_TEXT_BYTES];
-    size_t size = calendar_print(time, type->scale, text);
+    char *out = json_print_room(json, CALENDAR_TEXT_BYTES + 2);
+    if (out == NULL)
+        return;
+    size_t size = calendar_print(time, type->scale, out + 1);
     if (size == 0 || (type->logical == AVRO_TIME && (value < 0 || time.seconds >= DAY_SECONDS))) {
         text_add_number(json, value);
         return;
     }
-    size_t start = type->logical == AVRO_TIME ? CALENDAR_DATE_BYTES + 1 : 0;
     if (type->logical == AVRO_DATE)
         size = CALENDAR_DATE_BYTES;
     else if (type->logical != AVRO_TIMESTAMP)
         size--; /* The Z. */
-    json_print_string(json, slice_from(text + start, size - start));
+    if (type->logical == AVRO_TIME) {
+        size -= CALENDAR_DATE_BYTES + 1;
+        memmove(out + 1, out + 1 + CALENDAR_DATE_BYTES + 1, size);
+    }
+    out[0] = out[size + 1] = '"';
+    json_print_end(json, out + size + 2);
 }
 
 const char *avro_time_example(const struct avro_type *type)
