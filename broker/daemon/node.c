@@ -140,8 +140,10 @@ static void process_end(struct node *node)
                node->settings->mount_point);
     http_port_close(node->http);
     inspector_stop();
-    notifier_free(node->notifier);
+    /* Not even SIGKILL ends the notifier within a request that this node has left unanswered. The
+     * mounter answers it once it keeps the mount. */
     mounter_free(node->mounter, node->gives_way);
+    notifier_free(node->notifier);
     report_output_flush();
     if (node->pid_file_written)
         (void)unlink(node->settings->pid_file);
