@@ -6,9 +6,14 @@ limit_seconds=300
 
 simulate=${TOPICFS%/broker/daemon/topicfs}/tests/sim/simulate_quorum
 
+# A seed whose damaged node never starts again takes minutes. Running out of time shows nothing: the next seed is tried.
 catches() {
-    timeout 120 "$simulate" --seed 1 --count 100 --plant "$1" > "$TEST_DIR/$1.log" 2>&1
-    [ $? -ne 0 ]
+    local seed
+    for seed in {1..100}; do
+        timeout 5 "$simulate" --seed "$seed" --plant "$1" > "$TEST_DIR/$1.log" 2>&1
+        ! grep -q 'BROKEN\|belief' "$TEST_DIR/$1.log" || return 0
+    done
+    return 1
 }
 
 for bug in vote_not_synced append_not_synced; do
