@@ -1,3 +1,4 @@
+catalog_fixture = static_library('catalog_fixture', 'catalog_fixture.c', dependencies: [catalog_dep, simulation_dep])
 foreach name : [
     'bytes_test',
     'config_check_test',
@@ -31,8 +32,8 @@ foreach name : [
     'snapshot_test',
     'survivors_test',
 ]
-    test(name, executable(name, name + '.c', 'catalog_fixture.c', dependencies: [catalog_dep, simulation_dep]),
+    test(name, executable(name, name + '.c', link_with: catalog_fixture, dependencies: [catalog_dep, simulation_dep]),
         suite: 'unit')
 endforeach
 test('election_model_test', executable('election_model_test', 'election_model_test.c', 'election_model.c',
-    'election_checks.c', 'catalog_fixture.c', dependencies: [catalog_dep, simulation_dep]), suite: 'unit', timeout: 120)
+    'election_checks.c', link_with: catalog_fixture, dependencies: [catalog_dep, simulation_dep]), suite: 'unit', timeout: 120)

@@ -36,8 +36,8 @@ foreach name : [
     test(name, executable(name, name + '.c', dependencies: [fs_dep, cmocka]), suite: 'unit')
 endforeach
 # Operations without a kernel: the fixture stands in for libfuse and the monitor.
-kernel_fixture = static_library('kernel_fixture', 'kernel_fixture.c', include_directories: include_directories('..'),
-    dependencies: [fs_dep, handle_fixture_dep])
+kernel_fixture = static_library('kernel_fixture', 'elsewhere_fixture.c', 'kernel_fixture.c',
+    include_directories: include_directories('..'), dependencies: [fs_dep, handle_fixture_dep])
 foreach name : ['append_route_test', 'append_send_test', 'blob_test', 'late_test', 'open_file_test', 'resume_test']
     test(name, executable(name, name + '.c', link_with: kernel_fixture, include_directories: include_directories('..'),
         dependencies: [fs_dep, handle_fixture_dep]), suite: 'unit')
@@ -57,7 +57,7 @@ foreach name : [
     'tx_test',
     'worker_test',
 ]
-    test(name, executable(name, name + '.c', 'elsewhere_fixture.c', link_with: kernel_fixture,
+    test(name, executable(name, name + '.c', link_with: kernel_fixture,
         include_directories: include_directories('..'), dependencies: [fs_dep, handle_fixture_dep]), suite: 'unit')
 endforeach
 # The mount alone, to try and to measure.

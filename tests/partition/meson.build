@@ -1,15 +1,17 @@
+partition_fixture = static_library('partition_fixture', 'pair_fixture.c', 'partition_fixture.c',
+    dependencies: [partition_dep, simulation_dep])
 foreach name : ['sync_test']
     test(name, executable(name, name + '.c', dependencies: [partition_dep, log_fixture_dep]), suite: 'unit')
 endforeach
 foreach name : ['comparison_test', 'replica_test', 'role_test', 'truncation_test']
-    test(name, executable(name, name + '.c', 'pair_fixture.c', 'partition_fixture.c',
+    test(name, executable(name, name + '.c', link_with: partition_fixture,
         dependencies: [partition_dep, simulation_dep]), suite: 'unit')
 endforeach
-test('partition_renewal_test', executable('partition_renewal_test', 'renewal_test.c', 'pair_fixture.c',
-    'partition_fixture.c', dependencies: [partition_dep, simulation_dep]), suite: 'unit')
+test('partition_renewal_test', executable('partition_renewal_test', 'renewal_test.c', link_with: partition_fixture,
+    dependencies: [partition_dep, simulation_dep]), suite: 'unit')
 foreach name : ['journal_test', 'journal_ring_test']
-    test('partition_' + name, executable('partition_' + name, name + '.c', 'journal_load.c', 'pair_fixture.c',
-        'partition_fixture.c', dependencies: [partition_dep, simulation_dep]), suite: 'unit')
+    test('partition_' + name, executable('partition_' + name, name + '.c', 'journal_load.c', link_with: partition_fixture,
+        dependencies: [partition_dep, simulation_dep]), suite: 'unit')
 endforeach
 foreach name : [
     'append_test',
@@ -31,6 +33,6 @@ foreach name : [
     'upkeep_test',
     'queue_test',
 ]
-    test('partition_' + name, executable('partition_' + name, name + '.c', 'partition_fixture.c',
+    test('partition_' + name, executable('partition_' + name, name + '.c', link_with: partition_fixture,
         dependencies: [partition_dep, simulation_dep]), suite: 'unit')
 endforeach
