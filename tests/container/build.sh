@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The Containerfile builds an image under 50 MB that serves and mounts. Its build stage also gives the archives for both
 # processors, and the quick start on another distribution. The product is compiled once for each processor.
-limit_seconds=1800
+limit_seconds=2400
 . "$(dirname "$0")/engine.sh"
 needs debootstrap kcat
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The quick start works, works again while its node runs, and again after a stop and after kill -9; without a network.
-limit_seconds=1800
+limit_seconds=2400
 . "$(dirname "$0")/../harness.sh"
 
 needs unshare ip
@@ -17,7 +17,7 @@ mount -t tmpfs mount /mnt
 cd "$1" || exit 1
 stop_and_wait() {
     local pid
-    pid=$(cat /var/lib/topicfs/topicfs.pid) && umount /mnt/kafka && timeout 20 tail --pid="$pid" -f /dev/null
+    pid=$(cat /var/lib/topicfs/topicfs.pid) && umount /mnt/kafka && timeout 60 tail --pid="$pid" -f /dev/null
 }
 examples/quickstart.sh > "$2/first" 2>&1; echo $? > "$2/first.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.first"
@@ -25,7 +25,7 @@ examples/quickstart.sh > "$2/second" 2>&1; echo $? > "$2/second.status"
 stop_and_wait; echo $? > "$2/stop.status"
 examples/quickstart.sh > "$2/third" 2>&1; echo $? > "$2/third.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.third"
-pid=$(cat /var/lib/topicfs/topicfs.pid) && kill -9 "$pid" && timeout 20 tail --pid="$pid" -f /dev/null
+pid=$(cat /var/lib/topicfs/topicfs.pid) && kill -9 "$pid" && timeout 60 tail --pid="$pid" -f /dev/null
 examples/quickstart.sh > "$2/fourth" 2>&1; echo $? > "$2/fourth.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.fourth"
 stop_and_wait

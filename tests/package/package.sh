@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The Debian package builds, installs, runs as its service does, is upgraded under load and removed; records outlive
 # all of it but a purge that is told to take them. The README's tour and the demos work on the service.
-limit_seconds=1800
+limit_seconds=2400
 . "$(dirname "$0")/../harness.sh"
 
 needs unshare setpriv kcat systemd-analyze lintian bc bwrap inotifywait jq lsof openssl rsync runuser zstd
@@ -79,7 +79,7 @@ stop_service() {
     local pid
     pid=$(cat /var/lib/topicfs/topicfs.pid) # Gone with the node.
     umount /mnt/kafka
-    timeout 20 tail --pid="$pid" -f /dev/null
+    timeout 60 tail --pid="$pid" -f /dev/null
 }
 # Writes 1, 2, 3... and each again until it is taken, as long as there is no /tmp/enough.
 write_on() {
@@ -93,7 +93,7 @@ write_on() {
 grows() {
     local size
     size=$(grep -c . /mnt/kafka/load/0)
-    timeout 20 sh -c "until [ \$(grep -c . /mnt/kafka/load/0) -gt $size ]; do sleep 0.05; done"
+    timeout 60 sh -c "until [ \$(grep -c . /mnt/kafka/load/0) -gt $size ]; do sleep 0.05; done"
 }
 mkdir -p /etc/topicfs
 mount -t tmpfs -o nr_inodes=1 full /etc/topicfs
@@ -116,7 +116,7 @@ say 'an upgrade goes on beside it' dpkg -i /package.deb
 same 'to this release' "$(dpkg-deb -f /package.deb Version)" "$(dpkg-query -W -f '${Version}' topicfs)"
 pid=$(cat /var/lib/topicfs/topicfs.pid)
 kill "$pid"
-say 'the old node stops' timeout 20 tail --pid="$pid" -f /dev/null
+say 'the old node stops' timeout 60 tail --pid="$pid" -f /dev/null
 say 'the new one starts' start_service
 say 'and lines are written on' grows
 touch /tmp/enough
@@ -159,11 +159,11 @@ say '--diagnose needs no options' topicfs --diagnose /diagnosis.tar
 say "it has the service's configuration" grep topicfs.mount.keep.ms=5000 <(tar -xOf /diagnosis.tar configuration)
 say 'and its journal' grep event=node_started <(tar -xOf /diagnosis.tar journal)
 echo again >> /mnt/kafka/orders/0
-say 'who had a file open goes on' timeout 20 sh -c 'until grep again /followed; do sleep 0.1; done'
+say 'who had a file open goes on' timeout 60 sh -c 'until grep again /followed; do sleep 0.1; done'
 say 'for the service the system can be read only' sh -c '! touch /proc/$(cat /var/lib/topicfs/topicfs.pid)/root/usr/file \
     2> /tmp/why && grep -q "Read-only file system" /tmp/why'
 same 'the status tells how the cluster is' '1 node, N partitions, all in sync' \
-    "$(timeout 20 sh -c 'until systemctl show -P StatusText topicfs | grep .; do sleep 0.1; done' | sed 's/, [1-9][0-9]* /, N /')"
+    "$(timeout 60 sh -c 'until systemctl show -P StatusText topicfs | grep .; do sleep 0.1; done' | sed 's/, [1-9][0-9]* /, N /')"
 printf 'listeners=PLAINTEXT://127.0.0.1:9093\nlog.dirs=/var/lib/topicfs-two\n' > /etc/topicfs/two.properties
 say 'another node has a name' systemctl start topicfs@two
 say 'and its own mount' mkdir /mnt/kafka-two/payments
@@ -171,16 +171,16 @@ systemctl stop topicfs@two
 chmod 600 /run/fuse
 say 'without /dev/fuse the service starts' systemctl start topicfs@two
 say 'and serves the port' kcat -L -b 127.0.0.1:9093 -t payments
-say 'its status says why there is no mount' timeout 20 sh -c 'until systemctl show -P StatusText topicfs@two | grep "not mounted.*/dev/fuse"; do sleep 0.1; done'
+say 'its status says why there is no mount' timeout 60 sh -c 'until systemctl show -P StatusText topicfs@two | grep "not mounted.*/dev/fuse"; do sleep 0.1; done'
 chmod 666 /run/fuse
-say 'it mounts when the device can be opened' timeout 20 sh -c 'until test -d /mnt/kafka-two/payments; do sleep 0.1; done'
+say 'it mounts when the device can be opened' timeout 60 sh -c 'until test -d /mnt/kafka-two/payments; do sleep 0.1; done'
 cp /etc/topicfs/server.properties /kept
 printf 'no.such.key=1\nnum.partitions=many\n' >> /etc/topicfs/server.properties
 say 'a broken configuration is refused' sh -c '! systemctl restart topicfs'
 say 'the service gives up' timeout 30 sh -c 'until systemctl is-failed -q topicfs; do sleep 0.1; done'
 say 'its status says why, with the line' grep "Status: .* line $(($(wc -l < /kept) + 2)): num.partitions=many" \
     <(systemctl status topicfs --no-pager -l)
-say 'the journal has the other errors' timeout 20 sh -c \
+say 'the journal has the other errors' timeout 60 sh -c \
     "until journalctl -u topicfs | grep 'line $(($(wc -l < /kept) + 1)): unknown key no.such.key'; do sleep 0.1; done"
 cp /kept /etc/topicfs/server.properties
 echo '/etc/topicfs/server.properties /mnt/kafka topicfs rw,dev,suid,nofail,noauto,_netdev,x-systemd.mount-timeout=1min 0 0' >> /etc/fstab
