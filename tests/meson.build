@@ -7,4 +7,5 @@ foreach room : ['sim', 'base', 'record', 'schema', 'wire', 'log', 'partition', '
     endif
 endforeach
 
+shared_module('thread_marker', 'thread_marker.c')
 test('tidy', python, args: files('tidy.py'), suite: 'tidy')

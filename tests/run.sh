@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Installs, builds and runs every test, or only those named: run.sh [SUITE|SUITE/TEST]...
 #   unit asan tsan        the programs of `meson test`: gcc; clang with address and undefined-behaviour
-#                         sanitizers; clang with the thread sanitizer
+#                         sanitizers; clang with the thread sanitizer. After unit, tsan leaves out the programs that started no thread there
 #   tidy fuzz             the house rules, lint of C and shell (tests/lint.sh), lint and types of Python; each fuzz target for a short run with a fixed seed
 #   node mount programs hostile crash readme sim clients kafka cluster container package runner   the scripts tests/SUITE/*.sh (see tests/harness.sh)
 # How often the crash tests do it: ROUNDS (kill -9, 25), CUTS (power cuts, 8), STOPS (8); a release does 100 of each.
@@ -16,7 +16,7 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
 script_suites=(package node mount programs hostile crash readme sim clients kafka cluster container runner)
-# These take minutes: begun last, one of them would run alone at the end. planted_cluster reuses the objects of planted.
+# These take minutes: begun last, one of them would run alone at the end.
 first_scripts=(container/build package/package sim/planted node/quickstart)
 # These only compute and have no deadline: they run on the processor time that the other scripts leave.
 spare_scripts=(sim/cluster_seeds sim/run_seeds)
@@ -37,6 +37,28 @@ is_wanted() {
     return 1
 }
 
+# Prints the names of the unit tests for the thread sanitizer: all but those seen to start no thread (tests/thread_marker.c).
+threaded_tests() {
+    local name program
+    jq -r '.[] | select(.suite | index("topicfs:unit")) | "\(.name) \(.cmd[0])"' build-tsan/meson-info/intro-tests.json |
+        while read -r name program; do
+            { is_wanted unit && grep -qsx 0 "build-gcc/${program##*/build-tsan/}.threads"; } || echo "$name"
+        done | sort -u
+}
+
+# Prints the targets of ninja that this run needs in directory $1.
+targets_in() {
+    [ "$1" = build-tsan ] || { echo all && return; }
+    jq -r --arg names "$(threaded_tests)" --slurpfile targets "$1/meson-info/intro-targets.json" '
+        [.[] | select(.name | IN($names | splits("\n"))) | .depends[]] as $needed
+        | $targets[0][] | select(.id | IN($needed[])) | .filename[] | sub(".*/build-tsan/"; "")' "$1/meson-info/intro-tests.json"
+}
+
+objects_in() {
+    [ "$1" = build-tsan ] || { ninja -C "$1" -t targets rule c_COMPILER && return; }
+    targets_in "$1" | xargs ninja -C "$1" -t inputs | grep '\.o$'
+}
+
 # Compiles afresh in directory $1, with the meson options after it. Linking is left to finish_build: it writes
 # gigabytes, and tests that sync would wait for them.
 compile() {
@@ -46,14 +68,15 @@ compile() {
     # A report names only lines and functions. Full debug information takes much longer to build.
     meson setup "$dir" --werror -Ddebug=false -Dc_args=-g1 "$@" > "$logs/$dir.log" 2>&1 || return
     # shellcheck disable=SC2046 # A word each object.
-    timed "$logs/$dir.log" ninja -C "$dir" $(ninja -C "$dir" -t targets rule c_COMPILER)
+    timed "$logs/$dir.log" ninja -C "$dir" $(objects_in "$dir")
     echo "$dir: compiling ($took)"
 }
 
 # Builds what compile has left of directory $1; the run ends where it does not build.
 finish_build() {
     local dir=$1
-    if ! timed "$logs/$dir.log" ninja -C "$dir"; then
+    # shellcheck disable=SC2046 # A word each target.
+    if ! timed "$logs/$dir.log" ninja -C "$dir" $(targets_in "$dir"); then
         tail -n 40 "$logs/$dir.log"
         note failed "$dir" "does not build; see $logs/$dir.log"
         conclude
@@ -138,8 +161,7 @@ start_script() {
         echo "$1 is left out: this checkout has no history to build an earlier release from"
         return
     fi
-    # Each builds a copy of the tree below $logs: with relative paths the compiler's cache serves both.
-    [[ $1 != sim/planted* ]] || settings=(CCACHE_BASEDIR="$logs" CCACHE_NOHASHDIR=1 CFLAGS=-g1)
+    [[ $1 != sim/planted* ]] || settings=(CFLAGS="$package_flags")
     start_test "$1" env "${settings[@]}" "tests/$1.sh"
 }
 
@@ -192,10 +214,16 @@ export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 TSAN_OPTIONS=die_after_f
 export PATIENCE=3 # Several tests run at a time, and the machine may have other work.
 export CC_LD=mold # Hundreds of programs are linked, thrice: this one takes a tenth of the time.
 export CCACHE_DEPEND=1 # A file that is not in the cache is preprocessed once, not twice.
+# build-gcc, the package and the trees with planted bugs have the same flags, so the cache compiles each file once for
+# all of them. Only build-gcc has -Werror, and it is compiled first. Debian's -Wformat would lower our level.
+export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 CCACHE_IGNOREOPTIONS=-Werror DEB_CFLAGS_APPEND='-g1 -Wformat=2'
 running=()
 trap 'kill $(jobs -p) 2> /dev/null; exit 130' INT TERM
 
 examples/install_packages.sh test || { note failed packages "not installed"; conclude; }
+# As in examples/debian/rules.
+package_flags=$(for kind in CFLAGS CPPFLAGS; do DEB_BUILD_MAINT_OPTIONS=hardening=+all,-fortify dpkg-buildflags --get $kind; done | xargs)
+[[ $package_flags == *-O2* ]] || { note failed packages "dpkg-buildflags gives no -O2: $package_flags"; conclude; }
 # A version manager's python3 is a script that takes longer than most of the programs that it starts.
 python=$(python3 -c 'import sys; print(sys.executable)')
 [ "$python" -ef "$(command -v python3)" ] || [[ $python == /usr/bin/* ]] || PATH=${python%/*}:$PATH
@@ -203,10 +231,10 @@ if is_wanted tidy; then
     start_test tidy python3 tests/tidy.py
     start_test tidy/python tests/check_python.sh
 fi
-! wants_any unit "${script_suites[@]}" || compile build-gcc -Doptimization=2
+! wants_any unit "${script_suites[@]}" || compile build-gcc -Doptimization=plain -Dc_args="$package_flags"
 wait
 ! wants_any unit "${script_suites[@]}" || finish_build build-gcc
-! is_wanted unit || run_meson_tests unit build-gcc
+! is_wanted unit || run_meson_tests unit build-gcc --wrapper 'env LD_PRELOAD=tests/libthread_marker.so'
 running=()
 lint_build=$logs/none # The lint sets up a directory of its own unless this run has built one.
 ! wants_any unit "${script_suites[@]}" || lint_build=build-gcc
@@ -224,6 +252,8 @@ wait
 if is_wanted tsan; then
     finish_build build-tsan
     fixed_addresses
-    run_meson_tests tsan build-tsan --suite unit
+    mapfile -t threaded < <(threaded_tests)
+    [[ " ${threaded[*]} " == *" monitor_test "* ]] || note failed tsan "tests/thread_marker.c did not see the threads of monitor_test"
+    run_meson_tests tsan build-tsan --suite unit "${threaded[@]}"
 fi
 conclude

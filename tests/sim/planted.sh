@@ -3,7 +3,7 @@
 # Bugs planted one at a time in a copy of the tree (tests/sim/planted/*.patch): the simulator catches each of them
 # within its first seeds, and finds nothing in as many without them (in fewer, where other tests run those seeds).
 # planted_cluster.sh does the same with other folders of patches and their programs.
-limit_seconds=1500
+limit_seconds=1800
 . "$(dirname "$0")/../harness.sh"
 needs git patch meson ninja
 
@@ -40,8 +40,9 @@ finds_nothing() {
 }
 
 check 'the tree is copied' copy_tree
+export CFLAGS=${CFLAGS:--O1 -g} # tests/run.sh passes the flags of its own build, whose objects are in the cache.
 check 'the tree is ready to build' eval \
-    'meson setup "$tree/build" "$tree" -Doptimization=1 > "$TEST_DIR/setup.log" 2>&1'
+    'meson setup "$tree/build" "$tree" --buildtype=plain > "$TEST_DIR/setup.log" 2>&1'
 for set in $sets; do
     IFS=: read -r folder program seeds clean_seeds first <<< "$set"
     check "$program builds" build_simulator
