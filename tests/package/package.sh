@@ -189,7 +189,10 @@ say 'nobody takes over what it had mounted' timeout 60 sh -c 'while mountpoint -
 systemctl daemon-reload
 say 'a line in fstab starts a node' systemctl start mnt-kafka.mount
 say 'which is written to' sh -c 'echo second >> /mnt/kafka/orders/0'
+pid=$(cat /var/lib/topicfs/topicfs.pid)
 say 'and stops' systemctl stop mnt-kafka.mount
+# The unit ends with the unmount, while the node still holds its directory and its port.
+say 'its node ends' timeout 60 tail --pid="$pid" -f /dev/null
 say 'the service goes on with its records' systemctl enable --now topicfs
 same 'all of them' 'first again second' "$(xargs < /mnt/kafka/orders/0)"
 say 'the package is removed' dpkg -r topicfs
