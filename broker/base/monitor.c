@@ -354,13 +354,19 @@ static void *pool_thread(void *argument)
 /* Signals are for the daemon's own threads: none may interrupt a sync. */
 static int start_thread(struct monitor *monitor)
 {
+    /* Parsing Protobuf can take 5 MiB. The default follows `ulimit -s`, and can be less. */
+    enum { STACK_BYTES = 8 * 1024 * 1024 };
+    pthread_attr_t attributes;
     sigset_t all;
     sigset_t before;
+    (void)pthread_attr_init(&attributes);
+    (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int refused =
-        pthread_create(&monitor->threads[monitor->threads_started], NULL, pool_thread, monitor);
+    int refused = pthread_create(&monitor->threads[monitor->threads_started], &attributes,
+                                 pool_thread, monitor);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    (void)pthread_attr_destroy(&attributes);
     if (refused == 0)
         monitor->threads_started++;
     return refused;
