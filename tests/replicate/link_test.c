@@ -107,8 +107,9 @@ static void a_call_without_an_answer_times_out(void **state)
     both_start(&both);
     struct asked slow;
     struct asked other;
-    ask_stat(&both.asker, &slow, CALL_REPLICA, 1, 10000, 100);
     ask_stat(&both.asker, &other, CALL_REPLICA, 1, 10000, 10000);
+    wait_answerer(&both.answerer, answerer_parked, 1);
+    ask_stat(&both.asker, &slow, CALL_REPLICA, 1, 10000, 100);
     assert_int_equal(asked_wait(&slow), ERROR_REQUEST_TIMED_OUT);
     assert_int_equal(asked_wait(&other), ERROR_NETWORK);
     wait_at_least(&both.asker.lost_count, 1);
