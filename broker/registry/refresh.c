@@ -45,8 +45,10 @@ static void topic_check(struct registry *registry)
         catalog_topic_find(registry->broker->catalog, slice_of(REGISTRY_TOPIC));
     const struct uuid id = topic == NULL ? UUID_ZERO : topic->id;
     atomic_store(&registry->topic_mark, load_be64(id.bytes) ^ load_be64(id.bytes + 8));
-    if (registry->reader.is_reading || uuid_is_zero(&registry->topic_id) ||
-        uuid_equals(&id, &registry->topic_id))
+    if (uuid_is_zero(&registry->topic_id) || uuid_equals(&id, &registry->topic_id))
+        return;
+    registry->is_whole = false;
+    if (registry->reader.is_reading) /* The end of the round empties the state. */
         return;
     if (registry->highest_id > 0)
         report(REPORT_WARNING, "schemas_topic_deleted", "",

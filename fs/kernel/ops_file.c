@@ -2,6 +2,7 @@
 /* Operations on files: each is checked against the access rules, and passed to the file_ops. */
 #include "fs/kernel/ops.h"
 
+#include "fs/process/writer.h"
 #include "fs/tree/flock.h"
 
 #include <fcntl.h>
@@ -188,6 +189,16 @@ static void ops_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t p
         file->ops->read(tree, request, file, &io);
 }
 
+/* The mounter must know the writer's close, also when the thread that wrote has ended. */
+static void writer_save(struct tree *tree, const struct open_file *file, pid_t thread)
+{
+    if (file->ops->flush == NULL || file->skips_flush || thread == file->opener)
+        return;
+    pid_t process = writer_process(thread);
+    kept_put(tree->kept, KEPT_WRITER, file->kernel_number, process != 0 ? &process : &thread,
+             sizeof process);
+}
+
 static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, size_t size,
                       off_t position, struct fuse_file_info *info)
 {
@@ -202,9 +213,7 @@ static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, 
     };
     if (ops_file_forbidden(request, number, file, "write", NEED_WRITE))
         return;
-    pid_t thread = fuse_req_ctx(request)->pid;
-    if (file->ops->flush != NULL && !file->skips_flush && thread != file->opener)
-        kept_put(tree->kept, KEPT_WRITER, file->kernel_number, &thread, sizeof thread);
+    writer_save(tree, file, fuse_req_ctx(request)->pid);
     if (kept_was_written(file, op_asked(), &accepted))
         (void)fuse_reply_write(request, accepted);
     else if (file->ops->write == NULL)

@@ -119,12 +119,11 @@ const char *writer_describe(pid_t thread, uid_t uid, char out[WRITER_TEXT_BYTES]
     return out;
 }
 
-/* 0: the thread is gone, or may not be looked at. */
-static long process_of(pid_t thread)
+pid_t writer_process(pid_t thread)
 {
     char status[PROC_TEXT_BYTES];
     const char *group = proc_read(thread, "status", status) ? strstr(status, "\nTgid:") : NULL;
-    return group == NULL ? 0 : strtol(group + strlen("\nTgid:"), NULL, 10);
+    return group == NULL ? 0 : (pid_t)strtol(group + strlen("\nTgid:"), NULL, 10);
 }
 
 /* `if_missing`: the answer when /proc has no such thread. */
@@ -149,10 +148,10 @@ enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_num
     enum close_kind of_opener = descriptors_look(opener, inode_number, CLOSE_LAST);
     if (of_opener != CLOSE_LAST)
         return of_opener;
-    long process = process_of(closer);
+    pid_t process = writer_process(closer);
     if (process == 0) /* With hidepid only the inspector sees it, so its parent is not known. */
         return CLOSE_UNKNOWN;
-    if (kind != CLOSE_LAST || process == process_of(opener))
+    if (kind != CLOSE_LAST || process == writer_process(opener))
         return kind;
     /* The opener has left the file to a script, and the closer may be one of its commands. */
     pid_t parent = writer_parent(closer);
@@ -176,6 +175,6 @@ enum creation writer_creation(pid_t thread)
 
 bool writer_is_other_process(pid_t thread, pid_t other)
 {
-    long first = process_of(thread), second = process_of(other);
+    pid_t first = writer_process(thread), second = writer_process(other);
     return first != 0 && second != 0 && first != second;
 }

@@ -14,6 +14,9 @@ bool writer_is_well(pid_t thread);
 /* Whether a signal is ending the thread at this moment. False when it is gone. */
 bool writer_is_killed(pid_t thread);
 
+/* The thread's process; 0: the thread is gone, or may not be looked at. */
+pid_t writer_process(pid_t thread);
+
 /* The process that started the thread's; 0: it is gone, or may not be looked at. */
 pid_t writer_parent(pid_t thread);
 

@@ -103,5 +103,30 @@ cd "$MOUNT" || exit 1
 check_equal 'values go on after kill -9' '"string" 3600000' "$(cat .schemas/held/latest held/.config/retention.ms | paste -sd ' ')"
 check_equal 'as does a blob' 'a blob' "$(cat blobs/0)"
 check 'the node does not hold the files, so an unended line is stored' wait_for 10 grep -q '"payload":7}' held/.decoded/0
-cd / && stop_node
+
+# The close of a process that wrote waits for a node, also when the thread that wrote has ended.
+mkfifo "$TEST_DIR/bell"
+exec 6> blobs/.blob/0
+cd / || exit 1
+python3 -c '
+import os, sys, threading
+thread = threading.Thread(target=os.write, args=(6, b"from a thread"))
+thread.start()
+thread.join()
+open(sys.argv[1], "w").close()
+open(sys.argv[1]).read()
+os.close(6)' "$TEST_DIR/bell" &
+writer=$!
+read -r < "$TEST_DIR/bell"
+kill_node
+: > "$TEST_DIR/bell"
+waits_in_close() { [[ $(< "/proc/$writer/wchan") == request_wait_answer ]] && [ ! -e "/proc/$writer/fd/6" ]; }
+check 'a writer waits in its close' wait_for 10 waits_in_close
+timeout 20 true # The mounter takes requests in order: it has seen that close by now.
+check 'and the mounter does not answer it' waits_in_close
+start_node
+check 'the next node does' wait "$writer"
+exec 6>&-
+check_equal 'and stores the blob' 'from a thread' "$(tail -n 1 "$MOUNT/blobs/0")"
+stop_node
 finish
