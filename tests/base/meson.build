@@ -8,6 +8,7 @@ foreach name : [
     'json_document_test',
     'latency_test',
     'memory_test',
+    'monitor_stack_test',
     'monitor_test',
     'pattern_test',
     'rate_limit_test',

@@ -444,40 +444,6 @@ static void works_run_side_by_side(void **state)
     assert_int_equal(atomic_load(&meeting), 3);
 }
 
-static size_t stack_bytes;
-
-static void stack_measure(struct work *work)
-{
-    pthread_attr_t attributes;
-    (void)work;
-    if (pthread_getattr_np(pthread_self(), &attributes) != 0)
-        return;
-    (void)pthread_attr_getstacksize(&attributes, &stack_bytes);
-    (void)pthread_attr_destroy(&attributes);
-}
-
-static void the_stack_of_a_work_does_not_follow_ulimit(void **state)
-{
-    (void)state;
-    pthread_attr_t before, small;
-    struct work work = {.run = stack_measure, .done = meet_done};
-    monitor_free(monitor);
-    assert_int_equal(pthread_getattr_default_np(&before), 0);
-    assert_int_equal(pthread_attr_init(&small), 0);
-    assert_int_equal(pthread_attr_setstacksize(&small, 1 << 20), 0);
-    assert_int_equal(pthread_setattr_default_np(&small), 0);
-    assert_int_equal(monitor_new(1, wake, &wakes, &monitor), ERROR_NONE);
-    monitor_enter(monitor);
-    executor_work(monitor_executor(monitor), &work);
-    monitor_leave(monitor);
-    monitor_free(monitor);
-    monitor = NULL;
-    assert_int_equal(pthread_setattr_default_np(&before), 0);
-    (void)pthread_attr_destroy(&before);
-    (void)pthread_attr_destroy(&small);
-    assert_true(stack_bytes >= 8 << 20);
-}
-
 static void chain_done(struct work *work)
 {
     struct counted *counted = container_of(work, struct counted, work);
@@ -624,7 +590,6 @@ int main(void)
         CASE(a_timers_write_is_the_pools),
         CASE(works_run_side_by_side),
         CASE(free_waits_for_work_and_for_what_its_done_starts),
-        CASE(the_stack_of_a_work_does_not_follow_ulimit),
         CASE(random_numbers_differ_between_threads),
         CASE(the_clocks_are_the_systems),
         CASE(the_sleep_of_the_machine_counts),
