@@ -146,7 +146,8 @@ run_meson_tests() {
     timed "$logs/$suite.log" "${runner[@]}" meson test -C "$dir" --no-rebuild --no-suite tidy --no-suite bench \
         --timeout-multiplier "${PATIENCE:-1}" "$@"
     echo "$suite ($took)"
-    python3 tests/read_meson_log.py "$suite" "$dir/meson-logs/testlog.json" "$logs" > "$logs/$suite.outcomes"
+    # The name of a wrapper becomes part of the name of the log.
+    python3 tests/read_meson_log.py "$suite" "$dir"/meson-logs/testlog*.json "$logs" > "$logs/$suite.outcomes"
     while IFS=$'\t' read -r outcome name words; do note "$outcome" "$name" "$words"; done \
         < "$logs/$suite.outcomes"
     grep -q . "$logs/$suite.outcomes" || note failed "$suite" "ran no test; see $logs/$suite.log"
