@@ -113,8 +113,8 @@ static void produced(struct share_call *call, enum error error, const void *resp
     (void)response;
     job_end(container_of(call, struct letter_job, call), error,
             error == ERROR_INVALID_RECORD
-                ? "the dead letter topic did not take the letters: if it is compacted, it refuses "
-                  "those without a key; set its cleanup.policy to delete"
+                ? "the dead letter topic did not take the letters: switch its schema checks off, "
+                  "and if it is compacted, set its cleanup.policy to delete"
                 : "the dead letter topic did not take the letters");
 }
 

@@ -245,7 +245,7 @@ static void line_apply(struct worker *worker, struct worker_op *line)
         worker_queue_settle(worker, delivery, line->outcome);
     } else if (!line->op.is_again) {
         op_complete(&line->op, ERROR_INVALID_REQUEST,
-                    "release and reject need a share group, and a record that was read from this "
+                    "release and reject need a share group, and an unsettled record from this "
                     "descriptor of next: exec 3<> next; read job <&3; echo release >&3");
         return;
     }
