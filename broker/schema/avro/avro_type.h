@@ -75,7 +75,7 @@ struct avro_type {
     unsigned named_shapes; /* Branches of a union with these shapes are shown with their name. */
     bool has_reals_and_strings; /* Among the branches of a union. */
     bool has_default;           /* An enum has a symbol that stands for unknown ones. */
-    json_int_t size;            /* Of a fixed. */
+    json_int_t size;            /* The length in bytes of an Avro "fixed" type. */
     uint32_t number;            /* Named types count from 0, those of references first. */
     UT_hash_handle hh;
 };
