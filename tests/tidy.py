@@ -43,6 +43,10 @@ MAY_INCLUDE = {
     "handle": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure"},
     "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "share", "handle"},
+    "backup": {"base", "record", "wire", "log", "partition", "catalog", "transaction", "handle",
+               "client"},
+    # The buckets of the real world.
+    "s3": {"base", "catalog"},
     # Each loop owns the codec contexts its connections decompress with.
     "net": {"base", "record", "wire", "secure", "handle"},
     "http": {"base"},
@@ -59,7 +63,7 @@ MAY_INCLUDE = {
     "tools": {"base", "wire", "secure"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page",
-               "schema", "registry"},
+               "schema", "registry", "backup", "s3"},
 }
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.
@@ -70,7 +74,7 @@ FS_TABLE_OF_KINDS = "fs/kinds/kinds.h"
 
 # Rooms that run in the simulator: no thread, lock, clock, socket or file but through the seams.
 SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "share", "catalog",
-             "handle", "client", "replicate/core", "replicate/recovery"}
+             "handle", "client", "backup", "replicate/core", "replicate/recovery"}
 OUTSIDE_WORLD = re.compile(
     r"#include <(pthread|threads|time|unistd|fcntl|dirent|poll|uv|raft|semaphore|signal"
     r"|sys/(socket|stat|time|mman|uio|epoll|random|eventfd|file)|netinet/\w+|arpa/\w+)(\.h|/.*)>")

@@ -1,6 +1,7 @@
 base_sources = files(
     'arena.c',
     'assertion.c',
+    'bucket.c',
     'buffer.c',
     'cluster_name.c',
     'calendar.c',

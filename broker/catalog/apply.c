@@ -81,6 +81,8 @@ static enum error apply_kind(struct apply *apply)
         return apply_leader_claim(apply);
     case CATALOG_EPOCH_RAISE:
         return apply_epoch_raise(apply);
+    case CATALOG_NOTE_SET:
+        return apply_note_set(apply);
     }
     return ERROR_UNSUPPORTED_VERSION;
 }
@@ -95,6 +97,7 @@ static bool is_ahead_of_level(const struct apply *apply)
                  command->deleted_ms != 0;
     return (command->placed && level < CATALOG_LEVEL_PLACED) ||
            (command->leader_epoch != 0 && level < CATALOG_LEVEL_SECURITY) ||
+           (command->kind == CATALOG_NOTE_SET && level < CATALOG_LEVEL_BACKUP) ||
            (trash && level < CATALOG_LEVEL_TRASH) ||
            (command_needs_recovery_level(command) && level < CATALOG_LEVEL_RECOVERY);
 }

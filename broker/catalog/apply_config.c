@@ -6,18 +6,17 @@
 
 #include <stdio.h>
 
-/* The set as it is, changed by the command's pairs. */
-static enum error config_changed_copy(const struct config_set *present, enum config_scope scope,
-                                      const struct catalog_command *command,
-                                      struct config_set **ret_set)
+enum error config_changed_copy(const struct config_set *present, enum config_scope scope,
+                               const struct catalog_pair *pairs, uint32_t count,
+                               struct config_set **ret_set)
 {
     struct config_set *set;
     enum error error = config_set_new(&set);
     if (error != ERROR_NONE)
         return error;
     error = config_set_merge(set, present);
-    for (uint32_t i = 0; i < command->pair_count && error == ERROR_NONE; i++) {
-        const struct catalog_pair *pair = &command->pairs[i];
+    for (uint32_t i = 0; i < count && error == ERROR_NONE; i++) {
+        const struct catalog_pair *pair = &pairs[i];
         const char *key = (const char *)pair->key.data;
         if (pair->key.size == 0)
             error = ERROR_INVALID_CONFIG;
@@ -60,7 +59,8 @@ static enum error set_topic(struct apply *apply, struct partition_changes *chang
     if (entry == NULL)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     struct config_set *set;
-    enum error error = config_changed_copy(entry->config, CONFIG_TOPIC, command, &set);
+    enum error error =
+        config_changed_copy(entry->config, CONFIG_TOPIC, command->pairs, command->pair_count, &set);
     if (error != ERROR_NONE)
         return error;
     if (concerns_elections(command)) {
@@ -97,7 +97,8 @@ static enum error set_resource(struct apply *apply, enum config_scope scope,
     struct slice name = command->resource_name;
     const struct config_set *present = image_config_find(apply->image, command->resource, name);
     struct config_set *set;
-    enum error error = config_changed_copy(present, scope, command, &set);
+    enum error error =
+        config_changed_copy(present, scope, command->pairs, command->pair_count, &set);
     if (error != ERROR_NONE)
         return error;
     if (scope == CONFIG_NODE && name.size == 0 && concerns_elections(command))
@@ -138,6 +139,8 @@ static enum error set_any(struct apply *apply, struct partition_changes *changes
     case CATALOG_RESOURCE_USER:
     case CATALOG_RESOURCE_QUOTA:
         return name.size == 0 ? ERROR_INVALID_REQUEST : set_resource(apply, CONFIG_DATA, changes);
+    case CATALOG_RESOURCE_NOTE:
+        break;
     }
     return ERROR_INVALID_REQUEST;
 }

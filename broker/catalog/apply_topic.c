@@ -105,6 +105,7 @@ enum error apply_topic_delete(struct apply *apply)
     if (entry == NULL ||
         (command->deleted_ms != 0 && command->deleted_ms != entry->topic.deleted_ms))
         return ERROR_UNKNOWN_TOPIC_ID;
+    notes_remove(apply->image, entry);
     image_topic_remove(apply->image, entry);
     notify_topic_deleted(apply->catalog, entry);
     topic_entry_free(entry);

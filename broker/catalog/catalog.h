@@ -86,7 +86,7 @@ struct catalog_node {
     struct catalog_listener listeners[CATALOG_LISTENERS_MAX];
 };
 
-/* What a configuration is kept for. The last three are since CATALOG_LEVEL_SECURITY: their pairs
+/* What a configuration is kept for. From ACL on they are since CATALOG_LEVEL_SECURITY: their pairs
  * are data and not keys of the configuration table, and broker/secure says how they read. */
 enum catalog_resource {
     CATALOG_RESOURCE_TOPIC = 2,
@@ -94,7 +94,8 @@ enum catalog_resource {
     CATALOG_RESOURCE_GROUP = 32,
     CATALOG_RESOURCE_ACL = 64, /* A resource pattern and the rules on it. */
     CATALOG_RESOURCE_USER,     /* A user and his credentials. */
-    CATALOG_RESOURCE_QUOTA     /* An entity and its client quotas. */
+    CATALOG_RESOURCE_QUOTA,    /* An entity and its client quotas. */
+    CATALOG_RESOURCE_NOTE      /* notes.h. CONFIG_SET refuses it. */
 };
 
 struct catalog;
@@ -201,7 +202,8 @@ enum catalog_level {
     CATALOG_LEVEL_TRASH,         /* Deleted topics may lie in the trash. */
     CATALOG_LEVEL_RECOVERY,      /* Nodes notice restored disks and recovered clusters. */
     CATALOG_LEVEL_GROUP_TYPES,   /* Every node reads consumer, share and streams groups. */
-    CATALOG_LEVEL_NEWEST = CATALOG_LEVEL_GROUP_TYPES
+    CATALOG_LEVEL_BACKUP,        /* Notes are kept, and every node takes part in a backup. */
+    CATALOG_LEVEL_NEWEST = CATALOG_LEVEL_BACKUP
 };
 extern const char catalog_level_feature[];
 int16_t catalog_level(const struct catalog *catalog);
@@ -310,7 +312,9 @@ enum catalog_command_kind {
      * least this one, which the replica's log has from metadata that was set aside.
      * INVALID_REQUEST: the node is not fenced, or the epoch is too high. Other errors as
      * REPLICA_YIELD. */
-    CATALOG_EPOCH_RAISE
+    CATALOG_EPOCH_RAISE,
+    /* See catalog_note_command. Since CATALOG_LEVEL_BACKUP. */
+    CATALOG_NOTE_SET
 };
 
 enum { CATALOG_PRODUCER_ID_BLOCK = 1000, CATALOG_DELETED_BY_BYTES_MAX = 255 };
@@ -371,6 +375,8 @@ struct catalog_command {
     uint32_t pair_count;
     struct slice feature;
     int16_t feature_level;
+    struct catalog_pair note;
+    struct slice note_expected;
 };
 
 /* Remembered for idempotence: the outcomes of the last so many commands. */

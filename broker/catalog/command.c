@@ -13,9 +13,9 @@
 /* Version 1 was the single node's: nodes, fencing and partitions had fewer fields. Version 3 came
  * with CATALOG_LEVEL_LISTENERS, version 4 with CATALOG_LEVEL_PLACED, version 5 with
  * CATALOG_LEVEL_SECURITY, version 6 with CATALOG_LEVEL_TRASH, version 7 with
- * CATALOG_LEVEL_RECOVERY. */
+ * CATALOG_LEVEL_RECOVERY, version 8 with CATALOG_LEVEL_BACKUP. */
 enum {
-    COMMAND_VERSION = 7,
+    COMMAND_VERSION = 8,
     KIND_AT = 1,
     ASSIGNMENT_BYTES_LEAST = 1,
     PAIR_BYTES_LEAST = 4,
@@ -38,6 +38,8 @@ bool command_needs_recovery_level(const struct catalog_command *command)
 
 static uint8_t version_of(const struct catalog_command *command)
 {
+    if (command->kind == CATALOG_NOTE_SET)
+        return 8;
     if (command_needs_recovery_level(command))
         return 7;
     if (command->kind == CATALOG_TOPIC_TRASH || command->kind == CATALOG_TOPIC_RESTORE ||
@@ -204,6 +206,25 @@ static void read_pairs(struct decode *decode, struct catalog_command *command)
     command->pair_count = count;
 }
 
+static void write_note(struct bytes_writer *writer, const struct catalog_command *command)
+{
+    write_partition_name(writer, command);
+    put_u32(writer, (uint32_t)command->partition.leader_epoch);
+    put_string(writer, command->note.key);
+    put_string(writer, command->note.value);
+    put_string(writer, command->note_expected);
+}
+
+static void read_note(struct decode *decode, struct catalog_command *command)
+{
+    command->topic_id = take_uuid(&decode->reader);
+    command->partition.index = (int32_t)take_u32(&decode->reader);
+    command->partition.leader_epoch = (int32_t)take_u32(&decode->reader);
+    command->note.key = read_terminated(decode, false);
+    command->note.value = read_terminated(decode, true);
+    command->note_expected = read_terminated(decode, true);
+}
+
 bool catalog_command_makes_partitions(const uint8_t *bytes, size_t size)
 {
     return size > KIND_AT &&
@@ -261,6 +282,9 @@ static void write_later_fields(struct bytes_writer *writer, const struct catalog
     case CATALOG_TOPIC_RESTORE:
         put_uuid(writer, &command->topic_id);
         put_string(writer, command->topic_name);
+        break;
+    case CATALOG_NOTE_SET:
+        write_note(writer, command);
         break;
     default:
         writer->failed = true;
@@ -450,6 +474,9 @@ static enum error read_fields(struct decode *decode, struct catalog_command *com
     case CATALOG_FEATURE_SET:
         command->feature = read_text(reader);
         command->feature_level = (int16_t)take_u16(reader);
+        return ERROR_NONE;
+    case CATALOG_NOTE_SET:
+        read_note(decode, command);
         return ERROR_NONE;
     default:
         return read_later_fields(decode, command);

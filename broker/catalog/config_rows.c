@@ -110,6 +110,7 @@ const struct config_row config_rows[] = {
 /* First, because every heartbeat of a group's member looks these up. */
 #include "catalog/config_rows_group_types.inc"
 /* The order of these does not matter. */
+#include "catalog/config_rows_backup.inc"
 #include "catalog/config_rows_cluster.inc"
 #include "catalog/config_rows_group.inc"
 #include "catalog/config_rows_log.inc"

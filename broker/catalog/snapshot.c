@@ -223,6 +223,7 @@ static bool scope_of_resource(enum catalog_resource resource, enum config_scope 
     case CATALOG_RESOURCE_ACL:
     case CATALOG_RESOURCE_USER:
     case CATALOG_RESOURCE_QUOTA:
+    case CATALOG_RESOURCE_NOTE:
         *ret_scope = CONFIG_DATA;
         return true;
     case CATALOG_RESOURCE_TOPIC:

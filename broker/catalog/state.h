@@ -57,5 +57,13 @@ enum error apply_topic_restore(struct apply *apply);
 enum error apply_partitions_add(struct apply *apply);
 enum error apply_config_set(struct apply *apply);
 enum error apply_feature_set(struct apply *apply);
+enum error apply_note_set(struct apply *apply);
+
+/* The set as it is, changed by the pairs. */
+enum error config_changed_copy(const struct config_set *present, enum config_scope scope,
+                               const struct catalog_pair *pairs, uint32_t count,
+                               struct config_set **ret_set);
+
+void notes_remove(struct image *image, const struct topic_entry *entry);
 
 #endif

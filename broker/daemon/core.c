@@ -2,6 +2,7 @@
 /* The parts of a node's core: made, and ended in the opposite order. */
 #include "daemon/core.h"
 
+#include "backup/backup.h"
 #include "base/assertion.h"
 #include "client/audit_log.h"
 #include "client/group_moves.h"
@@ -135,6 +136,8 @@ static enum error parts_make(struct core *core)
         error = schema_checks_new(broker, &broker->write_checks);
     if (error == ERROR_NONE)
         error = trash_keeper_new(broker, &core->trash_keeper);
+    if (error == ERROR_NONE && core->options.bucket != NULL)
+        error = backup_new(broker, core->options.bucket, core->options.reporter, &core->backup);
     return error;
 }
 
@@ -239,6 +242,7 @@ void core_stop_requests(struct core *core)
 {
     core->broker.stopping = true;
     catch_up_stop(core->broker.catch_up);
+    backup_stop(core->backup);
     group_moves_stop(core->group_moves);
     trash_keeper_stop(core->trash_keeper);
     if (core->broker.groups != NULL && !core->stopping)
@@ -291,7 +295,7 @@ bool core_quiet(const struct core *core)
            catch_up_idle(core->broker.catch_up) && audit_log_idle(core->broker.audit) &&
            share_state_quiet(&core->broker) && share_link_idle(&core->broker) &&
            registry_idle(core->broker.registry) && schema_checks_idle(core->broker.write_checks) &&
-           core->broker.page_waiters == 0;
+           backup_idle(core->backup) && core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)
@@ -313,6 +317,8 @@ void core_stop(struct core *core)
     core_stop_requests(core);
     core_stop_cluster(core);
     cluster_parts_free(core);
+    backup_free(core->backup);
+    core->backup = NULL;
     share_link_free(&core->broker);
     audit_log_free(core->broker.audit);
     core->broker.audit = NULL;

@@ -25,6 +25,8 @@
 #include "replicate/engine/conflict.h"
 
 struct adoption;
+struct backup;
+struct bucket;
 struct conflict_log;
 struct core;
 struct group_moves;
@@ -50,6 +52,7 @@ struct core_options {
     int16_t roles;                       /* Bits of catalog/roles.h. */
     bool founds_denying;                 /* A cluster that it founds denies by default. */
     struct adoption *adoption;           /* Topics of Apache Kafka's to be made; NULL: none. */
+    struct bucket *bucket;               /* NULL: there is no backup. */
     struct caller *caller;               /* NULL: a cluster of one. */
     struct quorum *quorum;               /* NULL with the caller. */
     const struct founding *founding; /* Of one that founds the cluster with others, else NULL. */
@@ -98,6 +101,7 @@ struct core {
     struct broker broker;
     struct core_options options;
     struct broker_follower *follower;
+    struct backup *backup;            /* NULL without a bucket. */
     struct catalog_proposal proposal; /* Of the start and of registering again: one at a time. */
     const char *step;                 /* What the proposal is for. */
     void (*next)(struct core *core);

@@ -5,6 +5,7 @@
  *                                                    ^
  *                     the controller lost sight of us: stale epoch
  */
+#include "backup/backup.h"
 #include "base/assertion.h"
 #include "base/report.h"
 #include "catalog/roles.h"
@@ -23,6 +24,8 @@ static void tell_started(struct core *core, enum error error, const char *step)
     if (core->is_started || core->cluster_stopped)
         return;
     core->is_started = true;
+    if (error == ERROR_NONE)
+        backup_start(core->backup);
     core->options.started(core->options.context, error, step);
 }
 

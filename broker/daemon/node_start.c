@@ -332,6 +332,10 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
                                const char *topic, int32_t partition, const char *detail)
 {
     (void)reporter;
+    if (topic[0] == '\0') {
+        report((enum report_level)level, event, "", "%s", detail);
+        return;
+    }
     char subject[REPORT_LINE_BYTES];
     /* Reports are limited by subject. A share group must not hide another, nor a sum the next. */
     const char *end = strncmp(detail, "group=\"", 7) == 0 ? strstr(detail + 7, "\" ") : NULL;

@@ -17,6 +17,7 @@
 struct access;
 struct arena;
 struct audit;
+struct backup_service;
 struct caller;
 struct catch_up;
 struct cluster_view;
@@ -68,6 +69,7 @@ struct broker {
     struct replica_sessions *replica_sessions;    /* handle/replica_session.h; NULL: no replicas. */
     struct registry *registry;                    /* registry/registry.h */
     struct share_leader *share_leader;            /* share/leader.h; NULL: no share groups. */
+    struct backup_service *backup;     /* handle/cluster/backup_service.h; NULL: no bucket. */
     struct producer_ids *producer_ids; /* handle/producer_ids.h; made by broker_follow_catalog. */
     /* The node's configuration in force: static, and over it what was altered while running. Given
      * by the owner as the static one; broker_follow_catalog keeps it up to date. */

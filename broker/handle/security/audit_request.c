@@ -117,6 +117,8 @@ static const char *type_of(enum catalog_resource resource)
         return "USER";
     case CATALOG_RESOURCE_QUOTA:
         return "QUOTA";
+    case CATALOG_RESOURCE_NOTE:
+        break;
     }
     return "CLUSTER";
 }

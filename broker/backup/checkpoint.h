@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A checkpoint is one state of the whole cluster: the catalog's image, and where the records of
+ * each partition lie. It is written last, so only what a checkpoint names is part of the backup.
+ *
+ *   start_offset      manifest.end_offset      end_offset
+ *        | piece | piece | extent | extent | extent |
+ */
+#ifndef BROKER_BACKUP_CHECKPOINT_H
+#define BROKER_BACKUP_CHECKPOINT_H
+
+#include "backup/manifest.h"
+#include "backup/tail.h"
+
+/* "20261226-153203-123-9f3a" is the time in UTC and a random number. It ends in "-torn" unless
+ * its transactions are whole. Names sort by time. */
+enum { CHECKPOINT_NAME_BYTES = 32 };
+struct checkpoint_name {
+    struct uuid generation;
+    char text[CHECKPOINT_NAME_BYTES];
+    int64_t time_ms;
+    bool is_whole;
+};
+void checkpoint_key(const struct checkpoint_name *name, char ret_key[BUCKET_KEY_BYTES]);
+bool checkpoint_key_read(const char *key, struct checkpoint_name *ret_name);
+
+/* A partition without a row has never had a record. */
+struct checkpoint_row {
+    struct uuid topic_id;
+    int32_t partition;
+    int64_t start_offset;
+    int64_t end_offset; /* The high watermark. A transaction that is open there is aborted. */
+    int32_t last_epoch;
+    struct manifest_head manifest; /* It ends at or below the last stable offset. */
+};
+
+/* A topic that was deleted while the backup is kept, and the last checkpoint that has it. */
+struct checkpoint_gone {
+    char name[TOPIC_NAME_BYTES_MAX + 1];
+    struct uuid topic_id;
+    struct checkpoint_name last;
+};
+
+struct checkpoint {
+    struct checkpoint_name name;
+    struct slice image;          /* For catalog_restore. It has the topic of every row. */
+    struct checkpoint_row *rows; /* By topic id and partition. */
+    uint32_t row_count;
+    struct tail_name *tails; /* Oldest first. They belong to the checkpoint's generation. */
+    uint32_t tail_count;
+    struct checkpoint_gone *gone;
+    uint32_t gone_count;
+    void *memory; /* The implementation's own. */
+};
+
+/* Any thread. CORRUPT_MESSAGE, OUT_OF_MEMORY. */
+enum error checkpoint_decode(const struct checkpoint_name *name, struct slice payload,
+                             struct checkpoint **ret_checkpoint);
+/* Accepts NULL. */
+void checkpoint_free(struct checkpoint *checkpoint);
+
+/* NULL: there is none. */
+const struct checkpoint_row *checkpoint_row_find(const struct checkpoint *checkpoint,
+                                                 const struct uuid *topic_id, int32_t partition);
+
+/* Reads a checkpoint. The contract of executor.h holds. Zero-initialised, then filled. */
+struct checkpoint_load {
+    struct bucket *bucket;
+    struct checkpoint_name name;
+    void (*done)(struct checkpoint_load *load);
+    enum error error;
+    struct failure failure;
+    struct checkpoint *checkpoint; /* The caller's; NULL after an error. */
+    struct bucket_request request; /* The implementation's own. */
+};
+void checkpoint_load_start(struct checkpoint_load *load);
+/* Accepts one that does not run. */
+void checkpoint_load_cancel(struct checkpoint_load *load);
+
+/* ---- which bytes of the tails make up a row ---- */
+
+struct checkpoint_extent {
+    struct tail_extent extent;
+    uint32_t tail; /* An index into checkpoint.tails. */
+    /* Only its batches between these offsets count: a piece or a later tail has the others. */
+    int64_t from_offset;
+    int64_t to_offset;
+};
+
+/* Reads the indexes of a checkpoint's tails. Zero-initialised, then filled. */
+struct checkpoint_extents {
+    struct bucket *bucket;
+    const struct checkpoint *checkpoint; /* Borrowed until checkpoint_extents_done. */
+    void (*done)(struct checkpoint_extents *extents);
+    enum error error; /* Passing errors only. A damaged or missing tail fails the rows it had. */
+    struct failure failure;
+    void *implementation;
+};
+void checkpoint_extents_start(struct checkpoint_extents *extents);
+void checkpoint_extents_cancel(struct checkpoint_extents *extents);
+/* Not while it runs. Accepts a zeroed one. */
+void checkpoint_extents_done(struct checkpoint_extents *extents);
+
+/* In order, from the end of the row's pieces to its end. CORRUPT_MESSAGE: some are missing, and
+ * the failure names the tail. */
+enum error checkpoint_extents_of(const struct checkpoint_extents *extents,
+                                 const struct checkpoint_row *row,
+                                 const struct checkpoint_extent **ret_extents, uint32_t *ret_count,
+                                 struct failure *failure);
+
+#endif

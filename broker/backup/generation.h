@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A generation is the folder of the bucket that one cluster writes to. A restored cluster begins a
+ * new one, and never changes an older one. So a rehearsal cannot harm the living cluster. */
+#ifndef BROKER_BACKUP_GENERATION_H
+#define BROKER_BACKUP_GENERATION_H
+
+#include "backup/checkpoint.h"
+#include "base/cluster_name.h"
+
+/* The payload of GENERATION/format. */
+struct generation {
+    struct uuid id;
+    struct uuid cluster_id;
+    struct cluster_name cluster_name;
+    int64_t created_ms;
+    struct uuid parent; /* The generation that the cluster was restored from; zero: none. */
+};
+
+/* False: it makes no sense. */
+bool generation_decode(const struct uuid *id, struct slice payload,
+                       struct generation *ret_generation);
+
+/* The catalog's notes about the cluster. Each is a generation in hexadecimal. */
+#define NOTE_GENERATION "generation" /* The one that this cluster writes to. */
+#define NOTE_PARENT "parent"         /* Set by a restore of the whole cluster. */
+
+/* Zero: there is no such note. */
+struct uuid generation_noted(const struct catalog *catalog, const char *kind);
+
+#endif

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A manifest lists the pieces of one partition. Its root names full pages and the newest pieces, so
+ * one more piece costs one small object. The catalog has the head of each partition's manifest.
+ *
+ * The pieces follow each other without a gap. Those of a restored topic may belong to an older
+ * generation. A manifest's pages belong to the generation of its root. */
+#ifndef BROKER_BACKUP_MANIFEST_H
+#define BROKER_BACKUP_MANIFEST_H
+
+#include "backup/object.h"
+#include "catalog/catalog.h"
+#include "log/piece.h"
+
+struct manifest_head {
+    struct uuid generation;
+    struct uuid id;       /* Of the root; zero: the partition has no piece. */
+    int64_t start_offset; /* The base of the first piece. */
+    int64_t end_offset;
+    int64_t batch_bytes; /* Of all pieces. */
+    int32_t last_epoch;
+};
+
+enum { MANIFEST_HEAD_BYTES = 60 };
+void manifest_head_encode(const struct manifest_head *head, uint8_t ret_bytes[MANIFEST_HEAD_BYTES]);
+bool manifest_head_decode(const uint8_t bytes[MANIFEST_HEAD_BYTES], struct manifest_head *ret_head);
+
+/* As the catalog has it, of whatever generation; all zero if it has none. */
+struct manifest_head manifest_head_of(const struct catalog *catalog, const struct uuid *topic_id,
+                                      int32_t partition);
+
+struct manifest_page {
+    struct uuid id;
+    uint32_t piece_count;
+};
+
+struct manifest {
+    struct manifest_head head;
+    struct log_piece *pieces; /* By offset. */
+    uint32_t piece_count;
+    struct manifest_page *pages;
+    uint32_t page_count;
+};
+
+/* Accepts NULL. */
+void manifest_free(struct manifest *manifest);
+
+/* Reads a manifest. The contract of executor.h holds. Zero-initialised, then filled. */
+struct manifest_load {
+    struct bucket *bucket;
+    struct manifest_head head;    /* With a zero id the result is empty. */
+    const struct manifest *known; /* Its pages are not read again. Borrowed; may be NULL. */
+    void (*done)(struct manifest_load *load);
+    enum error error; /* As of the bucket and of object_open. */
+    struct failure failure;
+    struct manifest *manifest; /* The caller's; NULL after an error. */
+    void *implementation;
+};
+void manifest_load_start(struct manifest_load *load);
+/* Accepts one that does not run. */
+void manifest_load_cancel(struct manifest_load *load);
+
+/* As the partition's leader: writes a manifest of `pieces`, and proposes it in place of the one
+ * that the catalog has now. Zero-initialised, then filled. */
+struct manifest_store {
+    struct bucket *bucket;
+    struct catalog *catalog;
+    struct uuid generation;
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch;
+    const struct manifest *known;   /* Its pages are used again. Borrowed; may be NULL. */
+    const struct log_piece *pieces; /* Borrowed. Without any, the partition has no manifest. */
+    uint32_t piece_count;
+    void (*done)(struct manifest_store *store);
+    enum error error; /* As of the bucket and of catalog_note_command. It may be stored anyway. */
+    struct failure failure;
+    struct manifest *manifest; /* The caller's; NULL after an error. */
+    void *implementation;
+};
+void manifest_store_start(struct manifest_store *store);
+/* Accepts one that does not run. */
+void manifest_store_cancel(struct manifest_store *store);
+
+#endif

@@ -1,0 +1,9 @@
+backup_sources = files(
+    'backup.c',
+    'object.c',
+)
+backup_needs = [client_dep, zstd]
+backup_library = static_library('backup', backup_sources, include_directories: root_include,
+    dependencies: backup_needs)
+backup_dep = declare_dependency(link_with: backup_library, include_directories: root_include,
+    dependencies: backup_needs)

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What handlers, `.health` and the metrics see of the backup. broker/backup implements it. Inside
+ * the monitor. */
+#ifndef BROKER_HANDLE_CLUSTER_BACKUP_SERVICE_H
+#define BROKER_HANDLE_CLUSTER_BACKUP_SERVICE_H
+
+#include "base/bucket.h"
+
+struct request;
+
+/* The jobs that use the bucket. Each has its own last error. */
+enum backup_job {
+    BACKUP_JOB_ACCESS, /* The check of this node's rights, and of the prefix. */
+    BACKUP_JOB_CHECKPOINTS,
+    BACKUP_JOB_PIECES,
+    BACKUP_JOB_COLLECTION,
+    BACKUP_JOB_READS,
+    BACKUP_JOB_RESTORE,
+    BACKUP_JOBS
+};
+
+static inline const char *backup_job_name(enum backup_job job)
+{
+    static const char *const names[BACKUP_JOBS] = {"access",     "checkpoints", "pieces",
+                                                   "collection", "reads",       "restore"};
+    return names[job];
+}
+
+struct backup_status {
+    const struct bucket *bucket;
+    /* The controller tells these four to every node. Times are of the wall clock; 0: never. */
+    int64_t current_ms; /* The backup has everything that was committed until then. */
+    int64_t whole_ms;   /* The same, for checkpoints with whole transactions. */
+    char checkpoint[32];
+    struct failure round; /* Why the last round failed, or was torn. */
+    /* Of this node. */
+    int64_t started_ms;
+    struct failure troubles[BACKUP_JOBS];
+    int64_t cache_bytes;
+};
+
+struct backup_service {
+    struct backup_status status;
+    /* Handlers: BackupRound between nodes, and Backup for `topicfs backup`. */
+    void (*round)(struct backup_service *service, struct request *request);
+    void (*command)(struct backup_service *service, struct request *request);
+};
+
+#endif
