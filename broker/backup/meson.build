@@ -1,6 +1,8 @@
 backup_sources = files(
     'backup.c',
+    'listing.c',
     'object.c',
+    'survey.c',
 )
 backup_needs = [client_dep, zstd]
 backup_library = static_library('backup', backup_sources, include_directories: root_include,

@@ -7,7 +7,7 @@
 
 struct surveyed_generation {
     struct generation generation;
-    bool is_damaged;                     /* Its format object is. Only the id is known then. */
+    bool is_damaged; /* The format object is, or is missing: only the id is known. */
     struct checkpoint_name *checkpoints; /* Oldest first. */
     uint32_t checkpoint_count;
 };
@@ -20,7 +20,8 @@ struct backup_survey {
     struct failure failure;
     struct surveyed_generation *generations; /* Oldest first. */
     uint32_t generation_count;
-    void *implementation;
+    void *implementation; /* These two are the implementation's own. */
+    struct task task;
 };
 void backup_survey_start(struct backup_survey *survey);
 /* Accepts one that does not run. */
@@ -28,10 +29,21 @@ void backup_survey_cancel(struct backup_survey *survey);
 /* Not while it runs. Accepts a zeroed one. */
 void backup_survey_done(struct backup_survey *survey);
 
-/* `wanted` is "" for the newest checkpoint with whole transactions, a checkpoint's name, or a time.
- * `generation` is "" or the beginning of an id. Without one, `own` is taken unless it is zero. Else
- * the generation must be beyond doubt: a rehearsal has one too. NOT_FOUND, INVALID_REQUEST; the
- * failure says what to type. */
+/* The generation whose id begins with `generation`. NOT_FOUND, INVALID_REQUEST. */
+enum error backup_survey_find(const struct backup_survey *survey, const char *generation,
+                              const struct surveyed_generation **ret_found,
+                              struct failure *failure);
+
+/* Whether it has a checkpoint, and no restored cluster has taken its place. A generation that wrote
+ * a checkpoint after a restore from it has lived on: that restore was a rehearsal. */
+bool backup_survey_is_current(const struct backup_survey *survey,
+                              const struct surveyed_generation *found);
+
+/* `wanted` is "" for the newest checkpoint with whole transactions, a time of RFC 3339 for the
+ * newest such one that is not later, or a checkpoint's name in any generation.
+ * `generation` is "" or the beginning of an id. Without one, `own` is taken unless it is zero or
+ * NULL. Else exactly one generation must be current. NOT_FOUND, INVALID_REQUEST; the failure says
+ * what to type. */
 enum error backup_survey_choose(const struct backup_survey *survey, const char *generation,
                                 const struct uuid *own, const char *wanted,
                                 struct checkpoint_name *ret_name, struct failure *failure);

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The pages of a folder, one after the other. */
+#include "backup/listing.h"
+
+#include <string.h>
+
+static void page_ask(struct bucket_listing *listing, const char after[BUCKET_KEY_BYTES]);
+
+/* Moves `last` to the last key of the page. */
+static enum error page_take(struct bucket_listing *listing, char last[BUCKET_KEY_BYTES])
+{
+    const struct bucket_request *request = &listing->request;
+    for (uint32_t i = 0; i < request->entry_count; i++) {
+        const struct bucket_entry *entry = &request->entries[i];
+        /* S3 names a folder again if the page before ended with it. */
+        if (i == 0 && strcmp(entry->key, last) == 0)
+            continue;
+        if (strcmp(entry->key, last) <= 0)
+            return failure_because(&listing->failure, ERROR_MALFORMED,
+                                   "the bucket lists %s out of order", entry->key);
+        enum error error = listing->each(listing, entry);
+        if (error != ERROR_NONE)
+            return failure_at(&listing->failure, error, "list %s", listing->folder);
+        memcpy(last, entry->key, BUCKET_KEY_BYTES);
+    }
+    if (request->is_truncated && strcmp(last, request->after) == 0)
+        return failure_because(&listing->failure, ERROR_MALFORMED,
+                               "the bucket's list does not get past '%s'", last);
+    return ERROR_NONE;
+}
+
+static void page_came(struct bucket_request *request)
+{
+    struct bucket_listing *listing = container_of(request, struct bucket_listing, request);
+    char last[BUCKET_KEY_BYTES];
+    memcpy(last, request->after, sizeof last);
+    listing->error = request->error;
+    listing->failure = request->failure;
+    if (listing->error == ERROR_NONE && !listing->is_cancelled)
+        listing->error = page_take(listing, last);
+    if (listing->error == ERROR_NONE && listing->is_cancelled)
+        listing->error =
+            failure_at(&listing->failure, ERROR_INTERRUPTED, "list %s", listing->folder);
+    bucket_request_done(request);
+    if (listing->error == ERROR_NONE && request->is_truncated)
+        page_ask(listing, last);
+    else
+        listing->done(listing);
+}
+
+static void page_ask(struct bucket_listing *listing, const char after[BUCKET_KEY_BYTES])
+{
+    struct bucket_request *request = &listing->request;
+    bucket_request_init(request, listing->bucket, BUCKET_LIST, listing->folder);
+    memcpy(request->after, after, sizeof request->after);
+    request->lists_folders = listing->lists_folders;
+    request->done = page_came;
+    bucket_start(request);
+}
+
+void bucket_listing_start(struct bucket_listing *listing)
+{
+    static const char first[BUCKET_KEY_BYTES] = "";
+    listing->is_cancelled = false;
+    page_ask(listing, first);
+}
+
+void bucket_listing_cancel(struct bucket_listing *listing)
+{
+    listing->is_cancelled = true;
+    bucket_cancel(&listing->request);
+}

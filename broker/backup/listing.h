@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lists a whole folder of the bucket, page by page. */
+#ifndef BROKER_BACKUP_LISTING_H
+#define BROKER_BACKUP_LISTING_H
+
+#include "base/bucket.h"
+
+/* The contract of executor.h holds. Zero-initialised, then filled; it may be started again. */
+struct bucket_listing {
+    struct bucket *bucket;
+    char folder[BUCKET_KEY_BYTES]; /* With its '/', or "". */
+    bool lists_folders;            /* Only what lies directly in the folder. */
+    /* Gets each entry once, in byte order. An error ends the listing. */
+    enum error (*each)(struct bucket_listing *listing, const struct bucket_entry *entry);
+    void (*done)(struct bucket_listing *listing);
+    enum error error; /* After any error the entries so far are only a part. */
+    struct failure failure;
+    struct bucket_request request; /* These two are the implementation's own. */
+    bool is_cancelled;
+};
+void bucket_listing_start(struct bucket_listing *listing);
+/* It ends with INTERRUPTED. Accepts one that does not run. */
+void bucket_listing_cancel(struct bucket_listing *listing);
+
+#endif

@@ -1,0 +1,334 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the generations and checkpoints of a bucket, and chooses among them. */
+#include "backup/survey.h"
+
+#include "backup/listing.h"
+#include "base/assertion.h"
+#include "base/calendar.h"
+#include "base/memory.h"
+#include "base/text.h"
+
+enum { GENERATIONS_MAX = 10000, CHECKPOINTS_MAX = 1 << 22, FORMAT_BYTES_MAX = 1 << 16 };
+
+struct surveying {
+    struct backup_survey *survey;
+    struct bucket_listing listing;
+    struct bucket_request format;
+    uint32_t next; /* The generation that is being read. */
+    uint32_t checkpoint_count;
+    bool is_cancelled;
+};
+
+/* An array with room for one more element. Its capacity is the next power of two. */
+static void *grown(void *array, uint32_t count, size_t size)
+{
+    if ((count & (count - 1)) != 0)
+        return array;
+    return memory_resize(array, (count == 0 ? 1 : 2 * (size_t)count) * size);
+}
+
+static int generation_compare(const void *left, const void *right)
+{
+    const struct generation *a = &((const struct surveyed_generation *)left)->generation;
+    const struct generation *b = &((const struct surveyed_generation *)right)->generation;
+    if (a->created_ms != b->created_ms)
+        return a->created_ms < b->created_ms ? -1 : 1;
+    return memcmp(a->id.bytes, b->id.bytes, UUID_BYTES);
+}
+
+static void finish(struct backup_survey *survey, enum error error, const struct failure *failure)
+{
+    survey->error = error;
+    if (error != ERROR_NONE)
+        survey->failure = *failure;
+    memory_free(survey->implementation);
+    survey->implementation = NULL;
+    if (error != ERROR_NONE)
+        backup_survey_done(survey);
+    else if (survey->generation_count > 1)
+        qsort(survey->generations, survey->generation_count, sizeof *survey->generations,
+              generation_compare);
+    survey->done(survey);
+}
+
+static enum error generation_found(struct bucket_listing *listing, const struct bucket_entry *entry)
+{
+    struct backup_survey *survey = container_of(listing, struct surveying, listing)->survey;
+    struct uuid id;
+    if (!object_hex_read(entry->key, &id) || strcmp(entry->key + OBJECT_HEX_BYTES - 1, "/") != 0)
+        return ERROR_NONE;
+    if (survey->generation_count == GENERATIONS_MAX)
+        return failure_because(&listing->failure, ERROR_TOO_LARGE, "more than %d generations",
+                               GENERATIONS_MAX);
+    struct surveyed_generation *all =
+        grown(survey->generations, survey->generation_count, sizeof *all);
+    if (all == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    survey->generations = all;
+    all[survey->generation_count++] = (struct surveyed_generation){.generation.id = id};
+    return ERROR_NONE;
+}
+
+static enum error checkpoint_found(struct bucket_listing *listing, const struct bucket_entry *entry)
+{
+    struct surveying *surveying = container_of(listing, struct surveying, listing);
+    struct surveyed_generation *found = &surveying->survey->generations[surveying->next - 1];
+    struct checkpoint_name name;
+    if (!checkpoint_key_read(entry->key, &name))
+        return ERROR_NONE;
+    if (surveying->checkpoint_count++ == CHECKPOINTS_MAX)
+        return failure_because(&listing->failure, ERROR_TOO_LARGE, "more than %d checkpoints",
+                               CHECKPOINTS_MAX);
+    struct checkpoint_name *all = grown(found->checkpoints, found->checkpoint_count, sizeof *all);
+    if (all == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    found->checkpoints = all;
+    all[found->checkpoint_count++] = name;
+    return ERROR_NONE;
+}
+
+static void format_came(struct bucket_request *request)
+{
+    struct surveying *surveying = container_of(request, struct surveying, format);
+    struct backup_survey *survey = surveying->survey;
+    struct surveyed_generation *found = &survey->generations[surveying->next++];
+    struct generation generation;
+    enum error error = request->error;
+    if (error == ERROR_NONE &&
+        generation_decode(&found->generation.id,
+                          slice_from(request->body->data, request->body->size), &generation))
+        found->generation = generation;
+    else
+        found->is_damaged = true;
+    bucket_request_done(request);
+    if (error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE || error == ERROR_TOO_LARGE)
+        error = ERROR_NONE;
+    if (error == ERROR_NONE && surveying->is_cancelled)
+        error = failure_at(&request->failure, ERROR_INTERRUPTED, "get %s", request->key);
+    if (error != ERROR_NONE) {
+        finish(survey, error, &request->failure);
+        return;
+    }
+    object_folder(OBJECT_CHECKPOINT, &found->generation.id, surveying->listing.folder);
+    surveying->listing.lists_folders = false;
+    surveying->listing.each = checkpoint_found;
+    bucket_listing_start(&surveying->listing);
+}
+
+static void listed(struct bucket_listing *listing)
+{
+    struct surveying *surveying = container_of(listing, struct surveying, listing);
+    struct backup_survey *survey = surveying->survey;
+    if (listing->error != ERROR_NONE || surveying->next == survey->generation_count) {
+        finish(survey, listing->error, &listing->failure);
+        return;
+    }
+    char key[BUCKET_KEY_BYTES];
+    object_folder(OBJECT_FORMAT, &survey->generations[surveying->next].generation.id, key);
+    object_get_init(&surveying->format, survey->bucket, key);
+    surveying->format.size = FORMAT_BYTES_MAX;
+    surveying->format.done = format_came;
+    bucket_start(&surveying->format);
+}
+
+static void refused(struct task *task)
+{
+    struct failure failure = {0};
+    finish(container_of(task, struct backup_survey, task),
+           failure_at(&failure, ERROR_OUT_OF_MEMORY, "list the backup"), &failure);
+}
+
+void backup_survey_start(struct backup_survey *survey)
+{
+    backup_survey_done(survey);
+    survey->failure = (struct failure){0};
+    struct surveying *surveying = memory_allocate(sizeof *surveying);
+    if (surveying == NULL) {
+        survey->task.run = refused;
+        executor_post(survey->bucket->executor, &survey->task);
+        return;
+    }
+    survey->implementation = surveying;
+    surveying->survey = survey;
+    surveying->listing = (struct bucket_listing){
+        .bucket = survey->bucket, .lists_folders = true, .each = generation_found, .done = listed};
+    bucket_listing_start(&surveying->listing);
+}
+
+void backup_survey_cancel(struct backup_survey *survey)
+{
+    struct surveying *surveying = survey->implementation;
+    if (surveying == NULL)
+        return;
+    surveying->is_cancelled = true;
+    bucket_listing_cancel(&surveying->listing);
+    bucket_cancel(&surveying->format);
+}
+
+void backup_survey_done(struct backup_survey *survey)
+{
+    ASSERT(survey->implementation == NULL);
+    for (uint32_t i = 0; i < survey->generation_count; i++)
+        memory_free(survey->generations[i].checkpoints);
+    memory_free(survey->generations);
+    survey->generations = NULL;
+    survey->generation_count = 0;
+}
+
+/* ---- choosing ---- */
+
+static int64_t newest_ms(const struct surveyed_generation *found)
+{
+    return found->checkpoints[found->checkpoint_count - 1].time_ms;
+}
+
+bool backup_survey_is_current(const struct backup_survey *survey,
+                              const struct surveyed_generation *found)
+{
+    if (found->checkpoint_count == 0)
+        return false;
+    for (uint32_t i = 0; i < survey->generation_count; i++) {
+        const struct surveyed_generation *child = &survey->generations[i];
+        if (child != found && child->checkpoint_count > 0 &&
+            uuid_equals(&child->generation.parent, &found->generation.id) &&
+            newest_ms(found) <= child->generation.created_ms)
+            return false;
+    }
+    return true;
+}
+
+enum error backup_survey_find(const struct backup_survey *survey, const char *generation,
+                              const struct surveyed_generation **ret_found, struct failure *failure)
+{
+    *ret_found = NULL;
+    for (uint32_t i = 0; i < survey->generation_count; i++) {
+        char hex[OBJECT_HEX_BYTES];
+        object_hex(&survey->generations[i].generation.id, hex);
+        if (generation[0] == '\0' || strncmp(hex, generation, strlen(generation)) != 0)
+            continue;
+        if (*ret_found != NULL)
+            return failure_because(failure, ERROR_INVALID_REQUEST,
+                                   "several generations begin with %s: give more digits",
+                                   generation);
+        *ret_found = &survey->generations[i];
+    }
+    if (*ret_found != NULL)
+        return ERROR_NONE;
+    (void)failure_because(failure, ERROR_NOT_FOUND,
+                          "the backup has no generation %.40s: see topicfs backup list",
+                          generation);
+    return ERROR_NOT_FOUND;
+}
+
+static enum error current_find(const struct backup_survey *survey,
+                               const struct surveyed_generation **ret_found,
+                               struct failure *failure)
+{
+    enum { SHOWN = 3 };
+    char list[SHOWN * 48] = "", hex[OBJECT_HEX_BYTES], time[TIME_TEXT_BYTES];
+    uint32_t count = 0;
+    for (uint32_t i = survey->generation_count; i-- > 0;) {
+        const struct surveyed_generation *found = &survey->generations[i];
+        if (!backup_survey_is_current(survey, found))
+            continue;
+        *ret_found = found;
+        if (count++ >= SHOWN)
+            continue;
+        size_t size = strlen(list);
+        object_hex(&found->generation.id, hex);
+        (void)snprintf(list + size, sizeof list - size, "%s%.8s until %.20s", size > 0 ? ", " : "",
+                       hex, text_time(newest_ms(found), time));
+    }
+    if (count == 0)
+        return failure_because(failure, ERROR_NOT_FOUND, "%s has no checkpoint",
+                               survey->bucket->url);
+    if (count > 1)
+        return failure_because(failure, ERROR_INVALID_REQUEST,
+                               "%u generations could be meant (%s%s): name one with --generation; "
+                               "see topicfs backup list",
+                               count, list, count > SHOWN ? ", ..." : "");
+    return ERROR_NONE;
+}
+
+/* A name has a random part, so it needs no generation. `only` may be NULL. */
+static enum error named_find(const struct backup_survey *survey,
+                             const struct surveyed_generation *only, const char *wanted,
+                             struct checkpoint_name *ret_name, struct failure *failure)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < survey->generation_count; i++) {
+        const struct surveyed_generation *found = &survey->generations[i];
+        for (uint32_t j = 0; (only == NULL || only == found) && j < found->checkpoint_count; j++) {
+            if (strcmp(found->checkpoints[j].text, wanted) != 0)
+                continue;
+            *ret_name = found->checkpoints[j];
+            count++;
+        }
+    }
+    if (count > 1)
+        return failure_because(failure, ERROR_INVALID_REQUEST,
+                               "several generations have a checkpoint %s: name one with "
+                               "--generation",
+                               wanted);
+    if (count == 0)
+        return failure_because(failure, ERROR_NOT_FOUND,
+                               "%s has no checkpoint '%.40s': give a name from topicfs backup "
+                               "list, or a time such as 2026-12-26T15:30:00Z",
+                               only == NULL ? "the backup" : "that generation", wanted);
+    return ERROR_NONE;
+}
+
+static enum error whole_find(const struct surveyed_generation *found, int64_t until_ms,
+                             struct checkpoint_name *ret_name, struct failure *failure)
+{
+    const struct checkpoint_name *oldest = NULL;
+    char hex[OBJECT_HEX_BYTES], time[TIME_TEXT_BYTES];
+    for (uint32_t i = found->checkpoint_count; i-- > 0;) {
+        if (!found->checkpoints[i].is_whole)
+            continue;
+        oldest = &found->checkpoints[i];
+        if (oldest->time_ms <= until_ms) {
+            *ret_name = *oldest;
+            return ERROR_NONE;
+        }
+    }
+    object_hex(&found->generation.id, hex);
+    if (oldest != NULL)
+        return failure_because(failure, ERROR_NOT_FOUND,
+                               "generation %.8s has no whole checkpoint that old: the oldest is %s "
+                               "of %s",
+                               hex, oldest->text, text_time(oldest->time_ms, time));
+    if (found->checkpoint_count == 0)
+        return failure_because(failure, ERROR_NOT_FOUND, "generation %.8s has no checkpoint", hex);
+    return failure_because(failure, ERROR_NOT_FOUND,
+                           "generation %.8s has no checkpoint with whole transactions: "
+                           "--checkpoint %s takes the newest torn one",
+                           hex, found->checkpoints[found->checkpoint_count - 1].text);
+}
+
+enum error backup_survey_choose(const struct backup_survey *survey, const char *generation,
+                                const struct uuid *own, const char *wanted,
+                                struct checkpoint_name *ret_name, struct failure *failure)
+{
+    const struct surveyed_generation *found = NULL;
+    enum error error = ERROR_NONE;
+    if (generation[0] != '\0')
+        error = backup_survey_find(survey, generation, &found, failure);
+    if (error != ERROR_NONE)
+        return error;
+    int64_t until_ms = INT64_MAX;
+    struct calendar_time time;
+    if (calendar_parse(slice_of(wanted), &time))
+        until_ms = time.seconds * 1000 + time.nanoseconds / 1000000;
+    else if (wanted[0] != '\0')
+        return named_find(survey, found, wanted, ret_name, failure);
+    if (found == NULL && own != NULL && !uuid_is_zero(own)) {
+        char hex[OBJECT_HEX_BYTES];
+        object_hex(own, hex);
+        error = backup_survey_find(survey, hex, &found, failure);
+    } else if (found == NULL) {
+        error = current_find(survey, &found, failure);
+    }
+    return error != ERROR_NONE || found == NULL ? error
+                                                : whole_find(found, until_ms, ret_name, failure);
+}
