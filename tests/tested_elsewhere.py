@@ -260,6 +260,7 @@ TESTED_ELSEWHERE = {
     "broker/handle/groups/sync_group.c": GROUPS,
     "broker/handle/topics/topic_creation.c": "tests/handle/create_topics_test.c and metadata_test.c",
     "broker/handle/nodes/replica_session.c": "one request is both: tests/handle/replica_fetch_test.c",
+    "broker/handle/topics/tier_keys.c": "tests/handle/alter_configs_test.c",
     "broker/page/remote.c": "needs other nodes: tests/cluster/lag.sh",
     "broker/page/process.c": "tests/node/metrics.sh",
     "broker/net/mute.c": PORT,

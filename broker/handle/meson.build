@@ -105,6 +105,7 @@ handle_library = static_library('handle', files(
     'topics/list_config_resources.c',
     'topics/metadata.c',
     'topics/restore_topic.c',
+    'topics/tier_keys.c',
     'topics/topic_creation.c',
     'topics/trash.c',
     'topics/unknown_topics.c',

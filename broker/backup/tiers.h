@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tiered storage: the oldest records of a log are pieces in the bucket. Inside the monitor. */
+#ifndef BROKER_BACKUP_TIERS_H
+#define BROKER_BACKUP_TIERS_H
+
+#include "backup/backup.h"
+#include "backup/manifest.h"
+#include "handle/topics/tier_keys.h"
+
+extern const struct backup_part tiers_part;
+
+/* Replicas of such a topic may have no copy of the pieces that its manifests list. So a piece
+ * leaves a manifest only when it is below the log start, or was cut off by an election. */
+static inline bool tiers_topic_is_tiered(const struct catalog_topic *topic)
+{
+    return tier_keys_enabled(topic->config);
+}
+
+/* Makes a replica begin behind pieces, which it then serves from the bucket. Only the last piece is
+ * read. The contract of executor.h holds. Zero-initialised, then filled.
+ *
+ * The topic need not be tiered, nor the bucket writable. Followers begin behind the same pieces
+ * once the catalog has a manifest of them; storing that is the caller's job. */
+struct tiers_adoption {
+    struct backup *backup;
+    struct partition *partition; /* Led here in `leader_epoch`, and nobody else appends to it. */
+    int32_t leader_epoch;
+    const struct log_piece *pieces; /* Borrowed; at least one, without a gap. */
+    uint32_t piece_count;
+    int64_t start_offset; /* The log start, below the end of the last piece. */
+    void (*done)(struct tiers_adoption *adoption);
+    /* NONE: the log ends where the pieces do, on stable storage. Whatever it held before is gone,
+     * so after an error or a crash the call is simply made again. FENCED_LEADER_EPOCH; the errors
+     * of the bucket, of object_open and of the disk. */
+    enum error error;
+    struct failure failure;
+    void *implementation;
+};
+void tiers_adoption_start(struct tiers_adoption *adoption);
+/* Accepts one that does not run. */
+void tiers_adoption_cancel(struct tiers_adoption *adoption);
+
+#endif
