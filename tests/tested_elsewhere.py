@@ -157,6 +157,8 @@ TESTED_ELSEWHERE = {
     "broker/catalog/image_topic.c": IMAGE,
     "broker/catalog/image_trash.c": IMAGE,
     "broker/catalog/topic_name.c": "names are part of tests/catalog/catalog_test.c",
+    **{f"broker/s3/{name}.c": "one contract for every bucket: tests/s3/bucket_test.c"
+       for name in ("directory", "directory_list", "open", "workers")},
     "broker/secure/super_users.c": "against Kafka itself: tests/kafka/super_users",
     "broker/base/regex.c": "through its users: tests/base/pattern_test.c and tests/secure/principal_rules_test.c",
     "broker/secure/java_pattern.c": "against Java itself: tests/kafka/principal_rules",

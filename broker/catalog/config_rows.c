@@ -111,6 +111,7 @@ const struct config_row config_rows[] = {
 #include "catalog/config_rows_group_types.inc"
 /* The order of these does not matter. */
 #include "catalog/config_rows_backup.inc"
+#include "catalog/config_rows_bucket.inc"
 #include "catalog/config_rows_cluster.inc"
 #include "catalog/config_rows_group.inc"
 #include "catalog/config_rows_log.inc"

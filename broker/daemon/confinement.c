@@ -6,6 +6,7 @@
 #include "daemon/call_filter.h"
 #include "daemon/settings.h"
 #include "fs/process/capabilities.h"
+#include "s3/open.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,7 +23,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { WRITTEN_MAX = 2 };
+enum { WRITTEN_MAX = 3 };
 
 /* Root's node still needs ports below 1024, and the data and certificates of other users. */
 static const uint64_t rights_kept = CAPABILITY(CAP_NET_BIND_SERVICE) |
@@ -88,20 +89,24 @@ static enum error view_make(const char *const written[], size_t count, struct fa
     struct mount_attr reads = {.attr_set = MOUNT_ATTR_RDONLY, .propagation = MS_SLAVE};
     if (!root_is_followed() || unshare(CLONE_NEWNS) != 0)
         return ERROR_NONE;
-    bool done = true;
+    const char *failed = NULL;
+    int refused = 0;
     for (size_t i = 0; i < count; i++)
         taken[i] = mount_take(written[i]);
     bool is_view = mount_setattr(AT_FDCWD, "/", AT_RECURSIVE, &reads, sizeof reads) == 0;
     for (size_t i = 0; i < count; i++) {
-        done = done && (!is_view || move_mount(taken[i], "", AT_FDCWD, written[i],
-                                               MOVE_MOUNT_F_EMPTY_PATH) == 0);
+        if (failed == NULL && is_view &&
+            move_mount(taken[i], "", AT_FDCWD, written[i], MOVE_MOUNT_F_EMPTY_PATH) != 0) {
+            failed = written[i];
+            refused = errno;
+        }
         if (taken[i] >= 0)
             (void)close(taken[i]);
     }
-    if (done)
+    if (failed == NULL)
         return ERROR_NONE; /* Also with a kernel before 5.12, which has no such views. */
-    return failure_because(failure, ERROR_NOT_PERMITTED, "keep %s writable: %s", written[0],
-                           strerror(errno));
+    return failure_because(failure, ERROR_NOT_PERMITTED, "keep %s writable: %s", failed,
+                           strerror(refused));
 }
 
 /* For clients, or to other nodes. */
@@ -113,16 +118,34 @@ static bool encrypts(const struct settings *settings)
     return does;
 }
 
+/* The backup's directory. While that is missing it is the parent, so that the node can write once
+ * the directory is made. A file system that is mounted later is writable anyway. */
+static bool backup_is_written(const struct settings *settings, char ret_path[PATH_MAX])
+{
+    const char *directory = bucket_directory(settings->config);
+    if (directory == NULL || config_node_boolean(settings->config, "topicfs.backup.read.only"))
+        return false;
+    char copy[PATH_MAX];
+    (void)snprintf(copy, sizeof copy, "%s", directory);
+    return (realpath(directory, ret_path) != NULL || realpath(dirname(copy), ret_path) != NULL) &&
+           strcmp(ret_path, "/") != 0;
+}
+
 enum error confine(const struct settings *settings, struct failure *failure)
 {
-    char path[PATH_MAX];
+    char path[PATH_MAX], backup[PATH_MAX];
     (void)snprintf(path, sizeof path, "%s", settings->pid_file);
-    /* The data may lie inside the other one: it comes last. */
-    const char *const written[WRITTEN_MAX] = {dirname(path), settings->data_directory};
-    bool is_one = strcmp(written[0], written[1]) == 0;
+    const char *pid_directory = dirname(path);
+    const char *written[WRITTEN_MAX];
+    size_t count = 0;
+    if (backup_is_written(settings, backup))
+        written[count++] = backup;
+    if (strcmp(pid_directory, settings->data_directory) != 0)
+        written[count++] = pid_directory;
+    written[count++] = settings->data_directory; /* Last: it may lie inside another one. */
     if (encrypts(settings))
         kernel_tls_load();
-    enum error error = view_make(written + is_one, WRITTEN_MAX - is_one, failure);
+    enum error error = view_make(written, count, failure);
     if (error == ERROR_NONE)
         error = rights_drop(failure);
     int refusal = error == ERROR_NONE ? call_filter_load() : 0;

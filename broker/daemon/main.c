@@ -11,6 +11,7 @@
 #include "daemon/recover_command.h"
 #include "daemon/registry_port.h"
 #include "daemon/settings_file.h"
+#include "s3/open.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -53,7 +54,11 @@ static enum error run(const struct options *options, const struct settings *sett
     /* Outside a container the same settings have started earlier releases: they get a warning. */
     if (settings->container && settings->budgets.blames_setting)
         return failure_because(failure, ERROR_INVALID_CONFIG, "%s", settings->budgets.shortfall);
-    enum error error = mount_point_check(settings, failure);
+    enum error error = bucket_check(settings->config, failure);
+    if (error == ERROR_NONE)
+        error = mount_point_check_backup(settings, failure);
+    if (error == ERROR_NONE)
+        error = mount_point_check(settings, failure);
     if (error == ERROR_NONE)
         error = http_port_check(settings, failure);
     if (error == ERROR_NONE)

@@ -48,9 +48,9 @@ daemon_sources = files(
     'token_keys.c',
 )
 daemon_library = static_library('daemon', daemon_sources,
-    include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, seccomp, uv, threads])
+    include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, seccomp, uv, threads])
 daemon_dep = declare_dependency(link_with: daemon_library, include_directories: root_include,
-    dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, seccomp, uv, threads])
+    dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, seccomp, uv, threads])
 if is_variable('engine_dep')
     topicfs = executable('topicfs', 'main.c', install: true, pie: true,
         link_args: ['-Wl,-z,relro', '-Wl,-z,now'],

@@ -5,6 +5,7 @@
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mount_point.h"
 #include "fs/kernel/mounter.h"
+#include "s3/open.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -72,6 +73,45 @@ static enum error data_check_outside(const struct settings *settings, struct fai
         return ERROR_NONE;
     return failure_because(failure, ERROR_INVALID_CONFIG,
                            "the data directory %s is inside the mount point %s", data, mount);
+}
+
+/* A kept mount answers nobody until this node serves it, so a path in it must not be looked up. */
+static void resolve_beside(const char *path, const char *mount_point, char ret_resolved[PATH_MAX])
+{
+    if (mount_point == NULL || !is_inside(path, mount_point)) {
+        resolve(path, ret_resolved);
+        return;
+    }
+    char parent[PATH_MAX];
+    (void)snprintf(parent, sizeof parent, "%s", mount_point);
+    size_t size = strlen(parent);
+    while (size > 1 && parent[size - 1] == '/')
+        size--;
+    size = (size_t)((char *)memrchr(parent, '/', size) - parent); /* It is absolute. */
+    parent[size] = '\0';
+    resolve(parent, ret_resolved);
+    (void)strncat(ret_resolved, path + size, PATH_MAX - 1 - strlen(ret_resolved));
+}
+
+enum error mount_point_check_backup(const struct settings *settings, struct failure *failure)
+{
+    const char *const names[] = {"data directory", "mount point"};
+    const char *const paths[] = {settings->data_directory, settings->mount_point};
+    const char *directory = bucket_directory(settings->config);
+    if (directory == NULL)
+        return ERROR_NONE;
+    char backup[PATH_MAX], other[PATH_MAX];
+    resolve_beside(directory, settings->mount_point, backup);
+    for (size_t i = 0; i < 2 && paths[i] != NULL; i++) {
+        resolve_beside(paths[i], settings->mount_point, other);
+        bool is_within = is_inside(backup, other);
+        if (is_within || is_inside(other, backup))
+            return failure_because(failure, ERROR_INVALID_CONFIG,
+                                   "topicfs.backup.url=%s %s the %s %s: give the backup a "
+                                   "directory of its own",
+                                   directory, is_within ? "is inside" : "holds", names[i], other);
+    }
+    return ERROR_NONE;
 }
 
 bool mount_point_lacks_device(const struct settings *settings)

@@ -15,4 +15,8 @@ enum error mount_point_check(const struct settings *settings, struct failure *fa
 /* Whether the node runs in a container that was given no /dev/fuse. It does not try to mount. */
 bool mount_point_lacks_device(const struct settings *settings);
 
+/* INVALID_CONFIG: the backup's directory lies in the mount point or the data directory, or holds
+ * one of them. */
+enum error mount_point_check_backup(const struct settings *settings, struct failure *failure);
+
 #endif

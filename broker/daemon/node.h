@@ -70,6 +70,7 @@ struct node {
     struct data data;
     struct certificates certificates;
     struct token_keys token_keys;
+    struct bucket *bucket; /* NULL: there is no backup. */
     struct net *net;
     bool net_started;
     struct catalog *catalog;

@@ -13,6 +13,7 @@
 #include "daemon/reserve.h"
 #include "handle/security/access.h"
 #include "net/address.h"
+#include "s3/open.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -303,6 +304,9 @@ enum error node_start(struct node *node)
     if (error == ERROR_NONE)
         error = port_check(node);
     if (error == ERROR_NONE)
+        error = bucket_open(node->settings->config, node->control.monitor, &node->bucket,
+                            &node->failure);
+    if (error == ERROR_NONE)
         error = data_open(node->settings, executor, &node->data, &node->failure);
     if (error == ERROR_NONE)
         error = registry_port_bind(node);
@@ -529,6 +533,7 @@ static void core_begin(struct node *node)
         .roles = settings->cluster.roles,
         .founds_denying = founds_denying(node),
         .adoption = node->data.adoption,
+        .bucket = node->bucket,
         .fetch_early_bytes_max = FETCH_EARLY_BYTES_MAX,
         .caller = cluster ? peers_caller(node->cluster.peers) : NULL,
         .quorum = cluster ? &node->cluster.quorum.quorum : NULL,

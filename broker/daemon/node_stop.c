@@ -12,6 +12,7 @@
 #include "daemon/notify.h"
 #include "handle/records/fetch_session.h"
 #include "registry/rest/rest.h"
+#include "s3/open.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -316,6 +317,7 @@ static void clean_mark_keep(struct node *node)
 
 void node_done(struct node *node)
 {
+    bucket_close(node->bucket); /* First: its threads may still be running the monitor's tasks. */
     clean_mark_keep(node);
     http_port_hide_pages(node->http); /* Since broker.stopping they only say that. */
     registry_port_close(&node->registry_port);

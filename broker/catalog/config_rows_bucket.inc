@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Where the backup lies, and how a node reaches it. No value is a secret. */
+NODE_TEXT(STRING, "topicfs.backup.url", NULL, NULL, FIXED,
+          "Turns the backup on: s3://BUCKET/PREFIX, or the absolute path of a directory that "
+          "exists. Every node of a cluster needs the same place."),
+NODE_TEXT(BOOLEAN, "topicfs.backup.read.only", "false", BOOLEANS, FIXED,
+          "The node restores and reads from the backup, and never changes it."),
+NODE_TEXT(STRING, "topicfs.backup.s3.endpoint", NULL, NULL, FIXED,
+          "The S3 server, as https://HOST[:PORT] or http://HOST[:PORT]. Not set: "
+          "AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon's server for the region."),
+NODE_TEXT(STRING, "topicfs.backup.s3.region", NULL, NULL, FIXED,
+          "The bucket's region. Not set: AWS_REGION, AWS_DEFAULT_REGION, or us-east-1 if an "
+          "endpoint is set."),
+NODE_TEXT(STRING, "topicfs.backup.s3.addressing", "auto", "auto,path,host", FIXED,
+          "Whether the bucket's name goes into the path or the host name. auto: the path if an "
+          "endpoint is set or the name has a dot."),
+NODE_TEXT(STRING, "topicfs.backup.s3.ca.file", NULL, NULL, FIXED,
+          "PEM file with the authorities of the S3 server's certificate. Not set: AWS_CA_BUNDLE, "
+          "or the system's."),
+NODE_TEXT(STRING, "topicfs.backup.s3.credentials.file", NULL, NULL, FIXED,
+          "File in the format of ~/.aws/credentials. Read again when it changes. Not set: the "
+          "AWS_* variables."),
+NODE_TEXT(STRING, "topicfs.backup.s3.profile", NULL, NULL, FIXED,
+          "The section of the credentials file. Not set: AWS_PROFILE, or default."),
+NODE_TEXT(STRING, "topicfs.backup.s3.sts.endpoint", NULL, NULL, FIXED,
+          "The server that gives the credentials of AWS_ROLE_ARN for the token in "
+          "AWS_WEB_IDENTITY_TOKEN_FILE. Not set: AWS_ENDPOINT_URL_STS, or none."),
+NODE_TEXT(STRING, "topicfs.backup.s3.imds.endpoint", NULL, NULL, FIXED,
+          "The instance metadata service (IMDSv2) that gives the credentials of the machine's "
+          "role. Not set: AWS_EC2_METADATA_SERVICE_ENDPOINT, or none."),
+NODE_TEXT(STRING, "topicfs.backup.s3.encryption", "none", "none,sse-s3,sse-kms,sse-c", FIXED,
+          "The server-side encryption that uploads ask for. none: the bucket's default applies."),
+NODE_TEXT(STRING, "topicfs.backup.s3.kms.key.id", NULL, NULL, FIXED,
+          "With sse-kms: the id, alias or ARN of the key. Not set: the account's default key."),
+NODE_TEXT(STRING, "topicfs.backup.s3.customer.key.file", NULL, NULL, FIXED,
+          "With sse-c: the file with the key, as 32 bytes or their base64. The backup cannot be "
+          "read without it."),

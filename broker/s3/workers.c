@@ -1,0 +1,395 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Queues, threads and deadlines of a bucket.
+ *
+ *   QUEUED --a thread takes it--> RUNNING --the store returns--> DELIVERING --> bucket_complete
+ *      '---------------------------'-- cancelled or timed out: the request ends at once
+ *
+ * A thread may hang in a network file system for good. It therefore works on a copy of the request,
+ * and touches neither the request nor the monitor unless its job has become DELIVERING. */
+#include "s3/workers.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+
+#include <pthread.h>
+#include <signal.h>
+
+enum {
+    SMALL_BYTES_MAX = 256 << 10,
+    LANE_THREADS_MAX = 12,
+    /* A store that ends a request itself knows the reason, so the timer comes later. */
+    TIMER_LATE_MS = 1000,
+    CLOSE_WAIT_S = 2,
+    /* These threads run the monitor's tasks as any other does: see monitor.c. */
+    STACK_BYTES = 8 << 20,
+};
+
+/* Each lane has its own threads, so no kind of request waits for another kind. */
+enum { LANE_SMALL, LANE_UPLOAD, LANE_DOWNLOAD, LANE_UNKNOWN_SIZE, LANES };
+
+struct lane {
+    struct workers *workers;
+    struct list queue;
+    pthread_cond_t added;
+    int unfinished; /* Queued jobs, and those that occupy a thread. */
+    int thread_count;
+    pthread_t threads[LANE_THREADS_MAX];
+    atomic_int_fast64_t progress_ms;
+};
+
+struct workers {
+    struct bucket bucket;
+    struct store *store;
+    struct monitor *monitor;
+    char *url;
+    pthread_mutex_t mutex;  /* Taken after the monitor. Guards the lanes and the jobs' states. */
+    pthread_cond_t changed; /* A job was abandoned or delivered. */
+    int delivering;
+    bool is_closing;
+    struct lane lanes[LANES];
+};
+
+enum job_state { JOB_QUEUED, JOB_RUNNING, JOB_DELIVERING, JOB_ABANDONED };
+
+struct queued_job {
+    struct job job;
+    struct list link;
+    struct lane *lane;
+    struct bucket_request *origin;
+    struct timer timer;
+    _Atomic enum job_state state;
+    atomic_int_fast64_t progress_ms;
+};
+
+static void lock(struct workers *workers)
+{
+    int refused = pthread_mutex_lock(&workers->mutex);
+    ASSERT(refused == 0);
+}
+
+static void unlock(struct workers *workers)
+{
+    int refused = pthread_mutex_unlock(&workers->mutex);
+    ASSERT(refused == 0);
+}
+
+/* ---- for stores ---- */
+
+int64_t job_now_ms(void)
+{
+    struct timespec now;
+    int refused = clock_gettime(CLOCK_MONOTONIC, &now);
+    ASSERT(refused == 0);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+bool job_is_abandoned(const struct job *job)
+{
+    return container_of(job, const struct queued_job, job)->state == JOB_ABANDONED;
+}
+
+void job_progress(struct job *job)
+{
+    struct queued_job *queued = container_of(job, struct queued_job, job);
+    int64_t now_ms = job_now_ms();
+    queued->progress_ms = now_ms;
+    queued->lane->progress_ms = now_ms;
+}
+
+bool job_wait(struct job *job, int64_t delay_ms)
+{
+    struct workers *workers = container_of(job, struct queued_job, job)->lane->workers;
+    int64_t end_ms = job_now_ms() + delay_ms;
+    struct timespec end = {.tv_sec = end_ms / 1000, .tv_nsec = end_ms % 1000 * 1000000};
+    lock(workers);
+    while (!job_is_abandoned(job) &&
+           pthread_cond_clockwait(&workers->changed, &workers->mutex, CLOCK_MONOTONIC, &end) == 0)
+        continue;
+    unlock(workers);
+    return !job_is_abandoned(job);
+}
+
+enum error job_add_entry(struct job *job, const char *key, int64_t size, int64_t modified_ms)
+{
+    struct bucket_request *request = &job->request;
+    ASSERT(request->entry_count < BUCKET_ENTRIES_MAX && bucket_key_valid(key));
+    if (request->entries == NULL)
+        request->entries = memory_allocate_raw(BUCKET_ENTRIES_MAX * sizeof *request->entries);
+    if (request->entries == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    struct bucket_entry *entry = &request->entries[request->entry_count++];
+    *entry = (struct bucket_entry){.size = size, .modified_ms = modified_ms};
+    memcpy(entry->key, key, strlen(key) + 1);
+    return ERROR_NONE;
+}
+
+/* ---- the threads ---- */
+
+static void job_free(struct queued_job *queued)
+{
+    bucket_request_done(&queued->job.request);
+    memory_free(queued);
+}
+
+static void results_move(struct bucket_request *from, struct bucket_request *to)
+{
+    if (to->verb == BUCKET_GET) {
+        to->body = from->body;
+        from->body = NULL;
+    } else if (to->verb == BUCKET_LIST) {
+        memory_free(to->entries);
+        to->entries = from->entries;
+        to->entry_count = from->entry_count;
+        to->is_truncated = from->is_truncated;
+        from->entries = NULL;
+    }
+}
+
+static void deliver(struct workers *workers, struct queued_job *queued, enum error error)
+{
+    struct bucket_request *request = queued->origin;
+    if (error == ERROR_NONE) {
+        results_move(&queued->job.request, request);
+        if (request->arrived != NULL)
+            request->arrived(request);
+        error = request->error;
+    } else {
+        request->failure = queued->job.request.failure;
+    }
+    bucket_request_done(&queued->job.request);
+    monitor_enter(workers->monitor);
+    executor_timer_stop(workers->bucket.executor, &queued->timer);
+    bucket_complete(request, error);
+    monitor_leave(workers->monitor);
+}
+
+/* Time in the queue counts only while the lane stands still. */
+static int64_t deadline_of(const struct queued_job *queued)
+{
+    int64_t since_ms = queued->progress_ms;
+    if (queued->state == JOB_QUEUED && queued->lane->progress_ms > since_ms)
+        since_ms = queued->lane->progress_ms;
+    return since_ms + queued->job.request.timeout_ms;
+}
+
+/* With the mutex, which it releases meanwhile. */
+static void run(struct workers *workers, struct queued_job *queued, void **session)
+{
+    struct lane *lane = queued->lane;
+    queued->job.deadline_ms = deadline_of(queued);
+    queued->progress_ms = queued->job.deadline_ms - queued->job.request.timeout_ms;
+    queued->state = JOB_RUNNING;
+    unlock(workers);
+    enum error error = workers->store->perform(workers->store, session, &queued->job);
+    if (error == ERROR_NONE || error == ERROR_NOT_FOUND)
+        job_progress(&queued->job);
+    lock(workers);
+    lane->unfinished--;
+    bool is_wanted = queued->state == JOB_RUNNING;
+    if (is_wanted) {
+        queued->state = JOB_DELIVERING;
+        workers->delivering++;
+    }
+    unlock(workers);
+    if (is_wanted)
+        deliver(workers, queued, error);
+    job_free(queued);
+    lock(workers);
+    workers->delivering -= is_wanted;
+    if (workers->is_closing)
+        (void)pthread_cond_broadcast(&workers->changed);
+}
+
+static void *worker_thread(void *argument)
+{
+    struct lane *lane = argument;
+    struct workers *workers = lane->workers;
+    void *session = NULL;
+    lock(workers);
+    while (!workers->is_closing) {
+        struct list *link = list_take(&lane->queue);
+        if (link != NULL)
+            run(workers, container_of(link, struct queued_job, link), &session);
+        else
+            (void)pthread_cond_wait(&lane->added, &workers->mutex);
+    }
+    unlock(workers);
+    if (session != NULL)
+        workers->store->session_free(workers->store, session);
+    return NULL;
+}
+
+/* If the system refuses a thread, the others do its work. */
+static void thread_add(struct lane *lane)
+{
+    pthread_attr_t attributes;
+    sigset_t all, before;
+    (void)pthread_attr_init(&attributes);
+    (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    if (pthread_create(&lane->threads[lane->thread_count], &attributes, worker_thread, lane) == 0)
+        lane->thread_count++;
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    (void)pthread_attr_destroy(&attributes);
+}
+
+/* ---- inside the monitor ---- */
+
+/* False: the result is already on its way. Otherwise the caller completes the request. */
+static bool abandon(struct queued_job *queued)
+{
+    struct workers *workers = queued->lane->workers;
+    executor_timer_stop(workers->bucket.executor, &queued->timer);
+    lock(workers);
+    enum job_state state = queued->state;
+    if (state == JOB_QUEUED) {
+        list_remove(&queued->link);
+        queued->lane->unfinished--;
+    } else if (state == JOB_RUNNING) {
+        queued->state = JOB_ABANDONED;
+        (void)pthread_cond_broadcast(&workers->changed);
+    }
+    unlock(workers);
+    if (state == JOB_QUEUED)
+        job_free(queued);
+    return state != JOB_DELIVERING;
+}
+
+static void timer_fired(struct timer *timer)
+{
+    struct queued_job *queued = container_of(timer, struct queued_job, timer);
+    struct bucket_request *request = queued->origin;
+    int64_t left_ms = deadline_of(queued) + TIMER_LATE_MS - job_now_ms();
+    if (left_ms > 0)
+        executor_timer_start(request->bucket->executor, timer, left_ms);
+    else if (abandon(queued))
+        bucket_complete(request, failure_because(&request->failure, ERROR_REQUEST_TIMED_OUT,
+                                                 "no answer in %lld ms: %s/%s",
+                                                 (long long)request->timeout_ms,
+                                                 request->bucket->url, request->key));
+}
+
+static int lane_of(const struct bucket_request *request)
+{
+    if (request->verb == BUCKET_PUT && request->body->size > SMALL_BYTES_MAX)
+        return LANE_UPLOAD;
+    if (request->verb == BUCKET_GET && request->size > SMALL_BYTES_MAX)
+        return request->size >= BUCKET_OBJECT_BYTES_MAX ? LANE_UNKNOWN_SIZE : LANE_DOWNLOAD;
+    return LANE_SMALL;
+}
+
+static void workers_start(struct bucket *bucket, struct bucket_request *request)
+{
+    struct workers *workers = container_of(bucket, struct workers, bucket);
+    struct lane *lane = &workers->lanes[lane_of(request)];
+    size_t size = request->verb == BUCKET_PUT ? request->body->size : request->size;
+    if (size > BUCKET_OBJECT_BYTES_MAX && (request->verb == BUCKET_PUT || request->is_range)) {
+        bucket_complete(request, ERROR_TOO_LARGE);
+        return;
+    }
+    struct queued_job *queued = memory_allocate(sizeof *queued);
+    lock(workers);
+    if (lane->unfinished >= lane->thread_count && lane->thread_count < LANE_THREADS_MAX)
+        thread_add(lane);
+    if (queued == NULL || lane->thread_count == 0) {
+        unlock(workers);
+        memory_free(queued);
+        bucket_complete(request, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    struct bucket_request *copy = &queued->job.request;
+    *copy = *request;
+    copy->is_running = copy->is_truncated = false;
+    copy->body = request->body == NULL ? NULL : buffer_ref(request->body);
+    copy->entries = NULL;
+    copy->entry_count = 0;
+    copy->size = size < BUCKET_OBJECT_BYTES_MAX ? size : BUCKET_OBJECT_BYTES_MAX;
+    queued->job.random = executor_random(bucket->executor);
+    queued->lane = lane;
+    queued->origin = request;
+    queued->progress_ms = job_now_ms();
+    queued->timer.fire = timer_fired;
+    request->implementation = queued;
+    list_push(&lane->queue, &queued->link);
+    lane->unfinished++;
+    (void)pthread_cond_signal(&lane->added);
+    unlock(workers);
+    executor_timer_start(bucket->executor, &queued->timer, request->timeout_ms + TIMER_LATE_MS);
+}
+
+static void workers_cancel(struct bucket *bucket, struct bucket_request *request)
+{
+    (void)bucket;
+    if (abandon(request->implementation))
+        bucket_complete(request, ERROR_INTERRUPTED);
+}
+
+/* ---- life ---- */
+
+enum error workers_new(struct store *store, struct monitor *monitor, const char *url,
+                       struct bucket **ret_bucket)
+{
+    static const struct bucket_ops ops = {.start = workers_start, .cancel = workers_cancel};
+    size_t size = strlen(url);
+    while (size > 1 && url[size - 1] == '/')
+        size--;
+    struct workers *workers = memory_allocate(sizeof *workers);
+    char *copy = memory_copy_text(url, size);
+    if (workers == NULL || copy == NULL) {
+        memory_free(workers);
+        memory_free(copy);
+        store->free(store);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    workers->bucket =
+        (struct bucket){.ops = &ops, .executor = monitor_executor(monitor), .url = copy};
+    workers->store = store;
+    workers->monitor = monitor;
+    workers->url = copy;
+    (void)pthread_mutex_init(&workers->mutex, NULL);
+    (void)pthread_cond_init(&workers->changed, NULL);
+    for (struct lane *lane = workers->lanes; lane < workers->lanes + LANES; lane++) {
+        lane->workers = workers;
+        list_init(&lane->queue);
+        (void)pthread_cond_init(&lane->added, NULL);
+    }
+    *ret_bucket = &workers->bucket;
+    return ERROR_NONE;
+}
+
+void workers_free(struct bucket *bucket)
+{
+    struct workers *workers = container_of(bucket, struct workers, bucket);
+    lock(workers);
+    workers->is_closing = true;
+    for (struct lane *lane = workers->lanes; lane < workers->lanes + LANES; lane++) {
+        ASSERT(list_empty(&lane->queue));
+        (void)pthread_cond_broadcast(&lane->added);
+    }
+    while (workers->delivering > 0)
+        (void)pthread_cond_wait(&workers->changed, &workers->mutex);
+    unlock(workers);
+
+    struct timespec end;
+    (void)clock_gettime(CLOCK_REALTIME, &end);
+    end.tv_sec += CLOSE_WAIT_S;
+    bool hangs = false;
+    for (struct lane *lane = workers->lanes; lane < workers->lanes + LANES; lane++) {
+        for (int i = 0; i < lane->thread_count; i++) {
+            if (pthread_timedjoin_np(lane->threads[i], NULL, &end) != 0) {
+                (void)pthread_detach(lane->threads[i]);
+                hangs = true;
+            }
+        }
+    }
+    if (hangs)
+        return; /* The thread needs all this when its call returns. */
+    for (struct lane *lane = workers->lanes; lane < workers->lanes + LANES; lane++)
+        (void)pthread_cond_destroy(&lane->added);
+    (void)pthread_cond_destroy(&workers->changed);
+    (void)pthread_mutex_destroy(&workers->mutex);
+    workers->store->free(workers->store);
+    memory_free(workers->url);
+    memory_free(workers);
+}
