@@ -28,11 +28,20 @@ bool manifest_head_decode(const uint8_t bytes[MANIFEST_HEAD_BYTES], struct manif
 struct manifest_head manifest_head_of(const struct catalog *catalog, const struct uuid *topic_id,
                                       int32_t partition);
 
+#define NOTE_MANIFEST "manifest"
+
+enum { MANIFEST_PAGE_PIECES = 256, MANIFEST_PIECES_MAX = 1 << 20 };
+
 struct manifest_page {
     struct uuid id;
-    uint32_t piece_count;
+    uint32_t first_piece; /* An index into manifest.pieces. */
+    uint32_t piece_count; /* MANIFEST_PAGE_PIECES; 0: omitted by the load. */
+    int64_t base_offset;
+    int64_t end_offset;
+    int64_t batch_bytes;
 };
 
+/* It does not change once it is made. */
 struct manifest {
     struct manifest_head head;
     struct log_piece *pieces; /* By offset. */
@@ -49,18 +58,22 @@ struct manifest_load {
     struct bucket *bucket;
     struct manifest_head head;    /* With a zero id the result is empty. */
     const struct manifest *known; /* Its pages are not read again. Borrowed; may be NULL. */
+    /* The result lacks the pieces of the pages that `known` has, so it costs only what differs. It
+     * has all pages, and can be `known` in the next load. For a walk over many roots. */
+    bool omits_known;
     void (*done)(struct manifest_load *load);
     enum error error; /* As of the bucket and of object_open. */
     struct failure failure;
     struct manifest *manifest; /* The caller's; NULL after an error. */
     void *implementation;
+    struct task task; /* The implementation's own. */
 };
 void manifest_load_start(struct manifest_load *load);
 /* Accepts one that does not run. */
 void manifest_load_cancel(struct manifest_load *load);
 
 /* As the partition's leader: writes a manifest of `pieces`, and proposes it in place of the one
- * that the catalog has now. Zero-initialised, then filled. */
+ * that the catalog has now. TOO_LARGE above MANIFEST_PIECES_MAX. Zero-initialised, then filled. */
 struct manifest_store {
     struct bucket *bucket;
     struct catalog *catalog;
@@ -71,11 +84,15 @@ struct manifest_store {
     const struct manifest *known;   /* Its pages are used again. Borrowed; may be NULL. */
     const struct log_piece *pieces; /* Borrowed. Without any, the partition has no manifest. */
     uint32_t piece_count;
+    const struct log_piece *added; /* Borrowed. They follow `pieces`, which saves a copy. */
+    uint32_t added_count;
+    int64_t deadline_ms; /* Monotonic. Nothing is proposed after it: REQUEST_TIMED_OUT. 0: none. */
     void (*done)(struct manifest_store *store);
     enum error error; /* As of the bucket and of catalog_note_command. It may be stored anyway. */
     struct failure failure;
     struct manifest *manifest; /* The caller's; NULL after an error. */
     void *implementation;
+    struct task task; /* The implementation's own. */
 };
 void manifest_store_start(struct manifest_store *store);
 /* Accepts one that does not run. */

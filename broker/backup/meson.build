@@ -1,6 +1,9 @@
 backup_sources = files(
     'backup.c',
     'listing.c',
+    'manifest/format.c',
+    'manifest/load.c',
+    'manifest/store.c',
     'object.c',
     'survey.c',
 )

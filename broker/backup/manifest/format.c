@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Encodes and decodes heads, roots and pages. */
+#include "backup/manifest/format.h"
+
+#include "base/byteorder.h"
+#include "base/memory.h"
+#include "catalog/notes.h"
+
+/* ---- heads ---- */
+
+void manifest_head_encode(const struct manifest_head *head, uint8_t ret_bytes[MANIFEST_HEAD_BYTES])
+{
+    memcpy(ret_bytes, head->generation.bytes, UUID_BYTES);
+    memcpy(ret_bytes + 16, head->id.bytes, UUID_BYTES);
+    store_be64(ret_bytes + 32, (uint64_t)head->start_offset);
+    store_be64(ret_bytes + 40, (uint64_t)head->end_offset);
+    store_be64(ret_bytes + 48, (uint64_t)head->batch_bytes);
+    store_be32(ret_bytes + 56, (uint32_t)head->last_epoch);
+}
+
+bool manifest_head_decode(const uint8_t bytes[MANIFEST_HEAD_BYTES], struct manifest_head *ret_head)
+{
+    *ret_head = (struct manifest_head){.start_offset = (int64_t)load_be64(bytes + 32),
+                                       .end_offset = (int64_t)load_be64(bytes + 40),
+                                       .batch_bytes = (int64_t)load_be64(bytes + 48),
+                                       .last_epoch = (int32_t)load_be32(bytes + 56)};
+    memcpy(ret_head->generation.bytes, bytes, UUID_BYTES);
+    memcpy(ret_head->id.bytes, bytes + 16, UUID_BYTES);
+    return ret_head->start_offset >= 0 && ret_head->end_offset >= ret_head->start_offset &&
+           ret_head->batch_bytes >= 0;
+}
+
+void manifest_head_text(const struct manifest_head *head, char ret_text[MANIFEST_NOTE_BYTES])
+{
+    uint8_t bytes[MANIFEST_HEAD_BYTES];
+    manifest_head_encode(head, bytes);
+    (void)base64_encode(slice_from(bytes, sizeof bytes), ret_text);
+}
+
+struct manifest_head manifest_head_of(const struct catalog *catalog, const struct uuid *topic_id,
+                                      int32_t partition)
+{
+    const char *text =
+        catalog_note_find(catalog, (struct catalog_note){NOTE_MANIFEST, *topic_id, partition});
+    uint8_t bytes[MANIFEST_HEAD_BYTES];
+    size_t size = 0;
+    struct manifest_head head;
+    if (text != NULL && base64_decode(slice_of(text), bytes, sizeof bytes, &size) &&
+        size == sizeof bytes && manifest_head_decode(bytes, &head))
+        return head;
+    return (struct manifest_head){0};
+}
+
+/* ---- in memory ---- */
+
+struct manifest *manifest_new(uint32_t piece_count, uint32_t page_count)
+{
+    struct manifest *manifest =
+        memory_allocate(sizeof *manifest + piece_count * sizeof *manifest->pieces +
+                        page_count * sizeof *manifest->pages);
+    if (manifest == NULL)
+        return NULL;
+    manifest->pieces = (struct log_piece *)(manifest + 1);
+    manifest->piece_count = piece_count;
+    manifest->pages = (struct manifest_page *)(manifest->pieces + piece_count);
+    manifest->page_count = page_count;
+    return manifest;
+}
+
+void manifest_free(struct manifest *manifest)
+{
+    memory_free(manifest);
+}
+
+const struct manifest_page *manifest_page_at(const struct manifest *manifest, int64_t base_offset)
+{
+    uint32_t low = 0, high = manifest == NULL ? 0 : manifest->page_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (manifest->pages[middle].base_offset == base_offset)
+            return &manifest->pages[middle];
+        if (manifest->pages[middle].base_offset < base_offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return NULL;
+}
+
+/* ---- encoding ---- */
+
+static void pieces_encode(struct buffer *object, const struct log_piece *pieces, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++, object->size += LOG_PIECE_BYTES)
+        log_piece_encode(&pieces[i], object->data + object->size);
+}
+
+static struct buffer *sealed(struct buffer *object, const struct manifest *manifest,
+                             const struct uuid *id)
+{
+    char key[BUCKET_KEY_BYTES];
+    object_key(OBJECT_MANIFEST, &manifest->head.generation, id, key);
+    object_seal(object, OBJECT_MANIFEST, key);
+    return object;
+}
+
+static size_t root_bytes(uint32_t piece_count, uint32_t page_count)
+{
+    return MANIFEST_COUNTS_BYTES + (size_t)piece_count * LOG_PIECE_BYTES +
+           (size_t)page_count * MANIFEST_ENTRY_BYTES;
+}
+
+struct buffer *manifest_root_encode(const struct manifest *manifest)
+{
+    uint32_t front = manifest->page_count > 0 ? manifest->pages[0].first_piece : 0;
+    uint32_t back = manifest->piece_count - front - manifest->page_count * MANIFEST_PAGE_PIECES;
+    struct buffer *object =
+        buffer_new(root_bytes(front + back, manifest->page_count) + OBJECT_TRAILER_BYTES);
+    if (object == NULL)
+        return NULL;
+    store_be32(object->data, front);
+    store_be32(object->data + 4, manifest->page_count);
+    store_be32(object->data + 8, back);
+    object->size = MANIFEST_COUNTS_BYTES;
+    pieces_encode(object, manifest->pieces, front);
+    for (uint32_t i = 0; i < manifest->page_count; i++, object->size += MANIFEST_ENTRY_BYTES) {
+        const struct manifest_page *page = &manifest->pages[i];
+        uint8_t *entry = object->data + object->size;
+        memcpy(entry, page->id.bytes, UUID_BYTES);
+        store_be64(entry + 16, (uint64_t)page->base_offset);
+        store_be64(entry + 24, (uint64_t)page->end_offset);
+        store_be64(entry + 32, (uint64_t)page->batch_bytes);
+    }
+    pieces_encode(object, manifest->pieces + manifest->piece_count - back, back);
+    return sealed(object, manifest, &manifest->head.id);
+}
+
+struct buffer *manifest_page_encode(const struct manifest *manifest,
+                                    const struct manifest_page *page)
+{
+    struct buffer *object = buffer_new(MANIFEST_PAGE_BYTES + OBJECT_TRAILER_BYTES);
+    if (object == NULL)
+        return NULL;
+    pieces_encode(object, manifest->pieces + page->first_piece, MANIFEST_PAGE_PIECES);
+    return sealed(object, manifest, &page->id);
+}
+
+/* ---- decoding ---- */
+
+/* The next entry must begin at `offset`, and all that follow must add up to `bytes_left`. */
+struct chain {
+    int64_t offset;
+    int64_t bytes_left;
+};
+
+static bool chain_add(struct chain *chain, int64_t base_offset, int64_t end_offset, int64_t bytes)
+{
+    if (base_offset != chain->offset || end_offset <= base_offset || bytes < 0 ||
+        bytes > chain->bytes_left)
+        return false;
+    chain->offset = end_offset;
+    chain->bytes_left -= bytes;
+    return true;
+}
+
+static bool pieces_decode(const uint8_t *bytes, uint32_t count, struct chain *chain,
+                          struct log_piece *ret_pieces)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        struct log_piece *piece = &ret_pieces[i];
+        if (!log_piece_decode(bytes + (size_t)i * LOG_PIECE_BYTES, piece) ||
+            !chain_add(chain, piece->base_offset, piece->end_offset, piece->batch_bytes))
+            return false;
+    }
+    return true;
+}
+
+/* Returns the same page of load->known; NULL: it has none. */
+static const struct manifest_page *entry_decode(const struct manifest_load *load,
+                                                const uint8_t *entries, uint32_t index,
+                                                struct manifest_page *ret_page)
+{
+    const uint8_t *entry = entries + (size_t)index * MANIFEST_ENTRY_BYTES;
+    *ret_page = (struct manifest_page){.piece_count = MANIFEST_PAGE_PIECES,
+                                       .base_offset = (int64_t)load_be64(entry + 16),
+                                       .end_offset = (int64_t)load_be64(entry + 24),
+                                       .batch_bytes = (int64_t)load_be64(entry + 32)};
+    memcpy(ret_page->id.bytes, entry, UUID_BYTES);
+    const struct manifest_page *known = manifest_page_at(load->known, ret_page->base_offset);
+    if (known == NULL || !uuid_equals(&load->known->head.generation, &load->head.generation) ||
+        !uuid_equals(&known->id, &ret_page->id) || known->end_offset != ret_page->end_offset ||
+        known->batch_bytes != ret_page->batch_bytes)
+        return NULL;
+    if (load->omits_known)
+        ret_page->piece_count = 0;
+    return known;
+}
+
+static bool root_fill(const struct manifest_load *load, const uint8_t *bytes, uint32_t front,
+                      struct manifest *manifest)
+{
+    struct chain chain = {load->head.start_offset, load->head.batch_bytes};
+    if (!pieces_decode(bytes, front, &chain, manifest->pieces))
+        return false;
+    bytes += (size_t)front * LOG_PIECE_BYTES;
+    uint32_t next = front;
+    for (uint32_t i = 0; i < manifest->page_count; i++) {
+        struct manifest_page *page = &manifest->pages[i];
+        const struct manifest_page *known = entry_decode(load, bytes, i, page);
+        if (!chain_add(&chain, page->base_offset, page->end_offset, page->batch_bytes))
+            return false;
+        page->first_piece = next;
+        next += page->piece_count;
+        if (known != NULL && known->piece_count > 0)
+            memcpy(manifest->pieces + page->first_piece, load->known->pieces + known->first_piece,
+                   page->piece_count * sizeof *manifest->pieces);
+    }
+    bytes += (size_t)manifest->page_count * MANIFEST_ENTRY_BYTES;
+    return pieces_decode(bytes, manifest->piece_count - next, &chain, manifest->pieces + next) &&
+           chain.offset == load->head.end_offset && chain.bytes_left == 0 &&
+           manifest->pieces[manifest->piece_count - 1].last_epoch == load->head.last_epoch;
+}
+
+enum error manifest_root_decode(const struct manifest_load *load, struct slice payload,
+                                struct manifest **ret_manifest)
+{
+    if (payload.size < MANIFEST_COUNTS_BYTES)
+        return ERROR_CORRUPT_MESSAGE;
+    uint32_t front = load_be32(payload.data);
+    uint32_t page_count = load_be32(payload.data + 4);
+    uint32_t back = load_be32(payload.data + 8);
+    if (front >= MANIFEST_PAGE_PIECES || page_count > MANIFEST_PAGES_MAX || back == 0 ||
+        back > MANIFEST_PAGE_PIECES || payload.size != root_bytes(front + back, page_count))
+        return ERROR_CORRUPT_MESSAGE;
+    uint32_t piece_count = front + back;
+    for (uint32_t i = 0; i < page_count; i++) {
+        struct manifest_page page;
+        (void)entry_decode(load, payload.data + root_bytes(front, 0), i, &page);
+        piece_count += page.piece_count;
+    }
+    struct manifest *manifest = manifest_new(piece_count, page_count);
+    if (manifest == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    manifest->head = load->head;
+    if (!root_fill(load, payload.data + MANIFEST_COUNTS_BYTES, front, manifest)) {
+        manifest_free(manifest);
+        return ERROR_CORRUPT_MESSAGE;
+    }
+    *ret_manifest = manifest;
+    return ERROR_NONE;
+}
+
+bool manifest_page_is_missing(const struct manifest *manifest, const struct manifest_page *page)
+{
+    return page->piece_count > 0 && manifest->pieces[page->first_piece].end_offset == 0;
+}
+
+bool manifest_page_decode(struct manifest *manifest, const struct manifest_page *page,
+                          struct slice payload)
+{
+    struct chain chain = {page->base_offset, page->batch_bytes};
+    return payload.size == MANIFEST_PAGE_BYTES &&
+           pieces_decode(payload.data, MANIFEST_PAGE_PIECES, &chain,
+                         manifest->pieces + page->first_piece) &&
+           chain.offset == page->end_offset && chain.bytes_left == 0;
+}
