@@ -5,6 +5,7 @@ backup_sources = files(
     'manifest/load.c',
     'manifest/store.c',
     'object.c',
+    'restore/job.c',
     'survey.c',
 )
 backup_needs = [client_dep, zstd]

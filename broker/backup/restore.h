@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Restores the whole cluster, or one topic, from a checkpoint. The job is a note in the catalog, so
+ * any node may begin, watch or cancel it, and it outlives each of them. A cluster runs one job at a
+ * time. Inside the monitor. */
+#ifndef BROKER_BACKUP_RESTORE_H
+#define BROKER_BACKUP_RESTORE_H
+
+#include "backup/checkpoint.h"
+
+struct backup;
+struct backup_part;
+
+/* The contract of executor.h holds. Zero-initialised, then filled. The texts are copied at once. */
+struct restore_order {
+    /* These two as for backup_survey_choose; NULL counts as "". */
+    const char *generation;
+    const char *checkpoint;
+    const char *topic;    /* NULL or "": the whole cluster. */
+    const char *new_name; /* NULL or "": the topic's own. */
+    /* Downloads only the tails, also of compacted topics, and turns retention off. For the mount of
+     * a backup. */
+    bool is_by_reference;
+    bool skips_damage; /* Leaves out the records of damaged and missing objects. */
+    void (*done)(struct restore_order *order);
+
+    /* INVALID_REQUEST, NOT_FOUND, TOPIC_ALREADY_EXISTS, INVALID_TOPIC, or an error of the bucket or
+     * the quorum. The failure is a sentence for the operator. */
+    enum error error;
+    struct failure failure;
+    struct checkpoint_name name; /* The checkpoint that was chosen. */
+};
+
+/* After a success restore_progress shows the job on this node. An order that repeats the running
+ * job joins it, and has its failed partitions tried again. */
+void restore_begin(struct backup *backup, struct restore_order *order);
+/* Reads only `done`. The job then removes its unfinished topics and ends as RESTORE_CANCELLED.
+ * NOT_FOUND: no job runs. */
+void restore_cancel(struct backup *backup, struct restore_order *order);
+
+enum restore_state {
+    RESTORE_NONE,      /* The cluster has never had a job. */
+    RESTORE_PREPARING, /* Topics and settings are being made. */
+    RESTORE_COPYING,
+    /* Only failed partitions are left. They stay closed until the job is repeated or cancelled. */
+    RESTORE_STUCK,
+    RESTORE_CANCELLING,
+    RESTORE_DONE,
+    RESTORE_CANCELLED /* By the operator, or by the error in `failure`. */
+};
+
+/* Of the running job, or else of the last one, in the whole cluster. */
+struct restore_progress {
+    enum restore_state state;
+    struct checkpoint_name checkpoint;
+    char topic[TOPIC_NAME_BYTES_MAX + 1]; /* The name that it gets; "": the whole cluster. */
+    int64_t started_ms;                   /* Wall clock. */
+    int64_t bytes_done, bytes_all;        /* To download. Both are 0 while the job prepares. */
+    uint32_t partitions_done, partitions_failed, partitions_all;
+    struct failure failure; /* Why a partition has failed or waits; code NONE: none does. */
+};
+/* Looks at each partition of the job once. */
+void restore_progress(const struct backup *backup, struct restore_progress *ret_progress);
+
+/* ---- for the other parts; these read only the catalog ---- */
+
+/* An unfinished partition serves nobody: partition_leads is false on its leader too. */
+bool restore_has_partition(const struct catalog *catalog, const struct uuid *topic_id,
+                           int32_t partition);
+/* Whether any of its partitions is unfinished. A checkpoint must not offer such a topic. */
+bool restore_has_topic(const struct catalog *catalog, const struct catalog_topic *topic);
+/* Whether a restore of the whole cluster runs. A checkpoint would hold only a part of it. */
+bool restore_has_cluster(const struct catalog *catalog);
+/* False: no job runs. */
+bool restore_checkpoint(const struct catalog *catalog, struct checkpoint_name *ret_name);
+
+extern const struct backup_part restorer_part;
+
+#endif

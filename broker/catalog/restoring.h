@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The catalog's part in a restore from a backup. Since CATALOG_LEVEL_BACKUP. */
+#ifndef BROKER_CATALOG_RESTORING_H
+#define BROKER_CATALOG_RESTORING_H
+
+#include "catalog/notes.h"
+
+#define NOTE_RESTORE "restore"     /* Of the cluster: the job. */
+#define NOTE_RESTORING "restoring" /* Of a partition, from its creation until it is complete. */
+
+static inline struct catalog_note catalog_restoring_note(const struct uuid *topic_id,
+                                                         int32_t partition)
+{
+    return (struct catalog_note){
+        .kind = NOTE_RESTORING, .topic_id = *topic_id, .partition = partition};
+}
+
+static inline bool catalog_is_restoring(const struct catalog *catalog, const struct uuid *topic_id,
+                                        int32_t partition)
+{
+    return catalog_note_find(catalog, catalog_restoring_note(topic_id, partition)) != NULL;
+}
+
+/* Turns a TOPIC_CREATE or a PARTITIONS_ADD into that of a restore. The new partitions begin in
+ * command->leader_epoch, and have `value` as their NOTE_RESTORING. A new topic takes the directory
+ * and the place in the trash of `like`, unless that is NULL: groups store their offsets under the
+ * directory's name. Outcomes: INVALID_UPDATE_VERSION, NOTE_RESTORE is not `job` any more;
+ * TOPIC_ALREADY_EXISTS, also if the directory is taken. */
+static inline void catalog_command_restores(struct catalog_command *command, const char *job,
+                                            const char *value, const struct catalog_topic *like)
+{
+    command->note = (struct catalog_pair){slice_of(NOTE_RESTORING), slice_of(value)};
+    command->note_expected = slice_of(job);
+    command->resource_name = slice_of(like == NULL ? "" : like->directory);
+    command->deleted_by = slice_of(like == NULL ? "" : like->deleted_by);
+    command->deleted_ms = like == NULL ? 0 : like->deleted_ms;
+}
+
+/* Raises the next producer id to `first`, which is above 0, and takes no block. The outcome's
+ * producer_id_first is the next id as it was before. */
+static inline struct catalog_command catalog_producer_ids_command(int32_t node_id, int64_t first)
+{
+    return (struct catalog_command){
+        .kind = CATALOG_PRODUCER_IDS, .node_id = node_id, .node_epoch = first};
+}
+
+#endif
