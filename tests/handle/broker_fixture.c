@@ -271,13 +271,19 @@ static void exchange_finished(struct request *request)
 void *exchange_begin(struct broker_fixture *f, struct exchange *exchange, int16_t api_key,
                      int16_t version)
 {
+    return exchange_begin_at(&f->broker, exchange, api_key, version);
+}
+
+void *exchange_begin_at(struct broker *broker, struct exchange *exchange, int16_t api_key,
+                        int16_t version)
+{
     const struct api *api = api_find(api_key);
     assert_non_null(api);
     assert_true(api_supports(api, version));
     assert_true(handle_supports(api_key));
     *exchange = (struct exchange){.done = 0};
     arena_init(&exchange->arena, ARENA_BYTES);
-    request_init(&exchange->request, &f->broker, api, version);
+    request_init(&exchange->request, broker, api, version);
     exchange->request.requester.listener_host = "127.0.0.1";
     exchange->request.requester.listener_port = 19092;
     exchange->request.done = exchange_finished;

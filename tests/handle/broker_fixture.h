@@ -79,6 +79,9 @@ struct exchange {
 /* Gives the API's request struct, initialised, to be filled in. */
 void *exchange_begin(struct broker_fixture *f, struct exchange *exchange, int16_t api_key,
                      int16_t version);
+/* The same for a broker of another fixture. */
+void *exchange_begin_at(struct broker *broker, struct exchange *exchange, int16_t api_key,
+                        int16_t version);
 /* Sends it; runs until it is answered. */
 void *exchange_run(struct broker_fixture *f, struct exchange *exchange);
 /* Brings the body through its bytes, as arrived; the test then calls the handler itself. */

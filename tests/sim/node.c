@@ -183,6 +183,7 @@ static enum error core_begin(struct node *node)
         .version = "simulated",
         .reporter = &node->reporter,
         .fresh = node->fresh,
+        .bucket = node->bucket == NULL ? NULL : simulated_bucket_seam(node->bucket),
         .started = core_started,
         .context = node,
     };
@@ -277,6 +278,8 @@ void node_crash(struct node *node, enum node_crash_kind kind, struct random *ran
 {
     ASSERT(node->is_up);
     simulated_executor_drop_all(node->events);
+    if (node->bucket != NULL)
+        simulated_bucket_crash(node->bucket);
     simulated_executor_restart(node->events);
     simulated_storage_guard(node->disk, false);
     simulated_storage_forget(node->disk);

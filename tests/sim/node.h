@@ -10,6 +10,7 @@
 #include "daemon/core.h"
 #include "replicate/engine/engine.h"
 #include "sim/random.h"
+#include "sim/simulated_bucket.h"
 #include "sim/simulated_executor.h"
 #include "sim/simulated_storage.h"
 
@@ -22,6 +23,7 @@ struct node_setting {
 struct node {
     struct simulated_storage *disk;
     struct simulated_executor *events;
+    struct simulated_bucket *bucket;     /* NULL: no backup. The caller's; set before a start. */
     const struct node_setting *settings; /* Up to one with a NULL key; NULL: none. */
     const char *journal_bytes;
     struct core core;

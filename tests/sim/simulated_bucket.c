@@ -285,6 +285,11 @@ size_t simulated_store_advance(struct simulated_store *store, int64_t wall_clock
     return store->late_count;
 }
 
+int64_t simulated_store_now_ms(const struct simulated_store *store)
+{
+    return store->now_ms;
+}
+
 /* ---- the way of a request ---- */
 
 /* The store's clock has no node's skew. */

@@ -74,6 +74,8 @@ bool simulated_store_will_fail(const struct simulated_store *store);
 /* Carries out the late requests that are due at this time of the wall clock. Every request does so
  * too. Returns how many still wait. */
 size_t simulated_store_advance(struct simulated_store *store, int64_t wall_clock_ms);
+/* The latest time that the store has heard of. */
+int64_t simulated_store_now_ms(const struct simulated_store *store);
 
 /* ---- for tests: no faults, no counts, no watcher ---- */
 

@@ -1,0 +1,8 @@
+# One line a test program. Each has the simulated bucket, and a whole node if it wants one (fixture.h).
+backup_fixture = static_library('backup_fixture', 'fixture.c', 'fixture_clients.c', dependencies: [node_dep, handle_fixture_dep])
+backup_fixture_dep = declare_dependency(link_with: backup_fixture, dependencies: [node_dep, handle_fixture_dep])
+foreach name : [
+    'fixture_test',
+]
+    test(name, executable(name, name + '.c', dependencies: backup_fixture_dep), suite: 'unit')
+endforeach
