@@ -2,6 +2,9 @@
 /* The backup, and tiers in its bucket. */
 NODE_NUMBER(LONG, "topicfs.backup.interval.ms", "10000", 10, 86400000, LIVE,
             "Milliseconds between two checkpoints of the backup, while something changes."),
+NODE_NUMBER(LONG, "topicfs.backup.age.max.ms", "120000", 100, INT64_MAX / 4, LIVE,
+            "The age in milliseconds above which .health says that the backup is behind; at least "
+            "three intervals."),
 NODE_NUMBER(LONG, "topicfs.backup.keep.ms", "604800000", 1000, INT64_MAX / 4, LIVE,
             "For how long checkpoints are kept, and with them the records of deleted topics."),
 NODE_NUMBER(LONG, "topicfs.backup.grace.ms", "86400000", 1000, INT64_MAX / 4, LIVE,

@@ -10,6 +10,7 @@
 #include "handle/cluster/cluster_cause.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
+#include "page/backup_state.h"
 #include "page/rack_loss.h"
 #include "page/token_change.h"
 #include "share/leader.h"
@@ -527,6 +528,7 @@ void health_write(struct text *text, struct broker *broker, uint32_t partitions_
     add_partitions(&health);
     add_missing_replicas(text, broker->catalog);
     rack_loss_write_health(text, broker);
+    backup_write_health(text, broker);
     if (text->size == size_before)
         text_add(text, "ok\n");
 }

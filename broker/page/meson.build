@@ -1,4 +1,5 @@
 page_library = static_library('page', files(
+    'backup_state.c',
     'copies.c',
     'health.c',
     'history.c',

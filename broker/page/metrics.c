@@ -441,6 +441,7 @@ void metrics_write(struct text *text, const struct picture *picture, const struc
     add_cluster(text, picture);
     add_latencies(text, broker);
     add_shares(text, &picture->shares);
+    backup_write_metrics(text, &picture->backup);
     add_group_counts(text, picture);
     add_groups(text, picture);
     add_partitions(text, picture);

@@ -114,6 +114,7 @@ static enum error take_cluster(struct picture *picture, struct broker *broker)
     picture->taken_ms = executor_wall_clock_ms(broker->executor);
     picture->history_bytes = broker->history == NULL ? 0 : history_bytes(broker->history);
     picture->shares = share_leader_figures(broker->share_leader);
+    picture->backup = backup_figures_take(broker);
     if (broker->write_checks != NULL) {
         picture->schema_refused_records = broker->write_checks->refused_records;
         picture->schema_unavailable_batches = broker->write_checks->unavailable_batches;

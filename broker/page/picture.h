@@ -15,6 +15,7 @@
 #include "catalog/config.h"
 #include "group/types.h"
 #include "handle/cluster/cluster_view.h"
+#include "page/backup_state.h"
 #include "share/leader.h"
 
 struct broker;
@@ -143,6 +144,7 @@ struct picture {
     int64_t taken_ms;                           /* Wall clock. */
     size_t history_bytes;
     struct share_figures shares;
+    struct backup_figures backup;
     uint64_t schema_refused_records, schema_unavailable_batches;
     struct text health; /* See health.h. */
     struct text notes;  /* Lines shown with the health that are no faults. */

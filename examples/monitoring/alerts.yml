@@ -45,6 +45,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The data disk of {{ $labels.instance }} is full within a day'
+      - alert: TopicfsBackupBehind
+        expr: topicfs_backup_whole_age_seconds > topicfs_backup_age_max_seconds
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The backup is {{ $value | humanizeDuration }} old: .health of {{ $labels.instance }} says why'
       - alert: TopicfsGroupFallsBehind
         expr: min_over_time(kafka_consumergroup_lag_sum[15m]) > 0 and delta(kafka_consumergroup_lag_sum[15m]) > 0
         for: 15m

@@ -94,6 +94,7 @@ const struct guard_row guard_rows[] = {
     /* These, the metrics and the node's configuration tell of topics, groups and users. */
     {"cluster-events", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-quorum", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"cluster-backup", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-racks", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"metrics", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"node-config", {FREE, FREE, ON(CLUSTER, DESCRIBE_CONFIGS), ON(CLUSTER, ALTER), FREE}},

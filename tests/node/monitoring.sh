@@ -8,7 +8,8 @@ limit_seconds=120
 needs kcat curl prometheus promtool python3
 examples=$source_root/examples/monitoring
 
-start_node topicfs.http.listener=127.0.0.1:0
+mkdir "$TEST_DIR/backup"
+start_node topicfs.http.listener=127.0.0.1:0 "topicfs.backup.url=$TEST_DIR/backup"
 wait_for 20 grep -q event=http_started "$NODE_LOG"
 http=$(sed -n 's/.* event=http_started .* port=//p' "$NODE_LOG" | tail -n 1)
 mkdir "$MOUNT/orders"

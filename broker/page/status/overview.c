@@ -31,6 +31,13 @@ static void add_figures(struct view *view)
     view_number(view, picture->group_count, picture->groups_missing);
     view_figure(view, "Lag");
     view_number(view, lag, unknown_lags > 0);
+    if (picture->backup.is_written) {
+        view_figure(view, "Age of the backup");
+        if (picture->backup.has_checkpoint)
+            view_duration(view, picture->backup.age_ms / 1000);
+        else
+            view_number(view, -1, false);
+    }
     view_figures_end(view);
 }
 

@@ -5,6 +5,7 @@
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/feature_table.h"
 #include "handle/cluster/quorum_describe.h"
+#include "page/backup_state.h"
 #include "page/rack_loss.h"
 #include "page/token_change.h"
 #include "wire/api_describe_quorum.h"
@@ -179,12 +180,19 @@ static void cluster_racks_render(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
+static void cluster_backup_render(struct node_op *op)
+{
+    backup_write_file(&op->text, op->op.tree->broker);
+    node_op_done(op, ERROR_NONE);
+}
+
 /* ---- the directory ---- */
 
 #define SMALL_FILE(variable, label, function)                                                      \
     static const struct inode_class variable = {                                                   \
         .name = label, .mode = S_IFREG | 0444, .file = &report_file_ops, .render = function}
 
+SMALL_FILE(cluster_backup_class, "cluster-backup", cluster_backup_render);
 SMALL_FILE(cluster_features_class, "cluster-features", cluster_features_render);
 SMALL_FILE(cluster_quorum_class, "cluster-quorum", cluster_quorum_render);
 SMALL_FILE(cluster_token_class, "cluster-token", cluster_token_render);
@@ -197,6 +205,7 @@ SMALL_FILE(cluster_topics_class, "cluster-topics", cluster_topics_render);
 SMALL_FILE(cluster_partitions_class, "cluster-partitions", cluster_partitions_render);
 
 static const struct fixed_entry cluster_entries[] = {
+    {"backup", &cluster_backup_class, true},
     {"controller", &cluster_controller_class, false},
     {"events", &cluster_events_class, false},
     {"features", &cluster_features_class, false},

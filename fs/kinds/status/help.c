@@ -62,6 +62,7 @@ static const char others_part[] =
     "  cat .cluster/quorum                 the members of the metadata quorum; also\n"
     "                                      controller, id, version, features, topics, partitions\n"
     "  cat .cluster/token                  how far a change of the cluster's token is\n"
+    "  cat .cluster/backup                 where the backup goes, and its age\n"
     "  cat .cluster/racks                  what the loss of each rack would do\n"
     "  cat .cluster/events                 what happened, newest last\n"
     "  tail .errors                        why operations failed, newest last; tail -f .errors &\n"

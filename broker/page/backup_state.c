@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The age of the backup is the time since it last had everything. An idle cluster's is not old. */
+#include "page/backup_state.h"
+
+#include "handle/broker.h"
+#include "handle/cluster/backup_service.h"
+#include "page/series.h"
+
+enum { INTERVALS_LEAST = 3 };
+
+static int64_t age_of(const struct broker *broker, int64_t then_ms)
+{
+    int64_t since_ms = then_ms > 0 ? then_ms : broker->backup->status.started_ms;
+    int64_t age_ms = executor_wall_clock_ms(broker->executor) - since_ms;
+    return age_ms > 0 ? age_ms : 0;
+}
+
+struct backup_figures backup_figures_take(const struct broker *broker)
+{
+    if (broker->backup == NULL)
+        return (struct backup_figures){.has_bucket = false};
+    const struct backup_status *status = &broker->backup->status;
+    int64_t max_ms = config_node_number(broker->config, "topicfs.backup.age.max.ms");
+    int64_t least_ms =
+        INTERVALS_LEAST * config_node_number(broker->config, "topicfs.backup.interval.ms");
+    return (struct backup_figures){.has_bucket = true,
+                                   .is_written = !status->bucket->is_read_only,
+                                   .has_checkpoint = status->current_ms > 0,
+                                   .age_ms = age_of(broker, status->current_ms),
+                                   .whole_age_ms = age_of(broker, status->whole_ms),
+                                   .age_max_ms = max_ms > least_ms ? max_ms : least_ms,
+                                   .requests = status->bucket->requests,
+                                   .failed_requests = status->bucket->failed_requests,
+                                   .bytes_sent = status->bucket->bytes_sent,
+                                   .bytes_received = status->bucket->bytes_received,
+                                   .cache_bytes = status->cache_bytes};
+}
+
+/* The text may come from the bucket's server, and must stay on its line. */
+static void add_cause(struct text *text, const struct failure *failure)
+{
+    for (const char *at = failure->where; *at != '\0'; at++)
+        text_add_bytes(text, (unsigned char)*at < ' ' || *at == 0x7f ? " " : at, 1);
+}
+
+static void add_age(struct text *text, const struct broker *broker)
+{
+    const struct backup_status *status = &broker->backup->status;
+    struct backup_figures figures = backup_figures_take(broker);
+    char when[TIME_TEXT_BYTES];
+    if (!figures.is_written || figures.whole_age_ms <= figures.age_max_ms)
+        return;
+    if (!figures.has_checkpoint)
+        text_add(text,
+                 "backup behind: it has not been complete since this node started, %lld s ago",
+                 (long long)(figures.age_ms / 1000));
+    else if (figures.age_ms > figures.age_max_ms)
+        text_add(text, "backup behind: by %lld s, since %s", (long long)(figures.age_ms / 1000),
+                 text_time(status->current_ms, when));
+    else
+        text_add(text, "backup behind: no checkpoint has had whole transactions for %lld s",
+                 (long long)(figures.whole_age_ms / 1000));
+    if (status->round.code != ERROR_NONE) {
+        text_add(text, ": ");
+        add_cause(text, &status->round);
+    }
+    text_add(text, "; it catches up by itself, see MONITORING in topicfs-backup(7)\n");
+}
+
+void backup_write_health(struct text *text, const struct broker *broker)
+{
+    if (broker->backup == NULL)
+        return;
+    for (enum backup_job job = 0; job < BACKUP_JOBS; job++) {
+        const struct failure *trouble = &broker->backup->status.troubles[job];
+        if (trouble->code == ERROR_NONE)
+            continue;
+        text_add(text, "backup fails: %s, on node %d: ", backup_job_name(job), broker->node_id);
+        add_cause(text, trouble);
+        text_add(text, "\n");
+    }
+    add_age(text, broker);
+}
+
+void backup_write_file(struct text *text, const struct broker *broker)
+{
+    if (broker->backup == NULL) {
+        text_add(text, "url none\n");
+        return;
+    }
+    const struct backup_status *status = &broker->backup->status;
+    struct backup_figures figures = backup_figures_take(broker);
+    text_add(text, "url %s\nmode %s\ncheckpoint %s\n", status->bucket->url,
+             figures.is_written ? "write" : "read-only",
+             status->checkpoint[0] == '\0' ? "-" : status->checkpoint);
+    if (figures.is_written && figures.has_checkpoint)
+        text_add(text, "age_seconds %lld\n", (long long)(figures.age_ms / 1000));
+    else
+        text_add(text, "age_seconds -\n");
+}
+
+void backup_write_metrics(struct text *text, const struct backup_figures *figures)
+{
+    if (!figures->has_bucket)
+        return;
+    if (figures->is_written) {
+        series_one(text, "topicfs_backup_age_seconds", "gauge",
+                   "Since the backup last had everything.", figures->age_ms / 1000);
+        series_one(text, "topicfs_backup_whole_age_seconds", "gauge",
+                   "The same, for checkpoints with whole transactions.",
+                   figures->whole_age_ms / 1000);
+        series_one(text, "topicfs_backup_age_max_seconds", "gauge",
+                   "Above this age .health says that the backup is behind.",
+                   figures->age_max_ms / 1000);
+    }
+    series_one(text, "topicfs_backup_requests_total", "counter",
+               "Requests of this node to the bucket, without their retries.",
+               (int64_t)figures->requests);
+    series_one(text, "topicfs_backup_failed_requests_total", "counter",
+               "Requests to the bucket that failed after their retries.",
+               (int64_t)figures->failed_requests);
+    series_one(text, "topicfs_backup_sent_bytes_total", "counter", "Bytes stored in the bucket.",
+               (int64_t)figures->bytes_sent);
+    series_one(text, "topicfs_backup_received_bytes_total", "counter",
+               "Bytes read from the bucket.", (int64_t)figures->bytes_received);
+    series_one(text, "topicfs_backup_cache_bytes", "gauge",
+               "Pieces of tiered topics that this node has in its cache.", figures->cache_bytes);
+}
