@@ -22,6 +22,7 @@ foreach name : [
     'catalog_test',
     'command_test',
     'election_test',
+    'notes_test',
     'old_disk_test',
     'partition_changes_test',
     'placement_test',
