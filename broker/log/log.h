@@ -46,10 +46,14 @@ struct log_config {
     int64_t max_compaction_lag_ms;
     int64_t delete_retention_ms;
     double min_cleanable_ratio; /* min.cleanable.dirty.ratio. */
+    bool remote_enabled;        /* remote.storage.enable: segments may give way to pieces. */
+    int64_t local_retention_ms; /* These two count with remote_enabled. Negative: no limit. */
+    int64_t local_retention_bytes;
 };
 
 struct arena;
 struct log;
+struct piece_source;
 struct segment; /* Counted; see log_slice. */
 
 /* Where a damaged batch was found; offset -1: none. */
@@ -73,11 +77,12 @@ struct log_open_options {
     int32_t leader_epoch;   /* The latest the owner has heard of: a batch above the recovery point
                                may be the first of any epoch up to it, though the epoch file, which
                                is synced with the batch, does not know. */
-    int64_t log_start_offset; /* From the checkpoint; -1 or below the first segment: the first
-                                 segment's base. */
-    uint64_t text_start;      /* The text position of the first record: not 0 where the log takes
-                                 the place of another that readers have open. */
-    uint64_t text_left_out;   /* How much further it is than among committed records. */
+    int64_t log_start_offset;    /* From the checkpoint; -1 or below the first segment: the first
+                                    segment's base. */
+    uint64_t text_start;         /* The text position of the first record: not 0 where the log takes
+                                    the place of another that readers have open. */
+    uint64_t text_left_out;      /* How much further it is than among committed records. */
+    struct piece_source *source; /* See tier.h. May be NULL. */
 };
 
 /* Opens or makes the log (blocks). Missing or damaged index files are rebuilt from the segment;
@@ -102,7 +107,7 @@ int64_t log_synced_offset(const struct log *log); /* Everything below is on stab
 /* What to checkpoint for the next log_open: below it index files are on stable storage too. */
 int64_t log_recovery_point(const struct log *log);
 int64_t log_visible_offset(const struct log *log);
-int64_t log_size_bytes(const struct log *log); /* All .log files. */
+int64_t log_size_bytes(const struct log *log); /* All .log files, and pieces. */
 uint32_t log_segment_count(const struct log *log);
 struct log_damage log_damage(const struct log *log);
 
@@ -471,7 +476,7 @@ void log_rest(struct log *log);
  * outside. After the end begin again while there is more. */
 enum { LOG_DELETED_MAX = 16 };
 struct log_retained {
-    uint32_t segments; /* That left the log, whatever the error. */
+    uint32_t segments; /* That left the log, whatever the error. Pieces count too. */
     bool more;
 };
 enum error log_retention_begin(struct log *log, int64_t wall_clock_ms,
