@@ -20,6 +20,9 @@ struct checkpoint_name {
     int64_t time_ms;
     bool is_whole;
 };
+/* The time is cut to the years 1970 to 9999. */
+struct checkpoint_name checkpoint_name_make(const struct uuid *generation, int64_t time_ms,
+                                            uint16_t random, bool is_whole);
 void checkpoint_key(const struct checkpoint_name *name, char ret_key[BUCKET_KEY_BYTES]);
 bool checkpoint_key_read(const char *key, struct checkpoint_name *ret_name);
 
@@ -31,6 +34,16 @@ struct checkpoint_row {
     int64_t end_offset; /* The high watermark. A transaction that is open there is aborted. */
     int32_t last_epoch;
     struct manifest_head manifest; /* It ends at or below the last stable offset. */
+    bool is_behind;                /* The partition had more records, or may have had. */
+    uint32_t first_tail;           /* Its extents in older tails do not count. */
+    uint32_t span_count;           /* Rows have their spans one after the other. */
+};
+
+/* The tails that a row needs for some of its offsets: those from the first to the last that are in
+ * the lane of the first (rounds/state.h). Only the controller reads spans, to drop tails. */
+struct checkpoint_span {
+    uint32_t first_tail, last_tail;
+    int64_t base_offset, end_offset;
 };
 
 /* A topic that was deleted while the backup is kept, and the last checkpoint that has it. */
@@ -38,6 +51,7 @@ struct checkpoint_gone {
     char name[TOPIC_NAME_BYTES_MAX + 1];
     struct uuid topic_id;
     struct checkpoint_name last;
+    int64_t gone_ms; /* When a round first missed it. */
 };
 
 struct checkpoint {
@@ -49,14 +63,38 @@ struct checkpoint {
     uint32_t tail_count;
     struct checkpoint_gone *gone;
     uint32_t gone_count;
-    void *memory; /* The implementation's own. */
+    /* The rest is for the next round, and may be zero. */
+    struct checkpoint_gone *live; /* The topics with a name, by id. */
+    uint32_t live_count;
+    struct checkpoint_span *spans;
+    uint32_t span_count;
+    int64_t catalog_index;
+    uint64_t catalog_hash;
+    int32_t writer_id; /* The controller, and its process. */
+    struct uuid writer_incarnation;
+    void *memory; /* Holds the image. checkpoint_free gives it and each array to memory_free. */
 };
+
+enum { CHECKPOINT_BYTES_MAX = 256 << 20 }; /* Before compression. */
+
+/* The sealed object for checkpoint_key. Any thread. TOO_LARGE, OUT_OF_MEMORY. */
+enum error checkpoint_encode(const struct checkpoint *checkpoint, struct buffer **ret_object);
 
 /* Any thread. CORRUPT_MESSAGE, OUT_OF_MEMORY. */
 enum error checkpoint_decode(const struct checkpoint_name *name, struct slice payload,
                              struct checkpoint **ret_checkpoint);
 /* Accepts NULL. */
 void checkpoint_free(struct checkpoint *checkpoint);
+
+/* The order of rows, as of qsort. */
+int checkpoint_row_compare(const void *a, const void *b);
+
+/* Where the row's extents begin. */
+static inline int64_t checkpoint_row_floor(const struct checkpoint_row *row)
+{
+    return row->manifest.end_offset > row->start_offset ? row->manifest.end_offset
+                                                        : row->start_offset;
+}
 
 /* NULL: there is none. */
 const struct checkpoint_row *checkpoint_row_find(const struct checkpoint *checkpoint,
@@ -86,13 +124,17 @@ struct checkpoint_extent {
     int64_t to_offset;
 };
 
+enum { CHECKPOINT_EXTENTS_MAX = 1 << 24 };
+
 /* Reads the indexes of a checkpoint's tails. Zero-initialised, then filled. */
 struct checkpoint_extents {
     struct bucket *bucket;
     const struct checkpoint *checkpoint; /* Borrowed until checkpoint_extents_done. */
     void (*done)(struct checkpoint_extents *extents);
-    enum error error; /* Passing errors only. A damaged or missing tail fails the rows it had. */
+    /* Passing errors, or TOO_LARGE. A damaged or missing tail fails only the rows that it had. */
+    enum error error;
     struct failure failure;
+    struct task task; /* These two are the implementation's own. */
     void *implementation;
 };
 void checkpoint_extents_start(struct checkpoint_extents *extents);

@@ -16,6 +16,9 @@ struct generation {
     struct uuid parent; /* The generation that the cluster was restored from; zero: none. */
 };
 
+/* The sealed object; NULL: out of memory. */
+struct buffer *generation_encode(const struct generation *generation);
+
 /* False: it makes no sense. */
 bool generation_decode(const struct uuid *id, struct slice payload,
                        struct generation *ret_generation);

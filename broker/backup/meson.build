@@ -1,5 +1,8 @@
 backup_sources = files(
     'backup.c',
+    'checkpoint.c',
+    'checkpoint_extents.c',
+    'generation.c',
     'listing.c',
     'manifest/format.c',
     'manifest/load.c',
@@ -7,6 +10,7 @@ backup_sources = files(
     'object.c',
     'restore/job.c',
     'survey.c',
+    'tail.c',
 )
 backup_needs = [client_dep, zstd]
 backup_library = static_library('backup', backup_sources, include_directories: root_include,

@@ -24,8 +24,19 @@ struct tail_extent {
     int64_t end_offset;
     uint32_t position; /* In the object. */
     uint32_t size;
-    uint32_t crc;
+    uint32_t crc; /* crc32c(0, batches, size) */
 };
+
+/* The size of an index of so many extents. */
+static inline size_t tail_index_bytes(uint32_t count)
+{
+    return (size_t)count * 48 + 4;
+}
+
+/* Makes the object out of a buffer that holds the extents' batches, and has room for the index and
+ * the trailer. Sets each extent's `crc`. Any thread. */
+struct tail_name tail_seal(struct buffer *object, const struct uuid *generation,
+                           const struct uuid *id, struct tail_extent *extents, uint32_t count);
 
 /* Any thread. The caller frees *ret_extents with memory_free. CORRUPT_MESSAGE, OUT_OF_MEMORY. */
 enum error tail_index_decode(const struct tail_name *tail, struct slice index,

@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the indexes of a checkpoint's tails, and chains each row's extents from its end back. */
+#include "backup/checkpoint.h"
+
+#include "base/assertion.h"
+#include "base/memory.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { READS_MAX = 16, PARALLEL_INDEX_BYTES_MAX = 4 << 20 };
+
+struct index_read {
+    struct bucket_request request;
+    uint32_t tail;
+    struct tail_extent *extents; /* Only those that a row needs. */
+    uint32_t count;
+};
+
+struct chain {
+    uint32_t first, count; /* In `all`. */
+    int64_t missing_below; /* The offsets before it are in no extent; -1: nothing is missing. */
+    uint32_t before_tail;  /* They were in a tail older than this one. */
+};
+
+struct indexes {
+    struct checkpoint_extents *owner;
+    struct index_read reads[READS_MAX];
+    uint32_t running, next_tail;
+    struct checkpoint_extent *all;
+    size_t count, capacity;
+    enum error *tail_errors;
+    struct chain *chains; /* For each row. */
+    struct work work;
+};
+
+/* ---- chaining ---- */
+
+static int place_order(const struct tail_extent *extent, const struct uuid *topic_id,
+                       int32_t partition)
+{
+    int order = memcmp(&extent->topic_id, topic_id, UUID_BYTES);
+    return order != 0 ? order : (extent->partition > partition) - (extent->partition < partition);
+}
+
+static int extent_order(const void *a, const void *b)
+{
+    const struct checkpoint_extent *one = a, *other = b;
+    int order = place_order(&one->extent, &other->extent.topic_id, other->extent.partition);
+    if (order == 0)
+        order = (one->tail > other->tail) - (one->tail < other->tail);
+    return order != 0 ? order
+                      : (one->extent.base_offset > other->extent.base_offset) -
+                            (one->extent.base_offset < other->extent.base_offset);
+}
+
+/* The row's extents lie from `first` to `end`, oldest first. Those that count move to the end. */
+static struct chain chain_make(struct indexes *indexes, const struct checkpoint_row *row,
+                               uint32_t first, uint32_t end)
+{
+    int64_t floor = checkpoint_row_floor(row), wanted = row->end_offset;
+    struct chain chain = {.first = end, .before_tail = indexes->owner->checkpoint->tail_count};
+    for (uint32_t i = end; i-- > first && wanted > floor;) {
+        struct checkpoint_extent found = indexes->all[i];
+        if (found.extent.base_offset >= wanted)
+            continue;
+        if (found.extent.end_offset < wanted)
+            break;
+        found.to_offset = wanted;
+        wanted = found.extent.base_offset > floor ? found.extent.base_offset : floor;
+        found.from_offset = wanted;
+        chain.before_tail = found.tail;
+        indexes->all[--chain.first] = found;
+    }
+    chain.count = end - chain.first;
+    chain.missing_below = wanted > floor ? wanted : -1;
+    return chain;
+}
+
+static void chains_make(struct work *work)
+{
+    struct indexes *indexes = container_of(work, struct indexes, work);
+    const struct checkpoint *checkpoint = indexes->owner->checkpoint;
+    if (indexes->count > 0)
+        qsort(indexes->all, indexes->count, sizeof *indexes->all, extent_order);
+    for (uint32_t i = 0, end = 0; i < checkpoint->row_count; i++) {
+        const struct checkpoint_row *row = &checkpoint->rows[i];
+        uint32_t first = end;
+        while (end < indexes->count &&
+               place_order(&indexes->all[end].extent, &row->topic_id, row->partition) == 0)
+            end++;
+        indexes->chains[i] = chain_make(indexes, row, first, end);
+    }
+}
+
+static void chains_made(struct work *work)
+{
+    struct checkpoint_extents *extents = container_of(work, struct indexes, work)->owner;
+    extents->done(extents);
+}
+
+/* ---- reading ---- */
+
+static void fail(struct checkpoint_extents *extents, enum error error,
+                 const struct failure *failure)
+{
+    struct indexes *indexes = extents->implementation;
+    if (extents->error != ERROR_NONE)
+        return;
+    extents->error = error;
+    if (failure != NULL)
+        extents->failure = *failure;
+    else
+        (void)failure_at(&extents->failure, error, "read the tails of %s",
+                         extents->checkpoint->name.text);
+    for (uint32_t i = 0; indexes != NULL && i < READS_MAX; i++)
+        bucket_cancel(&indexes->reads[i].request);
+}
+
+static void index_arrived(struct bucket_request *request)
+{
+    struct index_read *read = container_of(request, struct index_read, request);
+    const struct checkpoint *checkpoint = ((struct indexes *)request->context)->owner->checkpoint;
+    uint32_t count = 0;
+    request->error = tail_index_decode(&checkpoint->tails[read->tail],
+                                       slice_from(request->body->data, request->body->size),
+                                       &read->extents, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct tail_extent *extent = &read->extents[i];
+        const struct checkpoint_row *row =
+            checkpoint_row_find(checkpoint, &extent->topic_id, extent->partition);
+        if (row != NULL && read->tail >= row->first_tail &&
+            extent->end_offset > checkpoint_row_floor(row))
+            read->extents[read->count++] = *extent;
+    }
+}
+
+static enum error index_keep(struct indexes *indexes, const struct index_read *read)
+{
+    size_t count = indexes->count + read->count;
+    if (count > CHECKPOINT_EXTENTS_MAX)
+        return ERROR_TOO_LARGE;
+    if (count > indexes->capacity) {
+        size_t capacity = count + count / 2;
+        struct checkpoint_extent *all = memory_resize(indexes->all, capacity * sizeof *all);
+        if (all == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        indexes->all = all;
+        indexes->capacity = capacity;
+    }
+    for (uint32_t i = 0; i < read->count; i++)
+        indexes->all[indexes->count++] =
+            (struct checkpoint_extent){.extent = read->extents[i], .tail = read->tail};
+    return ERROR_NONE;
+}
+
+static void reads_start(struct indexes *indexes);
+
+static void index_ended(struct bucket_request *request)
+{
+    struct index_read *read = container_of(request, struct index_read, request);
+    struct indexes *indexes = request->context;
+    enum error error = request->error;
+    if (error == ERROR_NOT_FOUND || error == ERROR_MALFORMED || error == ERROR_CORRUPT_MESSAGE)
+        indexes->tail_errors[read->tail] = error;
+    else if (error != ERROR_NONE)
+        fail(indexes->owner, error, &request->failure);
+    else if ((error = index_keep(indexes, read)) != ERROR_NONE)
+        fail(indexes->owner, error, NULL);
+    bucket_request_done(request);
+    memory_free(read->extents);
+    *read = (struct index_read){0};
+    indexes->running--;
+    reads_start(indexes);
+}
+
+static void reads_start(struct indexes *indexes)
+{
+    struct checkpoint_extents *extents = indexes->owner;
+    const struct checkpoint *checkpoint = extents->checkpoint;
+    for (struct index_read *read = indexes->reads; read < indexes->reads + READS_MAX; read++) {
+        if (indexes->next_tail == checkpoint->tail_count || extents->error != ERROR_NONE)
+            break;
+        const struct tail_name *tail = &checkpoint->tails[indexes->next_tail];
+        if (read->request.context != NULL ||
+            (tail->index_bytes > PARALLEL_INDEX_BYTES_MAX && indexes->running > 0))
+            continue;
+        char key[BUCKET_KEY_BYTES];
+        object_key(OBJECT_TAIL, &checkpoint->name.generation, &tail->id, key);
+        bucket_request_init(&read->request, extents->bucket, BUCKET_GET, key);
+        read->request.is_range = true;
+        read->request.position = tail_index_position(tail);
+        read->request.size = tail->index_bytes;
+        read->request.arrived = index_arrived;
+        read->request.done = index_ended;
+        read->request.context = indexes;
+        read->tail = indexes->next_tail++;
+        indexes->running++;
+        bucket_start(&read->request);
+    }
+    if (indexes->running > 0)
+        return;
+    indexes->work = (struct work){.run = chains_make, .done = chains_made};
+    executor_work(extents->bucket->executor, &indexes->work);
+}
+
+static void refused(struct task *task)
+{
+    struct checkpoint_extents *extents = container_of(task, struct checkpoint_extents, task);
+    extents->done(extents);
+}
+
+void checkpoint_extents_start(struct checkpoint_extents *extents)
+{
+    const struct checkpoint *checkpoint = extents->checkpoint;
+    struct indexes *indexes = memory_allocate(sizeof *indexes);
+    extents->implementation = indexes;
+    extents->error = ERROR_NONE;
+    extents->failure = (struct failure){0};
+    if (indexes != NULL) {
+        indexes->owner = extents;
+        indexes->tail_errors =
+            memory_allocate_array(checkpoint->tail_count, sizeof *indexes->tail_errors);
+        indexes->chains = memory_allocate_array(checkpoint->row_count, sizeof *indexes->chains);
+    }
+    if (indexes != NULL && indexes->tail_errors != NULL && indexes->chains != NULL) {
+        reads_start(indexes);
+        return;
+    }
+    fail(extents, ERROR_OUT_OF_MEMORY, NULL);
+    extents->task.run = refused;
+    list_init(&extents->task.link);
+    executor_post(extents->bucket->executor, &extents->task);
+}
+
+void checkpoint_extents_cancel(struct checkpoint_extents *extents)
+{
+    const struct indexes *indexes = extents->implementation;
+    if (indexes != NULL && indexes->running > 0)
+        fail(extents, ERROR_INTERRUPTED, NULL);
+}
+
+void checkpoint_extents_done(struct checkpoint_extents *extents)
+{
+    struct indexes *indexes = extents->implementation;
+    if (indexes == NULL)
+        return;
+    ASSERT(indexes->running == 0);
+    memory_free(indexes->all);
+    memory_free(indexes->tail_errors);
+    memory_free(indexes->chains);
+    memory_free(indexes);
+    extents->implementation = NULL;
+}
+
+enum error checkpoint_extents_of(const struct checkpoint_extents *extents,
+                                 const struct checkpoint_row *row,
+                                 const struct checkpoint_extent **ret_extents, uint32_t *ret_count,
+                                 struct failure *failure)
+{
+    const struct checkpoint *checkpoint = extents->checkpoint;
+    const struct indexes *indexes = extents->implementation;
+    row = checkpoint_row_find(checkpoint, &row->topic_id, row->partition); /* It may be a copy. */
+    ASSERT(row != NULL && extents->error == ERROR_NONE);
+    const struct chain *chain = &indexes->chains[row - checkpoint->rows];
+    *ret_extents = chain->count == 0 ? NULL : &indexes->all[chain->first];
+    *ret_count = chain->count;
+    if (chain->missing_below < 0)
+        return ERROR_NONE;
+    for (uint32_t i = chain->before_tail; i-- > row->first_tail;) {
+        if (indexes->tail_errors[i] == ERROR_NONE)
+            continue;
+        char key[BUCKET_KEY_BYTES];
+        object_key(OBJECT_TAIL, &checkpoint->name.generation, &checkpoint->tails[i].id, key);
+        return failure_because(failure, ERROR_CORRUPT_MESSAGE, "%s is %s", key,
+                               indexes->tail_errors[i] == ERROR_NOT_FOUND ? "missing" : "damaged");
+    }
+    return failure_because(failure, ERROR_CORRUPT_MESSAGE,
+                           "no tail of checkpoint %s has the records before offset %" PRId64,
+                           checkpoint->name.text, chain->missing_below);
+}
