@@ -11,6 +11,7 @@ backup_sources = files(
     'restore/job.c',
     'survey.c',
     'tail.c',
+    'verify.c',
 )
 backup_needs = [client_dep, zstd]
 backup_library = static_library('backup', backup_sources, include_directories: root_include,

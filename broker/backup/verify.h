@@ -25,6 +25,10 @@ struct backup_verify {
     size_t memory_bytes; /* For objects in flight; one is always read. 0: 256 MiB. */
     void (*fault)(struct backup_verify *verify,
                   const struct verify_fault *fault); /* May be NULL. */
+    /* May be NULL. If it is set, no piece and no tail is read, and it gets the generation of each
+     * manifest and piece that the checkpoints need. */
+    void (*needs)(struct backup_verify *verify, const struct checkpoint_name *checkpoint,
+                  const struct uuid *generation);
     void (*done)(struct backup_verify *verify);
 
     /* An error means that there is no verdict: the bucket is away or refuses, memory is short, or a
