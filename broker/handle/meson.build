@@ -7,6 +7,7 @@ handle_library = static_library('handle', files(
     'cluster/cluster_events.c',
     'cluster/cluster_nodes.c',
     'cluster/cluster_partition.c',
+    'cluster/backup_round.c',
     'cluster/cluster_query.c',
     'cluster/cluster_view.c',
     'cluster/disk_level.c',

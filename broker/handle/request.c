@@ -3,12 +3,14 @@
 #include "handle/request.h"
 
 #include "base/assertion.h"
+#include "handle/cluster/backup_service.h"
 #include "handle/handlers.h"
 #include "handle/security/access.h"
 #include "handle/security/quotas.h"
 #include "handle/share/share_groups.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/catch_up.h"
+#include "wire/api_backup_round.h"
 #include "wire/api_cluster_query.h"
 #include "wire/api_group_takeover.h"
 #include "wire/api_node_heartbeat.h"
@@ -125,6 +127,8 @@ static const struct handler_row rows[] = {
      offsetof(struct replica_fetch_response, error_code)},
     {API_STORE_BATCH, handle_store_batch, FOR_NODES,
      offsetof(struct store_batch_response, error_code)},
+    {API_BACKUP_ROUND, handle_backup_round, FOR_NODES,
+     offsetof(struct backup_round_response, error_code)},
     {API_TEXT_READ, handle_text_read, FOR_NODES, offsetof(struct text_read_response, error_code)},
     {API_GROUP_TAKEOVER, handle_group_takeover, FOR_NODES,
      offsetof(struct group_takeover_response, error_code)},

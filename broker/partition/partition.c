@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "partition/resting.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -123,6 +124,16 @@ enum error partition_offsets(struct partition *partition, struct partition_offse
         .leader_epoch = partition->leader_epoch,
     };
     return ERROR_NONE;
+}
+
+bool partition_is_resting(const struct partition *partition)
+{
+    const struct log_directory *directory = partition->table->options.directory;
+    const char *topic = partition->topic->directory;
+    int64_t high_watermark = log_directory_high_watermark(directory, topic, partition->index);
+    return partition->log == NULL && partition->lent.log == NULL && partition->opening == NULL &&
+           partition->was_clean && high_watermark >= 0 &&
+           high_watermark == log_directory_recovery_point(directory, topic, partition->index);
 }
 
 void partition_glance(const struct partition *partition, struct partition_glance *ret_glance)

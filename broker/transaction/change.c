@@ -103,6 +103,7 @@ static void written(struct state_log_write *log_write, enum error error)
     struct transaction *transaction = write->transaction;
     struct transaction_coordinator *coordinator = transaction->coordinator;
     transaction->writing = false;
+    coordinator->commits_writing -= write->next.state == TRANSACTION_PREPARE_COMMIT;
     coordinator->under_way--;
     if (error == ERROR_NONE && transaction->resigned)
         error = ERROR_NOT_COORDINATOR; /* The next coordinator has read it. */
@@ -157,6 +158,7 @@ enum error transaction_write(struct transaction *transaction, const struct trans
     write->answer = answer;
     write->write.done = written;
     transaction->writing = true;
+    coordinator->commits_writing += write->next.state == TRANSACTION_PREPARE_COMMIT;
     coordinator->under_way++;
     state_log_write_submit(&write->write, executor, transaction_log_of(transaction),
                            coordinator->options.config.write_timeout_ms);
@@ -251,6 +253,11 @@ static enum error attempt(struct transaction_coordinator *coordinator,
     }
     if (!verdict.writes)
         return verdict.error;
+    if (coordinator->holds && verdict.next.state == TRANSACTION_PREPARE_COMMIT) {
+        list_push(&coordinator->held, &request->link); /* A commit makes no new set to free. */
+        *ret_pending = true;
+        return ERROR_NONE;
+    }
     bool is_new = transaction == NULL;
     if (is_new)
         transaction = transaction_make(coordinator, id);

@@ -4,6 +4,7 @@
 #include "transaction/state.h"
 
 #include "base/assertion.h"
+#include "transaction/hold.h"
 
 static const char state_topic[] = "__transaction_state";
 
@@ -84,6 +85,7 @@ enum error transaction_coordinator_new(const struct transaction_coordinator_opti
         return ERROR_OUT_OF_MEMORY;
     coordinator->options = *options;
     list_init(&coordinator->prepared);
+    list_init(&coordinator->held);
     transaction_shards_init(coordinator);
     coordinator->timeout_timer.fire = transaction_timeouts_due;
     coordinator->expiry_timer.fire = transaction_expiry_due;
@@ -99,6 +101,7 @@ void transaction_coordinator_stop(struct transaction_coordinator *coordinator)
 {
     struct executor *executor = coordinator->options.executor;
     coordinator->stopping = true;
+    (void)transaction_hold_end(coordinator);
     state_shards_stop(&coordinator->shards);
     executor_timer_stop(executor, &coordinator->timeout_timer);
     executor_timer_stop(executor, &coordinator->expiry_timer);

@@ -2,6 +2,7 @@ transaction_sources = files(
     'change.c',
     'coordinator.c',
     'expiry.c',
+    'hold.c',
     'load.c',
     'machine.c',
     'set.c',

@@ -99,6 +99,10 @@ struct transaction_coordinator {
     struct timer timeout_timer;
     struct timer expiry_timer;
     uint32_t under_way; /* Writes and deliveries. */
+    struct list held;   /* Requests to commit, until the hold ends: hold.h. */
+    struct timer hold_timer;
+    uint32_t commits_writing; /* Decisions that are on their way into the log. */
+    bool holds;
     bool stopping;
 };
 

@@ -8,6 +8,9 @@
 
 struct request;
 
+/* It makes the response before it calls backup_service.round. */
+void handle_backup_round(struct request *request);
+
 /* The jobs that use the bucket. Each has its own last error. */
 enum backup_job {
     BACKUP_JOB_ACCESS, /* The check of this node's rights, and of the prefix. */
