@@ -159,6 +159,10 @@ TESTED_ELSEWHERE = {
     "broker/catalog/topic_name.c": "names are part of tests/catalog/catalog_test.c",
     **{f"broker/s3/{name}.c": "one contract for every bucket: tests/s3/bucket_test.c"
        for name in ("directory", "directory_list", "open", "workers")},
+    **{f"broker/s3/{name}.c": "needs a server: tests/backup/s3_contract.sh, s3_access.sh"
+       for name in ("credentials", "exchange", "libraries", "refusal", "role", "server")},
+    **{f"broker/s3/{name}.c": "the parts that need no server: tests/s3/texts_test.c"
+       for name in ("credentials_file", "listing", "settings", "signature", "xml")},
     "broker/secure/super_users.c": "against Kafka itself: tests/kafka/super_users",
     "broker/base/regex.c": "through its users: tests/base/pattern_test.c and tests/secure/principal_rules_test.c",
     "broker/secure/java_pattern.c": "against Java itself: tests/kafka/principal_rules",

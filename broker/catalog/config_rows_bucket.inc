@@ -25,6 +25,10 @@ NODE_TEXT(STRING, "topicfs.backup.s3.profile", NULL, NULL, FIXED,
 NODE_TEXT(STRING, "topicfs.backup.s3.sts.endpoint", NULL, NULL, FIXED,
           "The server that gives the credentials of AWS_ROLE_ARN for the token in "
           "AWS_WEB_IDENTITY_TOKEN_FILE. Not set: AWS_ENDPOINT_URL_STS, or none."),
+NODE_TEXT(STRING, "topicfs.backup.s3.container.endpoint", NULL, NULL, FIXED,
+          "The server that gives the credentials of a container's role, at the path in "
+          "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI. Not set: AWS_CONTAINER_CREDENTIALS_FULL_URI, or "
+          "none."),
 NODE_TEXT(STRING, "topicfs.backup.s3.imds.endpoint", NULL, NULL, FIXED,
           "The instance metadata service (IMDSv2) that gives the credentials of the machine's "
           "role. Not set: AWS_EC2_METADATA_SERVICE_ENDPOINT, or none."),

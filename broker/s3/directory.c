@@ -227,11 +227,9 @@ static int in_folder(int root, struct job *job)
     return refused;
 }
 
-static enum error explain(const struct directory *directory, struct bucket_request *request,
-                          int refused)
+static enum error explain(struct job *job, int refused)
 {
-    static const char *const verbs[] = {"write", "read", "list", "remove"};
-    bool reads = request->verb == BUCKET_GET;
+    bool reads = job->request.verb == BUCKET_GET;
     enum error error = error_from_errno(refused);
     const char *reason = strerror(refused);
     if (refused == EACCES || refused == EPERM) {
@@ -239,17 +237,18 @@ static enum error explain(const struct directory *directory, struct bucket_reque
     } else if (refused == EROFS) {
         error = ERROR_NOT_PERMITTED;
         reason = "read-only for this node (see THE BUCKET in topicfs-backup(7))";
+    } else if (refused == ENOENT && reads) {
+        reason = "no such object";
     } else if (refused == EFBIG && reads) {
         error = ERROR_TOO_LARGE;
         reason = "the object is larger than expected";
     } else if (refused == ERANGE && reads) {
         error = ERROR_MALFORMED;
         reason = "the object is shorter than expected";
-    } else if (error == ERROR_EXISTS || (error == ERROR_NOT_FOUND && !reads)) {
+    } else if (error == ERROR_EXISTS || error == ERROR_NOT_FOUND) {
         error = ERROR_STORAGE;
     }
-    return failure_because(&request->failure, error, "%s: %s %s/%s", reason, verbs[request->verb],
-                           directory->path, request->key);
+    return job_fail(job, error, reason);
 }
 
 static enum error directory_perform(struct store *store, void **session, struct job *job)
@@ -263,10 +262,10 @@ static enum error directory_perform(struct store *store, void **session, struct 
                                "the directory %s does not exist: make it, or mount its file system",
                                directory->path);
     if (root < 0)
-        return explain(directory, request, errno);
+        return explain(job, errno);
     int refused = request->verb == BUCKET_PUT ? put(directory, root, job) : in_folder(root, job);
     (void)close(root);
-    return refused == 0 ? ERROR_NONE : explain(directory, request, refused);
+    return refused == 0 ? ERROR_NONE : explain(job, refused);
 }
 
 static void directory_free(struct store *store)

@@ -3,6 +3,8 @@
 #include "s3/open.h"
 
 #include "s3/directory.h"
+#include "s3/server.h"
+#include "s3/settings.h"
 
 #include <limits.h>
 
@@ -24,6 +26,12 @@ enum error bucket_check(const struct config_set *config, struct failure *failure
     const char *url = url_of(config);
     if (url == NULL)
         return ERROR_NONE;
+    if (strncmp(url, "s3://", strlen("s3://")) == 0) {
+        struct s3_settings settings;
+        enum error error = s3_settings_read(config, &settings, failure);
+        s3_settings_done(&settings);
+        return error;
+    }
     if (url[0] != '/')
         return failure_because(failure, ERROR_INVALID_CONFIG,
                                "topicfs.backup.url must be s3://BUCKET/PREFIX or an absolute path");
@@ -44,7 +52,8 @@ enum error bucket_open(const struct config_set *config, struct monitor *monitor,
     enum error error = bucket_check(config, failure);
     if (error != ERROR_NONE || url == NULL)
         return error;
-    error = directory_store_new(url, &store);
+    error = url[0] == '/' ? directory_store_new(url, &store)
+                          : server_store_new(config, &store, failure);
     if (error == ERROR_NONE)
         error = workers_new(store, monitor, url, ret_bucket);
     if (error == ERROR_NONE)

@@ -109,6 +109,22 @@ bool job_wait(struct job *job, int64_t delay_ms)
     return !job_is_abandoned(job);
 }
 
+/* The key matters more than the URL, if there is no room for both. */
+static enum error describe(struct bucket_request *request, enum error error, const char *reason)
+{
+    static const char *const verbs[] = {"write", "read", "list", "remove"};
+    const char *url = request->bucket->url;
+    bool fits = strlen(reason) + strlen(url) + strlen(request->key) + sizeof ": remove /" <=
+                sizeof request->failure.where;
+    return failure_because(&request->failure, error, "%s: %s %s%s%s", reason, verbs[request->verb],
+                           fits ? url : "", fits ? "/" : "", request->key);
+}
+
+enum error job_fail(struct job *job, enum error error, const char *reason)
+{
+    return describe(&job->request, error, reason);
+}
+
 enum error job_add_entry(struct job *job, const char *key, int64_t size, int64_t modified_ms)
 {
     struct bucket_request *request = &job->request;
@@ -264,10 +280,7 @@ static void timer_fired(struct timer *timer)
     if (left_ms > 0)
         executor_timer_start(request->bucket->executor, timer, left_ms);
     else if (abandon(queued))
-        bucket_complete(request, failure_because(&request->failure, ERROR_REQUEST_TIMED_OUT,
-                                                 "no answer in %lld ms: %s/%s",
-                                                 (long long)request->timeout_ms,
-                                                 request->bucket->url, request->key));
+        bucket_complete(request, describe(request, ERROR_REQUEST_TIMED_OUT, "no answer in time"));
 }
 
 static int lane_of(const struct bucket_request *request)

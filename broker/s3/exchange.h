@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One HTTP request and its answer, through libcurl. It blocks, and follows no redirect. */
+#ifndef BROKER_S3_EXCHANGE_H
+#define BROKER_S3_EXCHANGE_H
+
+#include "s3/libraries.h"
+#include "s3/settings.h"
+#include "s3/signature.h"
+#include "s3/workers.h"
+
+/* A thread's means to talk to servers, for one job. */
+struct channel {
+    const struct libraries *libraries;
+    const struct s3_settings *settings;
+    CURL *handle; /* Keeps the thread's connections. */
+    struct job *job;
+};
+
+struct exchange {
+    const char *method;
+    const struct s3_address *address;
+    const char *target; /* Path and query. */
+    struct header headers[HEADERS_MAX];
+    size_t header_count;
+    struct slice upload; /* Null: the request has no body. */
+    size_t bytes_max;    /* Of the body of a success. */
+    /* The body is the `bytes_max` bytes from `position` on, or fewer if the object ends before. A
+     * server may answer a Range header with the whole object. */
+    bool is_range;
+    uint64_t position;
+    int64_t stall_ms; /* For how long no byte may move. */
+
+    long status;
+    struct buffer *body; /* The caller's, and never NULL after a success. */
+};
+
+void exchange_add_header(struct exchange *exchange, const char *name, const char *value);
+
+/* Succeeds with any status. NETWORK and REQUEST_TIMED_OUT may pass. NOT_PERMITTED: the certificate.
+ * TOO_LARGE, INTERRUPTED, OUT_OF_MEMORY. */
+enum error exchange_run(const struct channel *channel, struct exchange *exchange,
+                        struct failure *failure);
+
+/* A header of the last answer, valid until the next call on the channel. NULL: it has none. */
+const char *channel_header(const struct channel *channel, const char *name);
+
+static inline struct slice exchange_body(const struct exchange *exchange)
+{
+    return slice_from(exchange->body->data, exchange->body->size);
+}
+
+#endif
