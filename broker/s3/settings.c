@@ -5,7 +5,6 @@
 
 #include <stdarg.h>
 
-#define KEY(name) "topicfs.backup.s3." name
 #define ALPHANUMERIC "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 #define LOWER_HOST "0123456789abcdefghijklmnopqrstuvwxyz-."
 
@@ -134,7 +133,7 @@ static void url_read(struct reading *reading)
     if (size < 3 || size > NAME_BYTES_MAX || strchr("-._", name[0]) != NULL ||
         (path[0] != '\0' && path[0] != '/'))
         refuse(reading, "topicfs.backup.url",
-               "must be s3://BUCKET/PREFIX; the server belongs in " KEY("endpoint"));
+               "must be s3://BUCKET/PREFIX; the server belongs in topicfs.backup.s3.endpoint");
     else if (!is_plain_path(reading, path))
         refuse(reading, "topicfs.backup.url",
                "has a wrong prefix: use up to 512 letters, digits and -._~ with single slashes");
@@ -147,12 +146,13 @@ static void server_read(struct reading *reading)
 {
     struct s3_settings *settings = reading->settings;
     struct s3_address *server = &settings->server;
-    const char *region = find(reading, KEY("region"), "AWS_REGION", "AWS_DEFAULT_REGION", NULL);
+    const char *region =
+        find(reading, "topicfs.backup.s3.region", "AWS_REGION", "AWS_DEFAULT_REGION", NULL);
     if (region != NULL && (!has_only(region, ALPHANUMERIC "-_") || strlen(region) > 63))
         refuse(reading, reading->name, "must be the name of a region, such as eu-west-1");
     settings->region = region == NULL ? "us-east-1" : region;
-    const char *endpoint =
-        find(reading, KEY("endpoint"), "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", NULL);
+    const char *endpoint = find(reading, "topicfs.backup.s3.endpoint", "AWS_ENDPOINT_URL_S3",
+                                "AWS_ENDPOINT_URL", NULL);
     if (endpoint != NULL) {
         *server = address_of(reading, reading->name, endpoint);
         if (!is_plain_path(reading, server->path))
@@ -160,26 +160,27 @@ static void server_read(struct reading *reading)
         server->path = without_last_slash(reading, server->path);
     } else {
         if (region == NULL)
-            refuse(reading, "an s3:// URL", "needs " KEY("endpoint") " or " KEY("region"));
+            refuse(reading, "an s3:// URL",
+                   "needs topicfs.backup.s3.endpoint or topicfs.backup.s3.region");
         *server = (struct s3_address){.is_tls = true, .path = ""};
         server->host = FORMAT(reading, "s3.%s.amazonaws.com%s", settings->region,
                               strncmp(settings->region, "cn-", 3) == 0 ? ".cn" : "");
     }
-    const char *style = config_node_value(reading->config, KEY("addressing"), NULL);
+    const char *style = config_node_value(reading->config, "topicfs.backup.s3.addressing", NULL);
     bool fits_host = has_only(settings->bucket, LOWER_HOST) && server->host[0] != '[' &&
                      !has_only(server->host, "0123456789.:");
     bool is_hosted =
         strcmp(style, "host") == 0 || (strcmp(style, "auto") == 0 && fits_host &&
                                        endpoint == NULL && strchr(settings->bucket, '.') == NULL);
     if (is_hosted && !fits_host)
-        refuse(reading, KEY("addressing") "=host",
+        refuse(reading, "topicfs.backup.s3.addressing=host",
                "needs an endpoint with a host name, and a bucket whose name can be a part of it");
     if (is_hosted)
         server->host = FORMAT(reading, "%s.%s", settings->bucket, server->host);
     else
         server->path = FORMAT(reading, "%s/%s", server->path, settings->bucket);
-    settings->ca_file =
-        absolute(reading, find(reading, KEY("ca.file"), "AWS_CA_BUNDLE", "SSL_CERT_FILE", NULL));
+    settings->ca_file = absolute(reading, find(reading, "topicfs.backup.s3.ca.file",
+                                               "AWS_CA_BUNDLE", "SSL_CERT_FILE", NULL));
     if (settings->ca_file == NULL || strcmp(reading->name, "SSL_CERT_FILE") == 0)
         settings->ca_directory = find(reading, "SSL_CERT_DIR", NULL);
 }
@@ -239,14 +240,14 @@ static bool role_choose(struct reading *reading, const char *name, enum credenti
 static void credentials_choose(struct reading *reading)
 {
     struct s3_settings *settings = reading->settings;
-    const char *profile = find(reading, KEY("profile"), "AWS_PROFILE", NULL);
+    const char *profile = find(reading, "topicfs.backup.s3.profile", "AWS_PROFILE", NULL);
     bool wants_profile = profile != NULL && reading->name[0] == 't';
     bool has_identity = find(reading, "AWS_WEB_IDENTITY_TOKEN_FILE", NULL) != NULL;
     settings->profile = profile == NULL ? "default" : profile;
-    if (file_choose(reading, KEY("credentials.file")) ||
-        role_choose(reading, KEY("sts.endpoint"), CREDENTIALS_WEB_IDENTITY) ||
-        role_choose(reading, KEY("container.endpoint"), CREDENTIALS_CONTAINER) ||
-        role_choose(reading, KEY("imds.endpoint"), CREDENTIALS_INSTANCE) ||
+    if (file_choose(reading, "topicfs.backup.s3.credentials.file") ||
+        role_choose(reading, "topicfs.backup.s3.sts.endpoint", CREDENTIALS_WEB_IDENTITY) ||
+        role_choose(reading, "topicfs.backup.s3.container.endpoint", CREDENTIALS_CONTAINER) ||
+        role_choose(reading, "topicfs.backup.s3.imds.endpoint", CREDENTIALS_INSTANCE) ||
         (!wants_profile && variables_choose(reading)) ||
         file_choose(reading, "AWS_SHARED_CREDENTIALS_FILE"))
         return;
@@ -256,9 +257,9 @@ static void credentials_choose(struct reading *reading)
          role_choose(reading, "AWS_EC2_METADATA_SERVICE_ENDPOINT", CREDENTIALS_INSTANCE)))
         return;
     if (!wants_profile && has_identity)
-        refuse(reading, "AWS_WEB_IDENTITY_TOKEN_FILE", "needs " KEY("sts.endpoint"));
+        refuse(reading, "AWS_WEB_IDENTITY_TOKEN_FILE", "needs topicfs.backup.s3.sts.endpoint");
     if (!wants_profile && find(reading, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", NULL) != NULL)
-        refuse(reading, reading->name, "needs " KEY("container.endpoint"));
+        refuse(reading, reading->name, "needs topicfs.backup.s3.container.endpoint");
     const char *home = find(reading, "HOME", NULL);
     settings->source = CREDENTIALS_FILE;
     settings->file = FORMAT(reading, "%s/.aws/credentials", home == NULL ? "" : home);
@@ -270,21 +271,24 @@ static void credentials_choose(struct reading *reading)
 static void encryption_read(struct reading *reading)
 {
     struct s3_settings *settings = reading->settings;
-    const char *kind = config_node_value(reading->config, KEY("encryption"), NULL);
+    const char *kind = config_node_value(reading->config, "topicfs.backup.s3.encryption", NULL);
     settings->encryption = strcmp(kind, "sse-s3") == 0    ? ENCRYPTION_S3
                            : strcmp(kind, "sse-kms") == 0 ? ENCRYPTION_KMS
                            : strcmp(kind, "sse-c") == 0   ? ENCRYPTION_CUSTOMER
                                                           : ENCRYPTION_NONE;
-    settings->kms_key_id = find(reading, KEY("kms.key.id"), NULL);
+    settings->kms_key_id = find(reading, "topicfs.backup.s3.kms.key.id", NULL);
     if (settings->kms_key_id != NULL && settings->encryption != ENCRYPTION_KMS)
-        refuse(reading, reading->name, "needs " KEY("encryption") "=sse-kms");
+        refuse(reading, reading->name, "needs topicfs.backup.s3.encryption=sse-kms");
     if (settings->kms_key_id != NULL && !has_only(settings->kms_key_id, ALPHANUMERIC "-_:/."))
         refuse(reading, reading->name, "must be the id, alias or ARN of a key");
-    settings->customer_key_file = absolute(reading, find(reading, KEY("customer.key.file"), NULL));
+    settings->customer_key_file =
+        absolute(reading, find(reading, "topicfs.backup.s3.customer.key.file", NULL));
     if ((settings->customer_key_file != NULL) != (settings->encryption == ENCRYPTION_CUSTOMER))
-        refuse(reading, reading->name, "and " KEY("encryption") "=sse-c must be set together");
+        refuse(reading, reading->name,
+               "and topicfs.backup.s3.encryption=sse-c must be set together");
     if (settings->encryption == ENCRYPTION_CUSTOMER && !settings->server.is_tls)
-        refuse(reading, KEY("encryption") "=sse-c", "sends the key, so it needs an https endpoint");
+        refuse(reading, "topicfs.backup.s3.encryption=sse-c",
+               "sends the key, so it needs an https endpoint");
 }
 
 enum error s3_settings_read(const struct config_set *config, struct s3_settings *ret_settings,

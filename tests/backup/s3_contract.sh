@@ -34,6 +34,8 @@ s3_proxy chunked
 check 'and when answers have no length' holds chunked "$proxied"
 s3_proxy whole
 check 'and when the server ignores ranges' holds whole "$proxied"
+s3_proxy stall
+SERVER_HANGS=1 check 'requests that hang are repeated, time out, and hold no others up' holds hanging "$proxied"
 
 kill_s3
 start_s3 tls

@@ -16,7 +16,8 @@ GET /.proxy/COMMAND steers it:
     lose              forwards, and closes           chunked  answers without a length
     whole             drops the Range of an answer, and sends the object that was put last
     web               answers status=N with a page, as a web server does
-    flaky             takes fail, reset, cut, lose and no fault in turn, for each object
+    flaky             fails every second request for an object: with fail, reset, cut and lose in turn
+    stall             does not answer below hangs/, nor the first request for an object below stalls/
 
 It also plays the three endpoints of a role, with the credentials of role?key=K&secret=S&token=T&seconds=N.
 """
@@ -68,8 +69,11 @@ class State:
                 return "pass"
             self.options["times"] = str(times - 1)
             fault = self.fault
-            if fault == "flaky":
+            if fault in ("flaky", "stall"):
                 self.turns[target] += 1
+            if fault == "stall":
+                fault = "hang" if "/hangs/" in target or "/stalls/" in target and self.turns[target] == 1 else "pass"
+            if fault == "flaky":
                 fault = ("fail", "pass", "reset", "pass", "cut", "pass", "lose", "pass")[(self.turns[target] - 1) % 8]
             self.counts["faults"] += fault != "pass"
             return fault

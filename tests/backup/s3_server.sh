@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# A real S3 server on loopback. Read it after the harness, and after tests/cluster/nodes.sh if that is used.
+# A real S3 server on loopback. Read it after the harness.
 #
 #   start_s3 [tls]       starts the server with the bucket $S3_BUCKET. After kill_s3 it starts again on the same port and
 #                        data. Sets $S3_ENDPOINT, $S3_PID and S3_SETTINGS, the KEY=VALUE settings of a node but for
@@ -122,7 +122,7 @@ s3_proxy() {
     curl -sSf --noproxy '*' "$S3_PROXY/.proxy/$1"
 }
 
-# Keeps the status for the clean-up that follows.
+# Keeps the status for the harness.
 s3_clean_up() {
     local status=$?
     kill_s3
@@ -130,6 +130,10 @@ s3_clean_up() {
     [ ${#s3_reservations[@]} -eq 0 ] || rmdir "${s3_reservations[@]}"
     return $status
 }
-eval "s3_trap=($(trap -p EXIT))"
-# shellcheck disable=SC2064,SC2154 # The earlier trap is meant as it is now.
-trap "s3_clean_up; ${s3_trap[2]:-}" EXIT
+
+# Every trap of a test ends with clean_up, also those that are set later.
+eval "harness_$(declare -f clean_up)"
+clean_up() {
+    s3_clean_up
+    harness_clean_up
+}

@@ -300,6 +300,64 @@ static void slow_refused_allocations_are_errors(void **state)
     }
 }
 
+/* ---- a server that never answers for keys below "hangs/" ---- */
+
+static void small_requests_pass_large_ones_that_hang(void **state)
+{
+    (void)state;
+    enum { COUNT = 40 };
+    struct bucket_request requests[COUNT];
+    monitor_enter(monitor);
+    for (size_t i = 0; i < COUNT; i++) {
+        if (i % 2 == 0)
+            put_init(&requests[i], "hangs/large", 300000);
+        else
+            bucket_request_init(&requests[i], bucket, BUCKET_GET, "hangs/large");
+        requests[i].size = 16 << 20;
+        requests[i].done = count_done;
+        bucket_start(&requests[i]);
+    }
+    monitor_leave(monitor);
+    put("small", 10);
+    simple(BUCKET_GET, "small", ERROR_NONE);
+    monitor_enter(monitor);
+    for (size_t i = 0; i < COUNT; i++)
+        bucket_cancel(&requests[i]);
+    monitor_leave(monitor);
+    wait_for_requests(COUNT);
+    for (size_t i = 0; i < COUNT; i++) {
+        assert_int_equal(requests[i].error, ERROR_INTERRUPTED);
+        bucket_request_done(&requests[i]);
+    }
+}
+
+static void running_and_queued_requests_time_out(void **state)
+{
+    (void)state;
+    enum { COUNT = 100 };
+    static struct bucket_request requests[COUNT];
+    for (size_t i = 0; i < COUNT; i++) {
+        bucket_request_init(&requests[i], bucket, BUCKET_REMOVE, "hangs/small");
+        requests[i].timeout_ms = 100;
+    }
+    run_all(requests, COUNT);
+    for (size_t i = 0; i < COUNT; i++) {
+        assert_int_equal(requests[i].error, ERROR_REQUEST_TIMED_OUT);
+        assert_non_null(strstr(requests[i].failure.where, "hangs/small"));
+    }
+}
+
+/* The proxy answers the second attempt. */
+static void a_stalled_attempt_is_repeated(void **state)
+{
+    (void)state;
+    struct bucket_request request;
+    put_init(&request, "stalls/once", 10);
+    request.timeout_ms = 3000;
+    expect(&request, ERROR_NONE);
+    bucket_request_done(&request);
+}
+
 /* ---- a directory ---- */
 
 static const char *path_of(const char *name)
@@ -435,6 +493,11 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_missing_root_is_not_an_empty_bucket),
         cmocka_unit_test(puts_survive_the_removal_of_their_empty_folder),
     };
+    const struct CMUnitTest hanging[] = {
+        cmocka_unit_test(a_stalled_attempt_is_repeated),
+        cmocka_unit_test(small_requests_pass_large_ones_that_hang),
+        cmocka_unit_test(running_and_queued_requests_time_out),
+    };
     struct failure failure = {0};
     ended = eventfd(0, 0);
     bool is_ready =
@@ -455,7 +518,8 @@ int main(int argc, char **argv)
     }
     if (getenv("SKIPPED_CASES") != NULL)
         cmocka_set_skip_filter(getenv("SKIPPED_CASES"));
-    int failed = cmocka_run_group_tests(every, NULL, NULL);
+    int failed = getenv("SERVER_HANGS") != NULL ? cmocka_run_group_tests(hanging, NULL, NULL)
+                                                : cmocka_run_group_tests(every, NULL, NULL);
     if (argc == 1) {
         failed += cmocka_run_group_tests(directory, NULL, NULL);
         failed += nftw(root, remove_entry, 16, FTW_DEPTH | FTW_PHYS) != 0;

@@ -121,8 +121,8 @@ static void addresses_follow_from_keys_and_variables(void **state)
 {
     (void)state;
     assert_settings("region=eu-1", "https bucket.s3.eu-1.amazonaws.com [p/] eu-1 proxy");
-    assert_settings("AWS_DEFAULT_REGION=a AWS_REGION=b url=s3://a.b",
-                    "s3.b.amazonaws.com/a.b [] b");
+    assert_settings("AWS_DEFAULT_REGION=a AWS_REGION=b url=s3://example.b",
+                    "s3.b.amazonaws.com/example.b [] b");
     assert_settings("AWS_REGION=b region=cn-1 addressing=path", "s3.cn-1.amazonaws.com.cn/bucket");
     assert_settings("endpoint=http://127.0.0.1:9/ url=s3://bucket/a/B/",
                     "http 127.0.0.1:9/bucket [a/B/] us-east-1 direct");
@@ -229,8 +229,7 @@ static void credentials_files_are_read_as_people_save_them(void **state)
         {"[default]\naws_access_key_id=a\naws_secret_access_key=hush", "no profile [work]"},
         {"[work]\naws_access_key_id=hush\n", "has no aws_secret_access_key"},
         {"[work]\n\naws_secret_access_key=hush hush\n", "line 3: the value holds a blank"},
-        {"[work\n", "line 1: the name of a profile"},
-        {"\xff\xfe[", "UTF-16"}};
+        {"[work\n", "line 1: the name of a profile"}};
     for (size_t i = 0; i < COUNT(cases); i++) {
         struct credentials read;
         struct failure failure = {0};
@@ -240,6 +239,11 @@ static void credentials_files_are_read_as_people_save_them(void **state)
         assert_has(failure.where, cases[i][1]);
         assert_null(strstr(failure.where, "hush"));
     }
+    struct credentials read;
+    struct failure failure = {0};
+    assert_int_equal(credentials_parse(slice_from("\xff\xfe[\0w\0", 6), "work", &read, &failure),
+                     ERROR_NOT_PERMITTED);
+    assert_has(failure.where, "UTF-16");
 }
 
 #define PAGE(inner) "<ListBucketResult>" inner "</ListBucketResult>"
