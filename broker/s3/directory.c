@@ -165,7 +165,7 @@ static int file_read(int file, struct job *job)
         return EFBIG;
     if (request->is_range && (position > whole || request->size > whole - position))
         return ERANGE;
-    struct buffer *body = request->body = buffer_new(request->is_range ? request->size : whole);
+    struct buffer *body = request->body = body_new(request->is_range ? request->size : whole);
     if (body == NULL)
         return ENOMEM;
     while (body->size < body->capacity) {

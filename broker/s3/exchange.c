@@ -54,7 +54,7 @@ static enum error body_begin(struct transfer *transfer)
     if (succeeds && !exchange->is_range && length > (curl_off_t)exchange->bytes_max)
         return ERROR_TOO_LARGE;
     size_t size = length < 0 ? FIRST_BYTES : (size_t)length;
-    exchange->body = buffer_new(size < transfer->bytes_max ? size : transfer->bytes_max);
+    exchange->body = body_new(size < transfer->bytes_max ? size : transfer->bytes_max);
     return exchange->body == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 

@@ -13,6 +13,7 @@
 
 #include <pthread.h>
 #include <signal.h>
+#include <sys/mman.h>
 
 enum {
     SMALL_BYTES_MAX = 256 << 10,
@@ -123,6 +124,19 @@ static enum error describe(struct bucket_request *request, enum error error, con
 enum error job_fail(struct job *job, enum error error, const char *reason)
 {
     return describe(&job->request, error, reason);
+}
+
+/* Faults of small pages cost three times as much as the download itself. */
+struct buffer *body_new(size_t capacity)
+{
+    enum { HUGE_BYTES = 2 << 20 };
+    struct buffer *body = buffer_new(capacity);
+    if (body != NULL && capacity >= (size_t)2 * HUGE_BYTES) {
+        size_t skipped = -(uintptr_t)body->data % HUGE_BYTES;
+        (void)madvise(body->data + skipped, (capacity - skipped) / HUGE_BYTES * HUGE_BYTES,
+                      MADV_HUGEPAGE);
+    }
+    return body;
 }
 
 enum error job_add_entry(struct job *job, const char *key, int64_t size, int64_t modified_ms)

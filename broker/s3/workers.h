@@ -43,6 +43,9 @@ bool job_wait(struct job *job, int64_t delay_ms);
 /* Writes the request's failure from the reason, the verb and the key. Returns `error`. */
 enum error job_fail(struct job *job, enum error error, const char *reason);
 
+/* As buffer_new, for a body that is about to be filled whole. */
+struct buffer *body_new(size_t capacity);
+
 /* Adds an entry to the result of a LIST that has room for it. OUT_OF_MEMORY. */
 enum error job_add_entry(struct job *job, const char *key, int64_t size, int64_t modified_ms);
 
