@@ -263,8 +263,12 @@ static void keep_configuration(struct diagnosis *diagnosis)
         if (!(row->scope & CONFIG_NODE))
             continue;
         const char *value = config_node_value(diagnosis->settings->config, row->key, &source);
-        if (value != NULL && source != CONFIG_SOURCE_DEFAULT)
-            text_add(&text, "%s=%s\n", row->key, row->sensitive ? "[hidden]" : value);
+        if (value == NULL || source == CONFIG_SOURCE_DEFAULT)
+            continue;
+        /* No node starts with a password in the backup's addresses, but somebody may have tried. */
+        bool is_hidden = row->sensitive || (strstr(row->key, "topicfs.backup.") == row->key &&
+                                            strpbrk(value, "@?") != NULL);
+        text_add(&text, "%s=%s\n", row->key, is_hidden ? "[hidden]" : value);
     }
     keep(diagnosis, "configuration", &text);
 }

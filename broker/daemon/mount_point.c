@@ -101,9 +101,10 @@ enum error mount_point_check_backup(const struct settings *settings, struct fail
     if (directory == NULL)
         return ERROR_NONE;
     char backup[PATH_MAX], other[PATH_MAX];
-    resolve_beside(directory, settings->mount_point, backup);
+    const char *kept = paths[1] != NULL && keeper_look(paths[1]) ? paths[1] : NULL;
+    resolve_beside(directory, kept, backup);
     for (size_t i = 0; i < 2 && paths[i] != NULL; i++) {
-        resolve_beside(paths[i], settings->mount_point, other);
+        resolve_beside(paths[i], kept, other);
         bool is_within = is_inside(backup, other);
         if (is_within || is_inside(other, backup))
             return failure_because(failure, ERROR_INVALID_CONFIG,

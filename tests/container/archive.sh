@@ -59,12 +59,13 @@ start_services() {
     wait_for 20 test -s port && wait_for 20 port_answers 53 && keys=https://login.example.net:$(cat port)/keys
 }
 
-# Through a link, as from /usr/local/bin.
+# Through a link, as from /usr/local/bin. The backup has no server: its URL only makes the node load libcurl and expat.
 start_from_archive() {
     env -i "$(command -v chroot)" "$root" /link -f --override log.dirs=/data \
         --override listeners=PLAINTEXT://node.example.net:9092,SASL_PLAINTEXT://127.0.0.1:9093 \
         --override topicfs.insecure=true --override sasl.enabled.mechanisms=OAUTHBEARER \
         --override sasl.oauthbearer.expected.audience=kafka --override "sasl.oauthbearer.jwks.endpoint.url=$keys" \
+        --override topicfs.backup.url=s3://backups --override topicfs.backup.s3.endpoint=https://127.0.0.1:9000 \
         /kafka >> "$NODE_LOG" 2>&1 &
     NODE_PID=$!
     wait_for 30 node_is_up && node_runs

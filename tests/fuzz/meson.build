@@ -22,6 +22,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'principal_rules_fuzz': secure_dep,
         'rest_request_fuzz': rest_dep,
         'protobuf_fuzz': schema_dep,
+        's3_fuzz': s3_dep,
         'sasl_fuzz': secure_dep,
         'schema_fuzz': schema_dep,
         'schema_record_fuzz': registry_dep,

@@ -21,7 +21,8 @@ mkdir "$MOUNT/orders"
 echo secret-record >> "$MOUNT/orders/0"
 ! mkdir "$MOUNT/two words" 2> /dev/null
 
-check 'an archive is written' diagnose --override ssl.key.password=secret-key
+check 'an archive is written' diagnose --override ssl.key.password=secret-key \
+    --override topicfs.backup.url=s3://id:secret-key@bucket
 check_equal 'with all its parts' 'configuration errors events features health io limits metrics quorum report status threads versions' \
     "$(tar -tf "$archive" | sort | xargs)"
 check_equal 'for its owner only' 600 "$(stat -c %a "$archive")"

@@ -14,8 +14,8 @@ seen() { echo "/proc/$NODE_PID/root$1"; }
 # The disk of another service, mounted before the node starts.
 mkdir "$TEST_DIR/disk"
 mount -t tmpfs other "$TEST_DIR/disk"
-mkdir "$TEST_DIR/run"
-start_node "topicfs.pid.file=$TEST_DIR/run/pid"
+mkdir "$TEST_DIR/run" "$TEST_DIR/backup"
+start_node "topicfs.pid.file=$TEST_DIR/run/pid" "topicfs.backup.url=$TEST_DIR/backup"
 check 'a topic is made and written' sh -c "mkdir '$MOUNT/orders' && echo first >> '$MOUNT/orders/0'"
 # Ports below 1024, and files of other users.
 check_equal 'root keeps two rights of forty' 0000000000000402 "$(status CapEff)"
@@ -24,6 +24,9 @@ check_error 'the system can be read only' 'Read-only file system' touch "$(seen 
 check_error 'other disks too' 'Read-only file system' touch "$(seen "$TEST_DIR/disk/file")"
 check 'the data can be written' touch "$(seen "$TEST_DIR/data/file")"
 rm "$TEST_DIR/data/file"
+check 'so can the backup' touch "$(seen "$TEST_DIR/backup/File")"
+check_error 'but not the directory above it' 'Read-only file system' touch "$(seen "$TEST_DIR/file")"
+check_not 'a directory as the bucket loads no libcurl' grep -q libcurl "/proc/$NODE_PID/maps"
 check 'a disk that is unmounted is free' umount "$TEST_DIR/disk"
 is_free() { ! grep -q " $TEST_DIR/disk " "/proc/$NODE_PID/mounts"; }
 check 'for the node as well' is_free

@@ -138,7 +138,7 @@ static void objects_come_back_until_they_are_removed(void **state)
         simple(BUCKET_REMOVE, key, ERROR_NONE);
         simple(BUCKET_GET, key, ERROR_NOT_FOUND);
     }
-    assert_listing("round/", "", true, "");
+    assert_listing("round/", "", false, "");
 }
 
 static void ranges_and_limits_are_exact(void **state)
