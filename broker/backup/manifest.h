@@ -18,9 +18,10 @@ struct manifest_head {
     int64_t end_offset;
     int64_t batch_bytes; /* Of all pieces. */
     int32_t last_epoch;
+    int64_t first_end_offset; /* Once the log starts here, the first piece is to be dropped. */
 };
 
-enum { MANIFEST_HEAD_BYTES = 60 };
+enum { MANIFEST_HEAD_BYTES = 68 };
 void manifest_head_encode(const struct manifest_head *head, uint8_t ret_bytes[MANIFEST_HEAD_BYTES]);
 bool manifest_head_decode(const uint8_t bytes[MANIFEST_HEAD_BYTES], struct manifest_head *ret_head);
 

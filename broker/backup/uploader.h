@@ -12,10 +12,11 @@ extern const struct backup_part uploader_part;
 struct uploader_standing {
     /* The catalog's manifest. Zero if it has none, or one that does not count: of another
      * generation, or wholly below the log start. A new leader's high watermark may be below its
-     * end. */
+     * end, and its log start below its start. */
     struct manifest_head head;
     /* The log does not go on where `head` ends: an election cut it, or it was compacted beyond that
-     * offset. No checkpoint may name `head`. The uploader mends it. */
+     * offset. No checkpoint may name `head`. The uploader mends it. It is also set while the log
+     * is being opened to find out, and while this node does not upload the partition. */
     bool is_outdated;
     /* Committed behind `head`, as measured a moment ago. -1: not measured yet. */
     int64_t backlog_bytes;

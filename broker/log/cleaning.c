@@ -58,6 +58,13 @@ static enum error dirty_add(struct log *log, struct segment *segment, int64_t no
 enum error log_cleanable(struct log *log, int64_t cleaned_offset, int64_t now_ms,
                          struct log_lookup *lookup, struct log_cleanable *ret_cleanable)
 {
+    return log_cleanable_below(log, INT64_MAX, cleaned_offset, now_ms, lookup, ret_cleanable);
+}
+
+enum error log_cleanable_below(struct log *log, int64_t limit, int64_t cleaned_offset,
+                               int64_t now_ms, struct log_lookup *lookup,
+                               struct log_cleanable *ret_cleanable)
+{
     int64_t first = log->segments[0]->place.base_offset;
     /* Kafka: LogCleanerManager.cleanableOffsets; a log that begins or ends elsewhere by now. */
     if (cleaned_offset > first && cleaned_offset <= log->end_offset)
@@ -66,7 +73,7 @@ enum error log_cleanable(struct log *log, int64_t cleaned_offset, int64_t now_ms
     *ret_cleanable = cleanable;
     if (!log->config.compact_enabled || log->failed || log_damaged(log))
         return ERROR_NONE;
-    int64_t end = settled_end(log);
+    int64_t end = settled_end(log) < limit ? settled_end(log) : limit;
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; i + 1 < log->segment_count && error == ERROR_NONE; i++) {
         struct segment *segment = log->segments[i];

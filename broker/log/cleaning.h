@@ -37,6 +37,10 @@ struct log_cleanable {
  * transaction, nothing younger than min.compaction.lag.ms. */
 enum error log_cleanable(struct log *log, int64_t cleaned_offset, int64_t now_ms,
                          struct log_lookup *lookup, struct log_cleanable *ret_cleanable);
+/* The same, and no segment that ends above `limit`. Keys above it are not read either. */
+enum error log_cleanable_below(struct log *log, int64_t limit, int64_t cleaned_offset,
+                               int64_t now_ms, struct log_lookup *lookup,
+                               struct log_cleanable *ret_cleanable);
 
 /* Dirty enough, by min.cleanable.dirty.ratio, or overdue. */
 bool log_cleanable_due(const struct log *log, const struct log_cleanable *cleanable);

@@ -1,4 +1,5 @@
 log_sources = files(
+    'backlog.c',
     'batch_check.c',
     'batch_source.c',
     'checkpoint_file.c',

@@ -7,9 +7,10 @@
  *             '---------------------------------------------------------------------------'
  *
  * Nothing is allocated while no log is due. */
-#include "partition/replica.h"
+#include "partition/cleaner.h"
 
 #include "base/report.h"
+#include "partition/replica.h"
 
 enum {
     PIECE_BYTES = 4 << 20, /* Some ten milliseconds: a sync does not wait for more. */
@@ -18,6 +19,23 @@ enum {
     BACKOFF_MS_MIN = 100,
     THROTTLE_MS_MAX = 60000,
 };
+
+void partition_table_gate_cleaner(struct partition_table *table, struct cleaner_gate *gate)
+{
+    table->cleaner.gate = gate;
+    table->cleaner.is_barred = gate == NULL;
+}
+
+int64_t partition_cleaned_offset(const struct partition *partition)
+{
+    return log_directory_cleaned_offset(partition->table->options.directory,
+                                        partition->topic->directory, partition->index);
+}
+
+bool partition_is_being_cleaned(const struct partition *partition)
+{
+    return partition->table->cleaner.partition == partition;
+}
 
 /* ---- which log ---- */
 
@@ -53,11 +71,11 @@ static void choice_consider(void *context, struct partition *partition)
     struct log_cleanable cleanable;
     if (!is_candidate(choice, partition))
         return;
-    int64_t cleaned_offset = log_directory_cleaned_offset(
-        table->options.directory, partition->topic->directory, partition->index);
+    struct cleaner_gate *gate = table->cleaner.gate;
+    int64_t limit = gate != NULL ? gate->limit(gate, partition) : INT64_MAX;
     /* What cannot be read now is looked at again after the next backoff. */
-    if (log_cleanable(partition->log, cleaned_offset, choice->now_ms, &table->cleaner.lookup,
-                      &cleanable) != ERROR_NONE ||
+    if (log_cleanable_below(partition->log, limit, partition_cleaned_offset(partition),
+                            choice->now_ms, &table->cleaner.lookup, &cleanable) != ERROR_NONE ||
         !log_cleanable_due(partition->log, &cleanable))
         return;
     double ratio =
@@ -131,6 +149,8 @@ static void cleaning_end(struct partition_table *table)
         partition->clean_after_ms = executor_monotonic_ms(executor) + FAILED_WAIT_MS;
     if (!partition->deleted)
         cleaning_report(partition, &result);
+    if (cleaner->gate != NULL)
+        cleaner->gate->cleaned(cleaner->gate, partition);
     partition_unref(partition);
     table->works_under_way--;
     if (!table->closing)
@@ -217,7 +237,7 @@ static void cleaner_due(struct timer *timer)
         return;
     }
     struct log_lookup *lookup = &table->cleaner.lookup;
-    if (!table->options.cleaner.enabled) {
+    if (!table->options.cleaner.enabled || table->cleaner.is_barred) {
         log_lookup_end(lookup);
         return;
     }

@@ -218,6 +218,8 @@ struct cleaner {
     struct log_cleaning *cleaning; /* NULL: none. */
     struct partition *partition;   /* Counted. */
     uint64_t bytes_read;
+    struct cleaner_gate *gate; /* cleaner.h; NULL: none. */
+    bool is_barred;            /* No cleaning begins any more. */
 };
 
 /* See scrub.c. While `work` is under way the pool thread owns slice, codec and results. */

@@ -106,7 +106,8 @@ static bool lay_out(struct manifest_writing *writing)
                                             .start_offset = manifest->pieces[0].base_offset,
                                             .end_offset = manifest->pieces[count - 1].end_offset,
                                             .batch_bytes = bytes_of(manifest->pieces, count),
-                                            .last_epoch = manifest->pieces[count - 1].last_epoch};
+                                            .last_epoch = manifest->pieces[count - 1].last_epoch,
+                                            .first_end_offset = manifest->pieces[0].end_offset};
     for (uint32_t i = 0; i < page_count; i++)
         if (!page_lay_out(writing, i, front + i * MANIFEST_PAGE_PIECES))
             return false;

@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The new pieces of a job. They are cut one after the other on the pool, because each begins where
+ * the last has ended, and put in parallel. The limits hold for all jobs of the node together. */
+#include "backup/uploader/state.h"
+
+#include "record/batch.h"
+
+enum {
+    CUTS_MAX = 2, /* The same threads sync for the producers. */
+    PUTS_MAX = 16,
+    HELD_BYTES_MAX = 128 << 20,
+    /* A long backlog goes up in several changes, so that a restart loses little. */
+    JOB_PIECES_MAX = 64,
+    JOB_MS = 2000
+};
+
+struct upload_put {
+    struct list link;
+    struct upload_job *job;
+    int64_t held_bytes;
+    bool is_running; /* The cut, or the request until its `done`. */
+    struct bucket_request request;
+    /* The pool thread owns the rest, and the request's key and body, while it cuts. */
+    struct work work;
+    struct log_cut *cut;
+    struct log_piece piece;
+    bool looks_for_gaps;
+    bool has_gaps;
+    enum error error;
+};
+
+static void put_free(struct upload_put *put)
+{
+    struct uploader *uploader = put->job->entry->uploader;
+    uploader->puts--;
+    uploader->held_bytes -= put->held_bytes;
+    list_remove(&put->link);
+    bucket_request_done(&put->request);
+    memory_free(put);
+    executor_timer_start(uploader->executor, &uploader->turn_timer, 0);
+}
+
+void upload_cutting_cancel(struct upload_job *job)
+{
+    list_for_each_safe(link, &job->puts)
+    {
+        struct upload_put *put = container_of(link, struct upload_put, link);
+        if (put->is_running)
+            bucket_cancel(&put->request);
+        else
+            put_free(put);
+    }
+}
+
+static void put_done(struct bucket_request *request)
+{
+    struct upload_put *put = container_of(request, struct upload_put, request);
+    struct upload_job *job = put->job;
+    struct failure failure = request->failure;
+    failure.code = request->error;
+    put->is_running = false;
+    if (failure.code == ERROR_NONE)
+        job->entry->uploader->uploaded_bytes += put->piece.batch_bytes;
+    if (failure.code == ERROR_NONE || job->failure.code != ERROR_NONE)
+        put_free(put);
+    else
+        upload_job_stumble(job, &failure);
+    upload_job_advance(job);
+}
+
+/* ---- one cut ---- */
+
+static bool lacks_records(const struct log_piece *piece, const uint8_t *batches)
+{
+    int64_t records = 0;
+    struct batch_header header;
+    for (size_t at = 0; at < piece->batch_bytes; at += header.size) {
+        if (batch_header_read(batches + at, piece->batch_bytes - at, &header) != ERROR_NONE)
+            return true;
+        records += header.record_count;
+    }
+    return records < piece->end_offset - piece->base_offset;
+}
+
+static void cut_run(struct work *work)
+{
+    struct upload_put *put = container_of(work, struct upload_put, work);
+    struct log_piece named = put->piece;
+    struct buffer *payload;
+    put->error = log_cut_run(put->cut, &put->piece, &payload);
+    if (put->error != ERROR_NONE)
+        return;
+    put->has_gaps = put->looks_for_gaps && lacks_records(&put->piece, payload->data);
+    object_seal(payload, OBJECT_PIECE, put->request.key);
+    put->request.body = payload;
+    put->piece.generation = named.generation;
+    put->piece.id = named.id;
+    put->piece.object_bytes = (uint32_t)payload->size;
+}
+
+static void cut_failed(struct upload_job *job, enum error error)
+{
+    struct partition *partition = job->entry->partition;
+    struct partition_glance glance;
+    struct failure failure = {0};
+    partition_glance(partition, &glance);
+    if (error == ERROR_CORRUPT_MESSAGE)
+        partition_suspect(partition, job->next_offset, (size_t)job->entry->uploader->piece_bytes);
+    if (job->next_offset < glance.log_start_offset)
+        upload_job_cancel(job); /* Retention was faster. */
+    else if (!job->is_whole && (job->added_count > 0 || job->changes))
+        job->end_offset = job->next_offset; /* The next job meets the error first. */
+    else if (failure_at(&failure, error, "read from offset %lld", (long long)job->next_offset) !=
+             ERROR_NONE)
+        upload_job_fail(job, &failure);
+}
+
+static void cut_done(struct work *work)
+{
+    struct upload_put *put = container_of(work, struct upload_put, work);
+    struct upload_job *job = put->job;
+    struct uploader *uploader = job->entry->uploader;
+    log_cut_free(put->cut);
+    uploader->cuts--;
+    job->is_busy = put->is_running = false;
+    if (put->error != ERROR_NONE || put->has_gaps || job->failure.code != ERROR_NONE) {
+        enum error error = put->error;
+        put_free(put);
+        if (job->failure.code == ERROR_NONE && error != ERROR_NONE) {
+            cut_failed(job, error);
+        } else if (job->failure.code == ERROR_NONE) {
+            job->entry->known.is_cleaned_beyond = true;
+            upload_job_cancel(job);
+        }
+    } else {
+        uploader->held_bytes += (int64_t)put->request.body->capacity - put->held_bytes;
+        put->held_bytes = (int64_t)put->request.body->capacity;
+        job->added[job->added_count++] = put->piece;
+        job->next_offset = put->piece.end_offset;
+        job->left_bytes -= put->piece.batch_bytes;
+        if (!rate_is_unlimited(uploader->copy_rate))
+            rate_limit_spend(&uploader->rate, put->piece.object_bytes);
+    }
+    /* The jobs that have waited longer come first. */
+    executor_timer_start(uploader->executor, &uploader->turn_timer, 0);
+}
+
+static struct upload_put *put_new(struct upload_job *job)
+{
+    struct uploader *uploader = job->entry->uploader;
+    if (job->added_count == job->added_capacity) {
+        uint32_t capacity = job->added_capacity == 0 ? 2 : 2 * job->added_capacity;
+        struct log_piece *grown = memory_resize(job->added, capacity * sizeof *grown);
+        if (grown == NULL)
+            return NULL;
+        job->added = grown;
+        job->added_capacity = capacity;
+    }
+    struct upload_put *put = memory_allocate(sizeof *put);
+    if (put == NULL)
+        return NULL;
+    *put = (struct upload_put){
+        .job = job,
+        .held_bytes = uploader->piece_bytes,
+        .is_running = true,
+        .work = {.run = cut_run, .done = cut_done},
+        .piece = {.generation = job->generation, .id = uuid_random(uploader->executor)},
+        /* The cleaner's checkpoint misses a log that was copied from a compacted one. */
+        .looks_for_gaps = !job->is_whole && job->copied == NULL &&
+                          partition_config(job->entry->partition)->log.compact_enabled &&
+                          job->next_offset < job->entry->known.doubt_offset};
+    char key[BUCKET_KEY_BYTES];
+    object_key(OBJECT_PIECE, &put->piece.generation, &put->piece.id, key);
+    bucket_request_init(&put->request, uploader->backup->bucket, BUCKET_PUT, key);
+    put->request.done = put_done;
+    uploader->puts++;
+    uploader->held_bytes += put->held_bytes;
+    list_push(&job->puts, &put->link);
+    return put;
+}
+
+static enum error cut_start(struct upload_job *job)
+{
+    struct uploader *uploader = job->entry->uploader;
+    struct log_cut_options options = {.base_offset = job->next_offset,
+                                      .end_offset = job->end_offset,
+                                      .bytes = (size_t)uploader->piece_bytes,
+                                      .spare_bytes = OBJECT_TRAILER_BYTES};
+    struct log *log;
+    struct log_cut *cut = NULL;
+    enum error error = partition_await(job->entry->partition, &job->lookup);
+    if (error == ERROR_NONE)
+        error = partition_log(job->entry->partition, &log);
+    if (error == ERROR_NONE)
+        error = log_cut_begin(log, &options, &job->lookup, &cut);
+    if (log_lookup_wait(&job->lookup, uploader->executor, upload_job_looked_up))
+        return ERROR_NONE;
+    log_lookup_end(&job->lookup);
+    if (error != ERROR_NONE)
+        return error;
+    struct upload_put *put = put_new(job);
+    if (put == NULL) {
+        log_cut_free(cut);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    put->cut = cut;
+    job->is_busy = true;
+    uploader->cuts++;
+    list_remove(&job->link);
+    list_push(&uploader->jobs, &job->link);
+    executor_work(uploader->executor, &put->work);
+    return ERROR_NONE;
+}
+
+/* ---- all cuts ---- */
+
+static bool wants_more(const struct upload_job *job)
+{
+    const struct uploader *uploader = job->entry->uploader;
+    bool is_long = job->added_count >= JOB_PIECES_MAX ||
+                   (job->added_count > 0 &&
+                    executor_monotonic_ms(uploader->executor) > job->begun_ms + JOB_MS);
+    return job->next_offset < job->end_offset && (job->is_whole || !is_long) &&
+           job->added_count <= MANIFEST_PIECES_MAX &&
+           (job->is_flush || job->left_bytes >= uploader->piece_bytes);
+}
+
+static bool may_cut(const struct upload_job *job)
+{
+    struct uploader *uploader = job->entry->uploader;
+    /* The gate lets no further cleaning begin, so the log stays as it is from then on. */
+    if (job->is_whole && partition_is_being_cleaned(job->entry->partition))
+        return false;
+    if (uploader->cuts == CUTS_MAX || uploader->puts == PUTS_MAX ||
+        (uploader->puts > 0 && uploader->held_bytes + uploader->piece_bytes > HELD_BYTES_MAX))
+        return false;
+    if (rate_is_unlimited(uploader->copy_rate) ||
+        rate_limit_left(&uploader->rate, uploader->copy_rate,
+                        executor_monotonic_ms(uploader->executor)))
+        return true;
+    if (!timer_running(&uploader->turn_timer))
+        executor_timer_start(uploader->executor, &uploader->turn_timer,
+                             rate_limit_wait_ms(&uploader->rate, uploader->copy_rate));
+    return false;
+}
+
+bool upload_cutting_advance(struct upload_job *job)
+{
+    list_for_each(link, &job->puts)
+    {
+        struct upload_put *put = container_of(link, struct upload_put, link);
+        if (!put->is_running) {
+            put->is_running = true;
+            bucket_start(&put->request);
+        }
+    }
+    if (wants_more(job) && may_cut(job)) {
+        enum error error = cut_start(job);
+        if (error == ERROR_NOT_FOUND) /* Compaction has left no batch there. */
+            job->end_offset = job->next_offset;
+        else if (error != ERROR_NONE)
+            cut_failed(job, error);
+    }
+    return job->failure.code == ERROR_NONE && !wants_more(job) && list_empty(&job->puts);
+}

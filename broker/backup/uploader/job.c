@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One change of a manifest: load it, decide which pieces stay, add new ones, store and propose.
+ *
+ * While the bucket is away a job keeps its pieces and repeats the step that failed. The jobs are
+ * few, so that also bounds the requests of a node with many partitions. */
+#include "backup/uploader/state.h"
+
+#include "base/report.h"
+#include "log/tier.h"
+
+#include <stdio.h>
+
+enum {
+    PAUSE_MS_MAX = 5000,
+    BACK_OFF_MS_MAX = 300000,
+    FRUITLESS_MS = 1000,
+    SHRINK_BACK_OFF_MS = 3600000
+};
+
+static struct manifest_head noted_head(const struct upload_job *job)
+{
+    struct uuid id = partition_topic_id(job->entry->partition);
+    return manifest_head_of(job->entry->uploader->catalog, &id,
+                            partition_index(job->entry->partition));
+}
+
+static int64_t doubled(int64_t ms, int64_t most_ms)
+{
+    return ms == 0 ? UPLOAD_RETRY_MS_MIN : 2 * ms < most_ms ? 2 * ms : most_ms;
+}
+
+/* ---- errors ---- */
+
+void upload_job_fail(struct upload_job *job, const struct failure *failure)
+{
+    struct uploader *uploader = job->entry->uploader;
+    if (job->failure.code != ERROR_NONE)
+        return;
+    job->failure = *failure;
+    executor_timer_stop(uploader->executor, &job->pause);
+    log_lookup_end(&job->lookup);
+    manifest_load_cancel(&job->load);
+    manifest_store_cancel(&job->store);
+    upload_cutting_cancel(job);
+    executor_timer_start(uploader->executor, &uploader->turn_timer, 0);
+}
+
+void upload_job_cancel(struct upload_job *job)
+{
+    upload_job_fail(job, &(struct failure){.code = ERROR_INTERRUPTED});
+}
+
+/* The partition or its manifest has moved on. The next look shows what is left to do. */
+static bool is_harmless(enum error error)
+{
+    return error == ERROR_INTERRUPTED || error == ERROR_CLOSING ||
+           error == ERROR_FENCED_LEADER_EPOCH || error == ERROR_INVALID_UPDATE_VERSION ||
+           error == ERROR_UNKNOWN_TOPIC_ID || error == ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+void upload_job_stumble(struct upload_job *job, const struct failure *failure)
+{
+    enum error error = failure->code;
+    if (job->failure.code != ERROR_NONE)
+        return;
+    if (!error_is_retriable(error) && !error_is_shortage(error) && error != ERROR_NOT_PERMITTED &&
+        error != ERROR_STORAGE) {
+        upload_job_fail(job, failure);
+        return;
+    }
+    upload_note_trouble(job->entry, failure);
+    if (timer_running(&job->pause))
+        return;
+    job->pause_ms = doubled(job->pause_ms, PAUSE_MS_MAX);
+    executor_timer_start(job->entry->uploader->executor, &job->pause, job->pause_ms);
+}
+
+static void pause_over(struct timer *timer)
+{
+    upload_job_advance(container_of(timer, struct upload_job, pause));
+}
+
+/* ---- loading ---- */
+
+static void manifest_keep(struct upload_entry *entry, struct manifest *manifest)
+{
+    manifest_free(entry->manifest);
+    entry->manifest = manifest;
+}
+
+static void loaded(struct manifest_load *load)
+{
+    struct upload_job *job = container_of(load, struct upload_job, load);
+    job->is_busy = false;
+    if (load->error == ERROR_NONE) {
+        manifest_keep(job->entry, load->manifest);
+    } else {
+        /* The next job lists the log's own pieces, and uploads the rest again. */
+        if (load->error == ERROR_NOT_FOUND || load->error == ERROR_CORRUPT_MESSAGE)
+            job->entry->known.lost_id = load->head.id;
+        upload_job_stumble(job, &load->failure);
+    }
+    upload_job_advance(job);
+}
+
+static void load_start(struct upload_job *job, const struct manifest_head *head)
+{
+    job->load = (struct manifest_load){.bucket = job->entry->uploader->backup->bucket,
+                                       .head = *head,
+                                       .known = job->entry->manifest,
+                                       .done = loaded};
+    job->is_busy = true;
+    manifest_load_start(&job->load);
+}
+
+/* ---- the plan ---- */
+
+static int64_t kept_end(const struct upload_job *job, const struct upload_view *view)
+{
+    return job->kept_count > 0 ? job->kept[job->kept_count - 1].end_offset : view->start_offset;
+}
+
+static void keep(struct upload_job *job, const struct upload_view *view,
+                 const struct log_piece *pieces, uint32_t count)
+{
+    for (; count > 0 && pieces->end_offset <= view->start_offset; count--)
+        pieces++;
+    job->kept = pieces;
+    job->kept_count = count;
+}
+
+static void drop_diverged(struct upload_job *job, const struct upload_view *view)
+{
+    while (job->kept_count > 0 && !upload_log_agrees(view->log, kept_end(job, view),
+                                                     job->kept[job->kept_count - 1].last_epoch))
+        job->kept_count--;
+    if (kept_end(job, view) < view->from_offset)
+        job->dropped_offset = kept_end(job, view);
+}
+
+/* The manifest lacks pieces that the log reads from: it is lost, or the catalog has gone back. */
+static bool keep_those_of_log(struct upload_job *job, const struct upload_view *view)
+{
+    uint32_t count;
+    const struct log_piece *pieces = log_pieces(view->log, &count);
+    job->copied = memory_allocate_array(count, sizeof *pieces);
+    if (job->copied == NULL)
+        return false;
+    if (count > 0)
+        memcpy(job->copied, pieces, count * sizeof *pieces);
+    keep(job, view, job->copied, count);
+    return true;
+}
+
+/* An old piece before one from a log that was compacted since would bring deleted keys back. So
+ * such a log is uploaded from its start. */
+static void plan_whole(struct upload_job *job, const struct upload_view *view)
+{
+    struct partition *partition = job->entry->partition;
+    bool is_compacted = partition_config(partition)->log.compact_enabled ||
+                        partition_cleaned_offset(partition) > kept_end(job, view);
+    if (!is_compacted || log_local_start(view->log) > view->start_offset)
+        return;
+    job->is_optional = !view->is_outdated && upload_has_shrunk(job->entry, view);
+    job->is_whole = job->is_optional || view->is_outdated || job->kept_count == 0;
+    if (job->is_whole)
+        job->kept_count = 0;
+}
+
+static enum error plan_make(struct upload_job *job, const struct upload_view *view)
+{
+    const struct upload_entry *entry = job->entry;
+    if (!uuid_is_zero(&view->head.id))
+        keep(job, view, entry->manifest->pieces, entry->manifest->piece_count);
+    if (view->is_outdated)
+        drop_diverged(job, view);
+    if (kept_end(job, view) < log_local_start(view->log) && !keep_those_of_log(job, view))
+        return ERROR_OUT_OF_MEMORY;
+    plan_whole(job, view);
+    job->changes = view->drops || view->is_outdated || job->is_optional;
+    job->next_offset = kept_end(job, view);
+    job->end_offset = log_stable_offset(view->log);
+    /* Without a measure the cut shows why there is none. */
+    job->is_flush =
+        job->is_whole || entry->known.flush_offset > job->next_offset || entry->known.is_unreadable;
+    if (entry->known.is_measured && entry->known.from.offset == job->next_offset)
+        job->left_bytes = entry->known.stable_bytes;
+    job->phase = UPLOAD_CUT;
+    return ERROR_NONE;
+}
+
+void upload_job_looked_up(struct log_lookup *lookup)
+{
+    upload_job_advance(container_of(lookup, struct upload_job, lookup));
+}
+
+static void plan(struct upload_job *job)
+{
+    struct upload_entry *entry = job->entry;
+    enum error error = partition_await(entry->partition, &job->lookup);
+    if (log_lookup_wait(&job->lookup, entry->uploader->executor, upload_job_looked_up))
+        return;
+    log_lookup_end(&job->lookup);
+    if (error == ERROR_NONE) {
+        struct upload_view view = upload_view_of(entry);
+        if (!uuid_is_zero(&view.head.id) &&
+            (entry->manifest == NULL || !uuid_equals(&entry->manifest->head.id, &view.head.id)))
+            load_start(job, &view.head);
+        else
+            error = plan_make(job, &view);
+    }
+    struct failure failure = {0};
+    if (error != ERROR_NONE && failure_at(&failure, error, "open the log") != ERROR_NONE)
+        upload_job_fail(job, &failure);
+}
+
+/* ---- storing ---- */
+
+static void report_dropped(const struct upload_job *job)
+{
+    struct partition_reporter *reporter = job->entry->uploader->backup->reporter;
+    char detail[240];
+    if (reporter == NULL || job->dropped_offset < 0)
+        return;
+    (void)snprintf(detail, sizeof detail,
+                   "offset=%lld reason=\"the leader's log does not have the records that were "
+                   "uploaded from there on\" lost=\"nothing that an older checkpoint has\"",
+                   (long long)job->dropped_offset);
+    reporter->report(reporter, REPORT_WARNING, "backup_diverged",
+                     partition_topic(job->entry->partition), partition_index(job->entry->partition),
+                     detail);
+}
+
+static void succeed(struct upload_job *job, const struct uuid *id)
+{
+    struct upload_knowledge *known = &job->entry->known;
+    known->is_checked = true;
+    known->checked_id = *id;
+    if (job->is_whole || job->changes)
+        known->is_cleaned_beyond = false;
+    if (job->is_whole)
+        known->doubt_offset = 0;
+    job->phase = UPLOAD_OVER;
+}
+
+static void stored(struct manifest_store *store)
+{
+    struct upload_job *job = container_of(store, struct upload_job, store);
+    job->is_busy = false;
+    if (store->error == ERROR_NONE) {
+        manifest_keep(job->entry, store->manifest);
+        report_dropped(job);
+        succeed(job, &store->manifest->head.id);
+    } else {
+        upload_job_stumble(job, &store->failure);
+    }
+    upload_job_advance(job);
+}
+
+static void store_start(struct upload_job *job)
+{
+    struct upload_entry *entry = job->entry;
+    bool stays_empty = uuid_is_zero(&job->noted_id) && job->kept_count == 0;
+    if (job->added_count == 0 && (!job->changes || stays_empty)) {
+        entry->known.retry_ms = executor_monotonic_ms(entry->uploader->executor) + FRUITLESS_MS;
+        succeed(job, &job->noted_id);
+        return;
+    }
+    job->store = (struct manifest_store){.bucket = entry->uploader->backup->bucket,
+                                         .catalog = entry->uploader->catalog,
+                                         .generation = job->generation,
+                                         .topic_id = partition_topic_id(entry->partition),
+                                         .partition = partition_index(entry->partition),
+                                         .leader_epoch = job->leader_epoch,
+                                         .known = entry->manifest,
+                                         .pieces = job->kept,
+                                         .piece_count = job->kept_count,
+                                         .added = job->added,
+                                         .added_count = job->added_count,
+                                         .deadline_ms = job->deadline_ms,
+                                         .done = stored};
+    job->is_busy = true;
+    manifest_store_start(&job->store);
+}
+
+/* ---- from step to step ---- */
+
+static void finish(struct upload_job *job)
+{
+    struct upload_entry *entry = job->entry;
+    struct uploader *uploader = entry->uploader;
+    struct upload_knowledge *known = &entry->known;
+    int64_t now_ms = executor_monotonic_ms(uploader->executor);
+    if (job->failure.code == ERROR_NONE) {
+        known->back_off_ms = 0;
+        upload_note_trouble(entry, NULL);
+    } else if (is_harmless(job->failure.code)) {
+        known->retry_ms = now_ms + UPLOAD_RETRY_MS_MIN;
+    } else {
+        known->back_off_ms = doubled(known->back_off_ms, BACK_OFF_MS_MAX);
+        known->retry_ms = now_ms + known->back_off_ms;
+        if (job->is_optional) /* New records must not wait behind a job that always fails. */
+            known->shrink_ms = now_ms + SHRINK_BACK_OFF_MS;
+        upload_note_trouble(entry, &job->failure);
+    }
+    list_remove(&job->link);
+    uploader->job_count--;
+    entry->job = NULL;
+    memory_free(job->copied);
+    memory_free(job->added);
+    memory_free(job);
+    upload_mark(entry, true);
+}
+
+/* The catalog also tells the outcome of a proposal that has timed out. */
+static void check(struct upload_job *job)
+{
+    struct upload_entry *entry = job->entry;
+    struct manifest_head noted = noted_head(job);
+    struct failure failure = {0};
+    if (!upload_is_ours(entry) || partition_leader_epoch(entry->partition) != job->leader_epoch ||
+        !uuid_equals(&entry->uploader->backup->generation, &job->generation) ||
+        !uuid_equals(&noted.id, &job->noted_id)) {
+        upload_job_cancel(job);
+    } else if (executor_monotonic_ms(entry->uploader->executor) > job->deadline_ms) {
+        (void)failure_because(&failure, ERROR_REQUEST_TIMED_OUT,
+                              "it took more than a quarter of topicfs.backup.grace.ms");
+        upload_job_fail(job, &failure);
+    }
+}
+
+static bool goes_on(const struct upload_job *job, enum upload_phase phase)
+{
+    return job->phase == phase && job->failure.code == ERROR_NONE && !job->is_busy &&
+           !timer_running(&job->pause) && !log_lookup_is_waiting(&job->lookup);
+}
+
+void upload_job_advance(struct upload_job *job)
+{
+    if (job->is_busy)
+        return;
+    if (job->phase != UPLOAD_OVER)
+        check(job);
+    if (goes_on(job, UPLOAD_PLAN))
+        plan(job);
+    if (goes_on(job, UPLOAD_CUT) && upload_cutting_advance(job))
+        job->phase = UPLOAD_STORE;
+    if (goes_on(job, UPLOAD_STORE))
+        store_start(job);
+    if (!job->is_busy && list_empty(&job->puts) &&
+        (job->phase == UPLOAD_OVER || job->failure.code != ERROR_NONE))
+        finish(job);
+}
+
+bool upload_job_start(struct upload_entry *entry)
+{
+    struct uploader *uploader = entry->uploader;
+    struct upload_job *job = memory_allocate(sizeof *job);
+    if (job == NULL)
+        return false;
+    int64_t now_ms = executor_monotonic_ms(uploader->executor);
+    int64_t grace_ms =
+        config_node_number(uploader->backup->broker->config, "topicfs.backup.grace.ms");
+    *job = (struct upload_job){.entry = entry,
+                               .generation = uploader->generation,
+                               .leader_epoch = entry->known.leader_epoch,
+                               .begun_ms = now_ms,
+                               .deadline_ms = now_ms + grace_ms / 4,
+                               .pause.fire = pause_over,
+                               .dropped_offset = -1};
+    job->noted_id = noted_head(job).id;
+    list_init(&job->puts);
+    list_push(&uploader->jobs, &job->link);
+    uploader->job_count++;
+    entry->job = job;
+    executor_timer_start(uploader->executor, &uploader->turn_timer, 0);
+    return true;
+}
