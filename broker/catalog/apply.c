@@ -27,7 +27,11 @@ static enum error apply_producer_ids(struct apply *apply)
     int64_t first = apply->image->producer_id_next;
     if (first > INT64_MAX - CATALOG_PRODUCER_ID_BLOCK)
         return ERROR_UNKNOWN_SERVER;
-    image_producer_id_set(apply->image, first + CATALOG_PRODUCER_ID_BLOCK);
+    int64_t least = apply->command->node_epoch; /* See catalog_producer_ids_command. */
+    if (least < 0 || least > INT64_MAX / 2)
+        return ERROR_INVALID_REQUEST;
+    if (least == 0 || least > first)
+        image_producer_id_set(apply->image, least == 0 ? first + CATALOG_PRODUCER_ID_BLOCK : least);
     apply->outcome->producer_id_first = first;
     return ERROR_NONE;
 }
@@ -97,7 +101,7 @@ static bool is_ahead_of_level(const struct apply *apply)
                  command->deleted_ms != 0;
     return (command->placed && level < CATALOG_LEVEL_PLACED) ||
            (command->leader_epoch != 0 && level < CATALOG_LEVEL_SECURITY) ||
-           (command->kind == CATALOG_NOTE_SET && level < CATALOG_LEVEL_BACKUP) ||
+           (command_needs_backup_level(command) && level < CATALOG_LEVEL_BACKUP) ||
            (trash && level < CATALOG_LEVEL_TRASH) ||
            (command_needs_recovery_level(command) && level < CATALOG_LEVEL_RECOVERY);
 }

@@ -5,13 +5,14 @@
  *    '---- level raised, groups may be stored --> MOVING -- every partition --^
  *                                                           has its note
  */
+#include "catalog/restoring.h"
 #include "catalog/state.h"
 
 #include <stdio.h>
 
 enum { FEATURE_NAME_BYTES_MAX = 255 };
 
-static const char group_places_feature[] = "topicfs.groups";
+static const char group_places_feature[] = CATALOG_GROUP_PLACES_FEATURE;
 static const char note_prefix[] = "topicfs.groups.";
 static const char offsets_topic[] = "__consumer_offsets";
 

@@ -68,7 +68,11 @@ static enum error topic_begin(struct apply *apply, struct topic_entry *entry)
 enum error apply_topic_create(struct apply *apply)
 {
     const struct catalog_command *command = apply->command;
-    if (!topic_name_valid(command->topic_name))
+    enum error error = restoring_check(apply);
+    if (error != ERROR_NONE)
+        return error;
+    if (command->deleted_ms != 0 ? !trash_name_valid(command->topic_name)
+                                 : !topic_name_valid(command->topic_name))
         return ERROR_INVALID_TOPIC;
     if (image_topic_find(apply->image, command->topic_name) != NULL)
         return ERROR_TOPIC_ALREADY_EXISTS;
@@ -79,17 +83,22 @@ enum error apply_topic_create(struct apply *apply)
         return ERROR_INVALID_REQUEST;
 
     struct topic_entry *entry;
-    enum error error =
+    error =
         topic_entry_new(command->topic_name, &command->topic_id, command->wall_clock_ms, &entry);
     if (error != ERROR_NONE)
         return error;
-    if (image_apart_find(apply->image, command->topic_name) != NULL)
+    if (command->resource_name.size > 0)
+        error = restoring_name(apply, entry);
+    else if (image_apart_find(apply->image, command->topic_name) != NULL)
         error = topic_entry_set_apart(entry);
     if (error == ERROR_NONE)
         error = topic_begin(apply, entry);
     if (error == ERROR_NONE)
+        error = restoring_mark(apply, 0);
+    if (error == ERROR_NONE)
         error = image_topic_insert(apply->image, entry);
     if (error != ERROR_NONE) {
+        restoring_unmark(apply, 0);
         topic_entry_free(entry);
         return error;
     }
@@ -115,12 +124,19 @@ enum error apply_topic_delete(struct apply *apply)
 enum error apply_partitions_add(struct apply *apply)
 {
     struct topic_entry *entry = image_topic_find_id(apply->image, &apply->command->topic_id);
-    if (entry == NULL || entry->topic.deleted_ms != 0)
+    if (entry == NULL || entry->topic.deleted_ms != apply->command->deleted_ms)
         return ERROR_UNKNOWN_TOPIC_ID;
-    if (entry->topic.partition_count != apply->command->expected_count)
+    uint32_t first = entry->topic.partition_count;
+    if (first != apply->command->expected_count)
         return ERROR_INVALID_PARTITIONS;
-    enum error error = partitions_begin(apply, apply->image, entry);
+    enum error error = restoring_check(apply);
+    if (error == ERROR_NONE)
+        error = restoring_mark(apply, first);
+    if (error == ERROR_NONE)
+        error = partitions_begin(apply, apply->image, entry);
     if (error == ERROR_NONE)
         notify_topic_changed(apply->catalog, entry);
+    else
+        restoring_unmark(apply, first);
     return error;
 }

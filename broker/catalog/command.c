@@ -36,9 +36,22 @@ bool command_needs_recovery_level(const struct catalog_command *command)
            (command->kind == CATALOG_NODE_REGISTER && command->node.stored_epoch != 0);
 }
 
+/* See restoring.h. */
+static bool may_restore(enum catalog_command_kind kind)
+{
+    return kind == CATALOG_TOPIC_CREATE || kind == CATALOG_PARTITIONS_ADD;
+}
+
+bool command_needs_backup_level(const struct catalog_command *command)
+{
+    return command->kind == CATALOG_NOTE_SET ||
+           (may_restore(command->kind) && command->note.key.size > 0) ||
+           (command->kind == CATALOG_PRODUCER_IDS && command->node_epoch != 0);
+}
+
 static uint8_t version_of(const struct catalog_command *command)
 {
-    if (command->kind == CATALOG_NOTE_SET)
+    if (command_needs_backup_level(command))
         return 8;
     if (command_needs_recovery_level(command))
         return 7;
@@ -225,6 +238,40 @@ static void read_note(struct decode *decode, struct catalog_command *command)
     command->note_expected = read_terminated(decode, true);
 }
 
+/* The fields that a restore adds to older kinds. */
+static void write_restoring(struct bytes_writer *writer, const struct catalog_command *command)
+{
+    if (command->kind == CATALOG_PRODUCER_IDS)
+        put_u64(writer, (uint64_t)command->node_epoch);
+    if (!may_restore(command->kind))
+        return;
+    if (command->kind == CATALOG_PARTITIONS_ADD)
+        put_u32(writer, (uint32_t)command->leader_epoch);
+    put_string(writer, command->note.key);
+    put_string(writer, command->note.value);
+    put_string(writer, command->note_expected);
+    put_string(writer, command->resource_name);
+    put_string(writer, command->deleted_by);
+    put_u64(writer, (uint64_t)command->deleted_ms);
+}
+
+static void read_restoring(struct decode *decode, struct catalog_command *command)
+{
+    if (command->kind == CATALOG_PRODUCER_IDS)
+        command->node_epoch = (int64_t)take_u64(&decode->reader);
+    if (!may_restore(command->kind))
+        return;
+    if (command->kind == CATALOG_PARTITIONS_ADD)
+        command->leader_epoch = (int32_t)take_u32(&decode->reader);
+    command->note.key = read_terminated(decode, false);
+    command->note.value = read_terminated(decode, false);
+    command->note_expected = read_text(&decode->reader);
+    command->resource_name = read_text(&decode->reader);
+    command->deleted_by = read_text(&decode->reader);
+    command->deleted_ms = (int64_t)take_u64(&decode->reader);
+    decode->reader.failed = decode->reader.failed || command->note.key.size == 0;
+}
+
 bool catalog_command_makes_partitions(const uint8_t *bytes, size_t size)
 {
     return size > KIND_AT &&
@@ -357,6 +404,8 @@ enum error catalog_command_encode(const struct catalog_command *command, uint8_t
         put_u8(&writer, command->placed);
     if (version_of(command) >= 5 && command->kind == CATALOG_TOPIC_CREATE)
         put_u32(&writer, (uint32_t)command->leader_epoch);
+    if (version_of(command) >= 8)
+        write_restoring(&writer, command);
     if (writer.failed || writer.size > CATALOG_COMMAND_BYTES_MAX) {
         memory_free(writer.data);
         return writer.refused ? ERROR_OUT_OF_MEMORY : ERROR_TOO_LARGE;
@@ -504,6 +553,8 @@ enum error catalog_command_decode(const uint8_t *bytes, size_t size, struct aren
         command.placed = take_flag(reader);
     if (decode.version >= 5 && command.kind == CATALOG_TOPIC_CREATE)
         command.leader_epoch = (int32_t)take_u32(reader);
+    if (decode.version >= 8)
+        read_restoring(&decode, &command);
     if (decode.refused)
         return ERROR_OUT_OF_MEMORY;
     if (reader->failed || reader->at != reader->end)

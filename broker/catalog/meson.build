@@ -29,6 +29,7 @@ catalog_sources = files(
     'partition_changes.c',
     'placement.c',
     'racks.c',
+    'restoring.c',
     'roles.c',
     'repeated.c',
     'snapshot.c',

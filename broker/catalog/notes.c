@@ -74,23 +74,31 @@ enum error apply_note_set(struct apply *apply)
     const char *value = config_set_get(present, (const char *)command->note.key.data);
     if (!slice_equals(slice_of(value), command->note_expected))
         return ERROR_INVALID_UPDATE_VERSION;
-    struct config_set *set;
-    error = config_changed_copy(present, CONFIG_DATA, &command->note, 1, &set);
-    if (error != ERROR_NONE)
-        return error;
-    error = image_config_set(apply->image, CATALOG_RESOURCE_NOTE, name, set);
+    error = note_put(apply->image, &command->topic_id, command->partition.index, &command->note);
     if (error == ERROR_NONE)
         notify_config_changed(apply->catalog, CATALOG_RESOURCE_NOTE, name);
-    else
+    return error;
+}
+
+enum error note_put(struct image *image, const struct uuid *topic_id, int32_t partition,
+                    const struct catalog_pair *note)
+{
+    char text[NAME_BYTES];
+    struct slice name = name_of(topic_id, partition, text);
+    struct config_set *set = NULL;
+    enum error error = ERROR_NONE;
+    if (note != NULL)
+        error = config_changed_copy(image_config_find(image, CATALOG_RESOURCE_NOTE, name),
+                                    CONFIG_DATA, note, 1, &set);
+    if (error == ERROR_NONE)
+        error = image_config_set(image, CATALOG_RESOURCE_NOTE, name, set);
+    if (error != ERROR_NONE)
         config_set_free(set);
     return error;
 }
 
 void notes_remove(struct image *image, const struct topic_entry *entry)
 {
-    char name[NAME_BYTES];
-    /* A removal needs no memory. */
     for (int32_t i = -1; i < (int32_t)entry->topic.partition_count; i++)
-        (void)image_config_set(image, CATALOG_RESOURCE_NOTE, name_of(&entry->topic.id, i, name),
-                               NULL);
+        (void)note_put(image, &entry->topic.id, i, NULL);
 }

@@ -8,6 +8,9 @@
 #define NOTE_RESTORE "restore"     /* Of the cluster: the job. */
 #define NOTE_RESTORING "restoring" /* Of a partition, from its creation until it is complete. */
 
+/* The feature that holds catalog_group_places. */
+#define CATALOG_GROUP_PLACES_FEATURE "topicfs.groups"
+
 static inline struct catalog_note catalog_restoring_note(const struct uuid *topic_id,
                                                          int32_t partition)
 {

@@ -33,6 +33,7 @@ struct apply {
 };
 
 bool command_needs_recovery_level(const struct catalog_command *command);
+bool command_needs_backup_level(const struct catalog_command *command);
 
 /* One function a kind of command; each changes everything or, on error, nothing, and tells the
  * watchers. */
@@ -64,6 +65,18 @@ enum error config_changed_copy(const struct config_set *present, enum config_sco
                                const struct catalog_pair *pairs, uint32_t count,
                                struct config_set **ret_set);
 
+/* Tells no watcher. NULL removes all notes of the partition, and needs no memory. */
+enum error note_put(struct image *image, const struct uuid *topic_id, int32_t partition,
+                    const struct catalog_pair *note);
 void notes_remove(struct image *image, const struct topic_entry *entry);
+
+/* ---- restoring.c: these do nothing for a command that is no restore's ---- */
+
+enum error restoring_check(const struct apply *apply);
+/* Gives a topic that is not in the image yet its directory and its place in the trash. */
+enum error restoring_name(const struct apply *apply, struct topic_entry *entry);
+/* Set and remove the notes of the command's partitions, which begin at index `first`. */
+enum error restoring_mark(const struct apply *apply, uint32_t first);
+void restoring_unmark(const struct apply *apply, uint32_t first);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "catalog/restoring.h"
 #include "catalog/roles.h"
 #include "group/group.h"
 #include "handle/proposal.h"
@@ -13,6 +14,7 @@
 #include "handle/security/login.h"
 #include "handle/security/quotas.h"
 #include "handle/share/share_state.h"
+#include "partition/restoring.h"
 #include "record/codec.h"
 #include "transaction/transaction.h"
 
@@ -245,7 +247,10 @@ static enum error follow_partition(struct broker *broker, const struct catalog_t
     if (hosts(&known, broker->node_id)) {
         struct partition_assignment assignment = assignment_of(topic, &known, broker->node_id);
         error = partition_table_assign(broker->partitions, topic->name, &topic->id, index, config,
-                                       &assignment, NULL, NULL);
+                                       &assignment, &local, NULL);
+        if (error == ERROR_NONE)
+            partition_set_restoring(local,
+                                    catalog_is_restoring(broker->catalog, &topic->id, index));
     } else if (local != NULL) {
         partition_retire(local, known.doubted_epoch);
     }
@@ -393,12 +398,30 @@ static void node_config_changed(struct broker_follower *follower)
     configure_parts(broker);
 }
 
+/* A restored partition opens when its note is removed. */
+static void note_changed(struct catalog_watcher *watcher, struct slice name)
+{
+    struct broker *broker = container_of(watcher, struct broker_follower, watcher)->broker;
+    struct catalog_note note;
+    if (!catalog_note_of_name(name, &note))
+        return;
+    const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &note.topic_id);
+    const struct partition *local =
+        partition_table_find_id(broker->partitions, &note.topic_id, note.partition);
+    if (topic != NULL && local != NULL && (uint32_t)note.partition < topic->partition_count &&
+        partition_is_restoring(local) !=
+            catalog_is_restoring(broker->catalog, &note.topic_id, note.partition))
+        partitions_changed(watcher, topic, &note.partition, 1);
+}
+
 static void config_changed(struct catalog_watcher *watcher, enum catalog_resource resource,
                            struct slice name)
 {
     struct broker_follower *follower = container_of(watcher, struct broker_follower, watcher);
     if (resource == CATALOG_RESOURCE_NODE)
         node_config_changed(follower);
+    if (resource == CATALOG_RESOURCE_NOTE)
+        note_changed(watcher, name);
     if (resource == CATALOG_RESOURCE_USER)
         logins_check(follower->broker, name);
     if (resource != CATALOG_RESOURCE_TOPIC)

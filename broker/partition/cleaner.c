@@ -54,7 +54,8 @@ struct cleaner_choice {
 static bool is_candidate(struct cleaner_choice *choice, struct partition *partition)
 {
     if (!partition->topic->config.log.compact_enabled || partition->sync_failed ||
-        partition_is_damaged(partition) || partition->clean_after_ms > choice->monotonic_ms)
+        partition->is_restoring || partition_is_damaged(partition) ||
+        partition->clean_after_ms > choice->monotonic_ms)
         return false;
     if (partition->log != NULL)
         return true;

@@ -23,7 +23,7 @@ enum {
 
 bool partition_leads(const struct partition *partition)
 {
-    return partition->role == PARTITION_LEADER && !partition->comparing;
+    return partition->role == PARTITION_LEADER && !partition->comparing && !partition->is_restoring;
 }
 
 bool comparison_waits(const struct partition *partition)

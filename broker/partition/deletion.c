@@ -3,6 +3,14 @@
 #include "partition/deletion.h"
 
 #include "partition/replica.h"
+#include "partition/restoring.h"
+
+static enum error leader_check(const struct partition_deletion *deletion)
+{
+    if (deletion->is_of_restore && partition_restores(deletion->partition))
+        return ERROR_NONE;
+    return partition_check_leader(deletion->partition, -1);
+}
 
 static void deletion_end(struct partition_deletion *deletion, enum error error)
 {
@@ -23,7 +31,7 @@ static void start_stored(struct checkpoint_wait *wait, enum error error)
 static enum error start_check(struct log_loan *loan)
 {
     struct partition_deletion *deletion = container_of(loan, struct partition_deletion, loan);
-    enum error error = partition_check_leader(loan->partition, -1);
+    enum error error = leader_check(deletion);
     if (error == ERROR_NONE &&
         (deletion->offset < 0 || deletion->offset > loan->partition->high_watermark))
         return ERROR_OFFSET_OUT_OF_RANGE;
@@ -59,7 +67,7 @@ static void deletion_begin(struct log_lookup *lookup)
         .begin = start_check, .run = start_move, .done = start_moved};
     struct partition_deletion *deletion = container_of(lookup, struct partition_deletion, lookup);
     struct partition *partition = deletion->partition;
-    deletion->error = partition_check_leader(partition, -1);
+    deletion->error = leader_check(deletion);
     if (deletion->error == ERROR_NONE)
         deletion->error = partition_await(partition, lookup);
     if (log_lookup_wait(lookup, partition->table->options.executor, deletion_begin))
@@ -69,9 +77,22 @@ static void deletion_begin(struct log_lookup *lookup)
     loan_ask(partition, &deletion->loan, &kind); /* Which also delivers a refusal. */
 }
 
+static void deletion_start(struct partition *partition, struct partition_deletion *deletion,
+                           bool is_of_restore)
+{
+    *deletion = (struct partition_deletion){.offset = deletion->offset,
+                                            .done = deletion->done,
+                                            .partition = partition_ref(partition),
+                                            .is_of_restore = is_of_restore};
+    deletion_begin(&deletion->lookup);
+}
+
 void partition_delete_records(struct partition *partition, struct partition_deletion *deletion)
 {
-    *deletion = (struct partition_deletion){
-        .offset = deletion->offset, .done = deletion->done, .partition = partition_ref(partition)};
-    deletion_begin(&deletion->lookup);
+    deletion_start(partition, deletion, false);
+}
+
+void partition_restore_start(struct partition *partition, struct partition_deletion *deletion)
+{
+    deletion_start(partition, deletion, true);
 }

@@ -13,6 +13,7 @@ struct partition_deletion {
     void (*done)(struct partition_deletion *deletion);
     /* The room's own. */
     struct partition *partition;
+    bool is_of_restore;
     struct log_lookup lookup;
     struct log_loan loan;
     struct checkpoint_wait checkpoint;
@@ -20,5 +21,7 @@ struct partition_deletion {
 
 /* Moves the log start. `done` comes once that is on stable storage, never from inside. */
 void partition_delete_records(struct partition *partition, struct partition_deletion *deletion);
+/* The same where partition_restores. */
+void partition_restore_start(struct partition *partition, struct partition_deletion *deletion);
 
 #endif

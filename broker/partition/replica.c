@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "partition/restoring.h"
 
 /* ---- epochs ---- */
 
@@ -208,7 +209,9 @@ enum error replica_follows(const struct partition *partition, int32_t leader_epo
         return ERROR_STORAGE;
     if (partition->table->closing)
         return ERROR_CLOSING;
-    if (partition->role != PARTITION_FOLLOWER || partition->leader_epoch != leader_epoch)
+    /* The bucket stands in for a leader. No node both follows and leads in one epoch. */
+    bool follows = partition->role == PARTITION_FOLLOWER || partition_restores(partition);
+    if (!follows || partition->leader_epoch != leader_epoch)
         return ERROR_FENCED_LEADER_EPOCH;
     return ERROR_NONE;
 }
@@ -265,6 +268,10 @@ void replica_append_written(struct partition_replica_append *append, uint32_t co
 {
     if (error == ERROR_NONE)
         append->next += count;
+    if (error == ERROR_NONE && append->partition->role == PARTITION_LEADER) {
+        partition_tell(append->partition, PARTITION_NEWS_END);
+        partition_commit(append->partition);
+    }
     replica_append_go_on(append, error);
 }
 

@@ -121,6 +121,7 @@ struct partition {
     bool recovering;     /* To be ended by the leader's next ISR change. */
     bool comparing;      /* These two as assigned. */
     bool is_eligible;
+    bool is_restoring;      /* See restoring.h. */
     bool isr_changing;      /* One of ours is under way. */
     bool isr_uncertain;     /* One ended without saying how, and may still be applied. */
     bool fed;               /* The feed brings this follower its records. */

@@ -114,6 +114,7 @@ static void retain(struct partition *partition)
     /* Unused since the start, and nothing to delete: there is nothing to open it for. */
     bool idle = partition->log == NULL && partition->lent.log == NULL &&
                 (!has_retention(&partition->topic->config) || !partition_has_log(partition));
+    idle = idle || partition->is_restoring;
     enum error error = idle ? ERROR_NOT_FOUND : partition_await(partition, &retention->lookup);
     if (error == ERROR_PENDING)
         return; /* In the next turn. */

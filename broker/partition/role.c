@@ -9,6 +9,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "partition/restoring.h"
 
 /* librdkafka waits 60 s for a leader that hangs (socket.timeout.ms). */
 enum { TAKEOVER_MS = 90000 };
@@ -149,6 +150,25 @@ enum error role_assign(struct partition *partition, const struct partition_assig
     isr_consider(partition);
     partition_check(partition);
     return feed_begin(partition);
+}
+
+void partition_set_restoring(struct partition *partition, bool is_restoring)
+{
+    if (partition->is_restoring == is_restoring)
+        return;
+    partition->is_restoring = is_restoring;
+    partition_wake_waits(partition);
+}
+
+bool partition_is_restoring(const struct partition *partition)
+{
+    return partition->is_restoring;
+}
+
+bool partition_restores(const struct partition *partition)
+{
+    return partition->is_restoring && partition->role == PARTITION_LEADER &&
+           !partition->comparing && !partition->deleted;
 }
 
 void role_renewed(struct partition *partition)

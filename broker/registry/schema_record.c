@@ -404,6 +404,10 @@ static bool value_read(struct reading *reading, json_t *value, struct schema_rec
         record->kind = record->id >= 0 ? SCHEMA_RECORD_HIGHEST_ID : SCHEMA_RECORD_CLAIM;
         if (record->id < 0)
             record->id = number_of(value, "nextWriter");
+        if (record->id < 0) {
+            record->kind = SCHEMA_RECORD_ID_GAP;
+            record->id = number_of(value, "idGap");
+        }
         return record->id >= 0;
     default:
         return true;

@@ -20,9 +20,10 @@ enum schema_record_kind {
     SCHEMA_RECORD_DELETE_SUBJECT, /* Soft-deletes the versions up to `version`. */
     SCHEMA_RECORD_CLEAR_SUBJECT,  /* Removes the soft-deleted versions. We never write it. */
     SCHEMA_RECORD_NOOP,
-    /* Other registries take these two for a NOOP. */
+    /* Other registries take these three for a NOOP. */
     SCHEMA_RECORD_HIGHEST_ID, /* No id up to `id` may be given again. */
     SCHEMA_RECORD_CLAIM,      /* The node `id` asks the others to let it write next. */
+    SCHEMA_RECORD_ID_GAP,     /* The next `id` ids are skipped. Only a restore writes it. */
 };
 
 struct schema_record {

@@ -548,6 +548,12 @@ bool state_apply(struct registry *registry, const struct schema_record *record)
         registry->claim_until_ms = executor_monotonic_ms(registry->broker->executor) + CLAIM_MS;
         return true;
     }
+    if (record->kind == SCHEMA_RECORD_ID_GAP) {
+        /* Near the end of the ids a full gap would leave none to give. */
+        int32_t most = (INT32_MAX - registry->highest_id) / 2;
+        registry->highest_id += record->id < most ? record->id : most;
+        return true;
+    }
     /* Ids of other contexts count too: an id that is skipped costs nothing. */
     if (record->id > registry->highest_id)
         registry->highest_id = record->id;

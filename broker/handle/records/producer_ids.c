@@ -3,6 +3,7 @@
 #include "handle/records/producer_ids.h"
 
 #include "base/memory.h"
+#include "catalog/survivors.h"
 
 struct producer_ids {
     struct broker *broker;
@@ -84,6 +85,9 @@ static void ask(struct producer_ids *ids)
 void producer_ids_take(struct producer_ids *ids, struct producer_id_wait *wait)
 {
     list_init(&wait->link);
+    /* A restore has raised the counter: the ids of this block are in the restored logs. */
+    if (ids->next < survivors_first_producer_id(ids->broker->catalog))
+        ids->end = ids->next;
     if (ids->next < ids->end) {
         answer(ids, wait, ERROR_NONE);
         return;

@@ -24,7 +24,7 @@ bool topic_is_internal(struct slice name)
 
 /* Operators may make an internal topic by hand, with as many partitions and replicas as they like.
  * No name may collide with one, or the node could not make its own. */
-static bool is_reserved(struct slice name)
+bool topic_is_reserved(struct slice name)
 {
     static const char *const reserved[] = {offsets_topic, transactions_topic, share_topic,
                                            metadata_topic, AUDIT_TOPIC};
@@ -60,7 +60,7 @@ static enum error check_name(struct broker *broker, struct arena *arena,
         *ret_reason = arena_format(arena, "topic '%.*s' already exists", SLICE_PRINT(name));
         return ERROR_TOPIC_ALREADY_EXISTS;
     }
-    if (is_reserved(name)) { /* ControllerApis.createTopics */
+    if (topic_is_reserved(name)) { /* ControllerApis.createTopics */
         *ret_reason = arena_format(arena, "Creation of internal topic %.*s is prohibited.",
                                    SLICE_PRINT(name));
         return ERROR_INVALID_REQUEST;

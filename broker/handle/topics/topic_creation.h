@@ -30,6 +30,9 @@ struct topic_creation {
     void (*done)(struct topic_creation *creation);
 };
 
+/* Whether the name collides with one that the node needs for itself. */
+bool topic_is_reserved(struct slice name);
+
 /* Checks name, counts and collisions, and places the replicas: everything CreateTopics checks but
  * configuration. With ERROR_NONE the assignments are in the arena and in *creation. `ret_reason`
  * gets one clause for the answer. */

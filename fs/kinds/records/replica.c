@@ -3,6 +3,7 @@
 #include "fs/kinds/records/replica.h"
 
 #include "base/memory.h"
+#include "catalog/restoring.h"
 #include "fs/kinds/records/marks.h"
 #include "handle/broker.h"
 
@@ -134,13 +135,20 @@ static bool replica_measure(struct tree *tree, struct inode *inode, struct parti
     return found;
 }
 
+/* The file then asks the leader, which answers only once the log is complete. */
+static bool is_restoring(struct tree *tree, const struct inode *inode)
+{
+    return catalog_is_restoring(tree->broker->catalog, &inode->topic_id, inode->index);
+}
+
 struct partition *inode_replica(struct tree *tree, struct inode *inode)
 {
     if (replica_is_gone(inode))
         tree_leave_replicas(tree); /* Open files first: their positions have to stay. */
     if (replica_is_gone(inode))
         replica_leave(tree, inode);
-    if (records_of(inode)->partition == NULL && !is_being_added(tree, inode)) {
+    if (records_of(inode)->partition == NULL && !is_being_added(tree, inode) &&
+        !is_restoring(tree, inode)) {
         struct partition *partition =
             partition_table_find_id(tree->broker->partitions, &inode->topic_id, inode->index);
         if (partition != NULL && replica_measure(tree, inode, partition))
@@ -181,7 +189,7 @@ bool inode_is_led_here(struct tree *tree, const struct inode *inode)
     const struct catalog_topic *topic = inode_topic(tree, inode);
     return topic != NULL &&
            catalog_partition_find(tree->broker->catalog, topic, inode->index, &partition) &&
-           partition.leader == tree->broker->node_id;
+           partition.leader == tree->broker->node_id && !is_restoring(tree, inode);
 }
 
 void inode_records_close(struct inode *inode)
