@@ -28,6 +28,7 @@ struct restore_order {
     enum error error;
     struct failure failure;
     struct checkpoint_name name; /* The checkpoint that was chosen. */
+    struct task task;            /* The implementation's own. */
 };
 
 /* After a success restore_progress shows the job on this node. An order that repeats the running

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The controller moves the job on. Each step proposes what the catalog lacks, and the next one
+ * looks again, so another controller can take over at any point.
+ *
+ *   PREPARING --> COPYING --> DONE
+ *       '------------'--> CANCELLING --> CANCELLED */
+#include "backup/restore/state.h"
+#include "base/memory.h"
+#include "base/report.h"
+
+enum { COMMANDS_MAX = 256, COMMANDS_RETRY_MS = 200 };
+
+struct command {
+    struct proposal proposal;
+    struct restorer *restorer;
+    int64_t job_ms;
+    char topic[TOPIC_NAME_BYTES_MAX + 1];
+};
+
+static void command_done(struct proposal *proposal)
+{
+    struct command *command = container_of(proposal, struct command, proposal);
+    struct restorer *restorer = command->restorer;
+    enum error error = proposal->outcome.error;
+    if (error != ERROR_NONE)
+        restorer->commands_retry_ms = restorer_now_ms(restorer) + COMMANDS_RETRY_MS;
+    bool is_final = error == ERROR_INVALID_REQUEST || error == ERROR_INVALID_CONFIG ||
+                    error == ERROR_TOO_LARGE || error == ERROR_MALFORMED;
+    if (is_final && command->job_ms == restorer->job.started_ms &&
+        restorer->refusal.code == ERROR_NONE)
+        (void)failure_at(&restorer->refusal, error, "restore %s",
+                         command->topic[0] != '\0' ? command->topic : "the settings");
+    memory_free(command);
+    if (--restorer->commands_running == 0)
+        restorer_wake(restorer);
+}
+
+bool control_propose(struct restorer *restorer, const struct catalog_command *proposed)
+{
+    struct command *command =
+        restorer->commands_running < COMMANDS_MAX ? memory_allocate(sizeof *command) : NULL;
+    if (command == NULL) {
+        restorer->is_step_cut = true;
+        return false;
+    }
+    command->restorer = restorer;
+    command->job_ms = restorer->job.started_ms;
+    command->proposal.done = command_done;
+    if (proposed->topic_name.size > 0)
+        memcpy(command->topic, proposed->topic_name.data, proposed->topic_name.size);
+    restorer->commands_running++;
+    proposal_start(restorer->broker, proposed, RESTORE_PROPOSAL_MS, &command->proposal);
+    return true;
+}
+
+static bool step_found_nothing(const struct restorer *restorer)
+{
+    return restorer->commands_running == 0 && !restorer->is_step_cut;
+}
+
+static void job_move(struct restorer *restorer, enum restore_state state)
+{
+    static const char *const events[] = {[RESTORE_COPYING] = "restore_prepared",
+                                         [RESTORE_CANCELLING] = "restore_given_up",
+                                         [RESTORE_DONE] = "restore_done",
+                                         [RESTORE_CANCELLED] = "restore_cancelled"};
+    struct restore_job job = restorer->job;
+    char text[RESTORE_JOB_BYTES];
+    job.state = state;
+    if (state == RESTORE_COPYING) {
+        job.bytes = restorer->plan.bytes;
+        job.partitions = restorer->plan.entry_count;
+    }
+    if (state == RESTORE_CANCELLING)
+        job.failure = restorer->refusal;
+    restore_job_write(&job, text);
+    struct catalog_command command = catalog_note_command(
+        catalog_cluster_note(NOTE_RESTORE), -1, restore_job_text(restorer->broker->catalog), text);
+    if (control_propose(restorer, &command))
+        restorer_report(restorer, REPORT_NOTICE, events[state], job.topic, -1,
+                        "checkpoint=%s partitions=%u bytes=%lld", job.checkpoint.text,
+                        job.partitions, (long long)job.bytes);
+}
+
+static bool remove_if_unfinished(void *context, const struct catalog_topic *topic)
+{
+    struct restorer *restorer = context;
+    struct catalog_command command = {.kind = CATALOG_TOPIC_DELETE, .topic_id = topic->id};
+    return !restore_has_topic(restorer->broker->catalog, topic) ||
+           control_propose(restorer, &command);
+}
+
+static void preparing_step(struct restorer *restorer)
+{
+    const struct restore_plan *plan = &restorer->plan;
+    if (restore_error_is_damage(plan->failure.code))
+        restorer->refusal = plan->failure;
+    if (restorer->refusal.code == ERROR_NONE && plan->state == PLAN_READY) {
+        prepare_catalog(restorer);
+        if (restorer->refusal.code == ERROR_NONE && step_found_nothing(restorer))
+            job_move(restorer, RESTORE_COPYING);
+    }
+    if (restorer->refusal.code != ERROR_NONE)
+        job_move(restorer, RESTORE_CANCELLING);
+}
+
+static void copying_step(struct restorer *restorer)
+{
+    struct restore_progress progress;
+    if (restorer->plan.state != PLAN_READY)
+        return;
+    restore_progress(restorer->backup, &progress);
+    if (progress.partitions_done + progress.partitions_failed < restorer->plan.entry_count)
+        return;
+    prepare_last_rules(restorer);
+    if (progress.partitions_failed == 0 && step_found_nothing(restorer))
+        job_move(restorer, RESTORE_DONE);
+}
+
+void control_step(struct restorer *restorer)
+{
+    struct broker *broker = restorer->broker;
+    const struct restore_job *job = &restorer->job;
+    if (job->state != RESTORE_PREPARING)
+        restorer->refusal = (struct failure){0};
+    if (!restore_job_runs(job) || broker_controller_id(broker) != broker->node_id ||
+        restorer->commands_running > 0 || restorer->commands_retry_ms > restorer_now_ms(restorer))
+        return;
+    restorer->is_step_cut = false;
+    if (job->state == RESTORE_CANCELLING) {
+        catalog_held_each(broker->catalog, remove_if_unfinished, restorer);
+        if (step_found_nothing(restorer))
+            job_move(restorer, RESTORE_CANCELLED);
+    } else if (plan_is_of(&restorer->plan, job)) {
+        (job->state == RESTORE_PREPARING ? preparing_step : copying_step)(restorer);
+    }
+}

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the running job's checkpoint, and lists the job's partitions. */
+#include "backup/restore/state.h"
+#include "base/memory.h"
+
+enum error restore_image_open(struct executor *executor, const struct checkpoint *checkpoint,
+                              struct catalog **ret_image, struct failure *failure)
+{
+    *ret_image = NULL;
+    enum error error = catalog_new(executor, ret_image);
+    if (error == ERROR_NONE)
+        error = catalog_restore(*ret_image, checkpoint->image.data, checkpoint->image.size);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "read the catalog of checkpoint %s",
+                          checkpoint->name.text);
+    return ERROR_NONE;
+}
+
+struct topic_walk {
+    const struct catalog *image;
+    bool (*each)(void *context, const struct catalog_topic *topic);
+    void *context;
+};
+
+/* A topic that was itself being restored then has no records in the checkpoint. */
+static bool topic_visit(void *context, const struct catalog_topic *topic)
+{
+    const struct topic_walk *walk = context;
+    return !backup_saves(topic) || restore_has_topic(walk->image, topic) ||
+           walk->each(walk->context, topic);
+}
+
+void restore_topic_each(const struct catalog *image, const struct restore_job *job,
+                        bool (*each)(void *context, const struct catalog_topic *topic),
+                        void *context)
+{
+    struct topic_walk walk = {.image = image, .each = each, .context = context};
+    const struct catalog_topic *one = catalog_held_find_id(image, &job->source);
+    if (restore_job_is_whole(job))
+        catalog_held_each(image, topic_visit, &walk);
+    else if (one != NULL)
+        (void)topic_visit(&walk, one);
+}
+
+static int64_t bytes_of(const struct restore_plan *plan, const struct restore_entry *entry)
+{
+    const struct checkpoint_extent *extents;
+    uint32_t count = 0;
+    int64_t bytes = entry->is_by_reference ? 0 : entry->row->manifest.batch_bytes;
+    /* The partition's leader reports a damaged tail. */
+    if (entry->row->end_offset == 0 ||
+        checkpoint_extents_of(&plan->extents, entry->row, &extents, &count, NULL) != ERROR_NONE)
+        return bytes;
+    for (uint32_t i = 0; i < count; i++)
+        bytes += extents[i].extent.size;
+    return bytes;
+}
+
+static bool entries_add(void *context, const struct catalog_topic *topic)
+{
+    static const struct checkpoint_row no_records = {.last_epoch = -1};
+    struct restore_plan *plan = context;
+    const struct restore_job *job = &plan->job;
+    bool is_whole = restore_job_is_whole(job);
+    bool is_by_reference = (job->flags & RESTORE_BY_REFERENCE) != 0 || tiers_topic_is_tiered(topic);
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+        const struct checkpoint_row *row =
+            checkpoint_row_find(plan->load.checkpoint, &topic->id, i);
+        struct restore_entry *entry = &plan->entries[plan->entry_count++];
+        *entry = (struct restore_entry){
+            .topic_id = is_whole ? topic->id : job->target,
+            .partition = i,
+            .is_by_reference = is_by_reference,
+            .has_schemas = i == 0 && strcmp(is_whole ? topic->name : job->topic, "_schemas") == 0,
+            .row = row == NULL ? &no_records : row};
+        entry->bytes = bytes_of(plan, entry);
+        plan->bytes += entry->bytes;
+    }
+    return true;
+}
+
+static void plan_ended(struct restorer *restorer, enum error error, const struct failure *failure)
+{
+    struct restore_plan *plan = &restorer->plan;
+    plan->failure = (struct failure){0};
+    plan->state = PLAN_READY;
+    if (error != ERROR_NONE) {
+        plan->failure = *failure;
+        plan->failure.code = error;
+        plan->retry_ms = restorer_now_ms(restorer) + RESTORE_RETRY_MS;
+        plan_free(plan);
+    }
+    restorer_wake(restorer);
+}
+
+static void extents_loaded(struct checkpoint_extents *extents)
+{
+    struct restorer *restorer = container_of(extents, struct restorer, plan.extents);
+    struct restore_plan *plan = &restorer->plan;
+    struct failure failure = extents->failure;
+    enum error error = extents->error;
+    if (error == ERROR_NONE) {
+        const struct catalog_topic *one = catalog_held_find_id(plan->image, &plan->job.source);
+        plan->entries = memory_allocate_array(one != NULL ? one->partition_count
+                                                          : catalog_partition_count(plan->image),
+                                              sizeof *plan->entries);
+        if (plan->entries == NULL)
+            error = failure_at(&failure, ERROR_OUT_OF_MEMORY, "list the partitions to restore");
+    }
+    if (error == ERROR_NONE)
+        restore_topic_each(plan->image, &plan->job, entries_add, plan);
+    plan_ended(restorer, error, &failure);
+}
+
+static void checkpoint_loaded(struct checkpoint_load *load)
+{
+    struct restorer *restorer = container_of(load, struct restorer, plan.load);
+    struct restore_plan *plan = &restorer->plan;
+    struct failure failure = load->failure;
+    enum error error = restorer->backup->is_stopped ? ERROR_CLOSING : load->error;
+    if (error == ERROR_NONE)
+        error = restore_image_open(restorer->broker->executor, load->checkpoint, &plan->image,
+                                   &failure);
+    if (error != ERROR_NONE) {
+        plan_ended(restorer, error, &failure);
+        return;
+    }
+    plan->extents = (struct checkpoint_extents){
+        .bucket = load->bucket, .checkpoint = load->checkpoint, .done = extents_loaded};
+    checkpoint_extents_start(&plan->extents);
+}
+
+bool plan_is_of(const struct restore_plan *plan, const struct restore_job *job)
+{
+    return restore_job_runs(job) && job->state != RESTORE_CANCELLING &&
+           plan->job.started_ms == job->started_ms && plan->job.attempt == job->attempt;
+}
+
+void plan_keep(struct restorer *restorer)
+{
+    struct restore_plan *plan = &restorer->plan;
+    const struct restore_job *job = &restorer->job;
+    /* A new attempt reads the tails' indexes again: one may have been mended. */
+    bool is_current = plan_is_of(plan, job) && !restorer->backup->is_stopped;
+    if (!is_current && plan->state == PLAN_LOADING) {
+        checkpoint_load_cancel(&plan->load);
+        checkpoint_extents_cancel(&plan->extents);
+    }
+    if (!is_current && plan->state == PLAN_READY && restorer->copy_count == 0 &&
+        restorer->wave.items == NULL)
+        plan_free(plan);
+    if (plan->state != PLAN_NONE || (is_current && plan->retry_ms > restorer_now_ms(restorer)))
+        return;
+    if (!is_current)
+        *plan = (struct restore_plan){.job = *job};
+    if (!plan_is_of(plan, job) || restorer->backup->is_stopped)
+        return;
+    plan->state = PLAN_LOADING;
+    plan->load = (struct checkpoint_load){
+        .bucket = restorer->backup->bucket, .name = job->checkpoint, .done = checkpoint_loaded};
+    checkpoint_load_start(&plan->load);
+}
+
+void plan_free(struct restore_plan *plan)
+{
+    checkpoint_extents_done(&plan->extents);
+    checkpoint_free(plan->load.checkpoint);
+    if (plan->image != NULL)
+        catalog_free(plan->image);
+    memory_free(plan->entries);
+    *plan = (struct restore_plan){
+        .job = plan->job, .failure = plan->failure, .retry_ms = plan->retry_ms};
+}

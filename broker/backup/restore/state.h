@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The inside of a node's restorer. Only this folder includes it. */
+#ifndef BROKER_BACKUP_RESTORE_STATE_H
+#define BROKER_BACKUP_RESTORE_STATE_H
+
+#include "backup/restore/job.h"
+#include "backup/tiers.h"
+#include "handle/proposal.h"
+#include "partition/deletion.h"
+
+enum { RESTORE_RETRY_MS = 1000, RESTORE_PROPOSAL_MS = 5000 };
+
+/* Live producers never have this bit in their ids. */
+#define RESTORE_PRODUCER_BIT (INT64_C(1) << 62)
+
+/* One partition of the job. */
+struct restore_entry {
+    struct uuid topic_id; /* In this cluster. */
+    int32_t partition;
+    bool is_by_reference;
+    bool has_schemas;
+    const struct checkpoint_row *row; /* Never NULL. */
+    int64_t bytes;                    /* To download. */
+    int64_t retry_ms;                 /* Monotonic: no copy begins before. */
+    struct copy *copy;                /* NULL: none. */
+};
+
+/* The running job's checkpoint, as each node holds it. */
+struct restore_plan {
+    enum { PLAN_NONE, PLAN_LOADING, PLAN_READY } state;
+    struct restore_job job; /* As it was when the load began. */
+    struct checkpoint_load load;
+    struct checkpoint_extents extents;
+    struct catalog *image;
+    struct restore_entry *entries;
+    uint32_t entry_count;
+    int64_t bytes;
+    struct failure failure; /* Of the last load. */
+    int64_t retry_ms;
+};
+
+enum copy_stage {
+    COPY_QUEUED,
+    COPY_OPENING,  /* Finds the log's end, and reads the manifest. */
+    COPY_ADOPTING, /* Takes the pieces by reference. */
+    COPY_PIECES,
+    COPY_READY, /* Waits for the next wave of tails. */
+    COPY_TAILS,
+    COPY_SEALING,
+    COPY_COMMITTING,
+    COPY_OVER, /* It is freed once nothing holds it. */
+    COPY_STAGES
+};
+
+/* A partition that this node fills as its leader, in one epoch. After any error it ends, and
+ * another goes on from the log's end. */
+struct copy {
+    struct list link; /* In restorer.stages. */
+    struct restorer *restorer;
+    struct restore_entry *entry;
+    struct partition *partition; /* Counted. */
+    int32_t leader_epoch;
+    uint32_t attempt;
+    enum copy_stage stage;
+    bool is_busy;      /* An operation of the union runs. */
+    bool is_proposing; /* One proposal at a time, because each names the old value. */
+    bool has_start;
+    uint32_t planned;  /* Its extents that the wave has yet to ask for. */
+    struct list parts; /* struct download_part, in the order of offsets. */
+    struct partition_wait wait;
+    struct manifest *manifest;
+    uint32_t next_piece;
+    int64_t from_offset; /* The first that the log lacked. */
+    int64_t bytes_done, bytes_noted, noted_ms;
+    struct failure failure; /* Why it is over, until that is noted. */
+    bool is_failed;         /* Trying again would not help. */
+    struct buffer *made;    /* These two are the batches of an append of its own. */
+    struct partition_batches batches;
+    struct proposal proposal;
+    union {
+        struct manifest_load load;
+        struct tiers_adoption adoption;
+        struct partition_replica_append append;
+        struct partition_deletion deletion;
+    };
+    enum { COPY_LOADS, COPY_ADOPTS, COPY_WRITES } operation;
+};
+
+/* The batches of one partition in a download. */
+struct download_part {
+    struct list link; /* In copy.parts. */
+    struct download *download;
+    struct copy *copy; /* NULL: it is released. */
+    uint32_t position, size, crc;
+    int64_t from_offset, to_offset;
+    bool hides_producers;
+    enum error error; /* These two are results of the check. */
+    struct partition_batches batches;
+};
+
+/* A piece, or a range of a tail. */
+struct download {
+    struct restorer *restorer;
+    struct bucket_request request;
+    struct work work;
+    bool is_piece;
+    struct log_piece piece;
+    bool is_ready; /* It has arrived and is checked, or has failed. */
+    uint32_t users;
+    uint32_t part_count;
+    struct download_part parts[];
+};
+
+/* The tails' extents of many partitions, in the order of the objects. */
+struct restore_wave {
+    struct wave_item *items;
+    size_t count, next;
+};
+
+struct restorer {
+    struct backup *backup;
+    struct broker *broker;
+    struct restore_job job; /* As the catalog has it. */
+    struct catalog_watcher watcher;
+    struct timer timer;
+    struct task pump;
+    struct restore_plan plan;
+    struct list orders; /* struct ordering. */
+
+    /* Of the controller. */
+    uint32_t commands_running;
+    int64_t commands_retry_ms;
+    bool is_step_cut;       /* The step has left something for the next one. */
+    struct failure refusal; /* The job cannot go on. */
+
+    /* Of a leader. */
+    struct list stages[COPY_STAGES];
+    uint32_t counts[COPY_STAGES];
+    uint32_t copy_count;
+    uint32_t marks_running;
+    struct restore_wave wave;
+    uint32_t download_count, downloads_running;
+    size_t download_bytes;
+};
+
+static inline int64_t restorer_now_ms(const struct restorer *restorer)
+{
+    return executor_monotonic_ms(restorer->broker->executor);
+}
+
+/* Another try would meet the same object. */
+static inline bool restore_error_is_damage(enum error error)
+{
+    return error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE || error == ERROR_MALFORMED ||
+           error == ERROR_TOO_LARGE || error == ERROR_UNSUPPORTED_VERSION ||
+           error == ERROR_UNSUPPORTED_FOR_MESSAGE_FORMAT;
+}
+
+/* ---- restorer.c ---- */
+
+/* The state is compared again soon. */
+void restorer_wake(struct restorer *restorer);
+void restorer_pump_soon(struct restorer *restorer);
+void restorer_report(struct restorer *restorer, int level, const char *event, const char *topic,
+                     int32_t partition, const char *format, ...)
+    __attribute__((format(printf, 6, 7)));
+
+/* ---- order.c ---- */
+
+void orders_look(struct restorer *restorer);
+void orders_stop(struct restorer *restorer);
+
+/* ---- plan.c ---- */
+
+/* The catalog in a checkpoint. The caller frees it, also after an error. */
+enum error restore_image_open(struct executor *executor, const struct checkpoint *checkpoint,
+                              struct catalog **ret_image, struct failure *failure);
+/* Calls `each` for the topics of the image that the job restores, until it returns false. */
+void restore_topic_each(const struct catalog *image, const struct restore_job *job,
+                        bool (*each)(void *context, const struct catalog_topic *topic),
+                        void *context);
+bool plan_is_of(const struct restore_plan *plan, const struct restore_job *job);
+/* Loads the running job's plan, and drops another once no copy uses it. */
+void plan_keep(struct restorer *restorer);
+void plan_free(struct restore_plan *plan);
+
+/* ---- control.c, prepare.c ---- */
+
+/* The controller's next step. */
+void control_step(struct restorer *restorer);
+/* False: the step has proposed as much as it may. */
+bool control_propose(struct restorer *restorer, const struct catalog_command *command);
+/* Propose what the catalog still lacks of the plan. The rules on the cluster itself come last. */
+void prepare_catalog(struct restorer *restorer);
+void prepare_last_rules(struct restorer *restorer);
+
+/* ---- copy.c, seal.c ---- */
+
+/* Begins and ends copies as the catalog says, and notes their progress. */
+void copies_keep(struct restorer *restorer);
+void copy_move(struct copy *copy, enum copy_stage stage);
+/* Does what can be done now. It may free the copy. */
+void copy_step(struct copy *copy);
+/* `failure` may be NULL. */
+void copy_fail(struct copy *copy, enum error error, const struct failure *failure);
+/* Reports an object that cannot be read. True: the job leaves it out. Else the copy has failed. */
+bool copy_skips(struct copy *copy, enum error error, const struct failure *failure);
+/* False: the copy waits for its log, or has failed. Makes no log. */
+bool copy_offsets(struct copy *copy, struct partition_offsets *ret_offsets);
+void copy_wait(struct copy *copy);
+void copy_append(struct copy *copy);
+void copy_propose(struct copy *copy, const char *kind, const char *value);
+/* Appends an empty batch that takes the log's end from `end_offset` to `to_offset`. */
+void seal_gap(struct copy *copy, int64_t end_offset, int64_t to_offset, int32_t leader_epoch);
+void seal_step(struct copy *copy);
+void seal_commit(struct copy *copy);
+
+/* ---- download.c ---- */
+
+/* Starts the downloads that fit into the limits. */
+void downloads_pump(struct restorer *restorer);
+void download_part_release(struct download_part *part);
+/* Names the object of a part that has an error. */
+struct failure download_failure(const struct download_part *part);
+
+#endif
