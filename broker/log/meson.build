@@ -35,6 +35,8 @@ log_sources = files(
     'log_verify.c',
     'log_visible.c',
     'lookup.c',
+    'piece.c',
+    'piece_cut.c',
     'properties.c',
     'question.c',
     'producer_snapshot.c',

@@ -81,11 +81,16 @@ enum error producer_snapshot_make(const struct producer_state *state, int64_t of
     return ERROR_NONE;
 }
 
-enum error producer_snapshot_write(struct producer_snapshot *snapshot, struct storage *storage,
-                                   const char *directory)
+void producer_snapshot_seal(struct producer_snapshot *snapshot)
 {
     store_be32(snapshot->bytes + SNAPSHOT_CRC_AT,
                crc32c(0, snapshot->bytes + SNAPSHOT_COUNT_AT, snapshot->size - SNAPSHOT_COUNT_AT));
+}
+
+enum error producer_snapshot_write(struct producer_snapshot *snapshot, struct storage *storage,
+                                   const char *directory)
+{
+    producer_snapshot_seal(snapshot);
     char path[FILE_PATH_BYTES];
     struct file_place place = {storage, directory, snapshot->offset};
     file_path(&place, SNAPSHOT_SUFFIX, path);
@@ -119,8 +124,8 @@ enum error producer_state_save(const struct producer_state *state, struct storag
     return error;
 }
 
-static enum error snapshot_parse(const uint8_t *bytes, size_t size,
-                                 struct producer_state *ret_state)
+enum error producer_snapshot_parse(const uint8_t *bytes, size_t size,
+                                   struct producer_state *ret_state)
 {
     if (size < SNAPSHOT_HEADER_BYTES || load_be16(bytes) != SNAPSHOT_VERSION)
         return ERROR_MALFORMED;
@@ -156,7 +161,7 @@ enum error producer_state_load(struct producer_state *state, struct storage *sto
         return error == ERROR_TOO_LARGE ? ERROR_MALFORMED : error;
     struct producer_state loaded;
     producer_state_init(&loaded);
-    error = snapshot_parse((const uint8_t *)bytes, size, &loaded);
+    error = producer_snapshot_parse((const uint8_t *)bytes, size, &loaded);
     memory_free(bytes);
     if (error != ERROR_NONE) {
         producer_state_done(&loaded);

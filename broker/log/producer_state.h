@@ -135,6 +135,10 @@ enum error producer_snapshot_make(const struct producer_state *state, int64_t of
                                   struct producer_snapshot *ret_snapshot);
 enum error producer_snapshot_write(struct producer_snapshot *snapshot, struct storage *storage,
                                    const char *directory);
+void producer_snapshot_seal(struct producer_snapshot *snapshot); /* Writing does it too. */
+/* Into an empty state. MALFORMED. */
+enum error producer_snapshot_parse(const uint8_t *bytes, size_t size,
+                                   struct producer_state *ret_state);
 void producer_snapshot_done(struct producer_snapshot *snapshot);
 
 /* Both at once. */

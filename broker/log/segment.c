@@ -18,7 +18,7 @@ static void segment_check(const struct segment *segment)
     ASSERT(segment->text_bytes >= 0);
 }
 
-static struct segment *segment_new(const struct file_place *place, int64_t now_ms)
+struct segment *segment_new(const struct file_place *place, int64_t now_ms)
 {
     struct segment *segment = memory_allocate(sizeof *segment);
     if (segment == NULL)

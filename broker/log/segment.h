@@ -29,6 +29,8 @@ enum {
 #define CLEANED_SUFFIX ".cleaned"
 #define SWAP_SUFFIX ".swap"
 
+struct log;
+
 struct segment {
     atomic_int references;
     struct file_place place;
@@ -55,7 +57,12 @@ struct segment {
     bool cut_unsynced;                /* Some were, and a power cut could bring them back. */
     bool used;                        /* Since the last segment_rest. */
     bool distrusted;                  /* Damaged: the next open is to scan it. */
+    bool is_piece;                    /* It never changes, and its indexes are in memory. */
+    struct log *piece_log;            /* Serves that piece (piece_format.h); NULL once closed. */
 };
+
+/* Without files. NULL: out of memory. */
+struct segment *segment_new(const struct file_place *place, int64_t now_ms);
 
 /* Makes the four files, replacing what is there under these names. */
 enum error segment_create(const struct file_place *place, int64_t now_ms,
