@@ -44,8 +44,10 @@ rdkafka = dependency('rdkafka', include_type: 'system')
 cmocka = dependency('cmocka', required: false)
 if cmocka.found()
     # cmocka.h wants these four before it, which sorted includes cannot promise.
+    # With a sanitizer, optimising the tests' own code takes longer than running it.
     cmocka = declare_dependency(dependencies: cmocka, compile_args: ['-include', 'stdarg.h',
-        '-include', 'stddef.h', '-include', 'stdint.h', '-include', 'setjmp.h'])
+        '-include', 'stddef.h', '-include', 'stdint.h', '-include', 'setjmp.h']
+        + (get_option('b_sanitize') == 'none' ? [] : ['-O0']))
 endif
 
 # Each room is a static library that may use only the rooms named in its dependencies; its unit tests

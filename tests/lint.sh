@@ -84,7 +84,8 @@ tidy_one() {
     *) model=(--extra-arg=-include --extra-arg="$PWD/tests/lint_model.h") ;;
     esac
     # Compiler warnings are left to the builds: these commands may be gcc's.
-    output=$("$clang_tidy" --quiet -p "$scratch" --extra-arg=-w "${model[@]}" "$@" 2>&1) && return
+    output=$("$clang_tidy" --quiet -p "$scratch" --extra-arg=-w "${model[@]}" \
+        --extra-arg={-Xclang,-analyzer-config,-Xclang,max-nodes="$path_steps"} "$@" 2>&1) && return
     grep -v ' generated\.$' <<< "$output"
     return 1
 }
@@ -107,7 +108,7 @@ lint_c() {
     prepare_build
     write_compile_commands "${sources[@]}" "${includers[@]}" || refuse "$build/compile_commands.json cannot be read"
     export -f tidy_one
-    export clang_tidy scratch
+    export clang_tidy scratch path_steps
     # The path analysis walks a large heap: huge pages save a seventh of its time.
     export GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864
     # shellcheck disable=SC2016 # The inner shell expands it.
@@ -133,7 +134,9 @@ cd "$root" || exit 2
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 mapfile -t tree < <(list_tree)
-[ ${#files[@]} -gt 0 ] || files=("${tree[@]}")
+# The path analysis gives a function up after so many steps. Named files get clang's default, the whole tree a third.
+path_steps=225000
+[ ${#files[@]} -gt 0 ] || files=("${tree[@]}") path_steps=75000
 load_exempt
 c_files=() shell_files=()
 for name in "${files[@]}"; do

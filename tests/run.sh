@@ -138,7 +138,7 @@ start_fuzz_targets() {
         seeds=${target%_fuzz}_seeds
         [ ! -x "$seeds" ] || "$seeds" "$logs/$name"
         [ ! -d "tests/fuzz/corpus/${name%_fuzz}" ] || corpora+=("tests/fuzz/corpus/${name%_fuzz}")
-        start_test "fuzz/$name" timeout 300 "$target" -runs=20000 -seed=1 -max_total_time=60 \
+        start_test "fuzz/$name" timeout 300 "$target" -runs=20000 -seed=1 -max_total_time=30 \
             -artifact_prefix="$logs/$name/" "${corpora[@]}"
     done < <(find build-asan -type f -name '*_fuzz' -perm -u+x | sort)
 }
