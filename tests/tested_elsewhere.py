@@ -45,6 +45,10 @@ CONSUMERS = "through heartbeats and commits: tests/group/consumer_test.c"
 CONSUMER_REQUESTS = "one test goes through both requests: tests/handle/consumer_requests_test.c"
 WRITE_CHECKS = "through the requests and the mount's producer: tests/registry/checks_test.c"
 TESTED_ELSEWHERE = {
+    "broker/backup/backup.c": "every test of tests/backup starts and stops the parts",
+    "broker/base/bucket.c": "it needs a bucket: tests/backup/object_test.c",
+    "broker/backup/collector/id_set.c": "with its user: tests/backup/collector_test.c",
+    "broker/backup/collector/marking.c": "a step of the sweep: tests/backup/collector_test.c",
     "broker/group/consumer/heartbeat.c": CONSUMERS,
     "broker/group/consumer/records.c": CONSUMERS,
     "broker/group/epochs/admission.c": CONSUMERS,

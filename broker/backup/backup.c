@@ -2,6 +2,7 @@
 /* The parts of a node's backup: made, started and ended together. */
 #include "backup/backup.h"
 
+#include "backup/collector/collector.h"
 #include "base/memory.h"
 #include "base/report.h"
 
@@ -9,6 +10,7 @@
 
 /* Ends with NULL. */
 static const struct backup_part *const parts[] = {
+    &collector_part,
     NULL,
 };
 

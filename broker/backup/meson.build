@@ -1,5 +1,9 @@
 backup_sources = files(
     'backup.c',
+    'collector/collector.c',
+    'collector/id_set.c',
+    'collector/marking.c',
+    'collector/thinning.c',
     'checkpoint.c',
     'checkpoint_extents.c',
     'generation.c',

@@ -3,6 +3,8 @@ backup_fixture = static_library('backup_fixture', 'fixture.c', 'fixture_clients.
 backup_fixture_dep = declare_dependency(link_with: backup_fixture, dependencies: [node_dep, handle_fixture_dep])
 foreach name : [
     'fixture_test',
+    'object_test',
+    'thinning_test',
 ]
     test(name, executable(name, name + '.c', dependencies: backup_fixture_dep), suite: 'unit')
 endforeach

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A torn checkpoint does not replace a whole one, because a restore prefers the whole one. */
+#include "backup/collector/thinning.h"
+
+static int64_t slot_of(struct thinning thinning, const struct checkpoint_name *name)
+{
+    return name->time_ms / (thinning.grace_ms / THINNING_SLOTS_PER_GRACE);
+}
+
+bool thinning_is_last_of_slot(struct thinning thinning, const struct checkpoint_name *names,
+                              uint32_t count, uint32_t index)
+{
+    int64_t slot = slot_of(thinning, &names[index]);
+    for (uint32_t i = index + 1; i < count && slot_of(thinning, &names[i]) == slot; i++)
+        if (names[i].is_whole || !names[index].is_whole)
+            return false;
+    if (names[index].is_whole)
+        return true;
+    for (uint32_t i = index; i-- > 0 && slot_of(thinning, &names[i]) == slot;)
+        if (names[i].is_whole)
+            return false;
+    return true;
+}
+
+void thinning_choose(struct thinning thinning, const struct checkpoint_name *names, uint32_t count,
+                     bool *ret_kept)
+{
+    if (count == 0)
+        return;
+    int64_t now_ms = names[count - 1].time_ms, next_ms = now_ms, next_whole_ms = now_ms;
+    for (uint32_t i = count; i-- > 0;) {
+        int64_t age_ms = now_ms - (names[i].is_whole ? next_whole_ms : next_ms);
+        ret_kept[i] =
+            age_ms < thinning.grace_ms ||
+            (age_ms < thinning.keep_ms && thinning_is_last_of_slot(thinning, names, count, i));
+        next_ms = names[i].time_ms;
+        if (names[i].is_whole)
+            next_whole_ms = next_ms;
+    }
+}
