@@ -103,11 +103,12 @@ static int file_write(int file, struct job *job)
     return 0;
 }
 
-/* ENOENT means that a REMOVE has just taken an empty folder away. */
+/* ENOENT, or ESTALE on NFS, means that a REMOVE has just taken an empty folder away. */
 static int file_place(int root, int temporary, const char *name, const char *key)
 {
     int refused = ENOENT;
-    for (int tries = 0; refused == ENOENT && tries < PLACE_TRIES_MAX; tries++) {
+    for (int tries = 0; (refused == ENOENT || refused == ESTALE) && tries < PLACE_TRIES_MAX;
+         tries++) {
         int folder;
         refused = folder_open(root, key, true, &folder);
         if (refused != 0)

@@ -54,7 +54,7 @@ static void batch_trim(struct batch *batch)
 }
 
 /* An empty key: the entry is neither an object nor a folder of objects. */
-static int key_of(DIR *stream, const struct dirent *entry, const char *prefix,
+static int key_of(int folder, const struct dirent *entry, const char *prefix,
                   char ret_key[BUCKET_KEY_BYTES])
 {
     unsigned type = entry->d_type;
@@ -63,7 +63,7 @@ static int key_of(DIR *stream, const struct dirent *entry, const char *prefix,
         return 0;
     if (type == DT_UNKNOWN) {
         struct stat status;
-        if (fstatat(dirfd(stream), entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0)
+        if (fstatat(folder, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0)
             return errno == ENOENT ? 0 : errno;
         type = IFTODT(status.st_mode);
     }
@@ -82,7 +82,7 @@ static bool is_wanted(const struct listing *listing, const char *key)
             strncmp(key, request->after, strlen(key)) == 0);
 }
 
-static int batch_read(const struct listing *listing, DIR *stream, const char *prefix,
+static int batch_read(const struct listing *listing, DIR *stream, int folder, const char *prefix,
                       const char *visited, struct batch *batch)
 {
     batch->count = 0;
@@ -96,7 +96,7 @@ static int batch_read(const struct listing *listing, DIR *stream, const char *pr
         if (entry == NULL)
             break;
         char *key = batch->keys[batch->count];
-        int refused = key_of(stream, entry, prefix, key);
+        int refused = key_of(folder, entry, prefix, key);
         if (refused != 0)
             return refused;
         if (strcmp(key, visited) <= 0 || !is_wanted(listing, key) ||
@@ -162,7 +162,7 @@ static int walk(const struct listing *listing, int parent, const char *name, con
     char visited[BUCKET_KEY_BYTES] = "";
     int refused = batch == NULL ? ENOMEM : 0;
     for (bool has_more = true; refused == 0 && has_more && !is_over(listing);) {
-        refused = batch_read(listing, stream, prefix, visited, batch);
+        refused = batch_read(listing, stream, folder, prefix, visited, batch);
         for (size_t i = 0; refused == 0 && i < batch->count && !is_over(listing); i++)
             refused = visit(listing, folder, prefix, batch->keys[i]);
         has_more = batch->has_more;

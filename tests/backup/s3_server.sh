@@ -10,8 +10,9 @@
 #   s3_proxy COMMAND     tells the proxy what to do: see s3_proxy.py
 #
 # The server is MinIO: $MINIO, one in PATH, or conda-forge's through micromamba. Otherwise it is versitygw, built with Go.
+s3_scripts=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # shellcheck source=../clients/cache.sh
-. "$source_root/tests/clients/cache.sh"
+. "$s3_scripts/../clients/cache.sh"
 
 S3_BUCKET=backups S3_REGION=eu-test-1 S3_KEY=test-key S3_SECRET=test-secret-0123456789
 S3_DIR=$TEST_DIR/s3
@@ -25,7 +26,7 @@ s3_install_minio() {
 }
 
 s3_install_versitygw() {
-    GOBIN=$1 go install "$(awk '$1 == "require" { print $2 "/cmd/versitygw@" $3 }' "$source_root/tests/backup/versitygw/go.mod")"
+    GOBIN=$1 go install "$(awk '$1 == "require" { print $2 "/cmd/versitygw@" $3 }' "$s3_scripts/versitygw/go.mod")"
 }
 
 s3_choose_program() {
@@ -37,7 +38,7 @@ s3_choose_program() {
         S3_PROGRAM=$CACHE/minio/environment/bin/minio
     else
         needs go
-        S3_KIND=versitygw S3_PROGRAM=$(cache_for versitygw "$source_root/tests/backup/versitygw/go.mod")/versitygw
+        S3_KIND=versitygw S3_PROGRAM=$(cache_for versitygw "$s3_scripts/versitygw/go.mod")/versitygw
         prepare "${S3_PROGRAM%/*}" s3_install_versitygw
     fi
 }
@@ -113,7 +114,7 @@ kill_s3() {
 start_s3_proxy() {
     local port
     s3_choose_port port
-    python3 "$source_root/tests/backup/s3_proxy.py" "$port" "$S3_PORT" >> "$S3_DIR/proxy.log" 2>&1 &
+    python3 "$s3_scripts/s3_proxy.py" "$port" "$S3_PORT" >> "$S3_DIR/proxy.log" 2>&1 &
     S3_PROXY_PID=$! S3_PROXY=http://127.0.0.1:$port
     wait_for 20 port_answers "$port" || { fail 'the proxy started'; finish; }
 }
