@@ -9,7 +9,7 @@
  *  5. An epoch is in its file before its first batch is written, and on stable storage before that
  *     batch counts as synced.
  *  6. Text positions of the segments add up, from the batch that held log start at open. */
-#include "log/log_state.h"
+#include "log/tier_state.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
@@ -243,6 +243,11 @@ static enum error segments_load(struct log *log, const struct log_open_options *
                                     .leader_epoch = options->leader_epoch,
                                     .epochs_known = epochs_known};
     enum error error = log->directory_made ? ERROR_NONE : log_files_list(log, &listing, failure);
+    if (error == ERROR_NONE && log->is_marked) {
+        error = log_tier_load(log, options->log_start_offset, &listing);
+        if (error != ERROR_NONE)
+            (void)failure_at(failure, error, "read %s", TIER_FILE_NAME);
+    }
     for (uint32_t i = 0; error == ERROR_NONE && i < listing.count; i++) {
         recovery.next_base = i + 1 < listing.count ? listing.bases[i + 1] : -1;
         error = segment_load(log, options, listing.bases[i], &recovery, failure);
@@ -289,7 +294,7 @@ static enum error epochs_settle(struct log *log, bool known, bool changed, struc
     }
     if (epoch_cache_truncate_end(&log->epochs, log->end_offset))
         changed = true;
-    if (epoch_cache_truncate_start(&log->epochs, log->start_offset))
+    if (epoch_cache_truncate_start(&log->epochs, log_start_offset(log)))
         changed = true;
     if (error == ERROR_NONE && changed)
         error = log_epochs_store(log, false);
@@ -301,6 +306,12 @@ static enum error text_settle(struct log *log, int64_t text_start)
 {
     struct log_point start;
     struct batch_header header;
+    if (log_has_pieces(log)) {
+        struct tier_sums below =
+            tier_sums_subtract(tier_sums_from(log->tier, 0), log->tier->range.start.batch);
+        text_start += below.text;
+        log->committed.left_out += below.left_out;
+    }
     enum error error = log_locate(log, log->start_offset, NULL, &start, &header);
     if (error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE) {
         start.segment = log->segments[0];
@@ -376,6 +387,7 @@ static enum error log_load(struct log *log, const struct log_open_options *optio
     if (options->log_start_offset > log->start_offset)
         log->start_offset = options->log_start_offset < log->end_offset ? options->log_start_offset
                                                                         : log->end_offset;
+    log_tier_start_move(log, options->log_start_offset);
     log->durable.base_offset = -1;
     log->synced_offset = log->end_offset;
     if (!options->clean && options->recovery_point < log->end_offset)
@@ -397,6 +409,7 @@ static enum error log_load(struct log *log, const struct log_open_options *optio
 
 static void log_free(struct log *log)
 {
+    log_tier_free(log);
     log_segments_drop(log, 0, log->segment_count);
     epoch_cache_done(&log->epochs);
     producer_state_done(&log->producers);
@@ -421,6 +434,7 @@ enum error log_open(const struct log_open_options *options, struct log **ret_log
     log->executor = options->executor;
     log->opened_ns = executor_monotonic_ns(options->executor);
     log->config = options->config;
+    log->source = options->source;
     log->topic_id = options->topic_id;
     log->damage = (struct log_damage){.offset = -1};
     log->sync_clip = INT64_MAX;
@@ -512,7 +526,7 @@ void log_discard(struct log *log)
 
 int64_t log_start_offset(const struct log *log)
 {
-    return log->start_offset;
+    return log_has_pieces(log) ? log->tier->range.start.offset : log->start_offset;
 }
 
 int64_t log_end_offset(const struct log *log)
@@ -543,10 +557,7 @@ int64_t log_visible_offset(const struct log *log)
 
 int64_t log_size_bytes(const struct log *log)
 {
-    int64_t size = 0;
-    for (uint32_t i = 0; i < log->segment_count; i++)
-        size += (int64_t)log->segments[i]->size_bytes;
-    return size;
+    return log_local_bytes(log) + (log_has_pieces(log) ? tier_sums_from(log->tier, 0).bytes : 0);
 }
 
 uint32_t log_segment_count(const struct log *log)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The text view of committed records: positions in it, from those in the text of all records. */
-#include "log/log_state.h"
+#include "log/tier_state.h"
 
 #include "base/arena.h"
 #include "base/assertion.h"
@@ -78,10 +78,20 @@ static int64_t stable_text(const struct log *log)
     return undecided < end ? undecided : end;
 }
 
+int64_t log_left_out_at(const struct log *log, int64_t position)
+{
+    return position - committed_of_all(log, position);
+}
+
+int64_t log_local_view_start(const struct log *log, enum log_view view)
+{
+    return view == LOG_VIEW_ALL ? log->start_text : committed_of_all(log, log->start_text);
+}
+
 uint64_t log_view_start(const struct log *log, enum log_view view)
 {
-    return view == LOG_VIEW_ALL ? log_text_start(log)
-                                : (uint64_t)committed_of_all(log, log->start_text);
+    return log_has_pieces(log) ? log_tier_view_start(log, view)
+                               : (uint64_t)log_local_view_start(log, view);
 }
 
 uint64_t log_view_end(const struct log *log, enum log_view view)
@@ -116,7 +126,9 @@ enum error log_view_locate(struct log *log, enum log_view view, uint64_t positio
 {
     if (view == LOG_VIEW_ALL)
         return log_text_locate(log, position, lookup, ret_location);
-    uint64_t start = log_view_start(log, view);
+    uint64_t start = (uint64_t)log_local_view_start(log, view);
+    if (position < start && log_has_pieces(log))
+        return log_tier_locate(log, view, position, lookup, ret_location);
     uint64_t end = log_view_end(log, view);
     *ret_location = (struct log_text_location){.text_position = end};
     if (position >= end)
@@ -135,10 +147,13 @@ enum error log_view_locate(struct log *log, enum log_view view, uint64_t positio
 enum error log_view_extend(const struct log *log, enum log_view view, size_t max_bytes,
                            struct log_text_location *location)
 {
-    const struct committed_text *text = &log->committed;
     struct log_slice *slice = &location->slice;
     if (view == LOG_VIEW_ALL || slice->size == 0)
         return ERROR_NONE;
+    if (slice->segment->is_piece)
+        log = slice->segment->piece_log;
+    ASSERT(log != NULL);
+    const struct committed_text *text = &log->committed;
     uint64_t end = readable_end(log, slice->segment, text->gap_count);
     uint32_t first = committed_text_gap_from(text, slice->base_offset + 1);
     uint32_t count = 0;
@@ -169,6 +184,8 @@ enum error log_view_extend(const struct log *log, enum log_view view, size_t max
 enum error log_view_of_offset(struct log *log, enum log_view view, int64_t offset,
                               struct log_lookup *lookup, uint64_t *ret_position)
 {
+    if (log_is_remote(log, offset))
+        return log_tier_of_offset(log, view, offset, lookup, ret_position);
     uint64_t text;
     enum error error = log_text_of_offset(log, offset, lookup, &text);
     if (error != ERROR_NONE)
@@ -212,7 +229,8 @@ static struct question last_question(const struct log *log, const struct segment
 enum error log_view_last(struct log *log, enum log_view view, int64_t end, int64_t count,
                          struct log_lookup *lookup, struct log_last *ret_last)
 {
-    struct log_last last = {.offset = end > log->start_offset ? end : log->start_offset};
+    int64_t start = log_start_offset(log);
+    struct log_last last = {.offset = end > start ? end : start};
     if (log_damaged(log) && last.offset > log->damage.offset) {
         /* Damaged batches cannot be counted: each of their offsets stands for a record. */
         last.count =
@@ -232,7 +250,7 @@ enum error log_view_last(struct log *log, enum log_view view, int64_t end, int64
         last = (struct log_last){answer.last.offset, last.count + answer.last.count};
     }
     *ret_last = last;
-    return ERROR_NONE;
+    return log_has_pieces(log) ? log_tier_last(log, view, count, lookup, ret_last) : ERROR_NONE;
 }
 
 /* ---- runs of batches ---- */
@@ -276,8 +294,8 @@ static enum error transactions_find(struct log *log, struct arena *arena,
 {
     struct log_aborted *aborted;
     uint32_t count;
-    enum error error = log_aborted_between(log, log->segments[0]->place.base_offset,
-                                           log->end_offset, arena, &aborted, &count);
+    enum error error = log_local_aborted(log, log->segments[0]->place.base_offset, log->end_offset,
+                                         arena, &aborted, &count);
     if (error != ERROR_NONE)
         return error;
     struct found_transaction *found =

@@ -86,7 +86,7 @@ void log_epoch_join(struct log *log, struct log_epoch_change *change)
     epoch_cache_done(&log->epochs);
     log->epochs = change->epochs;
     /* Log start may have moved meanwhile. */
-    log->epochs_trimmed = epoch_cache_truncate_start(&log->epochs, log->start_offset);
+    log->epochs_trimmed = epoch_cache_truncate_start(&log->epochs, log_start_offset(log));
     epochs_stored(log);
 }
 

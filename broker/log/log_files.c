@@ -254,8 +254,10 @@ struct storage *log_file_path(const struct log *log, const char *name, char *ret
 
 /* ---- partition.metadata ---- */
 
+#define TIER_MARK "\ntopicfs_pieces: 1"
+
 /* "version: 0\ntopic_id: <22 characters>" (Kafka: PartitionMetadataFile). */
-static bool metadata_parse(const char *text, struct uuid *ret_topic_id)
+static bool metadata_parse(const char *text, struct uuid *ret_topic_id, bool *ret_is_marked)
 {
     static const char version[] = "version: 0\n";
     static const char key[] = "topic_id: ";
@@ -267,7 +269,9 @@ static bool metadata_parse(const char *text, struct uuid *ret_topic_id)
     text += sizeof key - 1;
     char id[UUID_TEXT_BYTES];
     size_t length = strcspn(text, "\r\n");
-    if (length >= sizeof id || text[length + strspn(text + length, "\r\n")] != '\0')
+    *ret_is_marked = strcmp(text + length, TIER_MARK) == 0;
+    if (length >= sizeof id ||
+        (!*ret_is_marked && text[length + strspn(text + length, "\r\n")] != '\0'))
         return false;
     memcpy(id, text, length);
     id[length] = '\0';
@@ -276,18 +280,51 @@ static bool metadata_parse(const char *text, struct uuid *ret_topic_id)
 
 enum { METADATA_BYTES = sizeof "version: 0\ntopic_id: " - 1 + UUID_TEXT_BYTES - 1 };
 
-static enum error metadata_write(struct log *log)
+enum { MARKED_BYTES = METADATA_BYTES + sizeof TIER_MARK - 1 };
+
+/* With the mark, which lies behind the first METADATA_BYTES. */
+static void metadata_format(const struct uuid *topic_id, char ret_text[MARKED_BYTES + 1])
 {
     char id[UUID_TEXT_BYTES];
-    char text[METADATA_BYTES + 1];
+    uuid_to_text(topic_id, id);
+    int size = snprintf(ret_text, MARKED_BYTES + 1, "version: 0\ntopic_id: %s" TIER_MARK, id);
+    ASSERT(size == MARKED_BYTES);
+}
+
+enum error log_metadata_mark(const struct file_place *place, const struct uuid *topic_id)
+{
+    char text[MARKED_BYTES + 1];
     char path[FILE_PATH_BYTES];
-    uuid_to_text(&log->topic_id, id);
-    int size = snprintf(text, sizeof text, "version: 0\ntopic_id: %s", id);
-    ASSERT(size == METADATA_BYTES);
+    metadata_format(topic_id, text);
+    file_path_in(place->directory, METADATA_FILE_NAME, path);
+    return storage_write_whole(place->storage, path, text, MARKED_BYTES);
+}
+
+/* In place, so that it works on a full disk. */
+enum error log_metadata_unmark(const struct file_place *place)
+{
+    char path[FILE_PATH_BYTES];
+    struct storage_file *file;
+    file_path_in(place->directory, METADATA_FILE_NAME, path);
+    enum error error = storage_open(place->storage, path, STORAGE_WRITE, &file);
+    if (error != ERROR_NONE)
+        return error;
+    error = storage_truncate(file, METADATA_BYTES);
+    if (error == ERROR_NONE)
+        error = storage_sync(file);
+    storage_close(file);
+    return error;
+}
+
+static enum error metadata_write(struct log *log)
+{
+    char text[MARKED_BYTES + 1];
+    char path[FILE_PATH_BYTES];
+    metadata_format(&log->topic_id, text);
     file_path_in(log->directory, METADATA_FILE_NAME, path);
     log->parent_unsynced = true;
     log->directory_unsynced = true;
-    return storage_replace_whole(log->storage, path, text, (size_t)size);
+    return storage_replace_whole(log->storage, path, text, METADATA_BYTES);
 }
 
 /* It goes to stable storage with the first records: where none were synced a power cut may have
@@ -319,7 +356,7 @@ enum error log_metadata_agree(struct log *log, const struct log_open_options *op
     if (error == ERROR_NONE) {
         if (metadata_torn(options, text, size))
             error = ERROR_INCONSISTENT_TOPIC_ID;
-        else if (strlen(text) != size || !metadata_parse(text, &found))
+        else if (strlen(text) != size || !metadata_parse(text, &found, &log->is_marked))
             error = ERROR_MALFORMED;
         memory_free(text);
     }
@@ -342,7 +379,8 @@ enum error log_origin_read(struct storage *storage, const char *name, struct log
     enum error error = storage_read_whole(storage, path, 4096, &text, &size);
     if (error != ERROR_NONE)
         return error;
-    bool sound = strlen(text) == size && metadata_parse(text, &origin.topic_id);
+    bool is_marked;
+    bool sound = strlen(text) == size && metadata_parse(text, &origin.topic_id, &is_marked);
     memory_free(text);
     struct epoch_cache epochs;
     epoch_cache_init(&epochs);

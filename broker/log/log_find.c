@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Records by timestamp: the time index leads near, a walk finds the record. */
-#include "log/log_state.h"
+#include "log/tier_state.h"
 
 static enum error find_in_segment(struct log *log, struct segment *segment, enum question_kind kind,
                                   int64_t timestamp, struct log_lookup *lookup,
@@ -22,6 +22,11 @@ enum error log_find_timestamp(struct log *log, int64_t timestamp, struct log_loo
                               struct log_found *ret_found)
 {
     struct log_found found = {.offset = -1, .timestamp = -1, .leader_epoch = -1};
+    if (log_has_pieces(log)) {
+        enum error error = log_tier_find_timestamp(log, timestamp, lookup, &found);
+        if (error != ERROR_NONE)
+            return error;
+    }
     for (uint32_t i = 0; i < log->segment_count && found.offset < 0; i++) {
         struct segment *segment = log->segments[i];
         int64_t largest;
@@ -81,7 +86,7 @@ enum error log_find_max_timestamp(struct log *log, struct log_lookup *lookup,
             return error;
     }
     *ret_found = found;
-    return ERROR_NONE;
+    return log_has_pieces(log) ? log_tier_find_max_timestamp(log, lookup, ret_found) : ERROR_NONE;
 }
 
 int64_t log_newest_timestamp(struct log *log)
@@ -92,14 +97,18 @@ int64_t log_newest_timestamp(struct log *log)
             largest >= 0)
             return largest;
     }
+    for (uint32_t i = log_has_pieces(log) ? log->tier->count : 0; i > 0; i--) {
+        if (log->tier->pieces[i - 1].largest_timestamp >= 0)
+            return log->tier->pieces[i - 1].largest_timestamp;
+    }
     return -1;
 }
 
 int64_t log_largest_timestamp(struct log *log)
 {
-    int64_t best = -1;
-    if (log->visible_offset == log->start_offset)
-        return best;
+    if (log->visible_offset == log_start_offset(log))
+        return -1;
+    int64_t best = log_has_pieces(log) ? log->tier->largest_timestamp : -1;
     for (uint32_t i = log_segment_index(log, log->start_offset); i < log->segment_count; i++) {
         int64_t largest, offset;
         if (segment_largest_timestamp(log->segments[i], &largest, &offset) == ERROR_NONE &&

@@ -337,18 +337,11 @@ enum error log_producers_forget(const struct log_open_options *options)
     enum error error = log_open(options, &log, NULL);
     if (error != ERROR_NONE)
         return error;
-    char path[FILE_PATH_BYTES];
-    struct file_place place = {log->storage, log->directory, log->end_offset};
-    struct storage_file *file = NULL;
-    file_path(&place, SNAPSHOT_SUFFIX, path);
     /* Batches may bear any time, also one in the future. */
     producer_state_expire(&log->producers, INT64_MAX / 2, 0);
     error = producer_state_save(&log->producers, log->storage, log->directory, log->end_offset);
     if (error == ERROR_NONE)
-        error = storage_open(log->storage, path, STORAGE_WRITE, &file);
-    if (error == ERROR_NONE)
-        error = storage_sync(file);
-    storage_close(file);
+        error = producer_snapshot_sync(log->storage, log->directory, log->end_offset);
     if (error == ERROR_NONE)
         error = storage_sync_directory(log->storage, log->directory);
     log_close(log, false);

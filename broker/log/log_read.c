@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reading: from an offset to a run of bytes of one segment file. */
-#include "log/log_state.h"
+#include "log/tier_state.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
@@ -161,6 +161,8 @@ enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_l
                     enum log_read_limit limit, struct log_lookup *lookup,
                     struct log_slice *ret_slice)
 {
+    if (log_is_remote(log, offset))
+        return log_tier_read(log, offset, max_bytes, at_least_one, limit, lookup, ret_slice);
     if (offset < log->start_offset || offset > log->end_offset)
         return ERROR_OFFSET_OUT_OF_RANGE;
     if (log_damaged(log) && offset >= log->damage.offset)
@@ -261,6 +263,11 @@ int64_t log_visible_bytes_after(struct log *log, int64_t offset, enum log_read_l
                                 struct log_lookup *lookup)
 {
     ASSERT(limit != LOG_READ_END);
+    if (offset < log->start_offset && log_has_pieces(log)) {
+        const struct log_tier *tier = log->tier;
+        return tier_sums_from(tier, tier_piece_index(tier->pieces, tier->count, offset)).bytes +
+               log_visible_bytes_after(log, log->start_offset, limit, lookup);
+    }
     int64_t limit_offset;
     if (limit_find(log, &limit, lookup, &limit_offset) != ERROR_NONE || offset >= limit_offset)
         return 0; /* The read that follows tells why. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Taking records away at the start: by time, by size, by request. */
-#include "log/log_state.h"
+#include "log/tier_state.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
@@ -11,6 +11,7 @@
  * their file until the next one is stored: opening the log leaves them out. */
 static enum error start_set(struct log *log, int64_t offset, int64_t text)
 {
+    log_tier_start_move(log, offset);
     log->start_offset = offset;
     if (text > log->start_text)
         log->start_text = text;
@@ -28,8 +29,10 @@ static enum error start_set(struct log *log, int64_t offset, int64_t text)
 
 enum error log_start_advance(struct log *log, int64_t offset)
 {
-    if (offset <= log->start_offset)
+    if (offset <= log->start_offset) {
+        log_tier_start_move(log, offset);
         return ERROR_NONE;
+    }
     if (offset > log->visible_offset)
         return ERROR_OFFSET_OUT_OF_RANGE;
     uint64_t text;
@@ -41,47 +44,79 @@ enum error log_start_advance(struct log *log, int64_t offset)
 
 /* ---- which segments go ---- */
 
-/* Whether the segment's newest record is older than retention.ms. */
-static bool is_expired(const struct log *log, const struct segment *segment, int64_t wall_clock_ms)
+/* Negative: no limit. */
+struct limits {
+    int64_t ms;
+    int64_t bytes;
+    int64_t end_offset; /* No segment goes that reaches above it. */
+};
+
+/* Whether the segment's newest record is older than the limit. */
+static bool is_expired(const struct segment *segment, int64_t limit_ms, int64_t wall_clock_ms)
 {
     int64_t newest = segment->largest_timestamp;
     if (newest < 0) /* No record has a timestamp: by the last append, as far as known. */
         newest = segment->appended_ms;
-    return wall_clock_ms - newest > log->config.retention_ms;
+    return wall_clock_ms - newest > limit_ms;
 }
 
 /* How many of the oldest segments go; the active one may be among them (Kafka:
  * deleteOldSegments). *ret_asked is a segment of which it cannot be told without its time index. */
-static uint32_t expired_count(const struct log *log, int64_t wall_clock_ms,
+static uint32_t expired_count(const struct log *log, struct limits limits, int64_t wall_clock_ms,
                               struct segment **ret_asked)
 {
-    int64_t beyond_bytes = 0; /* More than retention.bytes keeps. */
-    if (log->config.retention_bytes >= 0)
-        beyond_bytes = log_size_bytes(log) - log->config.retention_bytes;
-    bool by_time = log->config.retention_ms >= 0; /* Until one is not expired: time has no holes. */
+    int64_t beyond_bytes = limits.bytes >= 0 ? log_local_bytes(log) - limits.bytes : 0;
+    bool by_time = limits.ms >= 0; /* Until one is not expired: time has no holes. */
     uint32_t count = 0;
     for (; count < log->segment_count; count++) {
         struct segment *segment = log->segments[count];
         bool is_active = segment == log_active(log);
-        if (segment->next_offset > log->visible_offset || (is_active && segment->size_bytes == 0))
+        if (segment->next_offset > limits.end_offset || (is_active && segment->size_bytes == 0))
             break;
         bool goes = !is_active && segment->next_offset <= log->start_offset;
-        if (log->config.delete_enabled && !goes && by_time) {
+        if (!goes && by_time) {
             if (!segment->largest_timestamp_known) {
                 *ret_asked = segment;
                 break;
             }
-            by_time = is_expired(log, segment, wall_clock_ms);
+            by_time = is_expired(segment, limits.ms, wall_clock_ms);
             goes = by_time;
         }
-        if (log->config.delete_enabled && !goes && beyond_bytes >= (int64_t)segment->size_bytes &&
-            segment->size_bytes > 0)
+        if (!goes && beyond_bytes >= (int64_t)segment->size_bytes && segment->size_bytes > 0)
             goes = true;
         if (!goes)
             break;
         beyond_bytes -= (int64_t)segment->size_bytes;
     }
     return count;
+}
+
+/* While pieces come before the segments, only those below the local start go. */
+static struct limits retention_limits(const struct log *log)
+{
+    if (!log->config.delete_enabled || log_has_pieces(log))
+        return (struct limits){-1, -1, log->visible_offset};
+    return (struct limits){log->config.retention_ms, log->config.retention_bytes,
+                           log->visible_offset};
+}
+
+/* Local retention, when nothing else is to go: the local start that pieces allow; -1: it stays. */
+static int64_t local_start_due(const struct log *log, int64_t wall_clock_ms,
+                               struct segment **ret_asked, bool *ret_rolls)
+{
+    const struct log_config *config = &log->config;
+    int64_t covered = log_tier_covered(log);
+    if (log_pieces_are_lost(log))
+        return covered >= log->start_offset ? log->start_offset : -1;
+    if (!config->remote_enabled || config->compact_enabled)
+        return -1;
+    struct limits limits = {config->local_retention_ms, config->local_retention_bytes, covered};
+    uint32_t count = expired_count(log, limits, wall_clock_ms, ret_asked);
+    *ret_rolls = count == log->segment_count;
+    if (count == 0 || *ret_rolls || *ret_asked != NULL)
+        return -1;
+    int64_t base = log->segments[count]->place.base_offset;
+    return base <= covered && base > log->start_offset ? base : -1;
 }
 
 /* ---- deleting ---- */
@@ -189,6 +224,39 @@ bool log_has_left_overs(const struct log *log)
     return false;
 }
 
+/* The list of pieces is stored, or the local start moves. An error is told by log_retention_end:
+ * segments that are due go all the same. */
+static void move_begin(struct log *log, struct log_trim *trim, int64_t local_start)
+{
+    struct tier_move *move = trim->move;
+    trim->tier = log->tier;
+    if (log_tier_store_due(log))
+        move->error = log_tier_store_begin(log, NULL, 0, &move->store);
+    else if (local_start >= 0)
+        move->error = log_tier_move_begin(log, local_start, move);
+}
+
+static enum error trim_new(struct log *log, bool rolls, struct log_write **ret_write,
+                           struct log_trim **ret_trim)
+{
+    struct log_trim *trim = memory_allocate(sizeof *trim);
+    struct tier_move *move = log->tier == NULL ? NULL : memory_allocate(sizeof *move);
+    enum error error = ERROR_OUT_OF_MEMORY;
+    if (trim != NULL && (move != NULL || log->tier == NULL)) {
+        trim->place = (struct file_place){log->storage, log->directory, 0};
+        trim->rolls = rolls;
+        trim->move = move;
+        error = log_write_begin_trim(log, trim, ret_write);
+    }
+    if (error != ERROR_NONE) {
+        memory_free(trim);
+        memory_free(move);
+        return error;
+    }
+    *ret_trim = trim;
+    return ERROR_NONE;
+}
+
 enum error log_retention_begin(struct log *log, int64_t wall_clock_ms, struct log_write **ret_write)
 {
     struct segment *asked = NULL;
@@ -196,19 +264,24 @@ enum error log_retention_begin(struct log *log, int64_t wall_clock_ms, struct lo
     log_rest(log);
     if (log->failed)
         return ERROR_NONE;
-    uint32_t count = expired_count(log, wall_clock_ms, &asked);
-    if (count == 0 && asked == NULL && !log_has_left_overs(log))
+    uint32_t piece_count = log_tier_expire(log, wall_clock_ms);
+    uint32_t count = expired_count(log, retention_limits(log), wall_clock_ms, &asked);
+    bool rolls = count == log->segment_count;
+    int64_t local_start = -1;
+    if (count == 0 && asked == NULL && log->tier != NULL)
+        local_start = local_start_due(log, wall_clock_ms, &asked, &rolls);
+    if (local_start < 0 && log->tier != NULL)
+        log_lookup_end(&log->tier->lookup);
+    if (count == 0 && asked == NULL && !rolls && local_start < 0 && !log_has_left_overs(log) &&
+        !log_tier_store_due(log))
         return ERROR_NONE;
-    struct log_trim *trim = memory_allocate(sizeof *trim);
-    if (trim == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    trim->place = (struct file_place){log->storage, log->directory, 0};
-    trim->rolls = count == log->segment_count;
-    enum error error = log_write_begin_trim(log, trim, ret_write);
-    if (error != ERROR_NONE) {
-        memory_free(trim);
+    struct log_trim *trim;
+    enum error error = trim_new(log, rolls, ret_write, &trim);
+    if (error != ERROR_NONE)
         return error;
-    }
+    trim->piece_count = piece_count;
+    if (trim->move != NULL)
+        move_begin(log, trim, local_start);
     if (asked != NULL)
         trim->asked = segment_ref(asked);
     left_overs_take(log, trim);
@@ -224,6 +297,12 @@ enum error log_retention_begin(struct log *log, int64_t wall_clock_ms, struct lo
 void log_trim_run(struct log_trim *trim)
 {
     struct file_place place = trim->place;
+    if (trim->move != NULL) {
+        log_tier_move_run(trim->tier, trim->move);
+        /* A list without its first segment would look damaged. */
+        if (trim->move->store.kind == TIER_STORE_REMOVE && trim->error == ERROR_NONE)
+            trim->error = trim->move->store.error;
+    }
     /* Oldest first: what a crash or an error leaves follows each other. */
     while (trim->renamed < trim->count && trim->error == ERROR_NONE) {
         place.base_offset = trim->base_offsets[trim->renamed];
@@ -257,11 +336,17 @@ enum error log_retention_end(struct log *log, struct log_write *write,
         log_snapshot_forget(log, trim->pruned[i]);
     if (trim->asked != NULL && trim->error == ERROR_NONE)
         segment_newest_learn(trim->asked, trim->newest);
+    if (trim->move != NULL) {
+        enum error moved = log_tier_move_end(log, trim->move);
+        error = error == ERROR_NONE ? moved : error;
+    }
+    /* With a tier each turn may make another one due. */
     *ret_retained = (struct log_retained){
-        .segments = trim->count,
-        .more = error == ERROR_NONE &&
-                (trim->rolls || trim->asked != NULL || trim->count == LOG_DELETED_MAX),
+        .segments = trim->count + trim->piece_count,
+        .more = error == ERROR_NONE && (trim->rolls || trim->asked != NULL ||
+                                        trim->count == LOG_DELETED_MAX || trim->move != NULL),
     };
+    memory_free(trim->move);
     segment_unref(trim->asked);
     memory_free(trim);
     return error;

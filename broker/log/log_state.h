@@ -64,18 +64,24 @@ struct log_removal {
     bool is_renamed; /* Otherwise the files still have the names of a segment. */
 };
 
+struct log_tier;
+struct tier_move;
+
 struct log {
     struct storage *storage;
     struct executor *executor;
     char *directory;
     bool directory_made; /* By this opening: nothing is in it. */
+    bool is_marked;      /* When it was opened, partition.metadata said that it has pieces. */
     struct log_config config;
     struct uuid topic_id;
     struct segment **segments; /* By base offset; at least one. */
     uint32_t segment_count;
     uint32_t segment_capacity;
-    int64_t start_offset;
-    int64_t start_text; /* Of start_offset. */
+    struct log_tier *tier;       /* NULL: it has no pieces, and none were offered. */
+    struct piece_source *source; /* May be NULL. */
+    int64_t start_offset;        /* The local start: pieces may come before it. */
+    int64_t start_text;          /* Of start_offset. */
     int64_t end_offset;
     int64_t synced_offset;
     struct log_durable_point durable; /* Synced in place or in the journal up to here. */
@@ -166,6 +172,9 @@ struct log_trim {
     struct segment *asked;           /* Counted: its newest timestamp is to be read; NULL: none. */
     struct time_entry newest;        /* Result. */
     bool rolls; /* Every record is to go: the active segment is sealed first. */
+    struct log_tier *tier;
+    struct tier_move *move; /* Owned; NULL: the log has no tier. */
+    uint32_t piece_count;   /* That left the log. */
     enum error error;
 };
 void log_trim_run(struct log_trim *trim);
@@ -185,6 +194,12 @@ bool log_has_left_overs(const struct log *log);
 
 /* Makes an empty active segment at `base_offset`. */
 enum error log_segment_add(struct log *log, int64_t base_offset);
+
+/* Moves a log that is empty to `offset`, and its text to `text`. */
+enum error log_empty_move(struct log *log, int64_t offset, int64_t text);
+
+/* Syncs the directory that has the log's directory. */
+enum error log_parent_sync(const struct log *log);
 
 /* Where reads end: a boundary in `segment`, for the limit and short of damage. */
 uint64_t log_read_end(const struct log *log, const struct segment *segment,
@@ -263,6 +278,12 @@ enum error log_aborted_wake(struct log *log, int64_t offset, int64_t end,
 /* Takes note of a batch that goes behind the active segment's others; room is reserved
  * (committed_text_reserve). */
 void log_committed_join(struct log *log, const struct batch_facts *facts);
+/* The text of aborted transactions before a position in the text of all records. */
+int64_t log_left_out_at(const struct log *log, int64_t position);
+int64_t log_local_view_start(const struct log *log, enum log_view view);
+/* log_aborted_between, by the segments alone. */
+enum error log_local_aborted(struct log *log, int64_t offset, int64_t end, struct arena *arena,
+                             struct log_aborted **ret_aborted, uint32_t *ret_count);
 /* Looks for all batches of aborted and open transactions: after open and truncate. */
 enum error log_committed_find(struct log *log);
 
@@ -316,6 +337,11 @@ void log_listing_done(struct log_listing *listing);
  * storage. INCONSISTENT_TOPIC_ID also where a crash left it cut short. */
 enum error log_metadata_agree(struct log *log, const struct log_open_options *options,
                               struct failure *failure);
+
+/* A last line in partition.metadata says that the log has pieces. Releases that know nothing of
+ * pieces refuse such a file. Both are on stable storage when they return. */
+enum error log_metadata_mark(const struct file_place *place, const struct uuid *topic_id);
+enum error log_metadata_unmark(const struct file_place *place);
 
 /* How a segment is to be recovered, and what came of it. */
 struct log_recovery {

@@ -155,7 +155,7 @@ static enum error segment_run(const struct log_sync *sync, uint32_t place, enum 
     return error;
 }
 
-static enum error parent_sync(const struct log *log)
+enum error log_parent_sync(const struct log *log)
 {
     char parent[FILE_PATH_BYTES] = "";
     const char *slash = strrchr(log->directory, '/');
@@ -173,7 +173,7 @@ void log_sync_run(struct log_sync *sync)
     if (error == ERROR_NONE && sync->directory)
         error = storage_sync_directory(sync->log->storage, sync->log->directory);
     if (error == ERROR_NONE && sync->parent)
-        error = parent_sync(sync->log);
+        error = log_parent_sync(sync->log);
     sync->error = error;
 }
 

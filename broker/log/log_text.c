@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The text view: text positions to batches and offsets to text positions, by the line index. */
-#include "log/log_state.h"
+#include "log/tier_state.h"
 
 #include "base/assertion.h"
 #include "base/crc32c.h"
@@ -9,7 +9,7 @@
 
 uint64_t log_text_start(const struct log *log)
 {
-    return (uint64_t)log->start_text;
+    return log_view_start(log, LOG_VIEW_ALL);
 }
 
 uint64_t log_text_end(const struct log *log)
@@ -24,7 +24,7 @@ uint32_t log_text_moves(const struct log *log)
 
 uint32_t log_generation(const struct log *log)
 {
-    const int64_t changes[] = {log->opened_ns, log->start_offset, log->cuts, log->text_moves};
+    const int64_t changes[] = {log->opened_ns, log_start_offset(log), log->cuts, log->text_moves};
     return crc32c(0, changes, sizeof changes);
 }
 
@@ -56,7 +56,9 @@ enum error log_text_locate(struct log *log, uint64_t text_position, struct log_l
                            struct log_text_location *ret_location)
 {
     int64_t text = log->start_text;
-    if (text_position > log_text_start(log))
+    if (text_position < (uint64_t)text && log_has_pieces(log))
+        return log_tier_locate(log, LOG_VIEW_ALL, text_position, lookup, ret_location);
+    if (text_position > (uint64_t)text)
         text = (int64_t)text_position;
     *ret_location = (struct log_text_location){.text_position = log_text_end(log)};
     if (text_position >= log_text_end(log))
@@ -87,6 +89,8 @@ enum error log_text_locate(struct log *log, uint64_t text_position, struct log_l
 enum error log_text_of_offset(struct log *log, int64_t offset, struct log_lookup *lookup,
                               uint64_t *ret_text_position)
 {
+    if (log_is_remote(log, offset))
+        return log_tier_of_offset(log, LOG_VIEW_ALL, offset, lookup, ret_text_position);
     if (offset < log->start_offset || offset > log->end_offset)
         return ERROR_OFFSET_OUT_OF_RANGE;
     struct segment *segment;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What readers of committed records need to know: where the oldest transaction begins that is not
  * over, and which transactions were aborted. */
-#include "log/log_state.h"
+#include "log/tier_state.h"
 
 #include "base/arena.h"
 #include "base/assertion.h"
@@ -144,6 +144,14 @@ static uint32_t aborted_collect(const struct log *log, int64_t offset, int64_t e
 
 enum error log_aborted_between(struct log *log, int64_t offset, int64_t end, struct arena *arena,
                                struct log_aborted **ret_aborted, uint32_t *ret_count)
+{
+    if (offset < log->start_offset && log_has_pieces(log))
+        return log_tier_aborted(log, offset, end, arena, ret_aborted, ret_count);
+    return log_local_aborted(log, offset, end, arena, ret_aborted, ret_count);
+}
+
+enum error log_local_aborted(struct log *log, int64_t offset, int64_t end, struct arena *arena,
+                             struct log_aborted **ret_aborted, uint32_t *ret_count)
 {
     enum error error = log_aborted_wake(log, offset, end, NULL);
     if (error != ERROR_NONE)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Taking records away at the end: a follower that diverged, or begins anew. */
-#include "log/log_state.h"
+#include "log/tier_state.h"
 
 #include "base/assertion.h"
 
@@ -72,6 +72,9 @@ int64_t log_truncates_to(struct log *log, int64_t offset, struct log_lookup *loo
     struct batch_header header;
     if (offset >= log->end_offset)
         return log->end_offset;
+    int64_t piece_end = log_tier_truncates_to(log, offset);
+    if (piece_end >= 0)
+        return piece_end;
     if (offset <= log->start_offset || holds_nothing_below(log, offset))
         return log->start_offset;
     enum error error = log_locate(log, offset, lookup, &point, &header);
@@ -87,9 +90,14 @@ enum error log_truncate(struct log *log, int64_t offset)
         return epoch_cache_truncate_end(&log->epochs, log->end_offset)
                    ? log_epochs_store(log, false)
                    : ERROR_NONE;
+    int64_t piece_end = log_tier_truncates_to(log, offset);
+    if (piece_end >= 0)
+        return log_tier_truncate(log, piece_end);
     if ((offset <= log->start_offset && offset < log->visible_offset) ||
         holds_nothing_below(log, offset))
         return log_reset(log, log->start_offset);
+    if (log_tier_untrust(log) != ERROR_NONE)
+        return ERROR_STORAGE;
     if (log_journal_leave(log) != ERROR_NONE)
         return ERROR_STORAGE;
     log->cuts++;
@@ -147,6 +155,22 @@ static enum error empty_replace(struct log *log, int64_t offset)
     return segment_remove_files(&old, "");
 }
 
+enum error log_empty_move(struct log *log, int64_t offset, int64_t text)
+{
+    log->end_offset = log_active(log)->place.base_offset;
+    enum error error = log->end_offset == offset ? ERROR_NONE : empty_replace(log, offset);
+    if (error != ERROR_NONE)
+        return error;
+    log->end_offset = offset;
+    log->start_offset = offset;
+    log->synced_offset = offset;
+    log->sync_clip = offset;
+    log->damage = (struct log_damage){.offset = -1};
+    log_active(log)->text_position = text;
+    log->start_text = text;
+    return log_visible_restart(log);
+}
+
 enum error log_reset(struct log *log, int64_t offset)
 {
     ASSERT(log->write == NULL);
@@ -164,25 +188,14 @@ enum error log_reset(struct log *log, int64_t offset)
     error = segments_remove(log, 1);
     if (error == ERROR_NONE)
         error = segment_clear(log_active(log));
+    if (error == ERROR_NONE)
+        error = log_empty_move(log, offset, text); /* Text positions never shrink. */
     if (error != ERROR_NONE)
         return truncate_fail(log, error);
-    log->end_offset = log_active(log)->place.base_offset;
-    if (log->end_offset != offset) {
-        error = empty_replace(log, offset);
-        if (error != ERROR_NONE)
-            return truncate_fail(log, error);
-    }
-    log->end_offset = offset;
-    log->start_offset = offset;
-    log->synced_offset = offset;
-    log->sync_clip = offset;
-    log->damage = (struct log_damage){.offset = -1};
-    log_active(log)->text_position = text; /* Text positions never shrink. */
-    log->start_text = text;
     producer_state_clear(&log->producers);
     log_ended_truncate(log, 0);
     committed_text_reset(&log->committed);
-    error = log_visible_restart(log);
+    error = log_tier_clear(log); /* Last, or a crash would raise the log start. */
     if (error == ERROR_NONE && log->epochs.count > 0) {
         log->epochs.count = 0;
         error = log_epochs_store(log, true); /* No batch is left to tell that they are wrong. */

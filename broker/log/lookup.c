@@ -69,9 +69,10 @@ static uint8_t *index_copy(struct sparse_index *copy, const struct sparse_index 
 static struct asked *asked_new(struct segment *segment)
 {
     size_t name_bytes = strlen(segment->place.directory) + 1;
-    struct asked *asked = memory_allocate(sizeof *asked + pending_bytes(&segment->offsets) +
-                                          pending_bytes(&segment->times) +
-                                          pending_bytes(&segment->lines) + name_bytes);
+    size_t index_bytes = pending_bytes(&segment->offsets) + pending_bytes(&segment->times) +
+                         pending_bytes(&segment->lines);
+    struct asked *asked =
+        memory_allocate(sizeof *asked + (segment->is_piece ? 0 : index_bytes) + name_bytes);
     if (asked == NULL)
         return NULL;
     struct segment *copy = &asked->copy;
@@ -87,9 +88,16 @@ static struct asked *asked_new(struct segment *segment)
     copy->largest_timestamp = segment->largest_timestamp;
     copy->largest_timestamp_offset = segment->largest_timestamp_offset;
     copy->largest_timestamp_known = segment->largest_timestamp_known;
-    uint8_t *at = index_copy(&copy->offsets, &segment->offsets, asked->copied);
-    at = index_copy(&copy->times, &segment->times, at);
-    at = index_copy(&copy->lines, &segment->lines, at);
+    uint8_t *at = asked->copied;
+    if (segment->is_piece) { /* Its entries never change, and the reference keeps them. */
+        copy->offsets = segment->offsets;
+        copy->times = segment->times;
+        copy->lines = segment->lines;
+    } else {
+        at = index_copy(&copy->offsets, &segment->offsets, at);
+        at = index_copy(&copy->times, &segment->times, at);
+        at = index_copy(&copy->lines, &segment->lines, at);
+    }
     copy->place.directory = memcpy(at, segment->place.directory, name_bytes);
     return asked;
 }

@@ -45,6 +45,10 @@ log_sources = files(
     'segment_scan.c',
     'set_aside.c',
     'sparse_index.c',
+    'tier.c',
+    'tier_file.c',
+    'tier_read.c',
+    'tier_retention.c',
     'transaction_index.c',
 )
 log_library = static_library('log', log_sources,

@@ -124,6 +124,19 @@ enum error producer_state_save(const struct producer_state *state, struct storag
     return error;
 }
 
+enum error producer_snapshot_sync(struct storage *storage, const char *directory, int64_t offset)
+{
+    char path[FILE_PATH_BYTES];
+    struct storage_file *file;
+    file_path(&(struct file_place){storage, directory, offset}, SNAPSHOT_SUFFIX, path);
+    enum error error = storage_open(storage, path, STORAGE_WRITE, &file);
+    if (error != ERROR_NONE)
+        return error;
+    error = storage_sync(file);
+    storage_close(file);
+    return error;
+}
+
 enum error producer_snapshot_parse(const uint8_t *bytes, size_t size,
                                    struct producer_state *ret_state)
 {

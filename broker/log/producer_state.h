@@ -145,6 +145,9 @@ void producer_snapshot_done(struct producer_snapshot *snapshot);
 enum error producer_state_save(const struct producer_state *state, struct storage *storage,
                                const char *directory, int64_t offset);
 
+/* Puts the file on stable storage, but not its name. NOT_FOUND. */
+enum error producer_snapshot_sync(struct storage *storage, const char *directory, int64_t offset);
+
 /* Replaces the state by a snapshot's. NOT_FOUND, MALFORMED. */
 enum error producer_state_load(struct producer_state *state, struct storage *storage,
                                const char *directory, int64_t offset);

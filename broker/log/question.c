@@ -156,6 +156,7 @@ static enum error text_before(struct segment *segment, const struct question *qu
     if (error == ERROR_NONE)
         error = segment_batch_text(segment, answer->position, &answer->header, question->value,
                                    &inside);
+    answer->batch_text = answer->text;
     answer->text += inside;
     return error == ERROR_NOT_FOUND ? ERROR_STORAGE : error; /* A file is missing, not the batch. */
 }

@@ -37,7 +37,8 @@ struct question {
 struct answer {
     struct batch_header header; /* Without its bytes. */
     uint64_t position;
-    int64_t text; /* From the start of the segment. */
+    int64_t text;       /* From the start of the segment. */
+    int64_t batch_text; /* QUESTION_TEXT: before the batch that holds the offset. */
     struct log_found found;
     struct log_last last;
     struct slice bytes; /* The lookup owns them. */

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Retention of pieces, and offered pieces taking the place of segments.
+ *
+ *   begin   the pieces are compared with the segments; a first turn only asks the disk
+ *   run     the list with these pieces goes to stable storage
+ *   end     the local start moves; the next turn of retention takes the segments below it */
+#include "log/tier_state.h"
+
+#include "base/assertion.h"
+
+#include <string.h>
+
+uint32_t log_tier_expire(struct log *log, int64_t wall_clock_ms)
+{
+    struct log_tier *tier = log->tier;
+    const struct log_config *config = &log->config;
+    if (!log_has_pieces(log) || tier->is_lost || !config->delete_enabled)
+        return 0;
+    uint32_t count = 0;
+    for (uint32_t i = 0; config->retention_ms >= 0 && i < tier->count; i++) {
+        int64_t newest = tier->pieces[i].largest_timestamp;
+        if (newest < 0) /* It has no age, and goes with a later one. */
+            continue;
+        if (wall_clock_ms - newest <= config->retention_ms)
+            break;
+        count = i + 1;
+    }
+    int64_t local_bytes = log_local_bytes(log);
+    while (config->retention_bytes >= 0 && count < tier->count &&
+           local_bytes + (count + 1 < tier->count ? tier_sums_from(tier, count + 1).bytes : 0) >=
+               config->retention_bytes)
+        count++;
+    if (count > 0)
+        log_tier_start_move(log, count < tier->count ? tier->pieces[count].base_offset
+                                                     : log->start_offset);
+    return count;
+}
+
+/* ---- which pieces ---- */
+
+static uint32_t listed_count(const struct log_tier *tier)
+{
+    return tier->is_lost ? 0 : tier->count;
+}
+
+/* The offered pieces that can join the list. They must be decided and durable here too, or a crash
+ * could leave a log that ends inside a piece. */
+static const struct log_piece *offered_usable(const struct log *log, uint32_t *ret_count)
+{
+    const struct log_tier *tier = log->tier;
+    uint32_t listed = listed_count(tier);
+    int64_t from = listed > 0 ? tier->pieces[listed - 1].end_offset : log_start_offset(log);
+    int64_t stable = log_stable_offset(log);
+    uint32_t first = tier_piece_index(tier->offered, tier->offered_count, from);
+    uint32_t behind = tier_piece_index(tier->offered, tier->offered_count,
+                                       stable < log->synced_offset ? stable : log->synced_offset);
+    *ret_count = 0;
+    if (first >= behind)
+        return NULL;
+    int64_t base = tier->offered[first].base_offset;
+    /* In place of lost ones any will do: the manifest has dropped what came before them. */
+    if (tier->is_lost ? base < log->start_offset : listed > 0 ? base == from : base <= from)
+        *ret_count = behind - first;
+    return tier->offered + first;
+}
+
+int64_t log_tier_covered(const struct log *log)
+{
+    const struct log_tier *tier = log->tier;
+    if (tier == NULL || log_damaged(log))
+        return -1;
+    uint32_t count, listed = listed_count(tier);
+    const struct log_piece *offered = offered_usable(log, &count);
+    if (count > 0)
+        return offered[count - 1].end_offset;
+    int64_t end = listed > 0 ? tier->pieces[listed - 1].end_offset : -1;
+    return end <= log_stable_offset(log) ? end : -1;
+}
+
+/* ---- moving the local start ---- */
+
+enum { MARK_START, MARK_FIRST, MARK_BORDER, MARK_END, MARKS };
+
+/* Fills in the range for `pieces`. Those from `fresh` on are new to the list, and those of them
+ * that lie wholly on this disk must have the sizes of its batches. */
+static enum error range_measure(struct log *log, const struct log_piece *pieces, uint32_t count,
+                                uint32_t fresh, struct tier_range *range)
+{
+    const struct log_piece *last = &pieces[count - 1];
+    struct tier_sums all = {0}, local = {0};
+    int64_t offsets[MARKS] = {log->start_offset, last->end_offset, range->local_start,
+                              last->end_offset};
+    for (uint32_t i = count; i-- > fresh;) {
+        all = tier_sums_add(all, tier_sums_of(&pieces[i]));
+        if (pieces[i].base_offset >= log->segments[0]->place.base_offset) {
+            offsets[MARK_FIRST] = pieces[i].base_offset;
+            local = all;
+        }
+    }
+    struct tier_mark marks[MARKS];
+    enum error result = ERROR_NONE;
+    for (int i = 0; i < MARKS; i++) {
+        enum error error = log_mark_find(log, offsets[i], &log->tier->lookup, &marks[i]);
+        if (error != ERROR_NONE && (result == ERROR_NONE || result == ERROR_PENDING))
+            result = error;
+    }
+    if (result != ERROR_NONE)
+        return result;
+    struct tier_sums end = marks[MARK_END].batch;
+    range->border =
+        tier_sums_subtract(tier_sums_of(last), tier_sums_subtract(end, marks[MARK_BORDER].batch));
+    if (!log_has_pieces(log)) {
+        struct tier_sums base = tier_sums_subtract(end, all);
+        range->start =
+            (struct tier_mark){log->start_offset, tier_sums_subtract(marks[MARK_START].batch, base),
+                               tier_sums_subtract(marks[MARK_START].record, base)};
+        range->is_exact = true;
+    }
+    int32_t epoch = log_epoch_at(log, last->end_offset - 1);
+    bool agrees = tier_sums_equal(tier_sums_subtract(end, marks[MARK_FIRST].batch), local) &&
+                  (epoch < 0 || last->last_epoch < 0 || epoch == last->last_epoch) &&
+                  tier_range_fits(range, pieces, count);
+    return agrees ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
+}
+
+static enum error move_plan(struct log *log, int64_t local_start, struct tier_move *move)
+{
+    struct log_tier *tier = log->tier;
+    uint32_t usable, listed = listed_count(tier);
+    const struct log_piece *offered = offered_usable(log, &usable);
+    if (listed == 0 || tier->pieces[listed - 1].end_offset < local_start)
+        move->more = tier_piece_index(offered, usable, local_start - 1) + 1;
+    ASSERT(move->more <= usable);
+    if (!tier_pieces_follow(offered, move->more))
+        return ERROR_CORRUPT_MESSAGE;
+    enum error error = log_tier_reserve(log, move->more);
+    if (error != ERROR_NONE)
+        return error;
+    if (move->more > 0)
+        memcpy(tier->pieces + tier->count, offered, move->more * sizeof *offered);
+    const struct log_piece *pieces = tier->pieces + tier->count - listed;
+    move->range = tier->range;
+    move->range.local_start = local_start;
+    if (tier->is_lost && pieces->base_offset > move->range.start.offset)
+        move->range.start.offset = pieces->base_offset;
+    error = range_measure(log, pieces, listed + move->more, listed, &move->range);
+    if (error == ERROR_NONE)
+        error = log_tier_store_begin(log, &move->range, move->more, &move->store);
+    return error;
+}
+
+enum error log_tier_move_begin(struct log *log, int64_t local_start, struct tier_move *move)
+{
+    enum error error = move_plan(log, local_start, move);
+    move->is_due = error == ERROR_NONE;
+    move->asks = error == ERROR_PENDING;
+    if (move->asks)
+        return ERROR_NONE;
+    log_lookup_end(&log->tier->lookup);
+    return error;
+}
+
+void log_tier_move_run(struct log_tier *tier, struct tier_move *move)
+{
+    if (move->asks)
+        log_lookup_answer(&tier->lookup);
+    tier_store_run(&move->store);
+}
+
+/* The text of the mended pieces needs room before the segments'. Readers go by offsets then. */
+static void text_move_up(struct log *log, struct tier_sums by)
+{
+    log->text_moves++;
+    log->start_text += by.text;
+    log->visible.text += by.text;
+    log->committed.left_out += by.left_out;
+    for (uint32_t i = 0; i < log->segment_count; i++)
+        log->segments[i]->text_position += by.text;
+    for (uint32_t i = 0; i < log->committed.gap_count; i++)
+        log->committed.gaps[i].left_out += by.left_out;
+    for (uint32_t i = 0; i < log->ring.capacity; i++)
+        log->ring.points[i].end.text += by.text;
+    log_points_forget(log);
+}
+
+enum error log_tier_move_end(struct log *log, struct tier_move *move)
+{
+    struct log_tier *tier = log->tier;
+    enum error error = log_tier_store_end(log, &move->store);
+    if (error != ERROR_NONE || !move->is_due)
+        return error != ERROR_NONE ? error : move->error;
+    bool mends = tier->is_lost;
+    if (listed_count(tier) > 0) { /* A reader may have found the start's sizes meanwhile. */
+        move->range.start = tier->range.start;
+        move->range.is_exact = tier->range.is_exact;
+    }
+    tier->range = move->range;
+    tier_extend(tier, move->more);
+    if (mends) {
+        tier_drop(tier, 1);
+        tier->file_first = 0;
+        text_move_up(log, tier_sums_from(tier, 0));
+    }
+    log->start_offset = tier->range.local_start;
+    log->start_text = log->segments[log_segment_index(log, log->start_offset)]->text_position;
+    log_check(log);
+    return ERROR_NONE;
+}
