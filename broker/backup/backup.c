@@ -3,6 +3,7 @@
 #include "backup/backup.h"
 
 #include "backup/collector/collector.h"
+#include "backup/uploader.h"
 #include "base/memory.h"
 #include "base/report.h"
 
@@ -10,6 +11,7 @@
 
 /* Ends with NULL. */
 static const struct backup_part *const parts[] = {
+    &uploader_part,
     &collector_part,
     NULL,
 };

@@ -12,5 +12,9 @@ NODE_NUMBER(LONG, "topicfs.backup.grace.ms", "86400000", 1000, INT64_MAX / 4, LI
             "thinned out. A round or an upload that has taken a quarter of it is given up."),
 NODE_NUMBER(INT, "topicfs.backup.piece.bytes", "16777216", 1024, 268435456, LIVE,
             "Bytes of one partition that the backup stores as one object."),
+NODE_NUMBER(LONG, "remote.log.manager.copy.max.bytes.per.second", "9223372036854775807", 1,
+            INT64_MAX, LIVE,
+            "Bytes of pieces that a node uploads in a second, for all topics. The newest records "
+            "go up with each checkpoint, and do not count."),
 NODE_NUMBER(LONG, "topicfs.backup.piece.ms", "21600000", 10, INT64_MAX / 4, LIVE,
             "Milliseconds after which the backup stores a smaller piece of a slow partition."),

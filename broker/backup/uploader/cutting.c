@@ -103,13 +103,15 @@ static void cut_failed(struct upload_job *job, enum error error)
     struct partition *partition = job->entry->partition;
     struct partition_glance glance;
     struct failure failure = {0};
+    /* The next job meets the error first. NOT_FOUND is none: compaction has left no batch. */
+    bool can_end_here = !job->is_whole && (job->added_count > 0 || job->changes);
     partition_glance(partition, &glance);
     if (error == ERROR_CORRUPT_MESSAGE)
         partition_suspect(partition, job->next_offset, (size_t)job->entry->uploader->piece_bytes);
     if (job->next_offset < glance.log_start_offset)
         upload_job_cancel(job); /* Retention was faster. */
-    else if (!job->is_whole && (job->added_count > 0 || job->changes))
-        job->end_offset = job->next_offset; /* The next job meets the error first. */
+    else if (error == ERROR_NOT_FOUND || can_end_here)
+        job->end_offset = job->next_offset;
     else if (failure_at(&failure, error, "read from offset %lld", (long long)job->next_offset) !=
              ERROR_NONE)
         upload_job_fail(job, &failure);
@@ -256,9 +258,7 @@ bool upload_cutting_advance(struct upload_job *job)
     }
     if (wants_more(job) && may_cut(job)) {
         enum error error = cut_start(job);
-        if (error == ERROR_NOT_FOUND) /* Compaction has left no batch there. */
-            job->end_offset = job->next_offset;
-        else if (error != ERROR_NONE)
+        if (error != ERROR_NONE)
             cut_failed(job, error);
     }
     return job->failure.code == ERROR_NONE && !wants_more(job) && list_empty(&job->puts);
