@@ -3,6 +3,7 @@
 #include "backup/backup.h"
 
 #include "backup/collector/collector.h"
+#include "backup/rounds.h"
 #include "backup/uploader.h"
 #include "base/memory.h"
 #include "base/report.h"
@@ -13,6 +14,7 @@
 static const struct backup_part *const parts[] = {
     &uploader_part,
     &collector_part,
+    &rounds_part,
     NULL,
 };
 

@@ -18,3 +18,6 @@ NODE_NUMBER(LONG, "remote.log.manager.copy.max.bytes.per.second", "9223372036854
             "go up with each checkpoint, and do not count."),
 NODE_NUMBER(LONG, "topicfs.backup.piece.ms", "21600000", 10, INT64_MAX / 4, LIVE,
             "Milliseconds after which the backup stores a smaller piece of a slow partition."),
+NODE_TEXT(STRING, "topicfs.backup.leave.generation", NULL, NULL, LIVE,
+          "The first 8 or more digits of a generation that the cluster must not write to any more. "
+          "It then begins a new one, and uploads everything again."),

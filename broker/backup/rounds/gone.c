@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A checkpoint lists the topics that have a name, each with its last whole checkpoint. One that
+ * loses its name moves to the list of the gone, which keeps that checkpoint. */
+#include "backup/rounds/state.h"
+
+#include "backup/restore.h"
+#include "base/memory.h"
+
+#include <stdlib.h>
+
+enum { GONE_MAX = 100000 };
+
+struct naming {
+    const struct catalog *catalog;
+    const struct checkpoint *base;
+    struct checkpoint *next;
+};
+
+static int by_id(const void *a, const void *b)
+{
+    return memcmp(&((const struct checkpoint_gone *)a)->topic_id,
+                  &((const struct checkpoint_gone *)b)->topic_id, UUID_BYTES);
+}
+
+static const struct checkpoint_gone *live_find(const struct checkpoint *checkpoint,
+                                               const struct checkpoint_gone *topic)
+{
+    return checkpoint->live_count == 0
+               ? NULL
+               : bsearch(topic, checkpoint->live, checkpoint->live_count, sizeof *topic, by_id);
+}
+
+static bool live_add(void *context, const struct catalog_topic *topic)
+{
+    struct naming *naming = context;
+    struct checkpoint *next = naming->next;
+    if (topic->internal || restore_has_topic(naming->catalog, topic))
+        return true;
+    struct checkpoint_gone *live = &next->live[next->live_count++];
+    memcpy(live->name, topic->name, strnlen(topic->name, TOPIC_NAME_BYTES_MAX));
+    live->topic_id = topic->id;
+    const struct checkpoint_gone *before = live_find(naming->base, live);
+    bool keeps = before != NULL && before->last.is_whole && !next->name.is_whole;
+    live->last = keeps ? before->last : next->name;
+    return true;
+}
+
+static bool is_expired(const struct rounds *rounds, const struct checkpoint_gone *gone)
+{
+    return rounds->round.started_ms - gone->gone_ms >
+           rounds_setting(rounds, "topicfs.backup.keep.ms");
+}
+
+bool gone_has_expired(const struct rounds *rounds, const struct checkpoint *base)
+{
+    return base->gone_count > 0 && is_expired(rounds, &base->gone[0]); /* The oldest. */
+}
+
+enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
+                     struct checkpoint *next)
+{
+    struct naming naming = {.catalog = rounds->broker->catalog, .base = base, .next = next};
+    next->live = memory_allocate_array(catalog_topic_count(naming.catalog), sizeof *next->live);
+    if (next->live == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    catalog_topic_each(naming.catalog, live_add, &naming);
+    qsort(next->live, next->live_count, sizeof *next->live, by_id);
+    uint32_t count = base->gone_count;
+    for (uint32_t i = 0; i < base->live_count; i++)
+        count += live_find(next, &base->live[i]) == NULL;
+    next->gone = memory_allocate_array(count, sizeof *next->gone);
+    if (next->gone == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (uint32_t i = count > GONE_MAX ? count - GONE_MAX : 0; i < base->gone_count; i++)
+        if (!is_expired(rounds, &base->gone[i]) && live_find(next, &base->gone[i]) == NULL)
+            next->gone[next->gone_count++] = base->gone[i];
+    for (uint32_t i = 0; i < base->live_count; i++) {
+        if (live_find(next, &base->live[i]) != NULL)
+            continue;
+        next->gone[next->gone_count] = base->live[i];
+        next->gone[next->gone_count++].gone_ms = rounds->round.started_ms;
+    }
+    return ERROR_NONE;
+}

@@ -1,0 +1,269 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The inside of the rounds, shared by the files of this folder only. */
+#ifndef BROKER_BACKUP_ROUNDS_STATE_H
+#define BROKER_BACKUP_ROUNDS_STATE_H
+
+#include "backup/listing.h"
+#include "backup/rounds.h"
+#include "backup/survey.h"
+#include "client/gather.h"
+#include "handle/proposal.h"
+#include "wire/api_backup_round.h"
+
+/* The cluster writes no more to this generation, because another cluster does. */
+#define NOTE_HALTED "halted"
+
+enum step { STEP_HOLD, STEP_MARK, STEP_SAVE, STEP_STATUS, STEP_ASK };
+
+/* Tails of one lane hold extents of about the same size. The lane is a byte of the id. */
+enum { TAIL_LANES = 4, TAIL_LANE_AT = 1 };
+
+static inline uint32_t tail_lane(const struct tail_name *tail)
+{
+    return tail->id.bytes[TAIL_LANE_AT] % TAIL_LANES;
+}
+
+/* When a job that has failed is tried again. */
+struct retry {
+    int64_t due_ms, pause_ms;
+};
+
+/* ---- access.c: on every node ---- */
+
+struct access_check {
+    struct bucket_request probe;
+    char key[BUCKET_KEY_BYTES];
+    bool is_running, has_passed;
+    struct retry retry;
+    struct failure failure;
+};
+
+struct generation_check {
+    struct uuid told;  /* The controller runs rounds in it. */
+    struct uuid found; /* This node has read its format object. */
+    struct uuid wanted;
+    struct bucket_request format;
+    bool is_running;
+    struct retry retry;
+    struct failure failure;
+};
+
+/* ---- marks.c, tails.c: a node's part of a round ---- */
+
+struct mark {
+    struct checkpoint_row row; /* As far as it is saved: the end moves from `from` to `end`. */
+    int32_t leader_epoch;
+    bool is_made; /* Otherwise the controller keeps the last row. */
+    bool restarts;
+    int64_t from, end;
+    int32_t end_epoch;
+    uint32_t log_generation;
+    int64_t bytes; /* An estimate of those between the row's end and `end`. */
+    uint32_t first_tail, tail_count;
+};
+
+struct tails;
+
+struct marking {
+    int64_t round_id;
+    struct uuid generation;
+    struct mark *marks;
+    uint32_t count;
+    uint32_t first;        /* Of the step under way. */
+    struct mark *previous; /* Of the last round, sorted. */
+    uint32_t previous_count;
+    bool holds;
+    struct request *request; /* The step under way; NULL: none. */
+    int64_t deadline_ms;
+    struct timer timer;
+    struct failure behind; /* Why the first mark is not made, or not saved to its end. */
+    struct tails *tails;   /* NULL: no upload is under way. */
+    struct uuid tail_id;   /* The last one used. */
+    int64_t sent_bytes, left_bytes;
+};
+
+/* ---- opening.c: on the controller ---- */
+
+struct opening {
+    bool is_running, is_open;
+    struct uuid generation;
+    struct uuid noted;               /* The catalog's, when the attempt began. */
+    struct checkpoint *base;         /* NULL: there is none yet. */
+    char last_key[BUCKET_KEY_BYTES]; /* Of the newest checkpoint, even a damaged one; or "". */
+    struct checkpoint_name newest;   /* These two while it runs. */
+    char damaged_key[BUCKET_KEY_BYTES];
+    int64_t last_ms;
+    struct bucket_request request;
+    struct bucket_listing listing;
+    struct checkpoint_load load;
+    struct backup_survey survey;
+    struct proposal proposal;
+    bool is_cancelled;
+    struct retry retry;
+    struct failure failure;
+    bool is_final; /* Only the operator can help. */
+};
+
+/* ---- round.c, assembly.c: on the controller ---- */
+
+/* A partition that the round is about; with partition -1 a topic that is being restored. */
+struct entry {
+    struct checkpoint_row row;                      /* Only its name, for sorting. */
+    const struct backup_round_response_row *answer; /* NULL: the last row stays. */
+    uint32_t tail_base;                             /* Where the tails of its node begin. */
+};
+
+struct round_node {
+    int32_t id;
+    bool has_failed, takes_part, holds;
+    struct client_request *request; /* Of the step under way. */
+};
+
+enum round_stage { ROUND_HOLD, ROUND_GROUPS, ROUND_RECORDS, ROUND_SAVE };
+
+struct round {
+    bool is_running, is_cancelled;
+    int64_t id, started_ms, deadline_ms;
+    enum round_stage stage;
+    struct client_gather gather;
+    struct round_node *nodes;
+    uint32_t node_count;
+    struct entry *entries;
+    uint32_t entry_count, entry_capacity;
+    int64_t coordinators; /* A sum that rises with each election of a transaction coordinator. */
+    bool is_held, is_torn, is_complete;
+    bool is_final;          /* Only the operator can help. */
+    struct failure failure; /* The first reason. */
+    struct checkpoint *next;
+    struct work work;
+    struct buffer *object;
+    enum error encoded;
+    struct bucket_request request;
+};
+
+/* ---- status.c ---- */
+
+struct telling {
+    struct client_gather gather;
+    bool is_running, is_due;
+    int64_t told_ms;
+    struct client_request question;
+    int64_t heard_ms; /* The controller's last status, or the last question for it. */
+    bool has_asked;
+    struct list saves;  /* struct rounds_save by task.link. */
+    int64_t sent_bytes; /* Of all nodes; -1: not known. */
+};
+
+struct rounds {
+    struct backup *backup;
+    struct broker *broker;
+    struct executor *executor;
+    struct timer timer;
+    struct catalog_watcher watcher;
+    bool is_watching;
+    struct access_check access;
+    struct generation_check check;
+    struct marking marking;
+    struct opening opening;
+    struct round round;
+    struct telling telling;
+    uint64_t rounds_begun;
+    int64_t round_begun_ms;
+    struct retry round_retry; /* pause_ms is 0 after a good round. */
+    /* A single node that stops runs the round of this number until then; 0: it does not. */
+    int64_t last_chance_ms;
+    uint64_t last_round;
+};
+
+/* ---- rounds.c ---- */
+
+static inline int64_t rounds_now_ms(const struct rounds *rounds)
+{
+    return executor_monotonic_ms(rounds->executor);
+}
+int64_t rounds_setting(const struct rounds *rounds, const char *key);
+bool rounds_is_controller(const struct rounds *rounds);
+/* Compares the state with what it should be, soon. */
+void rounds_review_soon(struct rounds *rounds);
+/* The pause doubles, up to `most_ms`. */
+void retry_later(const struct rounds *rounds, struct retry *retry, int64_t most_ms);
+/* The longest pause after a passing failure. */
+int64_t rounds_pause_max_ms(const struct rounds *rounds);
+
+/* ---- access.c ---- */
+
+void access_review(struct rounds *rounds);
+/* Sets backup->generation from what is known. */
+void generation_review(struct rounds *rounds);
+/* Reads a format object; generation_is_ours then judges the ended request. */
+void generation_get(struct rounds *rounds, struct bucket_request *request, const struct uuid *id,
+                    void (*done)(struct bucket_request *request));
+enum error generation_is_ours(const struct rounds *rounds, const struct bucket_request *request,
+                              const struct uuid *id, struct failure *failure);
+
+/* ---- marks.c ---- */
+
+void marking_handle(struct rounds *rounds, struct request *request);
+/* Ends the hold and the step under way, if they belong to that round. */
+void marking_end(struct rounds *rounds, int64_t round_id);
+void marking_answer(struct rounds *rounds, const struct failure *failure);
+/* Notes why a partition is behind, unless another one is. */
+void marking_behind(struct rounds *rounds, const struct mark *mark, enum error error,
+                    const char *why);
+void marking_free(struct marking *marking);
+
+/* ---- tails.c ---- */
+
+/* Uploads the records of the marks, and answers the step. */
+void tails_start(struct rounds *rounds);
+void tails_cancel(struct tails *tails);
+
+/* ---- opening.c ---- */
+
+void opening_start(struct rounds *rounds);
+/* Forgets the generation's checkpoints, and cancels an attempt. Not while a round runs. */
+void opening_close(struct rounds *rounds);
+/* Whether the operator has told the cluster to leave that generation. */
+bool opening_is_left(const struct rounds *rounds, const struct uuid *generation);
+
+/* ---- round.c ---- */
+
+void round_start(struct rounds *rounds);
+void round_cancel(struct rounds *rounds);
+/* Gives up on nodes that were fenced meanwhile, and on a round that takes too long. */
+void round_review(struct rounds *rounds);
+/* Notes why the round is not the best, unless it has a reason. */
+void round_note(struct round *round, enum error error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* ---- plan.c ---- */
+
+/* Lists the nodes, and decides whether commits are held. OUT_OF_MEMORY. */
+enum error plan_begin(struct rounds *rounds);
+/* Makes the requests of the round's stage from the catalog as it is now. OUT_OF_MEMORY. */
+enum error plan_stage(struct rounds *rounds);
+/* round.coordinators as it is now; 0: the cluster has no transactions. */
+int64_t plan_coordinators(const struct catalog *catalog);
+
+/* ---- assembly.c ---- */
+
+/* Makes round.next from the last checkpoint and the nodes' answers; NULL if nothing has changed.
+ * The round's failure says why it could not. */
+enum error assembly_run(struct rounds *rounds);
+
+/* ---- gone.c ---- */
+
+/* Fills next->live and next->gone. OUT_OF_MEMORY. */
+enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
+                     struct checkpoint *next);
+bool gone_has_expired(const struct rounds *rounds, const struct checkpoint *base);
+
+/* ---- status.c ---- */
+
+void status_review(struct rounds *rounds);
+void status_handle(struct rounds *rounds, struct request *request);
+/* A round has ended, or the generation could not be opened. NULL: all is saved and whole. */
+void status_settle(struct rounds *rounds, const struct failure *failure, bool is_final);
+void saves_refuse(struct rounds *rounds, const struct failure *failure);
+
+#endif

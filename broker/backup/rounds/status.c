@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The controller tells every node how the backup stands, and answers those who wait for a save. */
+#include "backup/rounds/state.h"
+
+#include "backup/uploader.h"
+
+#include <stdio.h>
+
+enum { TELL_MS = 3000, PROGRESS_MS = 500, SAVE_PATIENCE_MS = 30000 };
+
+/* ---- saves ---- */
+
+static void save_told(struct task *task)
+{
+    struct rounds_save *save = container_of(task, struct rounds_save, task);
+    save->done(save);
+}
+
+static void save_end(struct rounds *rounds, struct rounds_save *save, const struct failure *failure)
+{
+    save->failure = failure == NULL ? (struct failure){0} : *failure;
+    save->error = save->failure.code;
+    save->is_waiting = false;
+    list_remove(&save->task.link);
+    save->task.run = save_told;
+    executor_post(rounds->executor, &save->task);
+}
+
+void saves_refuse(struct rounds *rounds, const struct failure *failure)
+{
+    list_for_each_safe(link, &rounds->telling.saves)
+        save_end(rounds, container_of(link, struct rounds_save, task.link), failure);
+}
+
+void rounds_save_start(struct backup *backup, struct rounds_save *save)
+{
+    struct rounds *rounds = backup->rounds;
+    struct failure failure = {0};
+    if (list_empty(&rounds->telling.saves))
+        rounds->telling.sent_bytes = -1;
+    list_init(&save->task.link);
+    list_push(&rounds->telling.saves, &save->task.link);
+    save->is_waiting = true;
+    save->first_round = rounds->rounds_begun + 1;
+    save->progress_ms = rounds_now_ms(rounds);
+    save->saved_bytes = save->left_bytes = 0;
+    if (backup->is_stopped)
+        (void)failure_because(&failure, ERROR_CLOSING, "the node is stopping");
+    else if (backup->bucket->is_read_only)
+        (void)failure_because(&failure, ERROR_READ_ONLY,
+                              "the backup is read-only for this cluster");
+    if (failure.code != ERROR_NONE)
+        save_end(rounds, save, &failure);
+    rounds->round_retry = (struct retry){0};
+    rounds->opening.retry = (struct retry){0};
+    rounds_review_soon(rounds);
+}
+
+void rounds_save_cancel(struct backup *backup, struct rounds_save *save)
+{
+    struct failure failure = {0};
+    (void)failure_at(&failure, ERROR_INTERRUPTED, "save");
+    if (save->is_waiting)
+        save_end(backup->rounds, save, &failure);
+}
+
+/* Uploads for new records are no progress, or a load would hide a partition without a leader. */
+static void saves_progress(struct rounds *rounds, int64_t sent_bytes, int64_t left_bytes)
+{
+    struct telling *telling = &rounds->telling;
+    int64_t more = telling->sent_bytes < 0 || sent_bytes < telling->sent_bytes
+                       ? 0
+                       : sent_bytes - telling->sent_bytes;
+    telling->sent_bytes = sent_bytes;
+    list_for_each(link, &telling->saves)
+    {
+        struct rounds_save *save = container_of(link, struct rounds_save, task.link);
+        if (more > 0 && left_bytes > 0 && left_bytes < save->left_bytes)
+            save->progress_ms = rounds_now_ms(rounds);
+        save->saved_bytes += more;
+        save->left_bytes = left_bytes;
+    }
+}
+
+static void saves_expire(struct rounds *rounds)
+{
+    struct failure failure = rounds->backup->service.status.round;
+    if (failure.code == ERROR_NONE)
+        (void)failure_because(&failure, ERROR_REQUEST_TIMED_OUT,
+                              "the bucket or a node has not answered for half a minute");
+    list_for_each_safe(link, &rounds->telling.saves)
+    {
+        struct rounds_save *save = container_of(link, struct rounds_save, task.link);
+        if (rounds_now_ms(rounds) - save->progress_ms > SAVE_PATIENCE_MS)
+            save_end(rounds, save, &failure);
+    }
+}
+
+void status_settle(struct rounds *rounds, const struct failure *failure, bool is_final)
+{
+    rounds->backup->service.status.round = failure == NULL ? (struct failure){0} : *failure;
+    rounds->telling.is_due = true;
+    list_for_each_safe(link, &rounds->telling.saves)
+    {
+        struct rounds_save *save = container_of(link, struct rounds_save, task.link);
+        if (failure == NULL && save->first_round <= rounds->rounds_begun) {
+            save->name = rounds->opening.base->name;
+            save->left_bytes = 0;
+            save_end(rounds, save, NULL);
+        } else if (failure != NULL && is_final) {
+            save_end(rounds, save, failure);
+        }
+    }
+}
+
+/* ---- the controller tells ---- */
+
+static void node_tell(void *context, const struct catalog_node *node)
+{
+    struct rounds *rounds = context;
+    const struct backup_status *status = &rounds->backup->service.status;
+    if (node->fenced && node->id != rounds->broker->node_id)
+        return;
+    /* Without memory the node hears of the next round. */
+    struct client_request *request =
+        client_gather_add(&rounds->telling.gather, API_BACKUP_ROUND, 0);
+    if (request == NULL)
+        return;
+    struct backup_round_request *body = request->body;
+    body->step = STEP_STATUS;
+    body->round_id = rounds->round.is_running ? 0 : rounds->round.id;
+    body->generation = rounds->opening.is_open ? rounds->opening.generation : UUID_ZERO;
+    body->current_ms = status->current_ms;
+    body->whole_ms = status->whole_ms;
+    body->checkpoint = arena_copy(&request->arena, slice_of(status->checkpoint));
+    body->round_error_code = error_to_kafka(status->round.code);
+    body->round_error_message = arena_copy(&request->arena, slice_of(status->round.where));
+    request->target = client_to_node(node->id);
+    request->should_retry = client_never_retry;
+    if (!slice_is_null(body->checkpoint) && !slice_is_null(body->round_error_message))
+        client_gather_send(request, TELL_MS);
+}
+
+static void told(struct client_gather *gather)
+{
+    struct rounds *rounds = container_of(gather, struct rounds, telling.gather);
+    int64_t sent_bytes = 0, left_bytes = 0;
+    bool is_all = true;
+    list_for_each(link, &gather->requests)
+    {
+        const struct backup_round_response *response =
+            container_of(link, struct client_request, link)->response;
+        is_all &= response != NULL;
+        sent_bytes += response == NULL ? 0 : response->sent_bytes;
+        left_bytes += response == NULL ? 0 : response->left_bytes;
+    }
+    if (is_all)
+        saves_progress(rounds, sent_bytes, left_bytes);
+    client_gather_done(gather);
+    rounds->telling.is_running = false;
+    if (rounds->telling.is_due)
+        rounds_review_soon(rounds);
+}
+
+static void tell(struct rounds *rounds)
+{
+    struct telling *telling = &rounds->telling;
+    bool is_awaited =
+        !list_empty(&telling->saves) && rounds_now_ms(rounds) - telling->told_ms >= PROGRESS_MS;
+    if (telling->is_running || (!telling->is_due && !is_awaited))
+        return;
+    telling->is_running = true;
+    telling->is_due = false;
+    telling->told_ms = rounds_now_ms(rounds);
+    client_gather_init(&telling->gather, rounds->broker, SLICE_NULL);
+    catalog_node_each(rounds->broker->catalog, node_tell, rounds);
+    client_gather_wait(&telling->gather, told);
+}
+
+/* ---- the other nodes ---- */
+
+/* A controller without a backup runs no round, so only this question finds it. */
+static void asked(struct client_request *request)
+{
+    struct rounds *rounds = container_of(request, struct rounds, telling.question);
+    const struct backup_round_response *response = request->response;
+    struct failure *round = &rounds->backup->service.status.round;
+    if (request->error == ERROR_NONE && response->is_final) {
+        *round = (struct failure){0};
+        (void)failure_because(round, ERROR_INVALID_CONFIG,
+                              "the controller, node %d, writes no checkpoints: %.*s",
+                              request->target.node_id, (int)response->error_message.size,
+                              (const char *)response->error_message.data);
+    }
+    client_request_done(request);
+}
+
+static void ask(struct rounds *rounds)
+{
+    struct telling *telling = &rounds->telling;
+    struct client_request *request = &telling->question;
+    int32_t controller_id = broker_controller_id(rounds->broker);
+    int64_t silence_ms = 2 * rounds_pause_max_ms(rounds);
+    if (request->is_running || controller_id < 0 ||
+        (telling->has_asked && rounds_now_ms(rounds) - telling->heard_ms < silence_ms))
+        return;
+    if (client_request_init(request, rounds->broker, SLICE_NULL, API_BACKUP_ROUND, 0) !=
+        ERROR_NONE) {
+        client_request_done(request);
+        return;
+    }
+    telling->has_asked = true;
+    telling->heard_ms = rounds_now_ms(rounds);
+    ((struct backup_round_request *)request->body)->step = STEP_ASK;
+    request->target = client_to_node(controller_id);
+    request->should_retry = client_never_retry;
+    request->done = asked;
+    client_request_start(request, TELL_MS);
+}
+
+static void status_take(struct backup_status *status, const struct backup_round_request *body)
+{
+    struct slice why = body->round_error_message;
+    /* A new controller may know less than the last one has told. */
+    if (body->current_ms > 0)
+        status->current_ms = body->current_ms;
+    if (body->whole_ms > 0)
+        status->whole_ms = body->whole_ms;
+    if (body->checkpoint.size > 0)
+        (void)snprintf(status->checkpoint, sizeof status->checkpoint, "%.*s",
+                       (int)body->checkpoint.size, (const char *)body->checkpoint.data);
+    status->round = (struct failure){0};
+    if (body->round_error_code != 0)
+        (void)failure_because(&status->round, error_from_kafka(body->round_error_code), "%.*s",
+                              (int)why.size, (const char *)why.data);
+}
+
+void status_handle(struct rounds *rounds, struct request *request)
+{
+    const struct backup_round_request *body = request->body;
+    struct backup_round_response *response = request->response;
+    if (body->step == STEP_STATUS) {
+        if (body->round_id != 0)
+            marking_end(rounds, body->round_id);
+        if (!rounds_is_controller(rounds))
+            status_take(&rounds->backup->service.status, body);
+        rounds->telling.heard_ms = rounds_now_ms(rounds);
+        response->sent_bytes = rounds->marking.sent_bytes + uploader_uploaded_bytes(rounds->backup);
+        response->left_bytes = rounds->marking.left_bytes;
+    } else if (body->step == STEP_ASK) {
+        rounds->telling.is_due = true;
+        rounds_review_soon(rounds);
+    } else {
+        response->error_code = error_to_kafka(ERROR_INVALID_REQUEST);
+    }
+    request_complete(request);
+}
+
+void status_review(struct rounds *rounds)
+{
+    saves_expire(rounds);
+    if (catalog_level(rounds->broker->catalog) < CATALOG_LEVEL_BACKUP)
+        return;
+    if (rounds_is_controller(rounds))
+        tell(rounds);
+    else
+        ask(rounds);
+}
