@@ -4,6 +4,7 @@
 
 #include "backup/collector/collector.h"
 #include "backup/rounds.h"
+#include "backup/tiers.h"
 #include "backup/uploader.h"
 #include "base/memory.h"
 #include "base/report.h"
@@ -15,6 +16,7 @@ static const struct backup_part *const parts[] = {
     &uploader_part,
     &collector_part,
     &rounds_part,
+    &tiers_part,
     NULL,
 };
 

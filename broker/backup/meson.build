@@ -38,6 +38,10 @@ backup_sources = files(
     'survey.c',
     'tail.c',
     'verify.c',
+    'tiers/adoption.c',
+    'tiers/cache.c',
+    'tiers/download.c',
+    'tiers/tiers.c',
 )
 backup_needs = [client_dep, zstd]
 backup_library = static_library('backup', backup_sources, include_directories: root_include,

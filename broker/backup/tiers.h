@@ -19,22 +19,23 @@ static inline bool tiers_topic_is_tiered(const struct catalog_topic *topic)
 /* Makes a replica begin behind pieces, which it then serves from the bucket. Only the last piece is
  * read. The contract of executor.h holds. Zero-initialised, then filled.
  *
- * The topic need not be tiered, nor the bucket writable. Followers begin behind the same pieces
- * once the catalog has a manifest of them; storing that is the caller's job. */
+ * The topic need not be tiered, nor the bucket writable. The caller first puts a manifest of the
+ * pieces into the catalog, by which the followers begin behind them too. */
 struct tiers_adoption {
     struct backup *backup;
-    struct partition *partition; /* Led here in `leader_epoch`, and nobody else appends to it. */
+    struct partition *partition; /* One that partition_restores in `leader_epoch`. */
     int32_t leader_epoch;
     const struct log_piece *pieces; /* Borrowed; at least one, without a gap. */
     uint32_t piece_count;
     int64_t start_offset; /* The log start, below the end of the last piece. */
     void (*done)(struct tiers_adoption *adoption);
-    /* NONE: the log ends where the pieces do, on stable storage. Whatever it held before is gone,
-     * so after an error or a crash the call is simply made again. FENCED_LEADER_EPOCH; the errors
-     * of the bucket, of object_open and of the disk. */
+    /* NONE: the log ends where the pieces do, on stable storage, and so do those of the in-sync
+     * replicas. Whatever it held before is gone, so after an error or a crash the call is simply
+     * made again. FENCED_LEADER_EPOCH; the errors of the bucket, of object_open and of the disk. */
     enum error error;
     struct failure failure;
     void *implementation;
+    struct task task; /* The implementation's own. */
 };
 void tiers_adoption_start(struct tiers_adoption *adoption);
 /* Accepts one that does not run. */

@@ -103,6 +103,7 @@
     X(BROKER_ID_NOT_REGISTERED, 102, ENOENT, 0, "no such node")                                    \
     X(INELIGIBLE_REPLICA, 107, EINVAL, 0, "a replica is not eligible for the ISR")                 \
     X(NEW_LEADER_ELECTED, 108, EIO, 0, "a new leader was elected")                                 \
+    X(OFFSET_MOVED_TO_TIERED_STORAGE, 109, EIO, 0, "the records are only in the bucket")           \
     X(TRANSACTIONAL_ID_NOT_FOUND, 105, ENOENT, 0, "no such transactional id")                      \
     X(INVALID_UPDATE_VERSION, 95, ETIMEDOUT, 0, "the partition has changed meanwhile")             \
     X(FEATURE_UPDATE_FAILED, 96, EINVAL, 0, "the feature update was refused")                      \

@@ -103,7 +103,6 @@ enum { LIVE, FIXED };
 /* Of rows whose feature is not here yet: what it will do, and why it does not. Setting one is
  * reported when the node starts. */
 #define NOT_YET(help_, why_) help_ " No effect yet: " why_ ".", .no_effect = true
-#define NO_TIERS "there is no tiered storage here: all records are kept in the data directory."
 #define NO_FLUSHING "the system writes back what topicfs.durability does not sync"
 
 const struct config_row config_rows[] = {

@@ -21,3 +21,20 @@ NODE_NUMBER(LONG, "topicfs.backup.piece.ms", "21600000", 10, INT64_MAX / 4, LIVE
 NODE_TEXT(STRING, "topicfs.backup.leave.generation", NULL, NULL, LIVE,
           "The first 8 or more digits of a generation that the cluster must not write to any more. "
           "It then begins a new one, and uploads everything again."),
+NODE_NUMBER(LONG, "topicfs.backup.cache.bytes", "1073741824", 0, INT64_MAX / 4, LIVE,
+            "Bytes of the data directory for records that were read from the bucket."),
+NODE_NUMBER(LONG, "log.local.retention.bytes", "-2", -2, INT64_MAX, LIVE,
+            "The default of local.retention.bytes."),
+NODE_NUMBER(LONG, "log.local.retention.ms", "-2", -2, INT64_MAX, LIVE,
+            "The default of local.retention.ms."),
+NODE_NUMBER(INT, "remote.fetch.max.wait.ms", "500", 1, INT32_MAX, LIVE,
+            "Milliseconds that a fetch with nothing else to answer waits for the bucket, if the "
+            "client's own wait is shorter."),
+NODE_NUMBER(LONG, "remote.list.offsets.request.timeout.ms", "30000", 1, INT64_MAX, LIVE,
+            "Milliseconds that a search by time waits for the bucket, unless the client names a "
+            "timeout."),
+NODE_NUMBER(INT, "remote.log.reader.threads", "10", 1, INT32_MAX, LIVE,
+            "Downloads of tiered records that a node runs at the same time."),
+NODE_TEXT(BOOLEAN, "remote.log.storage.system.enable", "true", BOOLEANS, FIXED,
+          "Whether topics may become tiered, which also needs topicfs.backup.url. Apache Kafka's "
+          "default is false."),

@@ -46,8 +46,12 @@ TOPIC_NUMBER(INT, "index.interval.bytes", "4096", 0, INT32_MAX, "log.index.inter
              "Bytes of records between two entries of a segment's indexes."),
 TOPIC_NUMBER(INT, "internal.segment.bytes", NULL, 14, INT32_MAX, NULL,
              "Overrides segment.bytes without its lower bound: for tests only, as in Kafka."),
-TOPIC_NUMBER(LONG, "local.retention.bytes", "-2", -2, INT64_MAX, NULL, ACCEPTED(NO_TIERS)),
-TOPIC_NUMBER(LONG, "local.retention.ms", "-2", -2, INT64_MAX, NULL, ACCEPTED(NO_TIERS)),
+TOPIC_NUMBER(LONG, "local.retention.bytes", "-2", -2, INT64_MAX, "log.local.retention.bytes",
+             "Bytes that a partition of a tiered topic keeps on the disk; older records are read "
+             "from the bucket. -2: as retention.bytes."),
+TOPIC_NUMBER(LONG, "local.retention.ms", "-2", -2, INT64_MAX, "log.local.retention.ms",
+             "Milliseconds that a tiered topic keeps records on the disk; older ones are read from "
+             "the bucket. -2: as retention.ms."),
 TOPIC_NUMBER(LONG, "max.compaction.lag.ms", LONG_MAX_TEXT, 1, INT64_MAX,
              "log.cleaner.max.compaction.lag.ms",
              "The longest a record may stay out of compaction, in milliseconds."),
@@ -70,9 +74,15 @@ TOPIC_NUMBER(INT, "min.insync.replicas", "1", 1, INT32_MAX, "min.insync.replicas
              "In-sync replicas a write with acks=all needs."),
 TOPIC_TEXT(BOOLEAN, "preallocate", "false", BOOLEANS, "log.preallocate",
            ACCEPTED("segments grow as they are written here.")),
-TOPIC_TEXT(BOOLEAN, "remote.log.copy.disable", "false", BOOLEANS, NULL, ACCEPTED(NO_TIERS)),
-TOPIC_TEXT(BOOLEAN, "remote.log.delete.on.disable", "false", BOOLEANS, NULL, ACCEPTED(NO_TIERS)),
-TOPIC_TEXT(BOOLEAN, "remote.storage.enable", "false", "false", NULL, ACCEPTED(NO_TIERS)),
+TOPIC_TEXT(BOOLEAN, "remote.log.copy.disable", "false", BOOLEANS, NULL,
+           "No more records of a tiered topic leave the disk. Those in the bucket stay readable, "
+           "and the backup goes on."),
+TOPIC_TEXT(BOOLEAN, "remote.log.delete.on.disable", "false", BOOLEANS, NULL,
+           "Allows remote.storage.enable to be switched off, which deletes the records that are "
+           "only in the bucket."),
+TOPIC_TEXT(BOOLEAN, "remote.storage.enable", "false", BOOLEANS, NULL,
+           "Tiered storage: records beyond local.retention.ms or local.retention.bytes are kept "
+           "only in the bucket of topicfs.backup.url."),
 TOPIC_NUMBER(LONG, "retention.bytes", "-1", -1, INT64_MAX, "log.retention.bytes",
              "Bytes a partition may hold before its oldest segments go; -1: no limit."),
 TOPIC_NUMBER(LONG, "retention.ms", "-1", -1, INT64_MAX, "log.retention.ms",

@@ -115,11 +115,12 @@ enum error settings_put_key(struct config_set *config, const char *key, const ch
     return put(&loading, key, value);
 }
 
-/* Release 0.1 started with any value of these keys, because it had no such groups. */
+/* Release 0.1 started with any value of these keys, because it lacked their features. */
 static bool was_ignored(const char *key)
 {
-    static const char *const prefixes[] = {"group.consumer.", "group.share.", "group.streams.",
-                                           "share.", "errors.deadletterqueue."};
+    static const char *const prefixes[] = {
+        "group.consumer.",         "group.share.", "group.streams.",      "share.",
+        "errors.deadletterqueue.", "remote.",      "log.local.retention."};
     for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
         if (strncmp(key, prefixes[i], strlen(prefixes[i])) == 0)
             return true;

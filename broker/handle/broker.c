@@ -14,6 +14,7 @@
 #include "handle/security/login.h"
 #include "handle/security/quotas.h"
 #include "handle/share/share_state.h"
+#include "handle/topics/tier_keys.h"
 #include "partition/restoring.h"
 #include "record/codec.h"
 #include "transaction/transaction.h"
@@ -91,7 +92,7 @@ struct partition_config broker_partition_config(const struct broker *broker,
     const char *timestamp = config_topic_value(node, topic, "message.timestamp.type", NULL);
     const char *unclean = config_topic_value(node, topic, "unclean.leader.election.enable", NULL);
     int8_t codec = compression_codec(config_topic_value(node, topic, "compression.type", NULL));
-    return (struct partition_config){
+    struct partition_config config = {
         .log =
             {
                 .segment_bytes = segment_bytes(node, topic),
@@ -124,6 +125,8 @@ struct partition_config broker_partition_config(const struct broker *broker,
         .compression_level = compression_level(broker, topic, codec),
         .schemas = schema_rules_of(node, topic),
     };
+    tier_keys_apply(node, topic, &config);
+    return config;
 }
 
 static bool among(const int32_t *ids, uint32_t count, int32_t id)
@@ -275,6 +278,8 @@ static struct partition_config config_of(const struct broker *broker,
         config.log.retention_ms = -1;
         config.log.retention_bytes = -1;
     }
+    if (broker->only_reads)
+        config.log.local_retention_ms = config.log.local_retention_bytes = -1;
     return config;
 }
 

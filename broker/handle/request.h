@@ -73,6 +73,7 @@ struct request {
     void *handler_state;                    /* The parked handler's own. */
     struct log_lookup lookup;               /* For the logs that it reads; ends with the request. */
     void (*again)(struct request *request); /* See request_wait_for_disk. */
+    int64_t bucket_asked_ms;                /* See request_bucket_wait_ms; 0: never. */
     bool is_cancelled;
     /* The door sets it once it has encoded the response (also when that failed): the writer then
      * owns what its records hold. Otherwise request_done lets go of it through drop_response, set
@@ -99,6 +100,9 @@ void request_end(struct request *request, bool answered);
 /* True: the handler's attempt met PENDING, and `again` comes when the disk has answered. A request
  * that was cancelled does not wait: PENDING is then the answer, which clients try again. */
 bool request_wait_for_disk(struct request *request, void (*again)(struct request *request));
+/* For an attempt that lacks a piece (partition/tiering.h): the time since the first such attempt.
+ */
+int64_t request_bucket_wait_ms(struct request *request);
 /* request_end for a handler that changes nothing: after PENDING it begins anew, without a response.
  */
 void request_end_attempt(struct request *request, bool answered,

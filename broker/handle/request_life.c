@@ -119,6 +119,14 @@ bool request_wait_for_disk(struct request *request, void (*again)(struct request
     return true;
 }
 
+int64_t request_bucket_wait_ms(struct request *request)
+{
+    int64_t now_ms = executor_monotonic_ms(request->broker->executor);
+    if (request->bucket_asked_ms == 0)
+        request->bucket_asked_ms = now_ms;
+    return now_ms - request->bucket_asked_ms;
+}
+
 void request_end_attempt(struct request *request, bool answered,
                          void (*handler)(struct request *request))
 {

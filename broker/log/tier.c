@@ -281,6 +281,7 @@ static enum error log_begin_behind(struct log *log, struct beginning *beginning)
     enum error error = log_reset(log, range->start.offset);
     if (error != ERROR_NONE)
         return error;
+    log->text_moves++; /* The records are there again, further up: readers go by offsets. */
     error = beginning_store(log, beginning);
     if (error == ERROR_NONE)
         error = log_empty_move(log, range->local_start, log->start_text + below.text);

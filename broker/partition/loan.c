@@ -97,7 +97,7 @@ static void loan_begin(struct log_loan *loan)
     partition->lent = (struct lent_log){.log = partition->log,
                                         .loan = loan,
                                         .position = loan_position(partition),
-                                        .size_bytes = log_size_bytes(partition->log)};
+                                        .size_bytes = log_local_bytes(partition->log)};
     partition->log = NULL;
     partition->queue.begun_ms = executor_monotonic_ms(executor);
     partition->queue.work = (struct work){.run = loan_run, .done = loan_returned};

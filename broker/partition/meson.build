@@ -25,6 +25,7 @@ partition_sources = files(
     'state_shards.c',
     'sync.c',
     'table.c',
+    'tiering.c',
     'truncation.c',
     'upkeep.c',
     'queue.c',

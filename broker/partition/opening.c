@@ -70,6 +70,7 @@ static void take_up(struct partition *partition, const struct opening *opening)
     struct log_damage damage = log_damage(log);
     if (damage.offset >= 0)
         renewal_found(partition, &damage);
+    tiering_opened(partition);
 }
 
 static void go_offline(struct partition *partition, enum error error, const struct failure *reason,
@@ -214,6 +215,7 @@ static struct opening *opening_take(struct partition_table *table)
         .log_start_offset = log_directory_start_offset(options->directory, topic, partition->index),
         .text_start = partition->text_start,
         .text_left_out = partition->text_left_out,
+        .source = &table->piece_source,
     };
     opening->high_watermark =
         log_directory_high_watermark(options->directory, topic, partition->index);

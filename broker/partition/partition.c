@@ -146,7 +146,7 @@ void partition_glance(const struct partition *partition, struct partition_glance
         *ret_glance = (struct partition_glance){
             .log_start_offset = loan_position(partition).log_start_offset,
             .high_watermark = partition->high_watermark,
-            .size_bytes = partition->log != NULL ? log_size_bytes(partition->log)
+            .size_bytes = partition->log != NULL ? log_local_bytes(partition->log)
                                                  : partition->lent.size_bytes};
         if (partition->log != NULL && !found_records_are_known(partition))
             ret_glance->high_watermark = -1;
@@ -193,7 +193,7 @@ enum error partition_read_local(struct partition *partition, int64_t offset, siz
     struct log_slice slice = {0};
     if (offset < offsets.high_watermark)
         error = log_read(partition->log, offset, max_bytes, at_least_one, limit, lookup, &slice);
-    if (error == ERROR_CORRUPT_MESSAGE)
+    if (error == ERROR_CORRUPT_MESSAGE && offset >= log_local_start(partition->log))
         partition_suspect(partition, offset, 1);
     if (error != ERROR_NONE)
         return error;

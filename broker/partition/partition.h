@@ -345,7 +345,7 @@ bool partition_has_follower(const struct partition *partition, int32_t node_id);
 bool partition_in_isr(const struct partition *partition, int32_t node_id);
 
 /* As partition_check_replica, and as partition_read but up to the log end; nothing is read when the
- * logs part. */
+ * logs part. OFFSET_MOVED_TO_TIERED_STORAGE: ret_divergence->end_offset is the local start. */
 enum error partition_read_replica(struct partition *partition, int32_t leader_epoch,
                                   int32_t last_fetched_epoch, int64_t offset, size_t max_bytes,
                                   bool at_least_one, struct log_lookup *lookup,

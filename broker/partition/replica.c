@@ -123,7 +123,14 @@ enum error partition_read_replica(struct partition *partition, int32_t leader_ep
         error = partition_check_replica(partition, leader_epoch, last_fetched_epoch, offset,
                                         ret_offsets, &divergence);
     struct log_slice slice = {0};
-    if (error == ERROR_NONE && divergence.epoch < 0 && offset < ret_offsets->log_end_offset)
+    bool reads =
+        error == ERROR_NONE && divergence.epoch < 0 && offset < ret_offsets->log_end_offset;
+    if (reads && tiering_spares_copy(partition, offset)) {
+        *ret_divergence = (struct partition_divergence){
+            .epoch = -1, .end_offset = log_local_start(partition->log)};
+        return ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
+    }
+    if (reads)
         error =
             log_read(partition->log, offset, max_bytes, at_least_one, LOG_READ_END, lookup, &slice);
     if (error == ERROR_CORRUPT_MESSAGE)

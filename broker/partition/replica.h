@@ -10,6 +10,7 @@
 #include "partition/partition.h"
 #include "partition/refusals.h"
 #include "partition/sync.h"
+#include "partition/tiering.h"
 
 struct table_topic;
 
@@ -131,6 +132,7 @@ struct partition {
     bool visible_lags;      /* The log's visible point is yet to follow the high watermark. */
     bool aside_due;         /* What has the log's name is to be set aside before the log is made. */
     bool damage_stored;     /* The next open will find the damage. */
+    bool retention_asked;   /* partition_retain_soon */
     bool inspecting;        /* Damage is being looked for, or stored. */
     uint32_t cuts_expected; /* Truncations that wait for a lowered recovery point. */
     struct log *log;        /* NULL until first used, and while it is lent. */
@@ -151,6 +153,7 @@ struct partition {
     int64_t scrubbed_offset;  /* In the round under way. */
     uint32_t scrub_round;     /* The last one that came to its end. */
     uint32_t retention_round; /* The last one that looked at it. */
+    uint32_t offer_round;     /* The last one in which its log was offered pieces. */
     enum error open_error;    /* Why the log could not be opened; for good if OFFLINE. */
     int64_t high_watermark;
     int64_t found_end;      /* Where the log ended when it was opened. */
@@ -247,7 +250,9 @@ struct retention {
     struct partition *partition; /* That is looked at; counted. NULL: none. */
     const struct log *log;       /* Its log then; only compared, it may be closed meanwhile. */
     struct log_deleted files;
-    uint32_t round;     /* The one under way, or the next. */
+    uint32_t round; /* The one under way, or the last. */
+    bool is_over;   /* Until the next round only partition_retain_soon gives a turn. */
+    int64_t next_round_ms;
     uint32_t looked_at; /* Partitions, in this turn. */
 };
 
@@ -282,6 +287,9 @@ struct partition_table {
     int64_t retry_ms;
     int64_t isr_checked_ms;
     struct partition_feed *feed;
+    struct partition_tiers *tiers; /* NULL: there is no bucket. */
+    struct piece_source piece_source;
+    struct failure piece_miss;     /* See piece_watch_miss. */
     bool leased;                   /* This node may lead: invariant 16. */
     bool full;                     /* No room for records: partition_table_full. */
     struct partition_lease *lease; /* By the clock; NULL: `leased` alone. */
@@ -530,6 +538,17 @@ void replica_append_written(struct partition_replica_append *append, uint32_t co
 /* As partition_reset_replica, for a log without records: nothing is given up or reported. */
 void truncation_restart(struct partition *partition, int32_t leader_epoch, int64_t offset,
                         struct partition_truncation *truncation);
+
+/* ---- tiering.c ---- */
+
+/* The table's piece_source.get. */
+enum error tiering_get(struct piece_source *source, const struct log_piece *pieces, uint32_t count,
+                       struct log_lookup *lookup, struct piece_file **ret_file);
+/* These three need the open log. */
+void tiering_opened(struct partition *partition);
+void tiering_prepare(struct partition *partition);
+/* Whether a follower that ends at `offset` is to begin behind the pieces. */
+bool tiering_spares_copy(const struct partition *partition, int64_t offset);
 
 /* ---- role.c ---- */
 

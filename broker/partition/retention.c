@@ -13,7 +13,8 @@
 
 enum {
     PARTITIONS_IN_A_TURN = 64,
-    TURN_PAUSE_MS = 1 /* Requests that wait for the monitor come first. */
+    TURN_PAUSE_MS = 1, /* Requests that wait for the monitor come first. */
+    SOON_MS = 20       /* Partitions that ask for a turn within this time share one. */
 };
 
 /* ---- the files of deleted segments ---- */
@@ -66,8 +67,10 @@ static bool files_remove_start(struct partition *partition)
 
 static bool has_retention(const struct partition_config *config)
 {
-    return config->log.delete_enabled &&
-           (config->log.retention_ms >= 0 || config->log.retention_bytes >= 0);
+    const struct log_config *log = &config->log;
+    return (log->delete_enabled && (log->retention_ms >= 0 || log->retention_bytes >= 0)) ||
+           (log->remote_enabled &&
+            (log->local_retention_ms >= 0 || log->local_retention_bytes >= 0));
 }
 
 void retention_trimmed(struct partition *partition, const struct log_retained *retained,
@@ -112,17 +115,25 @@ static void retain(struct partition *partition)
     struct partition_table *table = partition->table;
     struct retention *retention = &table->retention;
     /* Unused since the start, and nothing to delete: there is nothing to open it for. */
+    bool has_work = partition->retention_asked || has_retention(&partition->topic->config);
     bool idle = partition->log == NULL && partition->lent.log == NULL &&
-                (!has_retention(&partition->topic->config) || !partition_has_log(partition));
+                (!has_work || !partition_has_log(partition));
     idle = idle || partition->is_restoring;
     enum error error = idle ? ERROR_NOT_FOUND : partition_await(partition, &retention->lookup);
     if (error == ERROR_PENDING)
         return; /* In the next turn. */
+    /* The offer holds for the further turns that many old segments take. */
+    bool is_offered = partition->offer_round == retention->round && !partition->retention_asked;
+    partition->offer_round = retention->round;
+    partition->retention_asked = false;
+    partition->retention_round = retention->round - 1;
     if (error != ERROR_NONE || partition->sync_failed) {
         partition->retention_round = retention->round;
         return;
     }
     log_producer_expire(partition->log, executor_wall_clock_ms(table->options.executor));
+    if (!is_offered)
+        tiering_prepare(partition);
     retention->partition = partition_ref(partition);
     retention->retained = (struct log_retained){0};
     if (log_damage(partition->log).offset >= 0)
@@ -135,7 +146,7 @@ static void retain_one(void *context, struct partition *partition)
 {
     struct retention *retention = context;
     if (retention->looked_at == PARTITIONS_IN_A_TURN || retention->partition != NULL ||
-        partition->retention_round == retention->round)
+        (partition->retention_round == retention->round && !partition->retention_asked))
         return;
     retention->looked_at++;
     retain(partition);
@@ -147,12 +158,25 @@ static void logs_opened(struct log_lookup *lookup)
     executor_timer_start(table->options.executor, &table->retention.timer, 0);
 }
 
+static void round_end(struct partition_table *table)
+{
+    int64_t interval_ms = table->options.retention_check_interval_ms;
+    table->retention.is_over = true;
+    table->retention.next_round_ms = executor_monotonic_ms(table->options.executor) +
+                                     (interval_ms < INT64_MAX / 4 ? interval_ms : INT64_MAX / 4);
+}
+
 static void turn_due(struct timer *timer)
 {
     struct retention *retention = container_of(timer, struct retention, timer);
     struct partition_table *table = container_of(retention, struct partition_table, retention);
     if (retention->partition != NULL || log_lookup_is_waiting(&retention->lookup))
         return; /* Whichever ends last goes on. */
+    int64_t now_ms = executor_monotonic_ms(table->options.executor);
+    if (retention->is_over && now_ms >= retention->next_round_ms) {
+        retention->is_over = false;
+        retention->round++;
+    }
     retention->looked_at = 0;
     partition_table_each(table, retain_one, retention);
     if (log_lookup_wait(&retention->lookup, table->options.executor, logs_opened) ||
@@ -160,15 +184,27 @@ static void turn_due(struct timer *timer)
         return;
     log_lookup_end(&retention->lookup);
     bool over = retention->looked_at < PARTITIONS_IN_A_TURN;
-    retention->round += over;
+    if (over && !retention->is_over)
+        round_end(table);
     executor_timer_start(table->options.executor, timer,
-                         over ? table->options.retention_check_interval_ms : TURN_PAUSE_MS);
+                         over ? retention->next_round_ms - now_ms : TURN_PAUSE_MS);
+}
+
+void partition_retain_soon(struct partition *partition)
+{
+    struct partition_table *table = partition->table;
+    struct timer *timer = &table->retention.timer;
+    partition->retention_asked = true;
+    /* Without the timer a turn is under way, and another follows it. */
+    if (timer_running(timer) &&
+        timer->due_ms > executor_monotonic_ms(table->options.executor) + SOON_MS)
+        executor_timer_start(table->options.executor, timer, SOON_MS);
 }
 
 void retention_start(struct partition_table *table)
 {
     struct retention *retention = &table->retention;
-    retention->round = 1; /* No partition's. */
+    round_end(table);
     retention->timer.fire = turn_due;
     retention->work = (struct work){.run = files_remove, .done = files_removed};
     executor_timer_start(table->options.executor, &retention->timer,

@@ -60,8 +60,8 @@ static bool read_next(struct scrub *scrub)
     int64_t offset = partition->scrubbed_offset;
     if (partition_await(partition, &scrub->lookup) != ERROR_NONE)
         return false;
-    if (offset < log_start_offset(partition->log))
-        offset = log_start_offset(partition->log);
+    if (offset < log_local_start(partition->log))
+        offset = log_local_start(partition->log);
     enum error error = log_read(partition->log, offset, READ_BYTES, true, LOG_READ_END,
                                 &scrub->lookup, &scrub->slice);
     if (error == ERROR_CORRUPT_MESSAGE) /* Not even its header is. */

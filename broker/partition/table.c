@@ -15,6 +15,7 @@ enum error partition_table_new(const struct partition_table_options *options,
         return ERROR_OUT_OF_MEMORY;
     table->options = *options;
     table->leased = true;
+    table->piece_source.get = tiering_get;
     list_init(&table->openings);
     table->open_failures = 1;
     directory_writer_init(table);

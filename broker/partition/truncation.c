@@ -172,6 +172,33 @@ static void reset_done(struct log_loan *loan, struct partition *partition, enum 
     truncation_end(truncation_of(loan), error);
 }
 
+static struct partition_adoption *adoption_of(struct partition_truncation *truncation)
+{
+    return container_of(truncation, struct partition_adoption, truncation);
+}
+
+static enum error adopt_run(struct log_loan *loan, struct log *log)
+{
+    const struct partition_adoption *adoption = adoption_of(truncation_of(loan));
+    return log_pieces_adopt(log, adoption->pieces, adoption->piece_count, adoption->start_offset,
+                            adoption->last_payload);
+}
+
+static void adopt_done(struct log_loan *loan, struct partition *partition, enum error error)
+{
+    if (error == ERROR_NONE) {
+        partition_report(partition, REPORT_INFO, "begun_behind_pieces",
+                         "log_start_offset=%lld local_start=%lld",
+                         (long long)log_start_offset(partition->log),
+                         (long long)log_local_start(partition->log));
+        partition->epoch_start = -1;
+    }
+    reset_done(loan, partition, error);
+    if (partition->role == PARTITION_LEADER)
+        partition_tell(partition, PARTITION_NEWS_END | PARTITION_NEWS_START);
+}
+
+static const struct log_loan_kind adopt = {NULL, adopt_run, adopt_done, .cuts = true};
 static const struct log_loan_kind cut = {cut_begin, cut_run, cut_done, .cuts = true};
 static const struct log_loan_kind reset = {reset_begin, reset_run, reset_done, .cuts = true};
 static const struct log_loan_kind restart = {NULL, reset_run, reset_done, .cuts = true};
@@ -312,4 +339,10 @@ void truncation_restart(struct partition *partition, int32_t leader_epoch, int64
 {
     truncation->offset = offset;
     truncation_begin(partition, leader_epoch, truncation, &restart);
+}
+
+void partition_adopt(struct partition *partition, int32_t leader_epoch,
+                     struct partition_adoption *adoption)
+{
+    truncation_begin(partition, leader_epoch, &adoption->truncation, &adopt);
 }

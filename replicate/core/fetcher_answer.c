@@ -14,11 +14,9 @@
 
 /* ---- truncations ---- */
 
-static void truncation_done(struct partition_truncation *truncation)
+static void truncating_end(struct fetched *fetched, enum error error)
 {
-    struct fetched *fetched = container_of(truncation, struct fetched, truncation);
     fetched->fetcher->fetchers->view.truncating--;
-    enum error error = truncation->error;
     ASSERT(fetched->state == FETCHED_TRUNCATING);
     fetched->state = FETCHED_FETCHING;
     if (fetched_release(fetched))
@@ -27,6 +25,11 @@ static void truncation_done(struct partition_truncation *truncation)
         fetched_fail(fetched, error);
     else
         fetched_announce(fetched);
+}
+
+static void truncation_done(struct partition_truncation *truncation)
+{
+    truncating_end(container_of(truncation, struct fetched, truncation), truncation->error);
 }
 
 static void truncation_prepare(struct fetched *fetched)
@@ -56,6 +59,23 @@ static void out_of_range(struct fetched *fetched,
     }
     truncation_prepare(fetched);
     partition_reset_replica(fetched->partition, fetched->leader_epoch, start, &fetched->truncation);
+}
+
+static void caught_up(struct partition_catch_up *catch_up)
+{
+    truncating_end(container_of(catch_up, struct fetched, catch_up), catch_up->error);
+}
+
+static void moved_to_bucket(struct fetched *fetched,
+                            const struct replica_fetch_response_replica_partition *answer)
+{
+    truncation_prepare(fetched);
+    fetched->catch_up = (struct partition_catch_up){.partition = fetched->partition,
+                                                    .leader_epoch = fetched->leader_epoch,
+                                                    .start_offset = answer->log_start_offset,
+                                                    .local_start = answer->diverging_end_offset,
+                                                    .done = caught_up};
+    partition_catch_up(&fetched->catch_up);
 }
 
 /* ---- records ---- */
@@ -360,6 +380,8 @@ static void answer_take(struct flight *flight, const struct uuid *topic_id,
         ahead_give_up(fetched);
     } else if (error == ERROR_OFFSET_OUT_OF_RANGE) {
         out_of_range(fetched, answer);
+    } else if (error == ERROR_OFFSET_MOVED_TO_TIERED_STORAGE) {
+        moved_to_bucket(fetched, answer);
     } else if (error != ERROR_NONE) {
         fetched_fail(fetched, error);
     } else if (answer->diverging_epoch >= 0) {

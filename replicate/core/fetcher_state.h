@@ -12,6 +12,7 @@
 
 #include "base/rate_limit.h"
 #include "base/table.h"
+#include "partition/tiering.h"
 #include "record/codec.h"
 #include "replicate/core/fetcher.h"
 #include "wire/api_replica_fetch.h"
@@ -58,6 +59,7 @@ struct fetched {
     int64_t backoff_ms;
     struct timer timer;
     struct partition_truncation truncation;
+    struct partition_catch_up catch_up;
     struct log_lookup lookup; /* Waits for the log, before it is named. */
 };
 

@@ -111,17 +111,6 @@ static void knows_the_keys_of_kafkas_shipped_file(void **state)
             fail_msg("%s is missing", keys[i]);
 }
 
-/* Of tiered storage a topic may say that it has none. */
-static void does_not_know_keys_of_missing_features(void **state)
-{
-    (void)state;
-    char reason[CONFIG_REASON_BYTES];
-    const struct config_row *tiers = config_find(CONFIG_TOPIC, "remote.storage.enable");
-    assert_non_null(tiers);
-    assert_int_equal(config_check(tiers, "false", reason), ERROR_NONE);
-    assert_int_equal(config_check(tiers, "true", reason), ERROR_INVALID_CONFIG);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -131,7 +120,6 @@ int main(void)
         cmocka_unit_test(a_groups_number_has_the_default_and_bounds_of_node_keys),
         cmocka_unit_test(every_row_says_what_it_is_for),
         cmocka_unit_test(knows_the_keys_of_kafkas_shipped_file),
-        cmocka_unit_test(does_not_know_keys_of_missing_features),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

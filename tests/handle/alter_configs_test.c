@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* AlterConfigs and IncrementalAlterConfigs. */
 #include "handle/broker_fixture.h"
+#include "handle/cluster/backup_service.h"
 #include "handle/topics/config_alteration.h"
 #include "handle/topics/config_edit.h"
 #include "wire/api_alter_configs.h"
@@ -104,6 +105,56 @@ static void what_is_not_set_may_be_deleted(void **state)
     assert_string_equal(value_of(f, "retention.ms"), "3600000");
     assert_string_equal(value_of(f, "remote.storage.enable"), "false");
     assert_null(value_of(f, "no.such.key"));
+}
+
+static void set(struct broker_fixture *f, const char *key, const char *value, bool is_accepted)
+{
+    alter(f, CONFIG_SET_KEY, key, value, is_accepted ? ERROR_NONE : ERROR_INVALID_CONFIG);
+}
+
+static void tiers_need_a_bucket_and_lose_nothing_in_silence(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct bucket bucket = {0};
+    struct backup_service service = {.status.bucket = &bucket};
+    fixture_topic(f, "orders", 1);
+    f->broker.backup = &service;
+    set(f, "remote.storage.enable", "true", false);
+    fixture_raise_level(f);
+    bucket.is_read_only = true;
+    set(f, "remote.storage.enable", "true", false);
+    bucket.is_read_only = false;
+    set(f, "cleanup.policy", "compact", true);
+    set(f, "remote.storage.enable", "true", false);
+    set(f, "cleanup.policy", "delete", true);
+    set(f, "remote.storage.enable", "TRUE", true);
+
+    bucket.is_read_only = true; /* As in a restored cluster: other keys may still change. */
+    set(f, "cleanup.policy", "delete,compact", false);
+    set(f, "retention.ms", "1000", true);
+    set(f, "local.retention.ms", "1001", false);
+    set(f, "local.retention.ms", "-1", false);
+    set(f, "local.retention.ms", "100", true);
+    set(f, "remote.log.copy.disable", "true", false);
+    set(f, "local.retention.ms", "-2", true);
+    set(f, "remote.log.copy.disable", "true", true);
+    set(f, "remote.storage.enable", "false", false);
+    alter(f, CONFIG_DELETE_KEY, "remote.storage.enable", NULL, ERROR_INVALID_CONFIG);
+    set(f, "remote.log.delete.on.disable", "true", true);
+    set(f, "remote.storage.enable", "false", true);
+
+    bucket.is_read_only = false;
+    struct arena arena;
+    struct slice reason;
+    struct catalog_pair pair = {slice_of("remote.storage.enable"), slice_of("true")};
+    arena_init(&arena, 1 << 20);
+    assert_int_equal(config_check_new_topic(&f->broker, &arena, slice_of("new"), &pair, 1, &reason),
+                     ERROR_NONE);
+    assert_int_equal(
+        config_check_new_topic(&f->broker, &arena, slice_of("__audit"), &pair, 1, &reason),
+        ERROR_INVALID_CONFIG);
+    arena_done(&arena);
+    f->broker.backup = NULL;
 }
 
 /* Mistakes have Kafka's answers and change nothing. */
@@ -313,6 +364,7 @@ int main(void)
         WITH_BROKER(a_value_is_set_and_deleted),
         WITH_BROKER(lists_grow_and_shrink),
         WITH_BROKER(what_is_not_set_may_be_deleted),
+        WITH_BROKER(tiers_need_a_bucket_and_lose_nothing_in_silence),
         WITH_BROKER(mistakes_are_refused),
         WITH_BROKER(strange_resources_are_refused),
         WITH_BROKER(a_nodes_configuration_is_altered),

@@ -304,11 +304,13 @@ static void checks_need_every_node_to_be_new(void **state)
     struct arena arena;
     struct slice reason;
     arena_init(&arena, 1 << 20);
-    assert_int_equal(config_check_new_topic(&f->broker, &arena, pairs, 1, &reason), ERROR_NONE);
-    assert_int_equal(config_check_new_topic(&f->broker, &arena, pairs, 2, &reason),
+    assert_int_equal(config_check_new_topic(&f->broker, &arena, slice_of("new"), pairs, 1, &reason),
+                     ERROR_NONE);
+    assert_int_equal(config_check_new_topic(&f->broker, &arena, slice_of("new"), pairs, 2, &reason),
                      ERROR_INVALID_CONFIG);
     fixture_raise_level(f);
-    assert_int_equal(config_check_new_topic(&f->broker, &arena, pairs, 2, &reason), ERROR_NONE);
+    assert_int_equal(config_check_new_topic(&f->broker, &arena, slice_of("new"), pairs, 2, &reason),
+                     ERROR_NONE);
     arena_done(&arena);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* DescribeLogDirs: the data directory, its space, and what each partition takes of it. */
 #include "handle/handlers.h"
+#include "partition/tiering.h"
 #include "wire/api_describe_log_dirs.h"
 
 struct space {
@@ -26,7 +27,7 @@ fill_partition(struct request *request, struct slice topic, int32_t index,
     if (error == ERROR_NONE)
         error = partition_log(partition, &log);
     if (error == ERROR_NONE)
-        answer->partition_size = log_size_bytes(log);
+        answer->partition_size = log_local_bytes(log);
     return error;
 }
 

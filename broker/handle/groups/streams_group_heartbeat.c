@@ -98,7 +98,7 @@ static enum error create_one(struct creator *creator, const struct streams_new_t
     struct topic_creation *creation = &one->creation;
     enum error error = topic_creation_plan(request->broker, &request->arena, creation, ret_reason);
     if (error == ERROR_NONE)
-        error = config_check_new_topic(request->broker, &request->arena, pairs,
+        error = config_check_new_topic(request->broker, &request->arena, creation->name, pairs,
                                        creation->pair_count, ret_reason);
     if (error != ERROR_NONE)
         return error;

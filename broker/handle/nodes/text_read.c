@@ -4,10 +4,13 @@
 #include "base/memory.h"
 #include "handle/handlers.h"
 #include "handle/security/access.h"
+#include "partition/tiering.h"
 #include "wire/api_text_read.h"
 
 /* As much as one answer may hold, whatever is asked for. */
 enum { TEXT_READ_BYTES_MAX = 64 << 20 };
+/* Other reads of the same node wait behind this one. */
+enum { BUCKET_WAIT_MS = 250 };
 
 static void release_segment(void *holder)
 {
@@ -115,6 +118,22 @@ static enum error text_read(struct request *request, struct partition *partition
     return fill_records(request, &location.slice, size_max);
 }
 
+static enum error text_read_watched(struct request *request, struct partition *partition)
+{
+    struct text_read_response *response = request->response;
+    struct piece_watch watch = piece_watch_begin(request->broker->partitions, &request->lookup);
+    enum error error = text_read(request, partition);
+    const struct failure *miss = piece_watch_miss(&watch);
+    if (error == ERROR_NONE || miss == NULL)
+        return error;
+    if (request_bucket_wait_ms(request) >= BUCKET_WAIT_MS && piece_watch_leave(&watch, NULL))
+        error = ERROR_REQUEST_TIMED_OUT;
+    struct slice trouble = arena_copy(&request->arena, slice_of(miss->where));
+    if (!slice_is_null(trouble))
+        response->bucket_trouble = trouble;
+    return error;
+}
+
 void handle_text_read(struct request *request)
 {
     const struct text_read_request *body = request->body;
@@ -133,7 +152,7 @@ void handle_text_read(struct request *request)
     if (body->position < 0 || body->max_bytes <= 0)
         error = ERROR_INVALID_REQUEST;
     if (error == ERROR_NONE)
-        error = text_read(request, partition);
+        error = text_read_watched(request, partition);
     response->error_code = error_to_kafka(error);
     request_end_attempt(request, true, handle_text_read);
 }

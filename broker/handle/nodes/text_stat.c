@@ -4,6 +4,7 @@
 #include "base/assertion.h"
 #include "handle/handlers.h"
 #include "handle/security/access.h"
+#include "partition/tiering.h"
 #include "wire/api_text_stat.h"
 
 enum { PLACE_OFFSET, PLACE_BEFORE_END, PLACE_TIME, PLACE_COMMITTED };
@@ -18,6 +19,9 @@ struct text_sync {
     struct partition_wait wait;
     struct timer timer;
 };
+
+/* Other calls of the same node wait behind this one. The caller asks again. */
+enum { BUCKET_WAIT_MS = 250 };
 
 /* The text as the reader wants it, and the offset where it ends. */
 struct text_end {
@@ -96,14 +100,19 @@ static enum error stat_fill(struct partition *partition, enum log_view view,
         error = partition_offsets(partition, &offsets);
     if (error != ERROR_NONE)
         return error;
+    /* A file's size needs the start's piece. If that cannot be had, the read will tell. */
+    if (asked->places_count > 0 && log_start_find(log, lookup) == ERROR_PENDING)
+        return ERROR_PENDING;
     answer->max_timestamp = log_largest_timestamp(log);
     answer->text_start = (int64_t)log_view_start(log, view);
     answer->text_end = (int64_t)log_view_end(log, view);
     answer->log_start_offset = offsets.log_start_offset;
+    if (log_local_start(log) > offsets.log_start_offset)
+        answer->local_start_offset = log_local_start(log);
     answer->high_watermark = offsets.high_watermark;
     answer->last_stable_offset = offsets.last_stable_offset;
     answer->log_end_offset = offsets.log_end_offset;
-    answer->log_size_bytes = (int64_t)log_size_bytes(log);
+    answer->log_size_bytes = (int64_t)log_local_bytes(log);
     int64_t end_offset = view == LOG_VIEW_ALL ? offsets.high_watermark : offsets.last_stable_offset;
     if (*first_end > end_offset)
         *first_end = end_offset;
@@ -170,9 +179,14 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
     const struct text_stat_request *body = request->body;
     if (!access_allows_id(request, ACL_DESCRIBE, topic_id))
         error = ERROR_TOPIC_AUTHORIZATION_FAILED;
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
+        struct piece_watch watch = piece_watch_begin(request->broker->partitions, &request->lookup);
         error = stat_fill(partition, body->read_uncommitted ? LOG_VIEW_ALL : LOG_VIEW_COMMITTED,
                           asked, &request->lookup, first_end, answer);
+        if (piece_watch_miss(&watch) != NULL && request_bucket_wait_ms(request) >= BUCKET_WAIT_MS &&
+            piece_watch_leave(&watch, NULL))
+            error = ERROR_REQUEST_TIMED_OUT;
+    }
     answer->unsettled = error == ERROR_NONE && is_unsettled(request->broker, partition, answer);
     answer->error_code = error_to_kafka(error);
     return error != ERROR_NONE || !body->with_replicas || fill_replicas(request, partition, answer);

@@ -3,7 +3,9 @@
  *
  *   handle_fetch -> fetch_collect -> ready? -> fetch_answer
  *                                     no -> waits on every partition + timer -> woken -> ready? ...
- */
+ *
+ * The request waits for the disk, but not for the bucket: a partition whose piece is being
+ * downloaded counts as one without records. */
 #include "base/assertion.h"
 #include "handle/handlers.h"
 #include "handle/records/fetch_response.h"
@@ -41,6 +43,8 @@ static void part_look_up(struct fetch_part *part)
         (void)partition_ref(part->partition);
 }
 
+static void piece_arrived(struct task *task);
+
 static struct fetch_part *part_add(struct fetch *fetch)
 {
     ASSERT(fetch->parts_count < fetch->parts_capacity);
@@ -48,6 +52,8 @@ static struct fetch_part *part_add(struct fetch *fetch)
     part->fetch = fetch;
     list_init(&part->wait.link);
     list_init(&part->wait.task.link);
+    list_init(&part->download.link);
+    part->download.run = piece_arrived;
     return part;
 }
 
@@ -107,6 +113,7 @@ static bool collect_from_session(struct fetch *fetch)
 static void fetch_release(struct fetch *fetch)
 {
     for (uint32_t i = 0; i < fetch->parts_count; i++) {
+        list_remove(&fetch->parts[i].download.link);
         partition_unref(fetch->parts[i].partition);
         fetch->parts[i].partition = NULL;
     }
@@ -137,6 +144,22 @@ static int64_t part_readable(const struct fetch_part *part, struct log *log, boo
     return readable;
 }
 
+/* Records in the bucket count only once their piece is here. */
+static int64_t part_available(struct fetch_part *part, struct log *log, bool first, int64_t wanted)
+{
+    struct piece_watch watch =
+        piece_watch_begin(part->fetch->request->broker->partitions, &part->fetch->request->lookup);
+    enum error error = ERROR_NONE;
+    if (part->fetch_offset < log_local_start(log)) {
+        struct log_slice slice;
+        error = log_read(log, part->fetch_offset, 1, true, LOG_READ_VISIBLE, watch.lookup, &slice);
+        if (error == ERROR_NONE)
+            log_slice_release(&slice);
+    }
+    int64_t bytes = error == ERROR_NONE ? part_readable(part, log, first, wanted) : wanted;
+    return piece_watch_leave(&watch, &part->download) || error == ERROR_PENDING ? 0 : bytes;
+}
+
 /* Whether the part is to be answered at once whatever min_bytes says; counts readable bytes. */
 static bool part_ready(struct fetch_part *part, int64_t wanted, int64_t *bytes)
 {
@@ -160,7 +183,7 @@ static bool part_ready(struct fetch_part *part, int64_t wanted, int64_t *bytes)
         return true;
     if (part->fetch_offset < offsets.high_watermark &&
         partition_log(part->partition, &log) == ERROR_NONE)
-        *bytes += part_readable(part, log, *bytes == 0, wanted);
+        *bytes += part_available(part, log, *bytes == 0, wanted);
     return false;
 }
 
@@ -192,6 +215,25 @@ static void fetch_stop_waiting(struct fetch *fetch)
         partition_wait_remove(&fetch->parts[i].wait);
 }
 
+static void fetch_park(struct fetch *fetch);
+
+/* A client with a short wait would otherwise ask again and again while the piece is downloaded. */
+static bool waits_for_bucket(struct fetch *fetch)
+{
+    const struct broker *broker = fetch->request->broker;
+    if (!fetch->lacks_piece || fetch->request->is_cancelled || broker->stopping)
+        return false;
+    for (uint32_t i = 0; i < fetch->parts_count; i++) {
+        const struct fetch_response_partition_data *answer = &fetch->answers[i];
+        if (answer->error_code != 0 || answer->records.parts_count > 0 ||
+            answer->preferred_read_replica >= 0 || answer->diverging_epoch.epoch >= 0)
+            return false;
+    }
+    fetch->until_ms =
+        fetch->begun_ms + config_node_number(broker->config, "remote.fetch.max.wait.ms");
+    return executor_monotonic_ms(broker->executor) < fetch->until_ms;
+}
+
 static void fetch_answer(struct request *request)
 {
     struct fetch *fetch = request->handler_state;
@@ -201,12 +243,14 @@ static void fetch_answer(struct request *request)
         fetch_answers_drop(fetch, fetch->parts_count);
         return;
     }
+    if (filled && waits_for_bucket(fetch)) {
+        fetch_park(fetch);
+        return;
+    }
     filled = filled && fetch_fill(fetch);
     fetch_release(fetch);
     request_end(request, filled);
 }
-
-static void fetch_park(struct fetch *fetch);
 
 /* Answers, or waits: for the disk if it has to, otherwise for records. */
 static void fetch_consider(struct request *request)
@@ -228,8 +272,17 @@ static void fetch_woken(struct task *task)
     struct fetch_part *part = container_of(wait, struct fetch_part, wait);
     wait->posted = false;
     fetch_consider(part->fetch->request);
-    if (part->fetch->waiting)
+    if (part->fetch->waiting && list_empty(&wait->link))
         partition_wait_add(part->partition, wait);
+}
+
+/* A fetch that waits for the disk looks at all its parts again anyway. */
+static void piece_arrived(struct task *task)
+{
+    struct fetch *fetch = container_of(task, struct fetch_part, download)->fetch;
+    list_init(&task->link);
+    if (fetch->waiting)
+        fetch_consider(fetch->request);
 }
 
 static void fetch_timed_out(struct timer *timer)
@@ -295,8 +348,8 @@ void handle_fetch(struct request *request)
         request_fail(request);
         return;
     }
-    fetch->until_ms =
-        executor_monotonic_ms(request->broker->executor) +
-        (body->max_wait_ms < FETCH_WAIT_MS_MAX ? body->max_wait_ms : FETCH_WAIT_MS_MAX);
+    fetch->begun_ms = executor_monotonic_ms(request->broker->executor);
+    fetch->until_ms = fetch->begun_ms + (body->max_wait_ms < FETCH_WAIT_MS_MAX ? body->max_wait_ms
+                                                                               : FETCH_WAIT_MS_MAX);
     fetch_consider(request);
 }

@@ -80,9 +80,15 @@ static enum error part_read(struct fetch_part *part, int64_t limit, bool at_leas
         read_replica_choose(request, part->partition, part->fetch_offset);
     if (data->preferred_read_replica >= 0)
         return partition_offsets(part->partition, ret_offsets);
-    return partition_read_local(part->partition, part->fetch_offset, limit < 0 ? 0 : (size_t)limit,
-                                at_least_one, fetch_part_isolation(part),
-                                &part->fetch->request->lookup, ret_slice, ret_offsets);
+    struct piece_watch watch =
+        piece_watch_begin(part->fetch->request->broker->partitions, &part->fetch->request->lookup);
+    enum error error = partition_read_local(
+        part->partition, part->fetch_offset, limit < 0 ? 0 : (size_t)limit, at_least_one,
+        fetch_part_isolation(part), watch.lookup, ret_slice, ret_offsets);
+    if (!piece_watch_leave(&watch, &part->download))
+        return error;
+    part->fetch->lacks_piece = true;
+    return partition_offsets(part->partition, ret_offsets);
 }
 
 /* As Apache Kafka only from the version on whose answer has room for the leader's address. */
@@ -257,6 +263,7 @@ bool fetch_answers_read(struct fetch *fetch)
         return false;
     int64_t left = fetch_max_bytes(fetch);
     bool any_records = false;
+    fetch->lacks_piece = false;
     for (uint32_t i = 0; i < fetch->parts_count; i++) {
         struct fetch_response_partition_data *data = &fetch->answers[i];
         if (!part_answer(&fetch->parts[i], left, !any_records, data)) {

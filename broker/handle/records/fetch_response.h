@@ -5,12 +5,14 @@
 
 #include "handle/handlers.h"
 #include "handle/records/fetch_session.h"
+#include "partition/tiering.h"
 #include "wire/api_fetch.h"
 
 /* One partition asked for. */
 struct fetch_part {
     struct fetch *fetch;
     struct partition_wait wait;
+    struct task download;        /* Posted when its piece may have come from the bucket. */
     struct partition *partition; /* Counted; NULL when there is none here. */
     struct slice topic;
     struct uuid topic_id;
@@ -30,9 +32,11 @@ struct fetch {
     uint32_t parts_count;
     uint32_t parts_capacity;
     struct timer timer;
+    int64_t begun_ms;
     int64_t until_ms;
     int64_t max_bytes; /* The request's, within fetch.max.bytes. */
     bool waiting;
+    bool lacks_piece; /* Of the answers: one is empty because its piece is being downloaded. */
     struct fetch_response_partition_data *answers; /* One a part. */
 };
 

@@ -3,6 +3,7 @@
 #include "handle/handlers.h"
 #include "handle/records/leader_hint.h"
 #include "handle/security/access.h"
+#include "partition/tiering.h"
 #include "wire/api_list_offsets.h"
 
 enum {
@@ -33,6 +34,23 @@ static bool marker_known(int64_t timestamp, int16_t version)
     }
 }
 
+/* Every topic has pieces in the backup, but Kafka answers -1 for one that is not tiered. */
+static void find_tiered(struct partition *partition, const struct log *log, int64_t marker,
+                        struct log_found *found)
+{
+    struct partition_uploaded uploaded = partition_uploaded(partition);
+    bool any = uploaded.end_offset > log_start_offset(log);
+    if (!partition_config(partition)->log.remote_enabled)
+        return;
+    if (marker == LIST_EARLIEST_PENDING) {
+        found->offset = any ? uploaded.end_offset : log_start_offset(log);
+        found->leader_epoch = log_epoch_at(log, found->offset);
+    } else if (any) {
+        found->offset = uploaded.end_offset - 1;
+        found->leader_epoch = uploaded.last_epoch;
+    }
+}
+
 static enum error find(struct partition *partition, int64_t timestamp,
                        const struct partition_offsets *offsets, int8_t isolation,
                        struct log_lookup *lookup, struct log_found *ret_found)
@@ -49,14 +67,16 @@ static enum error find(struct partition *partition, int64_t timestamp,
         break;
     case LIST_EARLIEST:
     case LIST_EARLIEST_LOCAL:
-        found.offset = offsets->log_start_offset;
-        found.leader_epoch = log_epoch_at(log, offsets->log_start_offset);
+        found.offset =
+            timestamp == LIST_EARLIEST ? offsets->log_start_offset : log_local_start(log);
+        found.leader_epoch = log_epoch_at(log, found.offset);
         break;
     case LIST_MAX_TIMESTAMP:
         error = log_find_max_timestamp(log, lookup, &found);
         break;
-    case LIST_LATEST_TIERED: /* Nothing is tiered: Kafka answers -1 without tiered storage. */
+    case LIST_LATEST_TIERED:
     case LIST_EARLIEST_PENDING:
+        find_tiered(partition, log, timestamp, &found);
         break;
     default:
         error = log_find_timestamp(log, timestamp, lookup, &found);
@@ -69,6 +89,17 @@ static enum error find(struct partition *partition, int64_t timestamp,
     if (error == ERROR_NONE)
         *ret_found = found;
     return error;
+}
+
+static bool is_overdue(struct request *request)
+{
+    const struct list_offsets_request *body = request->body;
+    const struct broker *broker = request->broker;
+    int64_t timeout_ms =
+        body->timeout_ms > 0
+            ? body->timeout_ms
+            : config_node_number(broker->config, "remote.list.offsets.request.timeout.ms");
+    return request_bucket_wait_ms(request) >= timeout_ms;
 }
 
 static enum error answer_partition(struct request *request, struct slice topic,
@@ -93,9 +124,12 @@ static enum error answer_partition(struct request *request, struct slice topic,
     if (error == ERROR_NONE)
         error = partition_offsets(partition, &offsets);
     struct log_found found = {.offset = -1, .timestamp = -1, .leader_epoch = -1};
+    struct piece_watch watch = piece_watch_begin(request->broker->partitions, &request->lookup);
     if (error == ERROR_NONE)
         error = find(partition, asked->timestamp, &offsets, body->isolation_level, &request->lookup,
                      &found);
+    if (piece_watch_miss(&watch) != NULL && is_overdue(request) && piece_watch_leave(&watch, NULL))
+        error = ERROR_REQUEST_TIMED_OUT;
     /* A new leader does not know yet how much was committed before it: what it does not find may be
      * there (KIP-207). */
     bool above = asked->timestamp == LIST_LATEST || asked->timestamp == LIST_MAX_TIMESTAMP ||

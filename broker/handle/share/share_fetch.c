@@ -8,6 +8,7 @@
 #include "handle/handlers.h"
 #include "handle/security/quotas.h"
 #include "handle/share/share_fetch_response.h"
+#include "partition/tiering.h"
 #include "wire/api_share_fetch.h"
 
 enum {
@@ -18,6 +19,8 @@ enum {
     OVERTIME_STEP_MS = 2,
     ACQUIRE_MODE_EXACT = 1,
 };
+
+enum { PIECE_POLL_MS = 10 };
 
 struct share_fetch {
     struct share_exchange exchange;
@@ -31,9 +34,10 @@ struct share_fetch {
     int64_t min_bytes;
     int64_t until_ms;
     bool is_fetching;
-    bool has_enough; /* min_bytes is reached in this round. */
-    bool has_answer; /* It has records, or an error that the client should learn at once. */
-    bool has_news;   /* A part was woken during the round. */
+    bool has_enough;  /* min_bytes is reached in this round. */
+    bool has_answer;  /* It has records, or an error that the client should learn at once. */
+    bool has_news;    /* A part was woken during the round. */
+    bool lacks_piece; /* A part waits for a download, and the others do not wait with it. */
     struct timer timer;
 };
 
@@ -55,7 +59,8 @@ static void fetch_answer(struct request *request)
     bool tells_delay = fetch->session != NULL && fetch->session->expires && !fetch->has_answer;
     for (uint32_t i = 0; i < fetch->part_count; i++) {
         struct share_part *part = &fetch->parts[i];
-        if (tells_delay && part->waiter.share != NULL && share_waiter_is_delayed(&part->waiter))
+        if (tells_delay && part->waiter.share != NULL &&
+            (fetch->lacks_piece || share_waiter_is_delayed(&part->waiter)))
             part->error = ERROR_COORDINATOR_LOAD_IN_PROGRESS;
         share_waiter_end(&part->waiter);
     }
@@ -96,8 +101,14 @@ static bool part_read(struct share_fetch *fetch, struct share_part *part)
     if (part->error == ERROR_NONE && fetch->has_enough && share_waiter_has_work(waiter) &&
         share_waiter_take_turn(waiter)) {
         enum error error = partition_check_leader(waiter->share->partition, -1);
+        struct piece_watch watch =
+            piece_watch_begin(fetch->exchange.request->broker->partitions, fetch->ask.lookup);
         if (error == ERROR_NONE)
             error = share_acquire(waiter->share, &fetch->ask, &part->acquired);
+        if (piece_watch_leave(&watch, NULL)) {
+            fetch->lacks_piece = true;
+            error = ERROR_NONE;
+        }
         if (error == ERROR_PENDING && log_lookup_is_pending(fetch->ask.lookup))
             return false;
         if (error != ERROR_NONE)
@@ -118,8 +129,12 @@ static bool has_min_bytes(struct share_fetch *fetch)
         return true;
     for (uint32_t i = 0; i < fetch->part_count && bytes < fetch->min_bytes; i++) {
         const struct share_waiter *waiter = &fetch->parts[i].waiter;
-        if (waiter->share != NULL && share_waiter_has_work(waiter))
-            bytes += share_bytes_ready(waiter->share, fetch->ask.lookup);
+        if (waiter->share == NULL || !share_waiter_has_work(waiter))
+            continue;
+        struct piece_watch watch =
+            piece_watch_begin(fetch->exchange.request->broker->partitions, fetch->ask.lookup);
+        bytes += share_bytes_ready(waiter->share, fetch->ask.lookup);
+        fetch->lacks_piece = piece_watch_leave(&watch, NULL) || fetch->lacks_piece;
     }
     return bytes >= fetch->min_bytes;
 }
@@ -143,8 +158,8 @@ static int64_t pause_ms(const struct share_fetch *fetch)
     if (fetch->has_news)
         return 0;
     if (left_ms > 0)
-        return left_ms;
-    return is_delayed(fetch) ? OVERTIME_STEP_MS : -1;
+        return fetch->lacks_piece && left_ms > PIECE_POLL_MS ? PIECE_POLL_MS : left_ms;
+    return fetch->lacks_piece || is_delayed(fetch) ? OVERTIME_STEP_MS : -1;
 }
 
 static void round_continue(struct request *request)
@@ -184,6 +199,7 @@ static void round_start(struct share_fetch *fetch)
         return;
     fetch->next = 0;
     fetch->has_enough = false;
+    fetch->lacks_piece = false;
     round_continue(request);
 }
 

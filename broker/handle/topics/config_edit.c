@@ -7,6 +7,7 @@
 #include "catalog/config_group.h"
 #include "handle/records/write_checks.h"
 #include "handle/security/audit_request.h"
+#include "handle/topics/tier_keys.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -193,18 +194,26 @@ static enum error check_set(struct broker *broker, struct arena *arena, enum con
     return error;
 }
 
-static enum error check_pairs(struct broker *broker, struct arena *arena, enum config_scope scope,
-                              const struct config_set *base, const struct catalog_pair *pairs,
-                              uint32_t count, struct slice *ret_reason)
+static enum error check_pairs(struct broker *broker, struct arena *arena,
+                              const struct config_edit *edit, const struct config_set *present,
+                              bool replace, struct slice *ret_reason)
 {
+    enum config_scope scope = config_edit_scope(edit);
     struct config_set *set = NULL;
     enum error error = config_set_new(&set);
     if (error == ERROR_NONE)
-        error = config_set_merge(set, base);
-    for (uint32_t i = 0; i < count && error == ERROR_NONE; i++)
-        error = put_pair(arena, scope, &pairs[i], set, ret_reason);
+        error = config_set_merge(set, replace ? NULL : present);
+    for (uint32_t i = 0; i < edit->pair_count && error == ERROR_NONE; i++)
+        error = put_pair(arena, scope, &edit->pairs[i], set, ret_reason);
     if (error == ERROR_NONE)
         error = check_set(broker, arena, scope, set, ret_reason);
+    const char *refusal = error == ERROR_NONE && scope == CONFIG_TOPIC
+                              ? tier_keys_refusal(broker, edit->resource_name, present, set)
+                              : NULL;
+    if (refusal != NULL) {
+        *ret_reason = slice_of(refusal);
+        error = ERROR_INVALID_CONFIG;
+    }
     config_set_free(set);
     return error;
 }
@@ -213,12 +222,10 @@ enum error config_edit_check_pairs(struct broker *broker, struct arena *arena,
                                    const struct config_edit *edit, bool replace,
                                    struct slice *ret_reason)
 {
-    return check_pairs(broker, arena, config_edit_scope(edit),
-                       replace ? NULL : config_edit_present(broker, edit), edit->pairs,
-                       edit->pair_count, ret_reason);
+    return check_pairs(broker, arena, edit, config_edit_present(broker, edit), replace, ret_reason);
 }
 
-enum error config_check_new_topic(struct broker *broker, struct arena *arena,
+enum error config_check_new_topic(struct broker *broker, struct arena *arena, struct slice name,
                                   struct catalog_pair *pairs, uint32_t count,
                                   struct slice *ret_reason)
 {
@@ -229,7 +236,8 @@ enum error config_check_new_topic(struct broker *broker, struct arena *arena,
                                    SLICE_PRINT(pairs[i].key));
         return ERROR_INVALID_CONFIG;
     }
-    return check_pairs(broker, arena, CONFIG_TOPIC, NULL, pairs, count, ret_reason);
+    const struct config_edit edit = {RESOURCE_TOPIC, name, pairs, count};
+    return check_pairs(broker, arena, &edit, NULL, true, ret_reason);
 }
 
 /* ---- changing ---- */

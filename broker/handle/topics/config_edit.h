@@ -42,7 +42,7 @@ const struct config_set *config_edit_present(const struct broker *broker,
 enum config_scope config_edit_scope(const struct config_edit *edit);
 
 /* The configuration of a topic to be made, as config_edit_check_pairs does it. */
-enum error config_check_new_topic(struct broker *broker, struct arena *arena,
+enum error config_check_new_topic(struct broker *broker, struct arena *arena, struct slice name,
                                   struct catalog_pair *pairs, uint32_t count,
                                   struct slice *ret_reason);
 

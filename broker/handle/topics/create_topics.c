@@ -191,7 +191,8 @@ static enum error take_configs(struct request *request,
         pairs[count++] = (struct catalog_pair){slice_of("cleanup.policy"), slice_of("compact")};
     creation->pairs = pairs;
     creation->pair_count = count;
-    return config_check_new_topic(request->broker, &request->arena, pairs, count, ret_reason);
+    return config_check_new_topic(request->broker, &request->arena, asked->name, pairs, count,
+                                  ret_reason);
 }
 
 static enum error plan(struct request *request, uint32_t index, struct create_one *one,

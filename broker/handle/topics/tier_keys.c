@@ -5,6 +5,7 @@
 #include "handle/cluster/backup_service.h"
 
 enum { NO_LIMIT = -1, AS_RETENTION = -2 };
+enum { SEGMENTS_KEPT = 4, SEGMENT_MS_MIN = 60000, SEGMENT_BYTES_MIN = 1 << 20 };
 
 bool tier_keys_enabled(const struct config_set *topic)
 {
@@ -17,14 +18,33 @@ static bool copy_is_disabled(const struct config_set *topic)
     return config_topic_boolean(NULL, topic, "remote.log.copy.disable");
 }
 
-struct local_retention tier_keys_local_retention(const struct config_set *node,
-                                                 const struct config_set *topic)
+static void lower(int64_t *value, int64_t wanted, int64_t least)
 {
-    if (!tier_keys_enabled(topic) || copy_is_disabled(topic))
-        return (struct local_retention){NO_LIMIT, NO_LIMIT};
-    int64_t ms = config_topic_number(node, topic, "local.retention.ms");
-    int64_t bytes = config_topic_number(node, topic, "local.retention.bytes");
-    return (struct local_retention){ms < 0 ? NO_LIMIT : ms, bytes < 0 ? NO_LIMIT : bytes};
+    wanted = wanted > least ? wanted : least;
+    *value = *value < wanted ? *value : wanted;
+}
+
+void tier_keys_apply(const struct config_set *node, const struct config_set *topic,
+                     struct partition_config *config)
+{
+    struct log_config *log = &config->log;
+    log->remote_enabled = tier_keys_enabled(topic);
+    log->local_retention_ms = log->local_retention_bytes = NO_LIMIT;
+    /* A node's default, or two changes at the same time, may get past the check. */
+    if (log->remote_enabled)
+        config->compacted = log->compact_enabled = false;
+    if (!log->remote_enabled || copy_is_disabled(topic))
+        return;
+    log->local_retention_ms = config_topic_number(node, topic, "local.retention.ms");
+    log->local_retention_bytes = config_topic_number(node, topic, "local.retention.bytes");
+    /* Only whole segments leave the disk, and by default one holds 1 GiB or a week. A batch must
+     * still fit into one. */
+    if (log->local_retention_ms >= 0)
+        lower(&log->segment_ms, log->local_retention_ms / SEGMENTS_KEPT, SEGMENT_MS_MIN);
+    if (log->local_retention_bytes >= 0)
+        lower(&log->segment_bytes, log->local_retention_bytes / SEGMENTS_KEPT,
+              config->max_message_bytes > SEGMENT_BYTES_MIN ? config->max_message_bytes
+                                                            : SEGMENT_BYTES_MIN);
 }
 
 static const char *enabling_refusal(const struct broker *broker, struct slice name)

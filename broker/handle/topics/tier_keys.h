@@ -9,13 +9,9 @@
 /* remote.storage.enable. No node key stands behind it, so all nodes agree. NULL: nothing is set. */
 bool tier_keys_enabled(const struct config_set *topic);
 
-/* local.retention.ms and .bytes in force; -1: no limit of their own. */
-struct local_retention {
-    int64_t ms;
-    int64_t bytes;
-};
-struct local_retention tier_keys_local_retention(const struct config_set *node,
-                                                 const struct config_set *topic);
+/* Adds what the keys mean to a partition. */
+void tier_keys_apply(const struct config_set *node, const struct config_set *topic,
+                     struct partition_config *config);
 
 /* Why the topic `name` may not go from the settings `before` (NULL: it is new) to `after`. NULL: it
  * may. */

@@ -205,6 +205,13 @@ uint64_t marks_load_begin(struct marks *marks, uint64_t base)
     return origin;
 }
 
+void marks_load_again(struct marks *marks)
+{
+    (void)pthread_mutex_lock(&marks->lock);
+    marks->wants_load = true;
+    (void)pthread_mutex_unlock(&marks->lock);
+}
+
 void marks_load_end(struct marks *marks, uint64_t base, uint64_t origin, const struct mark *saved,
                     uint32_t count)
 {

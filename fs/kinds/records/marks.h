@@ -77,6 +77,8 @@ void marks_set_origin(struct marks *marks, uint64_t base, uint64_t origin, uint6
 
 /* The origin, once, if saved marks should be looked for; otherwise 0. */
 uint64_t marks_load_begin(struct marks *marks, uint64_t base);
+/* In place of the end: the next count is to load them. */
+void marks_load_again(struct marks *marks);
 /* Takes `count` saved marks, unless those in memory reach further or have another origin. */
 void marks_load_end(struct marks *marks, uint64_t base, uint64_t origin, const struct mark *saved,
                     uint32_t count);

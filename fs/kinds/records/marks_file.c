@@ -7,7 +7,9 @@
 #include "base/memory.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/text_position.h"
+#include "handle/broker.h"
 #include "log/file_name.h"
+#include "partition/tiering.h"
 
 /* The program's version is part of it, because a release may change any format. */
 #define MAGIC "TFSMARK1 " TOPICFS_VERSION
@@ -130,7 +132,12 @@ static enum error batch_find(const struct partition_source *from, uint64_t origi
     head->topic_id = log_topic_id(log);
     head->view = (uint8_t)tree_view(tree);
     store_be64(head->start_offset, (uint64_t)log_start_offset(log));
-    return log_read(log, last->offset, 1, true, LOG_READ_VISIBLE, lookup, ret_batch);
+    error = log_read(log, last->offset, 1, true, LOG_READ_VISIBLE, lookup, ret_batch);
+    /* The batch of a tiered topic has another position once it is in a piece. */
+    if (error == ERROR_NONE &&
+        !partition_config(records_of(from->inode)->partition)->log.remote_enabled)
+        store_be64(head->batch_position, ret_batch->position);
+    return error;
 }
 
 /* The head of a file whose marks end with `last`, by the log as it is now. */
@@ -143,7 +150,10 @@ static enum error head_build(const struct partition_source *from, uint64_t origi
     *ret_head = (struct marks_head){.magic = MAGIC};
     do {
         monitor_enter(from->tree->monitor);
+        struct piece_watch watch = piece_watch_begin(from->tree->broker->partitions, &lookup);
         error = batch_find(from, origin, last, &lookup, ret_head, &batch);
+        if (error != ERROR_NONE && piece_watch_miss(&watch) != NULL)
+            error = ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
         monitor_leave(from->tree->monitor);
         if (error == ERROR_PENDING)
             log_lookup_answer(&lookup);
@@ -152,7 +162,6 @@ static enum error head_build(const struct partition_source *from, uint64_t origi
     if (error != ERROR_NONE)
         return error;
     size_t size = 0;
-    store_be64(ret_head->batch_position, batch.position);
     if (batch.size > 0)
         error = storage_read(batch.file, batch.position, ret_head->batch_header, BATCH_HEADER_BYTES,
                              &size);
@@ -178,7 +187,16 @@ static bool marks_decode(const char *at, uint32_t count, uint64_t base, struct m
     return true;
 }
 
-static void contents_take(const struct partition_source *from, uint64_t origin, const char *bytes,
+/* The marks spare a download of all pieces, so the one that checks them is waited for. */
+static void piece_want(struct partition_source *from, const struct mark *last)
+{
+    marks_load_again(from->source.marks);
+    from->starved = from->lacks_piece = true;
+    from->wanted = last->text;
+    from->wanted_anchor = (struct text_anchor){.offset = -1};
+}
+
+static void contents_take(struct partition_source *from, uint64_t origin, const char *bytes,
                           size_t size)
 {
     struct marks_head head;
@@ -187,14 +205,18 @@ static void contents_take(const struct partition_source *from, uint64_t origin, 
         return;
     uint32_t count = (uint32_t)((size - FRAME_BYTES) / MARK_BYTES);
     struct mark *saved = memory_allocate_array(count, sizeof *saved);
-    if (saved != NULL && marks_decode(bytes + sizeof head, count, from->source.base, saved) &&
-        head_build(from, origin, &saved[count - 1], &head) == ERROR_NONE &&
-        memcmp(&head, bytes, sizeof head) == 0)
+    enum error error =
+        saved != NULL && marks_decode(bytes + sizeof head, count, from->source.base, saved)
+            ? head_build(from, origin, &saved[count - 1], &head)
+            : ERROR_STALE;
+    if (error == ERROR_OFFSET_MOVED_TO_TIERED_STORAGE && !from->lacks_piece)
+        piece_want(from, &saved[count - 1]);
+    else if (error == ERROR_NONE && memcmp(&head, bytes, sizeof head) == 0)
         marks_load_end(from->source.marks, from->source.base, origin, saved, count);
     memory_free(saved);
 }
 
-void marks_file_load(const struct partition_source *from)
+void marks_file_load(struct partition_source *from)
 {
     char path[FILE_PATH_BYTES], *bytes;
     size_t size;

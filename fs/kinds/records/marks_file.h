@@ -16,8 +16,9 @@ struct tree;
 /* Before anything is read through a new open file of the inode. Inside the monitor. */
 void marks_file_open(struct tree *tree, struct inode *inode);
 
-/* Before and after a count. Most calls have nothing to do. They block, outside the monitor. */
-void marks_file_load(const struct partition_source *from);
+/* Before and after a count. Most calls have nothing to do. They block, outside the monitor. A
+ * load leaves the source starved if it needs a piece from the bucket. */
+void marks_file_load(struct partition_source *from);
 void marks_file_save(const struct partition_source *from);
 
 #endif

@@ -4,11 +4,15 @@
  *   the log here is open --> its committed records are known --> the places of a view --> looked
  *                                  '-- no replica here: the leader is asked --------------^
  *
- * Only other nodes are given a time. The disk is waited for, as by a call on a local file. */
+ * Only other nodes and the bucket are given a time. The disk is waited for, as by a call on a local
+ * file. */
 #include "fs/kinds/records/op_look.h"
 
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/topic_stat.h"
+#include "handle/broker.h"
+#include "handle/cluster/backup_service.h"
+#include "partition/tiering.h"
 
 enum { SETTLING_RETRY_MS = 2 };
 
@@ -77,6 +81,45 @@ static void leader_answered(struct remote_look *look)
     log_attempt(container_of(look, struct op_look, remote)->op);
 }
 
+static bool is_overdue(const struct node_op *op)
+{
+    return executor_monotonic_ms(tree_executor(op->op.tree)) >= op->retry_until_ms;
+}
+
+/* A log that starts inside a piece knows its exact size only with that piece. Without it the file
+ * can still be opened and appended to. */
+static enum error start_find(struct node_op *op, struct partition *replica)
+{
+    struct op_look *look = op_look_of(op);
+    struct log *log;
+    if (!partition_has_log(replica) || partition_log(replica, &log) != ERROR_NONE)
+        return ERROR_NONE;
+    struct piece_watch watch = piece_watch_begin(op->op.tree->broker->partitions, &look->lookup);
+    const struct backup_service *backup = op->op.tree->broker->backup;
+    bool is_failing =
+        backup != NULL && backup->status.troubles[BACKUP_JOB_READS].code != ERROR_NONE;
+    if (log_start_find(log, &look->lookup) != ERROR_PENDING ||
+        ((is_failing || is_overdue(op)) && piece_watch_leave(&watch, NULL)))
+        return ERROR_NONE;
+    return ERROR_PENDING;
+}
+
+static enum error places_find(struct node_op *op, struct partition *replica)
+{
+    struct op_look *look = op_look_of(op);
+    struct tree *tree = op->op.tree;
+    if (start_find(op, replica) == ERROR_PENDING)
+        return ERROR_PENDING;
+    struct piece_watch watch = piece_watch_begin(tree->broker->partitions, &look->lookup);
+    enum error error = view_places_find(tree, look->inode, &look->remote, &look->lookup);
+    const struct failure *miss = piece_watch_miss(&watch);
+    if (error == ERROR_NONE || miss == NULL || (error == ERROR_PENDING && !is_overdue(op)))
+        return error;
+    (void)piece_watch_leave(&watch, NULL);
+    look->miss = *miss;
+    return ERROR_STORAGE;
+}
+
 static void look_attempt(struct node_op *op)
 {
     struct op_look *look = op_look_of(op);
@@ -88,12 +131,12 @@ static void look_attempt(struct node_op *op)
     if (error != ERROR_NONE || !inode_is_partition(inode)) {
         look_end(op, error);
     } else if (!partition_file_is_settled(tree, inode)) {
-        if (executor_monotonic_ms(tree_executor(tree)) < op->retry_until_ms)
+        if (!is_overdue(op))
             node_op_again(op, SETTLING_RETRY_MS, look_attempt);
         else
             look_end(op, ERROR_REQUEST_TIMED_OUT);
     } else if (inode_replica(tree, inode) != NULL) {
-        error = view_places_find(tree, inode, &look->remote, &look->lookup);
+        error = places_find(op, inode_replica(tree, inode));
         if (!waits_for_disk(op, look_attempt))
             look_end(op, error);
     } else if (!inode->class->is_selection && !format_is_stored(inode->class->format) &&
@@ -114,6 +157,7 @@ void node_op_look(struct node_op *op, struct inode *inode, int64_t age_ms, int64
     look->looked = looked;
     look->inode = inode;
     look->age_ms = age_ms;
+    look->miss.code = ERROR_NONE;
     look->remote = (struct remote_look){.topic_id = inode->topic_id,
                                         .index = inode->index,
                                         .timeout_ms = timeout_ms,

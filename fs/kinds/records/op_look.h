@@ -11,6 +11,7 @@ struct op_look {
     bool makes_log;            /* Set before: a replica here gets its log, if it has none. */
     struct remote_look remote; /* Holds the result. */
     struct file_count count;   /* For the op's own use; stopped when the op is cancelled. */
+    struct failure miss;       /* If a piece of a tiered topic was the reason for the error. */
     /* Private. */
     struct inode *inode;
     struct log_lookup lookup;

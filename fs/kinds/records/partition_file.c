@@ -11,6 +11,7 @@
 #include "fs/kinds/records/topic_stat.h"
 #include "fs/tree/kept.h"
 #include "handle/broker.h"
+#include "partition/tiering.h"
 
 /* Around the position where a read came upon damage: it reads ahead less than that. */
 enum { SUSPECT_BYTES = 2 << 20 };
@@ -412,13 +413,35 @@ static enum error locate_here(struct partition_source *from, uint64_t *text_posi
     enum error error;
     do {
         monitor_enter(from->tree->monitor);
+        struct piece_watch watch = piece_watch_begin(from->tree->broker->partitions, &lookup);
         error = locate_attempt(from, text_position, &lookup, ret_location);
+        /* No thread waits for the bucket: the read becomes an op, which can be interrupted. */
+        from->lacks_piece = error != ERROR_NONE && piece_watch_miss(&watch) != NULL;
+        if (from->lacks_piece) {
+            error = ERROR_LEADER_NOT_AVAILABLE;
+            log_lookup_end(&lookup);
+        }
         monitor_leave(from->tree->monitor);
         if (error == ERROR_PENDING)
             log_lookup_answer(&lookup);
     } while (error == ERROR_PENDING);
     log_lookup_end(&lookup);
     from->starved = error == ERROR_LEADER_NOT_AVAILABLE;
+    return error;
+}
+
+enum error partition_source_await(struct partition_source *from, struct log_lookup *lookup)
+{
+    struct log_text_location location = {0};
+    struct text_anchor anchor = from->wanted_anchor;
+    struct partition_source probe = {
+        .source.anchor = &anchor, .tree = from->tree, .inode = from->inode};
+    uint64_t position = from->wanted;
+    enum error error = locate_attempt(&probe, &position, lookup, &location);
+    if (error == ERROR_NONE) {
+        log_slice_release(&location.slice);
+        memory_free(location.holes);
+    }
     return error;
 }
 

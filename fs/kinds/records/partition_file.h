@@ -128,9 +128,14 @@ struct partition_source {
     bool at_end;
     bool starved; /* Result: reading goes on once the leader was asked for `wanted`, or the log is
                      here. */
+    bool lacks_piece; /* Starved, because a piece from the bucket is not here. */
 };
 void partition_source_init(struct partition_source *from, struct tree *tree,
                            struct open_file *file);
+
+/* After lacks_piece: looks for `wanted` in this node's replica, so that its piece is downloaded.
+ * Inside the monitor. */
+enum error partition_source_await(struct partition_source *from, struct log_lookup *lookup);
 
 /* As text_reader_read, under partition_file_of(file)->reading; starved it gives what there was
  * before. Outside the monitor. */

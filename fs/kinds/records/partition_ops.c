@@ -116,7 +116,10 @@ static void open_looked(struct node_op *op)
         end = UINT64_MAX; /* The size has not been counted. */
     atomic_store(&file->end_told, end);
     atomic_store(&appender_of(file)->written_to, end);
-    node_op_done(op, error);
+    if (error != ERROR_NONE && op_look_of(op)->miss.code != ERROR_NONE)
+        node_op_fail(op, error, "%s", op_look_of(op)->miss.where);
+    else
+        node_op_done(op, error);
 }
 
 static void open_start(struct node_op *op, struct inode *inode, bool is_empty)

@@ -6,6 +6,7 @@
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "handle/broker.h"
+#include "partition/tiering.h"
 
 enum { STAT_BLOCK_BYTES = 512 };
 
@@ -24,7 +25,7 @@ static void partition_stat(struct tree *tree, struct inode *inode, struct stat *
         replica == NULL ? remote_find(tree, &inode->topic_id, inode->index) : NULL;
     uint64_t bytes = known == NULL ? 0 : (uint64_t)known->log_size_bytes;
     if (replica != NULL && partition_has_log(replica) && partition_log(replica, &log) == ERROR_NONE)
-        bytes = log_size_bytes(log);
+        bytes = log_local_bytes(log);
     stat->st_blocks = (blkcnt_t)((bytes + STAT_BLOCK_BYTES - 1) / STAT_BLOCK_BYTES);
     if (records->modified_ms > 0)
         stat_set_time(stat, records->modified_ms);
@@ -83,7 +84,10 @@ static void stat_looked(struct node_op *op)
         return;
     }
     guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
-    node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : ERROR_NONE);
+    if (look->miss.code != ERROR_NONE) /* A size of 0 would pass for an empty selection. */
+        node_op_fail(op, error, "%s", look->miss.where);
+    else
+        node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : ERROR_NONE);
 }
 
 /* A file elsewhere is as large as its leader said a moment ago, or when it last answered. */

@@ -19,6 +19,7 @@
 #include "fs/tree/kept.h"
 #include "fs/tree/op.h"
 #include "handle/broker.h"
+#include "partition/tiering.h"
 #include "wire/api_text_read.h"
 #include <errno.h>
 
@@ -57,6 +58,7 @@ struct read_op {
     int64_t follow_ms;        /* Until a leader elsewhere is asked next. */
     struct file_count *count; /* Who wants to know where the file ends; NULL: nobody. */
     struct schema_fetch fetch;
+    struct failure miss; /* The piece that the last attempt lacked, here or at the leader. */
 };
 
 static void read_ask(struct read_op *read);
@@ -69,6 +71,13 @@ static struct read_op *read_of(struct op *op)
 static void read_end(struct read_op *read, enum error error)
 {
     const struct rewrite *rewrite = read->rewrite;
+    /* Also with some bytes in hand: the page cache takes a short read for the end of the file. */
+    if (error != ERROR_NONE && error != ERROR_STALE && read->miss.code != ERROR_NONE) {
+        if (read->count != NULL)
+            read->op.verb = "stat";
+        op_complete(&read->op, ERROR_STORAGE, read->miss.where);
+        return;
+    }
     if (read->used > 0)
         error = ERROR_NONE;
     if (error == ERROR_NONE && rewrite != NULL)
@@ -84,8 +93,12 @@ static void walk_run(struct work *work)
     struct read_op *read = container_of(work, struct read_op, work);
     size_t got = 0;
     bool counts = read->position == TEXT_POSITION_MAX && !read->from.is_elsewhere;
+    read->error = ERROR_NONE;
+    read->from.starved = false;
     if (counts)
         marks_file_load(&read->from);
+    if (read->from.starved)
+        return;
     read->error = partition_source_read(&read->from, read->file, read->position + read->used,
                                         read->block + read->used, read->size - read->used, &got);
     if (read->error == ERROR_NONE)
@@ -191,6 +204,7 @@ static void read_walk(struct read_op *read)
     struct tree *tree = read->op.tree;
     /* A count, or a read that waits, may take long: the time is for each step. */
     read->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+    read->miss.code = ERROR_NONE;
     open_file_hold(read->file);
     atomic_fetch_add_explicit(&read->op.references, 1, memory_order_relaxed);
     read->work.run = walk_run;
@@ -261,6 +275,9 @@ static enum error request_error_of(struct client_request *request)
     struct read_op *read = container_of(request, struct read_op, request);
     const struct text_read_response *response = request->response;
     enum error error = error_from_kafka(response->error_code);
+    read->miss = (struct failure){0};
+    if (response->bucket_trouble.size > 0)
+        (void)failure_because(&read->miss, error, "%.*s", SLICE_PRINT(response->bucket_trouble));
     if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && !read->op.complete &&
         guard_allows(read->op.tree, read->op.caller, read->op.inode, NEED_READ))
         return ERROR_LEADER_NOT_AVAILABLE; /* The leader does not know the rule yet. */
@@ -366,11 +383,29 @@ static void log_awaited(struct log_lookup *lookup)
     read_ask(container_of(lookup, struct read_op, lookup));
 }
 
+static enum error piece_await(struct read_op *read)
+{
+    struct piece_watch watch = piece_watch_begin(read->op.tree->broker->partitions, &read->lookup);
+    enum error error = partition_source_await(&read->from, &read->lookup);
+    const struct failure *miss = piece_watch_miss(&watch);
+    if (error == ERROR_NONE || miss == NULL)
+        return error;
+    read->miss = *miss;
+    if (time_left_ms(read) == 0) {
+        log_lookup_end(&read->lookup);
+        return ERROR_REQUEST_TIMED_OUT;
+    }
+    return error;
+}
+
 static void read_here(struct read_op *read)
 {
     enum error error = partition_await(records_of(read->op.inode)->partition, &read->lookup);
+    if (error == ERROR_NONE && read->from.lacks_piece)
+        error = piece_await(read);
     if (log_lookup_wait(&read->lookup, tree_executor(read->op.tree), log_awaited))
         return;
+    log_lookup_end(&read->lookup);
     if (error == ERROR_NONE)
         read_walk(read);
     else
@@ -463,6 +498,7 @@ static void read_start(struct read_op *read, struct tree *tree, struct fuse_req 
     read->wait.task.run = has_grown;
     partition_source_init(&read->from, tree, file);
     read->from.wanted = starved->wanted;
+    read->from.lacks_piece = starved->lacks_piece;
     read->from.wanted_anchor = starved->wanted_anchor;
     read->deadline_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
     monitor_enter(tree->monitor);

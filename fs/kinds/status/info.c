@@ -4,6 +4,8 @@
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/status/status.h"
 #include "handle/broker.h"
+#include "handle/topics/tier_keys.h"
+#include "partition/tiering.h"
 #include "wire/api_text_stat.h"
 
 /* A node without a controller is cut off from most leaders: cat asks twice, for size and text. */
@@ -19,6 +21,7 @@ struct info_columns {
     struct partition_offsets offsets;
     int64_t size_bytes;
     int64_t max_timestamp;
+    int64_t local_start; /* -1: not known. */
 };
 
 /* What this node can say without the leader. */
@@ -36,7 +39,8 @@ static bool columns_here(struct tree *tree, const struct catalog_topic *topic, i
     if (partition != NULL && partition_is_settled(partition) &&
         partition_offsets(partition, &ret_columns->offsets) == ERROR_NONE &&
         partition_log(partition, &log) == ERROR_NONE) {
-        ret_columns->size_bytes = (int64_t)log_size_bytes(log);
+        ret_columns->size_bytes = (int64_t)log_local_bytes(log);
+        ret_columns->local_start = log_local_start(log);
         ret_columns->max_timestamp = log_largest_timestamp(log);
         return true;
     }
@@ -48,7 +52,8 @@ static bool columns_here(struct tree *tree, const struct catalog_topic *topic, i
                                           .last_stable_offset = known->last_stable_offset,
                                           .log_end_offset = known->log_end_offset},
                               .size_bytes = known->log_size_bytes,
-                              .max_timestamp = known->max_timestamp};
+                              .max_timestamp = known->max_timestamp,
+                              .local_start = -1};
     return true;
 }
 
@@ -59,7 +64,10 @@ static struct info_columns columns_of(const struct text_stat_response_partition_
                                              .last_stable_offset = answer->last_stable_offset,
                                              .log_end_offset = answer->log_end_offset},
                                  .size_bytes = answer->log_size_bytes,
-                                 .max_timestamp = answer->max_timestamp};
+                                 .max_timestamp = answer->max_timestamp,
+                                 .local_start = answer->local_start_offset < 0
+                                                    ? answer->log_start_offset
+                                                    : answer->local_start_offset};
 }
 
 /* How many records each replica is behind, in the order of the replicas; "-": nobody knows. */
@@ -106,6 +114,10 @@ static void add_partition(struct node_op *op, const struct catalog_topic *topic,
     else
         text_add(text, "\t-\t-\t-\t-\t-\t-");
     add_lags(text, &partition, stat->answer);
+    if (tier_keys_enabled(topic->config) && known && columns.local_start >= 0)
+        text_add(text, "\t%lld", (long long)columns.local_start);
+    else if (tier_keys_enabled(topic->config))
+        text_add(text, "\t-");
     text_add(text, "\n");
 }
 
@@ -117,7 +129,8 @@ static void info_gathered(struct node_op *op)
         return;
     }
     text_add(&op->text,
-             "partition\tleader\treplicas\tisr\tstart\thwm\tlso\tend\tsize\tts-last\tlag\n");
+             "partition\tleader\treplicas\tisr\tstart\thwm\tlso\tend\tsize\tts-last\tlag%s\n",
+             tier_keys_enabled(topic->config) ? "\tlocal-start" : "");
     for (uint32_t i = 0; i < leader_stats_of(op)->count; i++)
         add_partition(op, topic, &leader_stats_of(op)->each[i]);
     node_op_done(op, ERROR_NONE);

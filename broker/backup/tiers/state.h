@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the files of the tiers share. Only broker/backup/tiers includes it. */
+#ifndef BROKER_BACKUP_TIERS_STATE_H
+#define BROKER_BACKUP_TIERS_STATE_H
+
+#include "backup/tiers.h"
+#include "partition/tiering.h"
+
+struct cache;
+struct followed;
+
+struct tiers {
+    struct partition_tiers seam;
+    struct backup *backup;
+    struct cache *cache;
+    struct catalog_watcher watcher;
+    /* tiers.c */
+    struct followed *followed; /* By topic id and partition. */
+    struct list loads_waiting;
+    uint32_t loads_running;
+    struct timer timer; /* Runs while any partition is followed. */
+    /* adoption.c */
+    struct list adoptions_waiting;
+    struct list adoptions_running;
+    uint32_t adoption_turns;
+};
+
+/* ---- adoption.c ---- */
+
+void adoption_catch_up(struct partition_tiers *seam, struct partition_catch_up *catch_up);
+void adoptions_stop(struct tiers *tiers);
+
+/* ---- download.c ---- */
+
+/* Prepares the GET of a piece; its body will be the payload. */
+void piece_request_init(struct bucket_request *request, struct bucket *bucket,
+                        const struct log_piece *piece);
+
+#endif

@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The part, and the manifests that replicas follow. Retention asks for a log's pieces whenever it
+ * looks at the log. If the catalog names another manifest by then, the log is offered nothing, that
+ * manifest is read, and retention looks again. So segments give way only to pieces that a manifest
+ * has listed a moment ago. */
+#include "backup/tiers/cache.h"
+#include "backup/tiers/state.h"
+#include "base/table.h"
+
+enum { LOADS_MAX = 8, UPKEEP_MS = 10000 };
+
+struct followed_key {
+    struct uuid topic_id;
+    int32_t index;
+};
+
+struct followed {
+    struct followed_key key;
+    UT_hash_handle hh;
+    struct tiers *tiers;
+    struct list link;          /* In loads_waiting, or alone. */
+    struct manifest *manifest; /* NULL: none was read yet. */
+    struct manifest_load load;
+    bool is_loading;
+    bool is_fresh; /* Just read: it is offered even if the catalog has gone on meanwhile. */
+    bool has_failed;
+};
+
+static struct partition *partition_of(const struct followed *followed)
+{
+    return partition_table_find_id(followed->tiers->backup->broker->partitions,
+                                   &followed->key.topic_id, followed->key.index);
+}
+
+static struct manifest_head head_of(const struct tiers *tiers, const struct partition *partition)
+{
+    struct uuid id = partition_topic_id(partition);
+    return manifest_head_of(tiers->backup->broker->catalog, &id, partition_index(partition));
+}
+
+/* ---- manifests ---- */
+
+static void loads_start(struct tiers *tiers);
+
+static void loaded(struct manifest_load *load)
+{
+    struct followed *followed = container_of(load, struct followed, load);
+    struct tiers *tiers = followed->tiers;
+    struct partition *partition = partition_of(followed);
+    tiers->loads_running--;
+    followed->is_loading = false;
+    if (load->error != ERROR_NONE || followed->has_failed)
+        backup_trouble(tiers->backup, BACKUP_JOB_READS,
+                       load->error == ERROR_NONE ? NULL : &load->failure);
+    followed->has_failed = load->error != ERROR_NONE;
+    if (load->error == ERROR_NONE) {
+        manifest_free(followed->manifest);
+        followed->manifest = load->manifest;
+        followed->is_fresh = true;
+        if (partition != NULL)
+            partition_retain_soon(partition);
+    }
+    loads_start(tiers);
+}
+
+static void loads_start(struct tiers *tiers)
+{
+    struct backup *backup = tiers->backup;
+    for (struct list *link; !backup->is_stopped && tiers->loads_running < LOADS_MAX &&
+                            (link = list_take(&tiers->loads_waiting)) != NULL;) {
+        struct followed *followed = container_of(link, struct followed, link);
+        followed->load = (struct manifest_load){.bucket = backup->bucket,
+                                                .head = manifest_head_of(backup->broker->catalog,
+                                                                         &followed->key.topic_id,
+                                                                         followed->key.index),
+                                                .known = followed->manifest,
+                                                .done = loaded};
+        followed->is_loading = true;
+        tiers->loads_running++;
+        manifest_load_start(&followed->load);
+    }
+}
+
+static void load_ask(struct followed *followed)
+{
+    if (!followed->is_loading && list_empty(&followed->link))
+        list_push(&followed->tiers->loads_waiting, &followed->link);
+    loads_start(followed->tiers);
+}
+
+/* NULL: out of memory. */
+static struct followed *followed_get(struct tiers *tiers, const struct partition *partition)
+{
+    struct followed_key key = {partition_topic_id(partition), partition_index(partition)};
+    struct followed *followed = NULL;
+    HASH_FIND(hh, tiers->followed, &key, sizeof key, followed);
+    if (followed != NULL || (followed = memory_allocate(sizeof *followed)) == NULL)
+        return followed;
+    followed->key = key;
+    followed->tiers = tiers;
+    list_init(&followed->link);
+    HASH_ADD(hh, tiers->followed, key, sizeof key, followed);
+    if (followed->hh.tbl == NULL) {
+        memory_free(followed);
+        return NULL;
+    }
+    if (!timer_running(&tiers->timer))
+        executor_timer_start(tiers->backup->broker->executor, &tiers->timer, UPKEEP_MS);
+    return followed;
+}
+
+static void followed_free(struct followed *followed)
+{
+    HASH_DELETE(hh, followed->tiers->followed, followed);
+    list_remove(&followed->link);
+    manifest_free(followed->manifest);
+    memory_free(followed);
+}
+
+static void upkeep(struct timer *timer)
+{
+    struct tiers *tiers = container_of(timer, struct tiers, timer);
+    struct followed *followed, *next;
+    HASH_ITER(hh, tiers->followed, followed, next)
+    {
+        struct partition *partition = partition_of(followed);
+        if (followed->is_loading)
+            continue;
+        if (partition != NULL && followed->has_failed)
+            load_ask(followed);
+        else if (partition == NULL || !partition_config(partition)->log.remote_enabled)
+            followed_free(followed);
+    }
+    if (tiers->followed != NULL)
+        executor_timer_start(tiers->backup->broker->executor, timer, UPKEEP_MS);
+}
+
+/* NULL: the partition has none, or it is being read. */
+static const struct manifest *manifest_current(struct tiers *tiers, struct partition *partition)
+{
+    struct manifest_head head = head_of(tiers, partition);
+    struct followed *followed = uuid_is_zero(&head.id) ? NULL : followed_get(tiers, partition);
+    if (followed == NULL)
+        return NULL;
+    bool is_current = followed->manifest != NULL &&
+                      (followed->is_fresh || uuid_equals(&followed->manifest->head.id, &head.id));
+    followed->is_fresh = false;
+    if (is_current)
+        return followed->manifest;
+    load_ask(followed);
+    return NULL;
+}
+
+/* ---- the seam ---- */
+
+/* Only with a catalog that is up to date: an old one may show the time before the topic was tiered.
+ * A read-only cluster also has pieces of topics that were never tiered. */
+static bool drops_pieces(const struct backup *backup, const struct partition *partition)
+{
+    struct uuid id = partition_topic_id(partition);
+    const struct catalog_topic *topic = catalog_topic_find_id(backup->broker->catalog, &id);
+    return topic != NULL && !tiers_topic_is_tiered(topic) &&
+           config_topic_boolean(NULL, topic->config, "remote.log.delete.on.disable") &&
+           backup->is_started && !backup->bucket->is_read_only &&
+           partition_table_is_leased(backup->broker->partitions);
+}
+
+static void prepare(struct partition_tiers *seam, struct partition *partition, struct log *log)
+{
+    struct tiers *tiers = container_of(seam, struct tiers, seam);
+    const struct log_config *config = &partition_config(partition)->log;
+    if (tiers->backup->is_stopped)
+        return;
+    if (drops_pieces(tiers->backup, partition))
+        partition_drop_pieces(partition);
+    bool sheds = config->remote_enabled &&
+                 (config->local_retention_ms >= 0 || config->local_retention_bytes >= 0);
+    const struct manifest *manifest =
+        sheds || log_pieces_are_lost(log) ? manifest_current(tiers, partition) : NULL;
+    if (manifest == NULL ||
+        log_pieces_offer(log, manifest->pieces, manifest->piece_count) != ERROR_NONE)
+        (void)log_pieces_offer(log, NULL, 0); /* This needs no memory. */
+}
+
+static enum error get(struct partition_tiers *seam, const struct log_piece *pieces, uint32_t count,
+                      struct log_lookup *lookup, struct piece_file **ret_file, struct failure *why)
+{
+    struct tiers *tiers = container_of(seam, struct tiers, seam);
+    return cache_get(tiers->cache, pieces, count, lookup, ret_file, why);
+}
+
+static struct partition_uploaded uploaded(struct partition_tiers *seam,
+                                          const struct partition *partition)
+{
+    struct manifest_head head = head_of(container_of(seam, struct tiers, seam), partition);
+    return (struct partition_uploaded){head.start_offset, head.end_offset, head.last_epoch};
+}
+
+/* New settings take effect at once, and not with the next round of retention. */
+static void config_changed(struct catalog_watcher *watcher, enum catalog_resource resource,
+                           struct slice name)
+{
+    struct broker *broker = container_of(watcher, struct tiers, watcher)->backup->broker;
+    const struct catalog_topic *topic =
+        resource == CATALOG_RESOURCE_TOPIC ? catalog_topic_find(broker->catalog, name) : NULL;
+    if (topic == NULL ||
+        (!tiers_topic_is_tiered(topic) &&
+         !config_topic_boolean(NULL, topic->config, "remote.log.delete.on.disable")))
+        return;
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+        struct partition *partition = partition_table_find_id(broker->partitions, &topic->id, i);
+        if (partition != NULL)
+            partition_retain_soon(partition);
+    }
+}
+
+/* ---- the part ---- */
+
+static enum error tiers_make(struct backup *backup)
+{
+    struct tiers *tiers = memory_allocate(sizeof *tiers);
+    struct cache *cache = tiers == NULL ? NULL : cache_new(backup);
+    if (cache == NULL) {
+        memory_free(tiers);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    *tiers = (struct tiers){.seam = {get, prepare, uploaded, adoption_catch_up},
+                            .backup = backup,
+                            .cache = cache,
+                            .watcher.config_changed = config_changed,
+                            .timer.fire = upkeep};
+    list_init(&tiers->loads_waiting);
+    list_init(&tiers->adoptions_waiting);
+    list_init(&tiers->adoptions_running);
+    backup->tiers = tiers;
+    catalog_watch(backup->broker->catalog, &tiers->watcher);
+    partition_table_tiers(backup->broker->partitions, &tiers->seam);
+    return ERROR_NONE;
+}
+
+static void tiers_stop(struct backup *backup)
+{
+    struct tiers *tiers = backup->tiers;
+    if (tiers == NULL)
+        return;
+    catalog_unwatch(backup->broker->catalog, &tiers->watcher);
+    executor_timer_stop(backup->broker->executor, &tiers->timer);
+    for (struct followed *each = tiers->followed; each != NULL; each = each->hh.next)
+        if (each->is_loading)
+            manifest_load_cancel(&each->load);
+    adoptions_stop(tiers);
+    cache_stop(tiers->cache);
+}
+
+static bool tiers_idle(const struct backup *backup)
+{
+    const struct tiers *tiers = backup->tiers;
+    return tiers == NULL || (tiers->loads_running == 0 && list_empty(&tiers->adoptions_running) &&
+                             cache_idle(tiers->cache));
+}
+
+static void tiers_free(struct backup *backup)
+{
+    struct tiers *tiers = backup->tiers;
+    if (tiers == NULL)
+        return;
+    partition_table_tiers(backup->broker->partitions, NULL);
+    struct followed *followed, *next;
+    HASH_ITER(hh, tiers->followed, followed, next)
+    {
+        followed_free(followed);
+    }
+    cache_free(tiers->cache);
+    memory_free(tiers);
+    backup->tiers = NULL;
+}
+
+const struct backup_part tiers_part = {
+    .make = tiers_make, .stop = tiers_stop, .idle = tiers_idle, .free = tiers_free};

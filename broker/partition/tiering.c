@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Logs outlive the backup, so their source of pieces is the table, which passes the calls on. */
+#include "partition/replica.h"
+
+#include "base/report.h"
+
+enum error tiering_get(struct piece_source *source, const struct log_piece *pieces, uint32_t count,
+                       struct log_lookup *lookup, struct piece_file **ret_file)
+{
+    struct partition_table *table = container_of(source, struct partition_table, piece_source);
+    struct failure why = {0};
+    enum error error =
+        table->tiers != NULL
+            ? table->tiers->get(table->tiers, pieces, count, lookup, ret_file, &why)
+            : failure_because(&why, ERROR_STORAGE,
+                              "the records are in a bucket, and topicfs.backup.url is not set");
+    if (error != ERROR_NONE) {
+        table->piece_miss = why;
+        table->piece_miss.code = error;
+    }
+    return error;
+}
+
+void partition_table_tiers(struct partition_table *table, struct partition_tiers *tiers)
+{
+    table->tiers = tiers;
+}
+
+struct partition_uploaded partition_uploaded(const struct partition *partition)
+{
+    struct partition_tiers *tiers = partition->table->tiers;
+    return tiers == NULL ? (struct partition_uploaded){0} : tiers->uploaded(tiers, partition);
+}
+
+static bool has_pieces(const struct log *log)
+{
+    return log_local_start(log) > log_start_offset(log);
+}
+
+void tiering_prepare(struct partition *partition)
+{
+    struct partition_tiers *tiers = partition->table->tiers;
+    if (tiers != NULL &&
+        (partition->topic->config.log.remote_enabled || has_pieces(partition->log)))
+        tiers->prepare(tiers, partition, partition->log);
+}
+
+void tiering_opened(struct partition *partition)
+{
+    if (!has_pieces(partition->log))
+        return;
+    if (partition->table->tiers == NULL)
+        partition_report(partition, REPORT_ERROR, "bucket_missing",
+                         "local_start=%lld lost=nothing do=\"set topicfs.backup.url: the records "
+                         "below this offset are only in the bucket\"",
+                         (long long)log_local_start(partition->log));
+    else if (log_pieces_are_lost(partition->log) || !partition->topic->config.log.remote_enabled)
+        partition_retain_soon(partition);
+}
+
+void partition_drop_pieces(struct partition *partition)
+{
+    int64_t start = log_local_start(partition->log);
+    if (!has_pieces(partition->log) || start <= partition->leader_start)
+        return;
+    partition_report(partition, REPORT_NOTICE, "tiered_records_deleted",
+                     "from=%lld log_start_offset=%lld reason=remote.log.delete.on.disable",
+                     (long long)log_start_offset(partition->log), (long long)start);
+    partition->leader_start = start;
+    partition_advance(partition);
+}
+
+/* Without such a manifest the follower copies the records, which the leader downloads for it. */
+bool tiering_spares_copy(const struct partition *partition, int64_t offset)
+{
+    int64_t local_start = log_local_start(partition->log);
+    if (offset >= local_start)
+        return false;
+    struct partition_uploaded uploaded = partition_uploaded(partition);
+    return uploaded.start_offset <= log_start_offset(partition->log) &&
+           uploaded.end_offset >= local_start;
+}
+
+/* ---- reading ---- */
+
+struct piece_watch piece_watch_begin(struct partition_table *table, struct log_lookup *lookup)
+{
+    table->piece_miss.code = ERROR_NONE;
+    return (struct piece_watch){table, lookup, lookup->awaited};
+}
+
+const struct failure *piece_watch_miss(const struct piece_watch *watch)
+{
+    return watch->table->piece_miss.code == ERROR_NONE ? NULL : &watch->table->piece_miss;
+}
+
+bool piece_watch_leave(const struct piece_watch *watch, struct task *task)
+{
+    if (watch->table->piece_miss.code != ERROR_PENDING)
+        return false;
+    if (task != NULL) {
+        list_remove(&task->link);
+        list_push(watch->lookup->awaited, &task->link);
+    }
+    watch->lookup->awaited = watch->awaited;
+    return true;
+}
+
+/* ---- catching up ---- */
+
+static void catch_up_ended(struct task *task)
+{
+    struct partition_catch_up *catch_up = container_of(task, struct partition_catch_up, task);
+    catch_up->done(catch_up);
+}
+
+void partition_catch_up(struct partition_catch_up *catch_up)
+{
+    struct partition_table *table = catch_up->partition->table;
+    catch_up->task.run = catch_up_ended;
+    if (table->tiers != NULL) {
+        table->tiers->catch_up(table->tiers, catch_up);
+        return;
+    }
+    catch_up->error = ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
+    executor_post(table->options.executor, &catch_up->task);
+}
