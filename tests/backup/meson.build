@@ -5,6 +5,7 @@ foreach name : [
     'fixture_test',
     'object_test',
     'thinning_test',
+    'tiers_test',
 ]
     test(name, executable(name, name + '.c', dependencies: backup_fixture_dep), suite: 'unit')
 endforeach
