@@ -32,7 +32,8 @@ void rounds_save_start(struct backup *backup, struct rounds_save *save);
 void rounds_save_cancel(struct backup *backup, struct rounds_save *save);
 
 /* The newest checkpoint of backup->generation, which the next round builds upon. NULL: this node is
- * not the controller, or has not read or written one yet. Valid until the monitor is left. */
+ * not the controller, or has not read or written one yet. Its image may be left out. Valid until
+ * the monitor is left. */
 const struct checkpoint *rounds_newest(const struct backup *backup);
 
 #endif

@@ -134,20 +134,13 @@ static enum error log_mark(struct rounds *rounds, struct partition *partition, s
 }
 
 /* Whether the extents of the last row still lead from the floor to its end. */
-static bool continues(const struct partition *partition, const struct log *log,
-                      const struct backup_round_request_partition *last, const struct mark *mark)
+static bool continues(const struct log *log, const struct backup_round_request_partition *last,
+                      const struct mark *mark)
 {
     int64_t floor = checkpoint_row_floor(&mark->row);
     if (floor < last->floor_offset || floor >= last->end_offset || last->end_offset > mark->end)
         return false;
-    if (log == NULL)
-        return true;
-    /* Under an earlier leader the backup may have been off, and compaction has then removed
-     * tombstones that no extent has. */
-    if (partition_config(partition)->compacted && mark->end > last->end_offset &&
-        last->last_epoch != mark->leader_epoch)
-        return false;
-    return log_epoch_at(log, last->end_offset - 1) == last->last_epoch;
+    return log == NULL || log_epoch_at(log, last->end_offset - 1) == last->last_epoch;
 }
 
 static enum error mark_make(struct rounds *rounds,
@@ -171,7 +164,7 @@ static enum error mark_make(struct rounds *rounds,
     /* The last leader may have moved the log start further than this one knows. */
     if (row->manifest.start_offset > row->start_offset)
         row->start_offset = row->manifest.start_offset;
-    mark->restarts = !continues(partition, log, last, mark);
+    mark->restarts = !continues(log, last, mark);
     mark->from = row->end_offset = mark->restarts ? checkpoint_row_floor(row) : last->end_offset;
     if (mark->from == mark->end)
         row->last_epoch = mark->end_epoch;

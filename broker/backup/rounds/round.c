@@ -49,10 +49,11 @@ static void finish(struct rounds *rounds, bool is_saved)
         retry_later(rounds, &rounds->round_retry, SAVE_PAUSE_MS);
     else
         retry_later(rounds, &rounds->round_retry,
-                    is_saved && interval_ms < 1000 ? interval_ms : rounds_pause_max_ms(rounds));
+                    is_saved ? interval_ms : rounds_pause_max_ms(rounds));
     round_note(round, is_good ? ERROR_NONE : ERROR_REQUEST_TIMED_OUT, "the round was disturbed");
-    if (!round->is_cancelled || round->failure.code == ERROR_REQUEST_TIMED_OUT)
-        status_settle(rounds, is_good ? NULL : &round->failure, round->is_final);
+    if (round->is_final)
+        backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, &round->failure);
+    status_settle(rounds, is_good ? NULL : &round->failure, round->is_final);
     /* Only a checkpoint shows that the generation is still there. */
     if (base == NULL)
         opening_close(rounds);
@@ -126,16 +127,22 @@ static void was_listed(struct bucket_request *request)
 {
     struct rounds *rounds = container_of(request, struct rounds, round.request);
     struct round *round = &rounds->round;
-    const char *newest = "";
+    const char *last_key = rounds->opening.last_key;
     struct checkpoint_name name;
-    for (uint32_t i = 0; request->error == ERROR_NONE && i < request->entry_count; i++)
-        if (checkpoint_key_read(request->entries[i].key, &name))
-            newest = request->entries[i].key;
-    bool is_same = strcmp(newest, rounds->opening.last_key) == 0;
+    bool has_newer = false;
+    for (uint32_t i = 0; request->error == ERROR_NONE && i < request->entry_count; i++) {
+        const char *key = request->entries[i].key;
+        round->has_found_last |= strcmp(key, last_key) == 0;
+        has_newer |= strcmp(key, last_key) > 0 && checkpoint_key_read(key, &name);
+        memcpy(request->after, key, sizeof request->after);
+    }
     bucket_request_done(request);
     if (request->error != ERROR_NONE || round->is_cancelled) {
         fail(rounds, request->error, &request->failure);
-    } else if (!is_same) {
+    } else if (request->is_truncated && !has_newer) {
+        request->is_truncated = false;
+        bucket_start(request);
+    } else if (has_newer || (last_key[0] != '\0' && !round->has_found_last)) {
         round->failure = (struct failure){0};
         round_note(round, ERROR_NOT_FOUND, "the checkpoints in the bucket have changed");
         finish(rounds, false);
@@ -183,6 +190,8 @@ static void answer_take(struct rounds *rounds, struct round_node *node)
     if (error == ERROR_NONE) {
         error = error_from_kafka(response->error_code);
         why = response->error_message;
+        if (response->is_final && !round->is_final)
+            round->failure = (struct failure){0}; /* This reason is the one to act upon. */
         round->is_final |= response->is_final;
     }
     if (error != ERROR_NONE) {

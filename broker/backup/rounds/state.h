@@ -135,6 +135,7 @@ struct round {
     bool is_final;          /* Only the operator can help. */
     struct failure failure; /* The first reason. */
     struct checkpoint *next;
+    bool has_found_last; /* The bucket still has the last checkpoint. */
     struct work work;
     struct buffer *object;
     enum error encoded;

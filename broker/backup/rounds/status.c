@@ -191,6 +191,7 @@ static void asked(struct client_request *request)
                               "the controller, node %d, writes no checkpoints: %.*s",
                               request->target.node_id, (int)response->error_message.size,
                               (const char *)response->error_message.data);
+        backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, round);
     }
     client_request_done(request);
 }
@@ -244,6 +245,8 @@ void status_handle(struct rounds *rounds, struct request *request)
             marking_end(rounds, body->round_id);
         if (!rounds_is_controller(rounds))
             status_take(&rounds->backup->service.status, body);
+        if (body->round_error_code == 0 && body->current_ms > 0 && !rounds_is_controller(rounds))
+            backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, NULL);
         rounds->telling.heard_ms = rounds_now_ms(rounds);
         response->sent_bytes = rounds->marking.sent_bytes + uploader_uploaded_bytes(rounds->backup);
         response->left_bytes = rounds->marking.left_bytes;

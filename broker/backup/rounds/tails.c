@@ -284,6 +284,8 @@ static enum error log_of(struct tails *tails, const struct mark *mark, struct lo
     enum error error = partition_await(partition, &tails->lookup);
     if (error == ERROR_NONE)
         error = partition_log(partition, ret_log);
+    if (error == ERROR_NONE && log_visible_offset(*ret_log) < mark->end)
+        error = ERROR_NOT_LEADER_OR_FOLLOWER;
     /* Compaction may have removed records for the sake of ones beyond the mark. */
     if (error == ERROR_NONE && partition_config(partition)->compacted &&
         log_generation(*ret_log) != mark->log_generation)

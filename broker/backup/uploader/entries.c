@@ -370,6 +370,14 @@ static struct upload_entry *entry_in_charge(struct backup *backup, struct partit
 
 struct uploader_standing uploader_standing(struct backup *backup, struct partition *partition)
 {
+    if (backup->is_stopped) { /* For the last checkpoint of a single node. */
+        struct upload_entry passing = {.uploader = backup->uploader,
+                                       .partition = partition,
+                                       .known.leader_epoch = partition_leader_epoch(partition)};
+        struct upload_view view = upload_view_of(&passing);
+        return (struct uploader_standing){
+            .head = view.head, .is_outdated = view.is_outdated, .backlog_bytes = -1};
+    }
     struct upload_entry *entry = entry_in_charge(backup, partition);
     if (entry == NULL)
         return (struct uploader_standing){.is_outdated = true, .backlog_bytes = -1};
