@@ -25,7 +25,7 @@ static long long skew_of(const struct channel *channel)
 
 static const char *credentials_problem(const char *code)
 {
-    if (strcmp(code, "InvalidAccessKeyId") == 0)
+    if (is_one_of(code, "InvalidAccessKeyId,XAdminUserNotFound")) /* The second is versitygw's. */
         return "the server does not know the access key";
     if (strcmp(code, "SignatureDoesNotMatch") == 0)
         return "the secret key is wrong, or a proxy changes the requests";
