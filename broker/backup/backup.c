@@ -3,6 +3,7 @@
 #include "backup/backup.h"
 
 #include "backup/collector/collector.h"
+#include "backup/restore.h"
 #include "backup/rounds.h"
 #include "backup/tiers.h"
 #include "backup/uploader.h"
@@ -13,11 +14,7 @@
 
 /* Ends with NULL. */
 static const struct backup_part *const parts[] = {
-    &uploader_part,
-    &collector_part,
-    &rounds_part,
-    &tiers_part,
-    NULL,
+    &uploader_part, &collector_part, &rounds_part, &tiers_part, &restorer_part, NULL,
 };
 
 enum error backup_new(struct broker *broker, struct bucket *bucket,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The notes of a restore are words with a blank behind each, and a failure's text at the end. */
+/* The notes of a restore are words, and a failure's text at the end. The catalog trims blanks, so
+ * a '*' stands for the whole cluster. */
 #include "backup/restore/job.h"
 
 #include <stdio.h>
@@ -13,13 +14,13 @@ struct words {
 static void word_take(struct words *words, char *ret_word, size_t capacity)
 {
     size_t size = strcspn(words->at, " ");
-    words->failed = words->failed || size >= capacity || words->at[size] != ' ';
+    words->failed = words->failed || size == 0 || size >= capacity;
     ret_word[0] = '\0';
     if (words->failed)
         return;
     memcpy(ret_word, words->at, size);
     ret_word[size] = '\0';
-    words->at += size + 1;
+    words->at += size + (words->at[size] == ' ');
 }
 
 static int64_t number_take(struct words *words, int64_t most)
@@ -59,7 +60,7 @@ void restore_job_write(const struct restore_job *job, char ret_text[RESTORE_JOB_
                    (int)job->state, job->attempt, job->flags, (long long)job->started_ms,
                    (long long)job->bytes, job->partitions, generation, job->checkpoint.text,
                    (long long)job->checkpoint.time_ms, job->checkpoint.is_whole, source, target,
-                   job->topic, job->failure.where);
+                   job->topic[0] == '\0' ? "*" : job->topic, job->failure.where);
 }
 
 struct restore_job restore_job_read(const char *text)
@@ -78,6 +79,8 @@ struct restore_job restore_job_read(const char *text)
     job.source = id_take(&words);
     job.target = id_take(&words);
     word_take(&words, job.topic, sizeof job.topic);
+    if (job.topic[0] == '*')
+        job.topic[0] = '\0';
     job.failure = failure_take(&words, ERROR_INVALID_REQUEST);
     return words.failed ? (struct restore_job){.state = RESTORE_NONE} : job;
 }

@@ -72,7 +72,7 @@ static bool partitions_propose(struct restorer *restorer, const struct catalog_t
     command->assignments = assignments;
     command->assignment_count = count;
     command->leader_epoch = shape.leader_epoch + SURVIVORS_EPOCH_GAP;
-    catalog_command_restores(command, restore_job_text(broker->catalog), "0 0 ",
+    catalog_command_restores(command, restore_job_text(broker->catalog), "0 0",
                              restore_job_is_whole(&restorer->job) ? source : NULL);
     bool is_proposed = control_propose(restorer, command);
     memory_free(assignments);
