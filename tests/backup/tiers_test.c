@@ -302,6 +302,16 @@ static void only_a_reader_in_order_gets_pieces_ahead(void **state)
         assert_in_range(fetch(f, 500, &one, 1), 0, 100);
 }
 
+static void a_reader_that_goes_backwards_does_not_wait_for_itself(void **state)
+{
+    struct fixture *f = *state;
+    backup_node_configure(f->node, NULL, "topicfs.backup.cache.bytes=4000");
+    for (int64_t offset = BATCHES / 2; offset >= 0; offset--) {
+        struct fetched one = {.next = offset};
+        assert_in_range(fetch(f, 5000, &one, 1), 0, 100);
+    }
+}
+
 static void many_readers_share_a_small_cache(void **state)
 {
     struct fixture *f = *state;
@@ -414,6 +424,7 @@ int main(void)
         WITH_PIECES(a_bucket_that_is_away_gives_a_retriable_error),
         WITH_PIECES(a_damaged_or_missing_object_is_named),
         WITH_PIECES(only_a_reader_in_order_gets_pieces_ahead),
+        WITH_PIECES(a_reader_that_goes_backwards_does_not_wait_for_itself),
         FILLED(many_readers_share_a_small_cache),
         WITH_PIECES(a_full_disk_fails_only_the_read),
         WITH_PIECES(a_node_stops_in_the_middle_of_a_download),

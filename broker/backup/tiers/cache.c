@@ -408,7 +408,19 @@ static void note_order(struct entry *entry)
         if (!uuid_equals(&before->next_id, &entry->download.piece.id))
             continue;
         before->is_passed = true;
-        entry->depth = 2 * before->depth + 2 < AHEAD_MAX ? 2 * before->depth + 2 : AHEAD_MAX;
+        if (entry->is_unread)
+            entry->depth = 2 * before->depth + 2 < AHEAD_MAX ? 2 * before->depth + 2 : AHEAD_MAX;
+    }
+}
+
+/* A reader that wants a piece before those in the cache goes backwards, as `tail` does. It has
+ * looked into the second one again for a block that lies across their border. */
+static void note_backwards(struct cache *cache, const struct log_piece *later, uint32_t count)
+{
+    for (uint32_t i = 0; i < count && i < 2; i++) {
+        struct entry *entry = entry_find(cache, &later[i].id);
+        if (entry != NULL && entry->state == ENTRY_READY)
+            entry->is_passed = true;
     }
 }
 
@@ -470,8 +482,10 @@ enum error cache_get(struct cache *cache, const struct log_piece *pieces, uint32
     entry_touch(entry);
     if (count > 1)
         entry->next_id = pieces[1].id;
-    if (is_new)
+    if (is_new) {
+        note_backwards(cache, pieces + 1, count - 1);
         cache_wake(cache);
+    }
     if (lookup != NULL && entry->state != ENTRY_FAILED)
         read_ahead(cache, pieces + 1, count - 1 < entry->depth ? count - 1 : entry->depth);
     return entry_answer(entry, lookup, ret_file, why);
