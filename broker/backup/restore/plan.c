@@ -101,9 +101,10 @@ static void extents_loaded(struct checkpoint_extents *extents)
     enum error error = extents->error;
     if (error == ERROR_NONE) {
         const struct catalog_topic *one = catalog_held_find_id(plan->image, &plan->job.source);
-        plan->entries = memory_allocate_array(one != NULL ? one->partition_count
-                                                          : catalog_partition_count(plan->image),
-                                              sizeof *plan->entries);
+        uint32_t all =
+            catalog_partition_count(plan->image) + catalog_trash_partition_count(plan->image);
+        plan->entries =
+            memory_allocate_array(one != NULL ? one->partition_count : all, sizeof *plan->entries);
         if (plan->entries == NULL)
             error = failure_at(&failure, ERROR_OUT_OF_MEMORY, "list the partitions to restore");
     }
