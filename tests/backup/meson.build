@@ -2,6 +2,7 @@
 backup_fixture = static_library('backup_fixture', 'fixture.c', 'fixture_clients.c', dependencies: [node_dep, handle_fixture_dep])
 backup_fixture_dep = declare_dependency(link_with: backup_fixture, dependencies: [node_dep, handle_fixture_dep])
 foreach name : [
+    'collector_test',
     'fixture_test',
     'object_test',
     'thinning_test',

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Old objects go, and every checkpoint that stays can be read whole, whatever request fails. */
+#include "backup/collector/collector.h"
+
+#include "backup/collector/id_set.h"
+#include "backup/restore.h"
+#include "backup/verify.h"
+#include "base/memory.h"
+#include "fixture.h"
+
+#include <cmocka.h>
+
+enum { GRACE_MS = 4000, KEEP_MS = 20000, CHECKPOINTS_MAX = 512 };
+
+static const struct node_setting settings[] = {
+    {"topicfs.backup.grace.ms", "4000"}, {"topicfs.backup.keep.ms", "20000"}, {NULL, NULL}};
+
+struct scene {
+    struct simulated_store *store;
+    struct backup_node *node;
+};
+
+static int scene_setup(void **state)
+{
+    static struct scene scene;
+    scene.store = simulated_store_new(1);
+    scene.node = backup_node_new(scene.store, 1, settings);
+    (void)backup_node_topic(scene.node, "clock", 1, "");
+    (void)backup_node_topic(scene.node, "orders", 2, "");
+    backup_node_fill(scene.node, "orders", 0, 30);
+    (void)backup_node_checkpoint(scene.node);
+    *state = &scene;
+    return 0;
+}
+
+static int scene_teardown(void **state)
+{
+    struct scene *scene = *state;
+    backup_node_free(scene->node);
+    simulated_store_free(scene->store);
+    return 0;
+}
+
+/* Time counts only up to the newest checkpoint, so the node has to write some. */
+static void work_for(struct backup_node *node, int64_t ms)
+{
+    for (; ms > 0; ms -= 500) {
+        (void)backup_node_produce(node, "clock", 0, "tick");
+        backup_node_run(node, 500);
+    }
+}
+
+struct verdict {
+    struct backup_verify verify;
+    bool is_done;
+};
+
+static void verified(struct backup_verify *verify)
+{
+    container_of(verify, struct verdict, verify)->is_done = true;
+}
+
+/* No sweep may run meanwhile: it would remove the oldest of these. */
+static void assert_all_sound(struct scene *scene)
+{
+    static struct checkpoint_name names[CHECKPOINTS_MAX];
+    struct verdict verdict = {
+        .verify = {.bucket = scene->node->bucket, .checkpoints = names, .done = verified}};
+    backup_node_run(scene->node, 3 * GRACE_MS);
+    for (const struct simulated_object *object = NULL;
+         (object = simulated_store_next(scene->store, "/checkpoints/", object)) != NULL;) {
+        assert_true(verdict.verify.checkpoint_count < CHECKPOINTS_MAX);
+        assert_true(checkpoint_key_read(object->key, &names[verdict.verify.checkpoint_count++]));
+    }
+    (void)backup_node_enter(scene->node);
+    backup_verify_start(&verdict.verify);
+    backup_node_until_set(scene->node, &verdict.is_done);
+    assert_int_equal(verdict.verify.error, ERROR_NONE);
+    assert_string_equal(verdict.verify.first_fault.where, "");
+}
+
+static size_t count(struct scene *scene, const char *part)
+{
+    return simulated_store_count(scene->store, part);
+}
+
+static void first_key(struct scene *scene, const char *part, char ret_key[BUCKET_KEY_BYTES])
+{
+    const struct simulated_object *object = simulated_store_next(scene->store, part, NULL);
+    assert_non_null(object);
+    memcpy(ret_key, object->key, BUCKET_KEY_BYTES);
+}
+
+static void a_deleted_topic_stays_for_the_stated_time(void **state)
+{
+    struct scene *scene = *state;
+    char piece[BUCKET_KEY_BYTES];
+    first_key(scene, "/pieces/", piece);
+    backup_node_run(scene->node, 10 * KEEP_MS); /* Its last checkpoint is old by now. */
+    backup_node_delete_topic(scene->node, "orders", false);
+    work_for(scene->node, KEEP_MS - 1000);
+    assert_non_null(simulated_store_find(scene->store, piece));
+    work_for(scene->node, 4 * GRACE_MS);
+    assert_null(simulated_store_find(scene->store, piece));
+    assert_true(count(scene, "/checkpoints/") < (KEEP_MS + 2 * GRACE_MS) / 500 + 8);
+    assert_all_sound(scene);
+}
+
+static void an_idle_cluster_removes_nothing_and_asks_nothing(void **state)
+{
+    struct scene *scene = *state;
+    backup_node_delete_records(scene->node, "orders", 0, 30);
+    backup_node_run(scene->node, 3 * GRACE_MS);
+    uint64_t requests = simulated_store_counts(scene->store)->requests;
+    backup_node_run(scene->node, 10 * KEEP_MS);
+    assert_int_equal(simulated_store_counts(scene->store)->requests, requests);
+    assert_true(count(scene, "/pieces/") > 0);
+}
+
+static void an_unnamed_object_goes_after_the_grace(void **state)
+{
+    struct scene *scene = *state;
+    char key[BUCKET_KEY_BYTES];
+    struct uuid id = {{1}}, other = {{2}};
+    object_key(OBJECT_PIECE, &other, &id, key);
+    (void)simulated_store_put(scene->store, key, slice_of("of another cluster"));
+    size_t pieces = count(scene, "/pieces/");
+    object_key(OBJECT_PIECE, &backup_node_enter(scene->node)->generation, &id, key);
+    struct simulated_object *object = simulated_store_put(scene->store, key, slice_of("unnamed"));
+    object->modified_ms = executor_wall_clock_ms(scene->node->bucket->executor) + 2 * GRACE_MS;
+    work_for(scene->node, 3 * GRACE_MS - 500);
+    assert_non_null(simulated_store_find(scene->store, key));
+    work_for(scene->node, 3 * GRACE_MS);
+    assert_null(simulated_store_find(scene->store, key));
+    assert_true(count(scene, "/pieces/") >= pieces);
+}
+
+static void a_damaged_manifest_stops_the_sweep(void **state)
+{
+    struct scene *scene = *state;
+    struct backup *backup = backup_node_enter(scene->node);
+    const struct catalog *catalog = backup->broker->catalog;
+    struct manifest_head head =
+        manifest_head_of(catalog, &catalog_topic_find(catalog, slice_of("orders"))->id, 0);
+    const struct failure *trouble = &backup->service.status.troubles[BACKUP_JOB_COLLECTION];
+    char key[BUCKET_KEY_BYTES];
+    object_key(OBJECT_MANIFEST, &head.generation, &head.id, key);
+    simulated_store_damage(scene->store, key, 3);
+    work_for(scene->node, 4 * GRACE_MS);
+    assert_non_null(strstr(trouble->where, key));
+    simulated_store_damage(scene->store, key, 3);
+    work_for(scene->node, GRACE_MS);
+    assert_int_equal(trouble->code, ERROR_NONE);
+    assert_all_sound(scene);
+}
+
+static void failures_lose_nothing(void **state)
+{
+    struct scene *scene = *state;
+    simulated_store_faults(scene->store)->page_entries_max = 20;
+    for (uint64_t nth = 1; nth < 150; nth += 3) {
+        backup_node_fill(scene->node, "orders", 1, 6);
+        backup_node_delete_records(scene->node, "orders", 1,
+                                   backup_node_offsets(scene->node, "orders", 1).high_watermark -
+                                       4);
+        backup_node_run(scene->node, 500);
+        simulated_store_fail(scene->store, nth, nth % 2 ? ERROR_NETWORK : ERROR_OUT_OF_MEMORY,
+                             nth % 4 == 1);
+        backup_node_run(scene->node, GRACE_MS);
+    }
+    simulated_store_fail(scene->store, 0, ERROR_NONE, false);
+    assert_all_sound(scene);
+    assert_true(simulated_store_counts(scene->store)->by_verb[BUCKET_REMOVE] > 100);
+}
+
+static void a_node_stops_in_each_step_of_a_sweep(void **state)
+{
+    struct scene *scene = *state;
+    simulated_store_faults(scene->store)->latency_ms = 20;
+    for (int64_t ms = 0; ms < 900; ms += 30) {
+        work_for(scene->node, GRACE_MS / 2 - 500);
+        backup_node_run(scene->node, 400 + ms);
+        backup_node_stop(scene->node);
+        backup_node_start(scene->node);
+    }
+    simulated_store_faults(scene->store)->latency_ms = 0;
+    assert_all_sound(scene);
+}
+
+struct order {
+    struct restore_order order;
+    bool is_done;
+};
+
+static void ordered(struct restore_order *order)
+{
+    container_of(order, struct order, order)->is_done = true;
+}
+
+static void pieces_that_a_restored_cluster_uses_stay(void **state)
+{
+    struct scene *scene = *state;
+    backup_node_configure(scene->node, "orders", "remote.storage.enable=true");
+    (void)backup_node_checkpoint(scene->node);
+    struct backup_node *clone = backup_node_new(scene->store, 2, settings);
+    struct order order = {.order.done = ordered};
+    restore_begin(backup_node_enter(clone), &order.order);
+    backup_node_until_set(clone, &order.is_done);
+    assert_string_equal(order.order.failure.where, "");
+    backup_node_run(clone, 5000);
+    (void)backup_node_checkpoint(clone);
+
+    backup_node_delete_topic(scene->node, "orders", false);
+    work_for(scene->node, KEEP_MS + 4 * GRACE_MS);
+    assert_all_sound(scene);
+    assert_non_null(strstr(backup_node_read(clone, "orders", 0, true), " 29:"));
+    backup_node_free(clone);
+}
+
+static void a_set_of_ids_grows(void **state)
+{
+    struct id_set set = {0};
+    (void)state;
+    for (uint32_t i = 0; i < 1000; i += 2) {
+        struct uuid id = {{(uint8_t)i, (uint8_t)(i >> 8)}};
+        memory_fault_arm(0);
+        if (id_set_add(&set, &id) != ERROR_NONE)
+            assert_false(id_set_has(&set, &id));
+        memory_fault_arm(-1);
+        assert_int_equal(id_set_add(&set, &id), ERROR_NONE);
+    }
+    for (uint32_t i = 0; i < 1000; i++)
+        assert_int_equal(id_set_has(&set, &(struct uuid){{(uint8_t)i, (uint8_t)(i >> 8)}}),
+                         i % 2 == 0);
+    id_set_done(&set);
+}
+
+#define WITH_SCENE(test) cmocka_unit_test_setup_teardown(test, scene_setup, scene_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_set_of_ids_grows),
+        WITH_SCENE(a_deleted_topic_stays_for_the_stated_time),
+        WITH_SCENE(an_idle_cluster_removes_nothing_and_asks_nothing),
+        WITH_SCENE(an_unnamed_object_goes_after_the_grace),
+        WITH_SCENE(a_damaged_manifest_stops_the_sweep),
+        WITH_SCENE(failures_lose_nothing),
+        WITH_SCENE(a_node_stops_in_each_step_of_a_sweep),
+        WITH_SCENE(pieces_that_a_restored_cluster_uses_stay),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
