@@ -33,6 +33,7 @@ struct backup_figures backup_figures_take(const struct broker *broker)
                                    .failed_requests = status->bucket->failed_requests,
                                    .bytes_sent = status->bucket->bytes_sent,
                                    .bytes_received = status->bucket->bytes_received,
+                                   .backlog_bytes = status->backlog_bytes,
                                    .cache_bytes = status->cache_bytes};
 }
 
@@ -112,6 +113,9 @@ void backup_write_metrics(struct text *text, const struct backup_figures *figure
         series_one(text, "topicfs_backup_age_max_seconds", "gauge",
                    "Above this age .health says that the backup is behind.",
                    figures->age_max_ms / 1000);
+        series_one(text, "topicfs_backup_backlog_bytes", "gauge",
+                   "Records of this node's leaders that are in no piece yet.",
+                   figures->backlog_bytes);
     }
     series_one(text, "topicfs_backup_requests_total", "counter",
                "Requests of this node to the bucket, without their retries.",

@@ -13,7 +13,7 @@ struct backup_figures {
     bool has_checkpoint; /* Without one the ages count from this node's start. */
     int64_t age_ms, whole_age_ms, age_max_ms;
     uint64_t requests, failed_requests, bytes_sent, bytes_received;
-    int64_t cache_bytes;
+    int64_t cache_bytes, backlog_bytes;
 };
 
 /* These three run inside the monitor. */

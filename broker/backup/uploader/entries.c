@@ -14,9 +14,7 @@ enum {
     JOBS_MAX = 16,
     POLL_MS = 1000,
     SWEEP_MS = 60000,
-    RANKED_BYTES_MAX = 256 << 20,
-    BACKLOG_PIECES = 4,
-    BACKLOG_BYTES_MIN = 1 << 20
+    RANKED_BYTES_MAX = 256 << 20
 };
 
 /* ---- an entry's shares ---- */
@@ -46,7 +44,7 @@ void upload_unqueue(struct upload_entry *entry)
 
 void upload_note_backlog(struct upload_entry *entry, int64_t bytes)
 {
-    entry->uploader->backlog_bytes += bytes - entry->backlog_bytes;
+    entry->uploader->backup->service.status.backlog_bytes += bytes - entry->backlog_bytes;
     entry->backlog_bytes = bytes;
 }
 
@@ -358,57 +356,20 @@ static void gate_cleaned(struct cleaner_gate *gate, struct partition *partition)
 
 /* ---- for the other parts ---- */
 
-/* NULL: this node does not upload the partition now. */
-static struct upload_entry *entry_in_charge(struct backup *backup, struct partition *partition)
-{
-    if (backup->uploader == NULL || partition_deleted(partition))
-        return NULL;
-    generation_follow(backup->uploader);
-    struct upload_entry *entry = entry_of(backup->uploader, partition);
-    return entry != NULL && upload_is_ours(entry) ? entry : NULL;
-}
-
 struct uploader_standing uploader_standing(struct backup *backup, struct partition *partition)
 {
-    if (backup->is_stopped) { /* For the last checkpoint of a single node. */
-        struct upload_entry passing = {.uploader = backup->uploader,
-                                       .partition = partition,
-                                       .known.leader_epoch = partition_leader_epoch(partition)};
-        struct upload_view view = upload_view_of(&passing);
-        return (struct uploader_standing){
-            .head = view.head, .is_outdated = view.is_outdated, .backlog_bytes = -1};
-    }
-    struct upload_entry *entry = entry_in_charge(backup, partition);
-    if (entry == NULL)
-        return (struct uploader_standing){.is_outdated = true, .backlog_bytes = -1};
-    struct upload_view view = upload_view_of(entry);
-    const struct upload_knowledge *known = &entry->known;
-    bool is_measured = known->is_measured && known->from.offset == view.from_offset;
-    if ((view.is_outdated || !is_measured) && entry->job == NULL)
+    if (backup->uploader == NULL || partition_deleted(partition))
+        return (struct uploader_standing){.is_outdated = true};
+    generation_follow(backup->uploader);
+    struct upload_entry *entry = entry_of(backup->uploader, partition);
+    /* The answer needs no entry, as for the last checkpoint of a node that stops. */
+    struct upload_entry passing = {.uploader = backup->uploader,
+                                   .partition = partition,
+                                   .known.leader_epoch = partition_leader_epoch(partition)};
+    struct upload_view view = upload_view_of(entry != NULL ? entry : &passing);
+    if (view.is_outdated && entry != NULL && entry->job == NULL)
         upload_mark(entry, true);
-    return (struct uploader_standing){
-        .head = view.head,
-        .is_outdated = view.is_outdated,
-        .backlog_bytes = is_measured ? entry->backlog_bytes : -1,
-        .has_backlog = is_measured && known->stable_bytes >= BACKLOG_BYTES_MIN &&
-                       known->stable_bytes >= BACKLOG_PIECES * backup->uploader->piece_bytes &&
-                       (entry->job == NULL || !entry->job->is_optional)};
-}
-
-void uploader_hurry(struct backup *backup, struct partition *partition)
-{
-    struct upload_entry *entry = entry_in_charge(backup, partition);
-    if (entry == NULL)
-        return;
-    if (entry->known.leader_epoch != partition_leader_epoch(partition))
-        upload_forget(entry);
-    entry->known.is_hurried = true;
-    upload_mark(entry, true);
-}
-
-int64_t uploader_backlog_bytes(const struct backup *backup)
-{
-    return backup->uploader != NULL ? backup->uploader->backlog_bytes : 0;
+    return (struct uploader_standing){.head = view.head, .is_outdated = view.is_outdated};
 }
 
 int64_t uploader_uploaded_bytes(const struct backup *backup)

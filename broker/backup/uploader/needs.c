@@ -186,9 +186,6 @@ static void flush_consider(struct upload_entry *entry, const struct upload_view 
     struct upload_knowledge *known = &entry->known;
     const struct log_config *config = &partition_config(entry->partition)->log;
     int64_t stable = log_stable_offset(view->log);
-    if (known->is_hurried)
-        known->flush_offset = stable;
-    known->is_hurried = false;
     if (!known->is_waiting)
         known->waiting_ms = now_ms;
     known->is_waiting = known->stable_bytes > 0;
@@ -257,7 +254,7 @@ void upload_look(struct upload_entry *entry)
         view.high_watermark == view.from_offset) {
         entry->known.from = (struct log_anchor){.offset = view.from_offset};
         entry->known.is_measured = true;
-        entry->known.is_waiting = entry->known.is_hurried = false;
+        entry->known.is_waiting = false;
         entry->known.stable_bytes = 0;
         upload_note_backlog(entry, 0);
         upload_unqueue(entry);

@@ -34,7 +34,6 @@ struct upload_knowledge {
     int64_t stable_bytes; /* Behind `from`. Below one piece it counts open transactions too. */
     bool is_waiting;      /* Stable records are in no piece, since `waiting_ms`. */
     int64_t waiting_ms;
-    bool is_hurried;
     int64_t flush_offset; /* Everything below is to be uploaded, also as a small piece. */
     int64_t retry_ms;     /* No job begins before. */
     int64_t back_off_ms;
@@ -52,9 +51,9 @@ struct upload_entry {
     struct timer timer;     /* Marks it. */
     struct log_lookup lookup;
     struct upload_knowledge known;
-    int64_t backlog_bytes;     /* Its share of the uploader's. */
-    int64_t ranked_bytes;      /* The same. */
-    bool is_failing;           /* The same. */
+    int64_t backlog_bytes; /* These three are its shares of the node's sums. */
+    int64_t ranked_bytes;
+    bool is_failing;
     struct manifest *manifest; /* The last one that was read or written; may be NULL. */
     struct upload_job *job;
 };
@@ -80,7 +79,7 @@ struct uploader {
 
     struct list ready;
     struct list ranks[UPLOAD_RANKS]; /* By the highest bit of the bytes that could be uploaded. */
-    int64_t ranked_bytes, backlog_bytes, uploaded_bytes;
+    int64_t ranked_bytes, uploaded_bytes;
     uint32_t failing_count;
 
     struct list jobs; /* The one that cut last is the last. */
@@ -107,7 +106,7 @@ struct upload_view {
 
 /* Whether this node is to write the partition's manifest now. */
 bool upload_is_ours(const struct upload_entry *entry);
-/* Only if it is. */
+/* Of a partition that this node leads. */
 struct upload_view upload_view_of(struct upload_entry *entry);
 /* Whether the log has, or once had, the piece that ends so. */
 bool upload_log_agrees(const struct log *log, int64_t end_offset, int32_t last_epoch);

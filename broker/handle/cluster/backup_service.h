@@ -40,6 +40,7 @@ struct backup_status {
     int64_t started_ms;
     struct failure troubles[BACKUP_JOBS];
     int64_t cache_bytes;
+    int64_t backlog_bytes; /* Committed in the partitions that it leads, and in no piece yet. */
 };
 
 struct backup_service {
