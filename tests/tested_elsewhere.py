@@ -46,6 +46,11 @@ CONSUMER_REQUESTS = "one test goes through both requests: tests/handle/consumer_
 WRITE_CHECKS = "through the requests and the mount's producer: tests/registry/checks_test.c"
 TESTED_ELSEWHERE = {
     "broker/backup/backup.c": "every test of tests/backup starts and stops the parts",
+    **{f"broker/backup/manifest/{name}.c": "together: tests/backup/manifest_test.c"
+       for name in ("format", "load", "store")},
+    **{f"broker/backup/uploader/{name}.c": "together: tests/backup/uploader_test.c"
+       for name in ("cutting", "entries", "job", "needs")},
+    "broker/log/backlog.c": "with its user: tests/backup/uploader_test.c",
     "broker/base/bucket.c": "it needs a bucket: tests/backup/object_test.c",
     "broker/backup/collector/id_set.c": "with its user: tests/backup/collector_test.c",
     "broker/backup/collector/marking.c": "a step of the sweep: tests/backup/collector_test.c",

@@ -4,9 +4,11 @@ backup_fixture_dep = declare_dependency(link_with: backup_fixture, dependencies:
 foreach name : [
     'collector_test',
     'fixture_test',
+    'manifest_test',
     'object_test',
     'thinning_test',
     'tiers_test',
+    'uploader_test',
 ]
     test(name, executable(name, name + '.c', dependencies: backup_fixture_dep), suite: 'unit')
 endforeach

@@ -14,6 +14,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'http_target_fuzz': http_dep,
         'journal_fuzz': log_fixture_dep,
         'line_parser_fuzz': fs_dep,
+        'manifest_fuzz': backup_dep,
         'node_request_fuzz': [handle_fixture_dep, cmocka],
         'pattern_fuzz': base_dep,
         'peer_door_fuzz': [handle_dep, peer_dep],
@@ -45,6 +46,7 @@ if meson.get_compiler('c').get_id() == 'clang'
     endforeach
     executable('frame_seeds', 'frame_seeds.c', dependencies: wire_samples_dep)
     executable('journal_seeds', 'journal_seeds.c', dependencies: log_fixture_dep)
+    executable('manifest_seeds', 'manifest_seeds.c', dependencies: backup_dep)
     executable('node_request_seeds', 'node_request_seeds.c', dependencies: wire_samples_dep)
     executable('segment_seeds', 'segment_seeds.c', dependencies: log_fixture_dep)
     executable('topology_seeds', 'topology_seeds.c', dependencies: group_fixture_dep)

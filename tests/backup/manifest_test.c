@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Manifests are stored and loaded, and share their pages. They are kept as a note about the
+ * cluster here, so that the node's own uploader leaves them alone. */
+#include "backup/fixture.h"
+#include "backup/manifest/format.h"
+#include "base/memory.h"
+
+#include <cmocka.h>
+#include <stdlib.h>
+
+enum { PAGE = MANIFEST_PAGE_PIECES, PIECES = 12 * PAGE };
+
+static struct simulated_store *store;
+static struct backup_node *node;
+static struct log_piece pieces[PIECES];
+static struct uuid generation;
+static uint64_t requests[BUCKET_REMOVE + 1]; /* For manifests. */
+static struct failure last_failure;
+
+static enum error count(void *context, const struct bucket_request *request)
+{
+    (void)context;
+    requests[request->verb] += strstr(request->key, "/manifests/") != NULL;
+    return ERROR_NONE;
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    store = simulated_store_new(1);
+    node = backup_node_new(
+        store, 1, (struct node_setting[]){{"topicfs.backup.interval.ms", "86400000"}, {0}});
+    backup_node_run(node, 1000);
+    simulated_store_watcher(store)->refuse = count;
+    generation = uuid_random(node->bucket->executor);
+    for (int64_t i = 0; i < PIECES; i++)
+        pieces[i] = (struct log_piece){.generation = generation,
+                                       .id = uuid_random(node->bucket->executor),
+                                       .object_bytes = 2000,
+                                       .batch_bytes = 1000,
+                                       .base_offset = 10 * i,
+                                       .end_offset = 10 * i + 10,
+                                       .last_epoch = (int32_t)(i / 100)};
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    backup_node_free(node);
+    simulated_store_free(store);
+    return 0;
+}
+
+static bool is_done;
+
+static void store_done(struct manifest_store *ended)
+{
+    last_failure = ended->failure;
+    is_done = true;
+}
+
+static void load_done(struct manifest_load *ended)
+{
+    last_failure = ended->failure;
+    is_done = true;
+}
+
+static struct manifest_head noted(void)
+{
+    return manifest_head_of(node->node.catalog, &UUID_ZERO, -1);
+}
+
+/* The last piece is given as an added one. */
+static struct manifest_store store_of(const struct manifest *known, uint32_t first, uint32_t end)
+{
+    uint32_t added = end > first;
+    return (struct manifest_store){.bucket = node->bucket,
+                                   .catalog = node->node.catalog,
+                                   .generation = generation,
+                                   .partition = -1,
+                                   .leader_epoch = -1,
+                                   .known = known,
+                                   .pieces = pieces + first,
+                                   .piece_count = end - first - added,
+                                   .added = pieces + end - added,
+                                   .added_count = added,
+                                   .done = store_done};
+}
+
+static void wait_for_done(void)
+{
+    is_done = false;
+    backup_node_until_set(node, &is_done);
+}
+
+static struct manifest *stored(const struct manifest *known, uint32_t first, uint32_t end)
+{
+    struct manifest_store job = store_of(known, first, end);
+    memset(requests, 0, sizeof requests);
+    manifest_store_start(&job);
+    wait_for_done();
+    assert_int_equal(job.error, ERROR_NONE);
+    return job.manifest;
+}
+
+static enum error load(struct manifest_head head, const struct manifest *known, bool omits,
+                       struct manifest **ret_manifest)
+{
+    struct manifest_load job = {.bucket = node->bucket,
+                                .head = head,
+                                .known = known,
+                                .omits_known = omits,
+                                .done = load_done};
+    memset(requests, 0, sizeof requests);
+    manifest_load_start(&job);
+    wait_for_done();
+    assert_true((job.manifest == NULL) == (job.error != ERROR_NONE));
+    *ret_manifest = job.manifest;
+    return job.error;
+}
+
+static void expect_noted(const struct manifest *known, uint32_t first, uint32_t end)
+{
+    struct manifest *manifest;
+    assert_int_equal(load(noted(), known, false, &manifest), ERROR_NONE);
+    assert_int_equal(manifest->piece_count, end - first);
+    assert_int_equal(manifest->head.batch_bytes, 1000 * (end - first));
+    for (uint32_t i = first; i < end; i++) {
+        assert_true(uuid_equals(&manifest->pieces[i - first].id, &pieces[i].id));
+        assert_int_equal(manifest->pieces[i - first].end_offset, pieces[i].end_offset);
+    }
+    manifest_free(manifest);
+}
+
+static void test_any_range_is_read_back_and_only_new_pages_are_written(void **state)
+{
+    (void)state;
+    static const struct {
+        uint32_t first, end, puts;
+    } steps[] = {{0, 1, 1},
+                 {0, PAGE, 1},
+                 {0, PAGE + 1, 2},
+                 {0, 11 * PAGE + 5, 11},
+                 {0, 11 * PAGE + 6, 1},
+                 {1, 11 * PAGE + 6, 1},
+                 {3 * PAGE - 1, PIECES, 1},
+                 {3 * PAGE, 7 * PAGE, 1},
+                 {6 * PAGE + 9, 7 * PAGE, 1},
+                 {0, 0, 0}};
+    struct manifest *known = NULL;
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        struct manifest *next = stored(known, steps[i].first, steps[i].end);
+        assert_int_equal(requests[BUCKET_PUT], steps[i].puts);
+        expect_noted(known, steps[i].first, steps[i].end);
+        assert_int_equal(requests[BUCKET_GET], steps[i].puts);
+        expect_noted(NULL, steps[i].first, steps[i].end);
+        manifest_free(known);
+        known = next;
+    }
+    struct manifest_head head = noted();
+    assert_true(uuid_is_zero(&head.id));
+    manifest_free(known);
+}
+
+static void test_a_walk_over_roots_gets_only_what_differs(void **state)
+{
+    (void)state;
+    struct manifest *old = stored(NULL, 0, 4 * PAGE + 1), *new = stored(old, 2, 5 * PAGE + 3);
+    struct manifest *first, *second;
+    assert_int_equal(load(new->head, old, true, &first), ERROR_NONE);
+    assert_int_equal(requests[BUCKET_GET], 2);
+    assert_int_equal(first->page_count, 4);
+    assert_int_equal(first->piece_count, (PAGE - 2) + PAGE + 3);
+    assert_int_equal(load(new->head, first, true, &second), ERROR_NONE);
+    assert_int_equal(requests[BUCKET_GET], 1);
+    assert_int_equal(second->piece_count, (PAGE - 2) + 3);
+    expect_noted(second, 2, 5 * PAGE + 3);
+
+    /* The collector may have removed the pages of a manifest that the catalog no longer has. */
+    manifest_free(stored(old, 0, 4 * PAGE + 1));
+    assert_int_equal(requests[BUCKET_PUT], 5);
+    manifest_free(first);
+    manifest_free(second);
+    manifest_free(old);
+    manifest_free(new);
+}
+
+static void test_a_damaged_or_missing_object_is_named(void **state)
+{
+    (void)state;
+    struct manifest *manifest = stored(NULL, 0, PIECES), *got;
+    char key[BUCKET_KEY_BYTES];
+    object_key(OBJECT_MANIFEST, &generation, &manifest->pages[9].id, key);
+    simulated_store_damage(store, key, 100);
+    assert_int_equal(load(manifest->head, NULL, false, &got), ERROR_CORRUPT_MESSAGE);
+    assert_non_null(strstr(last_failure.where, key));
+    simulated_store_remove(store, key);
+    assert_int_equal(load(manifest->head, NULL, false, &got), ERROR_NOT_FOUND);
+    assert_non_null(strstr(last_failure.where, key));
+    struct manifest_head other = manifest->head;
+    other.end_offset++;
+    assert_int_equal(load(other, manifest, false, &got), ERROR_CORRUPT_MESSAGE);
+    manifest_free(manifest);
+}
+
+static void test_a_late_cancelled_or_overtaken_store_changes_nothing(void **state)
+{
+    (void)state;
+    struct manifest_store late = store_of(NULL, 0, 3), cancelled = late, overtaken = late;
+    simulated_store_faults(store)->held = "/manifests/";
+    late.deadline_ms = executor_monotonic_ms(node->bucket->executor) + 50;
+    manifest_store_start(&late);
+    manifest_store_start(&cancelled);
+    backup_node_run(node, 100);
+    manifest_store_cancel(&cancelled);
+    simulated_store_faults(store)->held = NULL;
+    backup_node_run(node, 5000);
+    assert_int_equal(late.error, ERROR_REQUEST_TIMED_OUT);
+    assert_int_equal(cancelled.error, ERROR_INTERRUPTED);
+    expect_noted(NULL, 0, 0);
+
+    struct manifest_store rival = store_of(NULL, 0, 3);
+    manifest_store_start(&rival);
+    manifest_store_start(&overtaken);
+    backup_node_run(node, 1000);
+    assert_int_equal(rival.error + overtaken.error, ERROR_INVALID_UPDATE_VERSION);
+    manifest_free(rival.manifest);
+    manifest_free(overtaken.manifest);
+
+    struct manifest_store huge = store_of(NULL, 0, 3);
+    huge.piece_count = MANIFEST_PIECES_MAX;
+    manifest_store_start(&huge);
+    wait_for_done();
+    assert_int_equal(huge.error, ERROR_TOO_LARGE);
+}
+
+static void test_each_request_and_allocation_may_fail(void **state)
+{
+    (void)state;
+    manifest_free(stored(NULL, 0, 3 * PAGE));
+    struct manifest_head head = noted();
+    /* A root and two pages are read, and as many are written. The quorum has sweeps of its own. */
+    enum { REQUESTS = 6, ALLOCATIONS = 11 };
+    for (long nth = 0; nth < REQUESTS + ALLOCATIONS; nth++) {
+        struct manifest *got = NULL;
+        if (nth < REQUESTS)
+            simulated_store_fail(store, (uint64_t)nth + 1, ERROR_NETWORK, nth % 2 == 0);
+        memory_fault_arm(nth - REQUESTS);
+        enum error error = load(head, NULL, false, &got);
+        if (error == ERROR_NONE) {
+            struct manifest_store job = store_of(NULL, 1, 3 * PAGE);
+            manifest_store_start(&job);
+            wait_for_done();
+            error = job.error;
+        }
+        assert_int_equal(error, nth < REQUESTS ? ERROR_NETWORK : ERROR_OUT_OF_MEMORY);
+        assert_int_equal(last_failure.code, error);
+        manifest_free(got);
+        expect_noted(NULL, 0, 3 * PAGE);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(test_any_range_is_read_back_and_only_new_pages_are_written),
+        TEST(test_a_walk_over_roots_gets_only_what_differs),
+        TEST(test_a_damaged_or_missing_object_is_named),
+        TEST(test_a_late_cancelled_or_overtaken_store_changes_nothing),
+        TEST(test_each_request_and_allocation_may_fail),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
