@@ -104,6 +104,8 @@ TESTED_ELSEWHERE = {
     "broker/share/letter_batch.c": SHARE_LEADER,
     "broker/share/persist.c": SHARE_LEADER,
     "broker/share/session.c": SHARE_LEADER,
+    **{f"broker/backup/restore/{name}.c": "through whole restores: tests/backup/restore_test.c, restore.sh"
+       for name in ("control", "copy", "download", "job", "order", "plan", "prepare", "restorer", "seal")},
     "broker/share/share_partition.c": SHARE_LEADER,
     "broker/tools/acls.c": TOOLS,
     "broker/tools/admin.c": TOOLS,

@@ -108,6 +108,8 @@ enum error image_partitions_add(struct image *image, struct topic_entry *entry,
     for (uint32_t i = before; i < before + count; i++)
         image->hash += hash_partition(&entry->topic.id, (int32_t)i, all[i]);
     image->partition_count += count;
+    if (entry->topic.deleted_ms != 0)
+        image->trash_partition_count += count;
     return ERROR_NONE;
 }
 

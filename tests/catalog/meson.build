@@ -23,6 +23,7 @@ foreach name : [
     'command_test',
     'election_test',
     'notes_test',
+    'restoring_test',
     'old_disk_test',
     'partition_changes_test',
     'placement_test',

@@ -354,20 +354,15 @@ static void checkpoint_loaded(struct checkpoint_load *load)
         (is_whole ? search_step : job_begin)(ordering);
 }
 
-/* A new cluster has a generation of its own, which is not the one to restore from. */
+/* A cluster that has just been restored has no checkpoint of its own yet. */
 static void checkpoint_choose(struct ordering *ordering)
 {
-    struct backup_survey *survey = &ordering->survey;
+    const struct backup_survey *survey = &ordering->survey;
     struct uuid own = generation_noted(ordering->restorer->broker->catalog, NOTE_GENERATION);
     bool takes_own = false;
-    for (uint32_t i = 0; i < survey->generation_count && ordering->generation[0] == '\0'; i++) {
-        struct surveyed_generation *found = &survey->generations[i];
-        if (!uuid_equals(&found->generation.id, &own))
-            continue;
-        if (ordering->topic[0] == '\0')
-            found->checkpoint_count = 0;
-        takes_own = found->checkpoint_count > 0;
-    }
+    for (uint32_t i = 0; i < survey->generation_count; i++)
+        if (uuid_equals(&survey->generations[i].generation.id, &own))
+            takes_own = survey->generations[i].checkpoint_count > 0;
     (void)backup_survey_choose(survey, ordering->generation, takes_own ? &own : NULL,
                                ordering->checkpoint, &ordering->job.checkpoint, &ordering->failure);
 }
