@@ -54,6 +54,11 @@ TESTED_ELSEWHERE = {
     "broker/base/bucket.c": "it needs a bucket: tests/backup/object_test.c",
     "broker/backup/collector/id_set.c": "with its user: tests/backup/collector_test.c",
     "broker/backup/collector/marking.c": "a step of the sweep: tests/backup/collector_test.c",
+    **{f"broker/backup/{name}.c": "with the checkpoint that names it: tests/backup/checkpoint_test.c"
+       for name in ("checkpoint_extents", "generation", "tail")},
+    **{f"broker/backup/rounds/{name}.c": "a step of a round: tests/backup/rounds_test.c, rounds.sh"
+       for name in ("access", "assembly", "gone", "marks", "opening", "plan", "round", "status", "tails")},
+    "broker/handle/cluster/backup_round.c": "between nodes: tests/backup/rounds.sh",
     "broker/group/consumer/heartbeat.c": CONSUMERS,
     "broker/group/consumer/records.c": CONSUMERS,
     "broker/group/epochs/admission.c": CONSUMERS,

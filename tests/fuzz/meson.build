@@ -4,6 +4,7 @@ if meson.get_compiler('c').get_id() == 'clang'
     fuzz_targets = {
         'batch_fuzz': record_dep,
         'catalog_command_fuzz': catalog_dep,
+        'checkpoint_fuzz': backup_dep,
         'configuration_fuzz': catalog_dep,
         'decoded_fuzz': fs_dep,
         'environment_fuzz': daemon_dep,
@@ -44,6 +45,7 @@ if meson.get_compiler('c').get_id() == 'clang'
             c_args: ['-fsanitize=fuzzer', '-DFUZZ_CODEC=CODEC_' + name.to_upper()],
             link_args: '-fsanitize=fuzzer')
     endforeach
+    executable('checkpoint_seeds', 'checkpoint_seeds.c', dependencies: backup_dep)
     executable('frame_seeds', 'frame_seeds.c', dependencies: wire_samples_dep)
     executable('journal_seeds', 'journal_seeds.c', dependencies: log_fixture_dep)
     executable('manifest_seeds', 'manifest_seeds.c', dependencies: backup_dep)

@@ -6,6 +6,7 @@ foreach name : [
     'change_test',
     'coordinator_test',
     'expiry_test',
+    'hold_test',
     'load_test',
     'machine_test',
     'set_test',

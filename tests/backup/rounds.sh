@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Checkpoints of three nodes go on after the controller is killed, and a node that saves nothing is named.
+limit_seconds=180
+. "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/../cluster/cluster.sh"
+. "$(dirname "$0")/../cluster/clients.sh"
+
+bucket=$TEST_DIR/bucket
+mkdir "$bucket"
+
+health_says() {
+    grep -q "$2" "$(mount_of "$1")/.health"
+}
+has_no_trouble() {
+    local number
+    for number in "${NODES[@]}"; do
+        ! health_says "$number" '^backup' || return 1
+    done
+}
+# The newest checkpoint is whole, and younger than a tail that has the word.
+is_saved() {
+    local tail newest
+    tail=$(grep -rl "$1" "$bucket"/*/tails 2> /dev/null | head -n 1)
+    newest=$(printf '%s\n' "$bucket"/*/checkpoints/2* | tail -n 1)
+    [ -n "$tail" ] && [[ $newest != *-torn ]] && ! [ "$tail" -nt "$newest" ]
+}
+commit() {
+    local partition
+    for partition in 0 1 2; do
+        echo "$1-$partition" | kcat -P -b "$BOOTSTRAP" -t orders -p "$partition" -X transactional.id=copier 2> /dev/null || return 1
+    done
+}
+all_saved() {
+    is_saved "$1-0" && is_saved "$1-1" && is_saved "$1-2"
+}
+
+cluster_open 3
+cluster_start "topicfs.backup.url=$bucket" topicfs.backup.interval.ms=100 topicfs.backup.age.max.ms=1500 \
+    transaction.state.log.num.partitions=3 "${STEADY_LEADERS[@]}"
+make_topic orders 3
+check 'transactions are committed' commit first
+check 'a whole checkpoint has them' wait_for 20 all_saved first
+
+victim=$(settled controller)
+survivor=$((victim % 3 + 1))
+member_kill "$victim"
+check 'transactions go on without the controller' wait_for 40 commit second
+check 'a dead node that leads nothing tears no checkpoint' wait_for 30 all_saved second
+check_equal 'the new controller has uploaded nothing again' 1 "$(grep -rl first-0 "$bucket"/*/tails | wc -l)"
+check_equal 'there is one generation' 1 "$(find "$bucket" -name format | wc -l)"
+
+member_start "$victim" topicfs.backup.read.only=true
+make_topic late 3
+check 'a node that saves nothing is named' wait_for 30 health_says "$survivor" "node $victim.*topicfs.backup.read.only"
+member_stop "$victim"
+member_start "$victim"
+check 'the warning ends with its cause' wait_for 30 has_no_trouble
+finish
