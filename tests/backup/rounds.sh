@@ -18,12 +18,15 @@ has_no_trouble() {
         ! health_says "$number" '^backup' || return 1
     done
 }
-# The newest checkpoint is whole, and younger than a tail that has the word.
-is_saved() {
-    local tail newest
-    tail=$(grep -rl "$1" "$bucket"/*/tails 2> /dev/null | head -n 1)
-    newest=$(printf '%s\n' "$bucket"/*/checkpoints/2* | tail -n 1)
-    [ -n "$tail" ] && [[ $newest != *-torn ]] && ! [ "$tail" -nt "$newest" ]
+# Whether a whole round has begun since $1. The setting gives an idle cluster something to save.
+has_checkpoint_since() {
+    local newest
+    echo "$((RANDOM + 100000000))" > "$(mount_of "$(living)")/orders/.config/retention.ms"
+    newest=$(basename "$(printf '%s\n' "$bucket"/*/checkpoints/2* | tail -n 1)")
+    [[ $newest == 2???????-* && $newest != *-torn && $newest > $1 ]]
+}
+tails_with() {
+    grep -rl "$1" "$bucket"/*/tails | wc -l
 }
 commit() {
     local partition
@@ -31,8 +34,9 @@ commit() {
         echo "$1-$partition" | kcat -P -b "$BOOTSTRAP" -t orders -p "$partition" -X transactional.id=copier 2> /dev/null || return 1
     done
 }
-all_saved() {
-    is_saved "$1-0" && is_saved "$1-1" && is_saved "$1-2"
+is_saved() {
+    wait_for 30 has_checkpoint_since "$(date -u +%Y%m%d-%H%M%S-%3N)" || return 1
+    [ "$(tails_with "$1-0")" -gt 0 ] && [ "$(tails_with "$1-1")" -gt 0 ] && [ "$(tails_with "$1-2")" -gt 0 ]
 }
 
 cluster_open 3
@@ -40,14 +44,15 @@ cluster_start "topicfs.backup.url=$bucket" topicfs.backup.interval.ms=100 topicf
     transaction.state.log.num.partitions=3 "${STEADY_LEADERS[@]}"
 make_topic orders 3
 check 'transactions are committed' commit first
-check 'a whole checkpoint has them' wait_for 20 all_saved first
+check 'a whole checkpoint has them' is_saved first
+uploads=$(tails_with first-)
 
 victim=$(settled controller)
 survivor=$((victim % 3 + 1))
 member_kill "$victim"
 check 'transactions go on without the controller' wait_for 40 commit second
-check 'a dead node that leads nothing tears no checkpoint' wait_for 30 all_saved second
-check_equal 'the new controller has uploaded nothing again' 1 "$(grep -rl first-0 "$bucket"/*/tails | wc -l)"
+check 'a dead node that leads nothing tears no checkpoint' is_saved second
+check_equal 'the new controller has uploaded nothing again' "$uploads" "$(tails_with first-)"
 check_equal 'there is one generation' 1 "$(find "$bucket" -name format | wc -l)"
 
 member_start "$victim" topicfs.backup.read.only=true

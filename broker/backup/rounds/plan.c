@@ -58,8 +58,10 @@ static bool leaders_check(void *context, const struct catalog_topic *topic)
     const struct catalog *catalog = rounds->broker->catalog;
     struct catalog_partition partition;
     for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++) {
-        if (partition.leader >= 0 || restore_has_topic(catalog, topic))
+        if (partition.leader >= 0)
             continue;
+        if (restore_has_topic(catalog, topic))
+            break;
         round_note(&rounds->round, ERROR_LEADER_NOT_AVAILABLE, "%.200s/%d has no leader",
                    topic->name, i);
         rounds->round.is_torn = true;

@@ -333,7 +333,7 @@ static bool copy_step(struct tails *tails)
         error = log_read(log, mark->row.end_offset, most > 0 ? (size_t)most : 1, true,
                          LOG_READ_VISIBLE, &tails->lookup, &tails->slice);
     if (error != ERROR_NONE) {
-        if (error != ERROR_PENDING)
+        if (!log_lookup_is_pending(&tails->lookup))
             mark_leave(tails, error,
                        error == ERROR_OFFSET_OUT_OF_RANGE
                            ? "retention or compaction has changed it during the round"
