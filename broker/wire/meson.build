@@ -11,6 +11,7 @@ wire_apis = [
     'alter_share_group_offsets',
     'alter_user_scram_credentials',
     'api_versions',
+    'backup',
     'backup_round',
     'cluster_query',
     'consumer_group_describe',
