@@ -59,11 +59,11 @@ MAY_INCLUDE = {
     # committed bytes go to the log without a loop.
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
            "page", "schema", "registry"},
-    # A program of its own: a client of any Kafka cluster.
+    # A client of any Kafka cluster: a program of its own, and the connection of `topicfs backup`.
     "tools": {"base", "wire", "secure"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page",
-               "schema", "registry", "backup", "s3"},
+               "schema", "registry", "backup", "s3", "tools"},
 }
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.

@@ -3,6 +3,7 @@
 #include "backup/backup.h"
 
 #include "backup/collector/collector.h"
+#include "backup/commands.h"
 #include "backup/restore.h"
 #include "backup/rounds.h"
 #include "backup/tiers.h"
@@ -14,7 +15,8 @@
 
 /* Ends with NULL. */
 static const struct backup_part *const parts[] = {
-    &uploader_part, &collector_part, &rounds_part, &tiers_part, &restorer_part, NULL,
+    &uploader_part, &collector_part, &rounds_part, &tiers_part,
+    &restorer_part, &commands_part,  NULL,
 };
 
 enum error backup_new(struct broker *broker, struct bucket *bucket,

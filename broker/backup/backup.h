@@ -8,6 +8,7 @@
 #include "handle/cluster/backup_service.h"
 
 struct collector;
+struct commands;
 struct restorer;
 struct rounds;
 struct tiers;
@@ -28,9 +29,10 @@ struct backup {
     struct tiers *tiers;
     struct restorer *restorer;
     struct collector *collector;
+    struct commands *commands;
 };
 
-/* One of those five. `stop`, `idle` and `free` accept a part that `make` has not made. */
+/* One of those parts. `stop`, `idle` and `free` accept a part that `make` has not made. */
 struct backup_part {
     /* The partitions are assigned, but no log is open and nothing may be proposed yet. */
     enum error (*make)(struct backup *backup);

@@ -6,6 +6,7 @@ backup_sources = files(
     'collector/thinning.c',
     'checkpoint.c',
     'checkpoint_extents.c',
+    'commands.c',
     'generation.c',
     'listing.c',
     'manifest/format.c',

@@ -3,6 +3,8 @@
 #include "daemon/node.h"
 
 #include "base/assertion.h"
+#include "daemon/backup/command.h"
+#include "daemon/backup/files.h"
 #include "daemon/diagnose.h"
 #include "daemon/http_port.h"
 #include "daemon/mount_point.h"
@@ -74,6 +76,10 @@ int main(int argc, char **argv)
 {
     struct options options;
     bool is_reaped = reaper_start(argc, argv);
+    if (backup_command_is_meant(argc, argv))
+        return backup_command_run(argc, argv);
+    if (backup_files_is_meant(argc, argv))
+        return backup_files_run(argc, argv, is_reaped);
     if (is_mount_command(argc, argv))
         return run_mount_command(argv);
     if (options_parse(argc, argv, &options) != ERROR_NONE) {

@@ -7,6 +7,14 @@ daemon_sources = files(
     'access_settings.c',
     'archive.c',
     'background.c',
+    'backup/cluster.c',
+    'backup/command.c',
+    'backup/files.c',
+    'backup/forget.c',
+    'backup/list.c',
+    'backup/offline.c',
+    'backup/progress.c',
+    'backup/verify.c',
     'budgets.c',
     'call_filter.c',
     'certificates.c',
@@ -48,9 +56,9 @@ daemon_sources = files(
     'token_keys.c',
 )
 daemon_library = static_library('daemon', daemon_sources,
-    include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, seccomp, uv, threads])
+    include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, admin_dep, seccomp, uv, threads])
 daemon_dep = declare_dependency(link_with: daemon_library, include_directories: root_include,
-    dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, seccomp, uv, threads])
+    dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, admin_dep, seccomp, uv, threads])
 if is_variable('engine_dep')
     topicfs = executable('topicfs', 'main.c', install: true, pie: true,
         link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
@@ -63,7 +71,7 @@ executable('topicfs-mount', foreign_sources, install: true, pie: true, link_args
 
 # Only this name is installed. The names of Kafka's commands are links that the container's image adds.
 executable('topicfs-tools', tools_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
-    dependencies: [secure_dep, wire_dep, pcre2, rdkafka])
+    dependencies: [admin_dep, rdkafka])
 
 # Only for the archive (examples/container/pack.sh). Static, because the host's C library may be too old.
 executable('launcher', 'launcher.c', build_by_default: false, link_args: '-static')

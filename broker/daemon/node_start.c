@@ -9,6 +9,7 @@
 #include "base/report.h"
 #include "base/report_output.h"
 #include "daemon/access_settings.h"
+#include "daemon/backup/files.h"
 #include "daemon/notify.h"
 #include "daemon/reserve.h"
 #include "handle/security/access.h"
@@ -400,10 +401,11 @@ static void serve(struct node *node)
     reserve_begin(node);
     http_port_show_pages(node->http, node->control.monitor, &node->core.broker);
     node_readiness_update(node);
+    unsigned port = node->settings->listener_count == 0 ? 0 : net_port(node->net, 0);
     int64_t took_ns = executor_monotonic_ns(node->core.broker.executor) - node->started_ns;
     report(REPORT_INFO, "node_started", "",
            "node=%d port=%u data=%s mount=%s partitions=%u clean=%s took_ms=%lld",
-           node->core.broker.node_id, net_port(node->net, 0), node->settings->data_directory,
+           node->core.broker.node_id, port, node->settings->data_directory,
            node->mount == NULL ? "none" : node->settings->mount_point,
            catalog_partition_count(node->catalog),
            node->data.fresh || log_directory_was_clean(node->data.directory) ? "yes" : "no",
@@ -441,6 +443,8 @@ static void core_started_run(struct control_call *call)
         return;
     if (node->core_error != ERROR_NONE)
         node_start_failed(node, node->core_error, node->core_step);
+    else if (node->settings->backup_files != NULL)
+        backup_files_restore(node, serve);
     else
         serve(node);
 }

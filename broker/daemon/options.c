@@ -51,7 +51,9 @@ static const char documentation[] =
     "the report file anew.\n\n"
     "topicfs recover [OPTION...] makes the surviving nodes the cluster when its majority is lost "
     "for "
-    "good. It prints a plan, and changes nothing without --confirm: see topicfs-cluster(7).";
+    "good. It prints a plan, and changes nothing without --confirm: see topicfs-cluster(7).\n\n"
+    "topicfs backup status|now|restore|list|verify|forget looks after the backup, and topicfs "
+    "mount URL DIRECTORY shows it as files: see topicfs backup --help and topicfs-backup(7).";
 
 static bool append(char ***list, size_t *count, char *value)
 {
@@ -141,6 +143,9 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
                 argp_error(state, "recover takes no mount point");
             return 0;
         }
+        if (options->mount_point != NULL && strcmp(options->mount_point, "backup") == 0)
+            argp_error(state, "more than one mount point; in topicfs backup COMMAND the options "
+                              "follow the command");
         if (options->mount_point != NULL)
             argp_error(state, "more than one mount point");
         options->mount_point = argument;

@@ -192,6 +192,20 @@ static enum error load_config(const struct options *options, struct settings *se
     return error;
 }
 
+enum error settings_load_keys(const struct options *options, struct config_set **ret_config,
+                              struct failure *failure)
+{
+    struct settings settings = {0};
+    enum error error = config_set_new(&settings.config);
+    if (error == ERROR_NONE)
+        error = load_config(options, &settings, failure);
+    if (error == ERROR_NONE)
+        *ret_config = settings.config;
+    else
+        config_set_free(settings.config);
+    return error;
+}
+
 /* A key without a row is one of Apache Kafka's or of a plugin: it may hold anything. */
 static bool is_secret(const char *key)
 {

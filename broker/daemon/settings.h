@@ -30,6 +30,7 @@ struct settings {
     uint32_t listener_count;
     uint32_t node_listener; /* inter.broker.listener.name: where other nodes reach this one. */
     bool container;         /* --container: the node runs in the image. */
+    struct backup_files *backup_files; /* daemon/backup/files.h; NULL: an ordinary node. */
     bool insecure;
     bool kept_to_machine;  /* A listener without a host is on loopback only. */
     bool tells_neighbours; /* See net_listener_options. */
@@ -43,6 +44,10 @@ struct settings {
 enum error settings_load(const struct options *options, struct settings *ret_settings,
                          struct failure *failure);
 void settings_done(struct settings *settings);
+
+/* Only the keys, for commands that start no node. The caller frees them. */
+enum error settings_load_keys(const struct options *options, struct config_set **ret_config,
+                              struct failure *failure);
 
 /* Checks one key as a line of server.properties is checked, and sets it. */
 enum error settings_put_key(struct config_set *config, const char *key, const char *value,

@@ -3,6 +3,7 @@ handle_library = static_library('handle', files(
     'broker.c',
     'cluster/alter_partition_reassignments.c',
     'cluster/alter_replica_log_dirs.c',
+    'cluster/backup_request.c',
     'cluster/cluster_cause.c',
     'cluster/cluster_events.c',
     'cluster/cluster_nodes.c',

@@ -3,6 +3,7 @@
 #include "handle/request.h"
 
 #include "base/assertion.h"
+#include "handle/cluster/backup_request.h"
 #include "handle/cluster/backup_service.h"
 #include "handle/handlers.h"
 #include "handle/security/access.h"
@@ -25,7 +26,7 @@
 /* Who may ask. */
 enum audience {
     FOR_CLIENTS, /* Everybody; advertised. Of the others a client learns nothing. */
-    FOR_ANYBODY, /* The handshake. */
+    FOR_ANYBODY, /* The handshake, and `topicfs backup`. */
     FOR_GUESTS,  /* Whoever proved the cluster's token. */
     FOR_NODES    /* Members of the cluster. */
 };
@@ -115,6 +116,7 @@ static const struct handler_row rows[] = {
     {API_ALTER_REPLICA_LOG_DIRS, handle_alter_replica_log_dirs, FOR_CLIENTS, 0},
     {API_ADD_RAFT_VOTER, handle_add_raft_voter, FOR_CLIENTS, 0},
     {API_REMOVE_RAFT_VOTER, handle_remove_raft_voter, FOR_CLIENTS, 0},
+    {API_BACKUP, handle_backup, FOR_ANYBODY, 0},
     {API_PEER_HELLO, handle_peer_hello, FOR_ANYBODY, 0},
     {API_PEER_PROOF, handle_peer_proof, FOR_ANYBODY, 0},
     {API_PROPOSE, handle_propose, FOR_NODES, offsetof(struct propose_response, error_code)},

@@ -92,7 +92,6 @@ enum error net_open(const struct net_options *options, struct net **ret_net,
                     struct failure *failure)
 {
     limits_check(&options->limits);
-    ASSERT(options->listener_count > 0);
     struct net *net = memory_allocate(sizeof *net);
     if (net == NULL)
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "open the port");

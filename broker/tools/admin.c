@@ -25,8 +25,8 @@ void admin_open(struct admin *admin, struct tool *tool)
 
 void admin_close(struct admin *admin)
 {
-    connection_close(&admin->bootstrap);
-    connection_close(&admin->other);
+    connection_disconnect(&admin->bootstrap);
+    connection_disconnect(&admin->other);
     security_done(&admin->security);
 }
 
@@ -40,14 +40,14 @@ void *admin_try(struct admin *admin, const char *address, enum api_key key, cons
 {
     struct connection *connection = address == NULL ? &admin->bootstrap : &admin->other;
     if (address != NULL && connection->is_open && strcmp(address, connection->address) != 0)
-        connection_close(connection);
+        connection_disconnect(connection);
     if (!connection->is_open)
         connection->address =
             address != NULL ? address : admin->brokers[admin->attempt++ % admin->broker_count];
     connection->deadline_ms =
         tool_now_ms() + (admin->request_timeout_ms < admin->timeout_ms ? admin->request_timeout_ms
                                                                        : admin->timeout_ms);
-    void *response = connection->is_open || connection_open(connection)
+    void *response = connection->is_open || connection_connect(connection)
                          ? connection_call(connection, key, request)
                          : NULL;
     if (response == NULL)

@@ -14,7 +14,7 @@
 
 enum { RESPONSE_BYTES_MAX = 100 << 20, CONNECT_MS_MAX = 10000 };
 
-void connection_close(struct connection *connection)
+void connection_disconnect(struct connection *connection)
 {
     SSL_free(connection->tls);
     if (connection->is_open)
@@ -26,7 +26,7 @@ void connection_close(struct connection *connection)
 static bool lost(struct connection *connection, const char *problem)
 {
     connection->problem = problem;
-    connection_close(connection);
+    connection_disconnect(connection);
     return false;
 }
 
@@ -185,6 +185,8 @@ static void *exchange(struct connection *connection, const struct api *api, int1
 int16_t connection_version(const struct connection *connection, enum api_key key)
 {
     const struct api *api = api_find((int16_t)key);
+    if ((int)key >= API_KEY_OWN_MIN)
+        return api->version_max; /* A node does not advertise the requests of topicfs. */
     for (uint32_t i = 0; i < connection->versions->api_keys_count; i++) {
         const struct api_versions_response_api_version *offer = &connection->versions->api_keys[i];
         if (offer->api_key != (int16_t)key)
@@ -206,7 +208,7 @@ void *connection_call(struct connection *connection, enum api_key key, const voi
     return exchange(connection, api, version, request);
 }
 
-bool connection_open(struct connection *connection)
+bool connection_connect(struct connection *connection)
 {
     const char *address = connection->address, *colon = strrchr(address, ':');
     int brackets = address[0] == '[' && colon - address >= 2;

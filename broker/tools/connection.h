@@ -26,8 +26,8 @@ struct connection {
 };
 
 /* False: a later attempt may succeed. A refused certificate or login ends the process. */
-bool connection_open(struct connection *connection);
-void connection_close(struct connection *connection);
+bool connection_connect(struct connection *connection);
+void connection_disconnect(struct connection *connection);
 
 /* The newest version that both sides have; -1 if there is none. */
 int16_t connection_version(const struct connection *connection, enum api_key key);
@@ -35,7 +35,7 @@ int16_t connection_version(const struct connection *connection, enum api_key key
 /* The decoded response, in the tool's arena. NULL: the connection has failed and is closed. */
 void *connection_call(struct connection *connection, enum api_key key, const void *request);
 
-/* For connection_open: the SASL exchange. False as there. */
+/* For connection_connect: the SASL exchange. False as there. */
 bool connection_login(struct connection *connection);
 
 #endif

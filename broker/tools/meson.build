@@ -1,18 +1,19 @@
+# `topicfs backup` talks to a cluster through these too.
+admin_needs = [secure_dep, wire_dep, pcre2]
+admin_library = static_library('admin', files('admin.c', 'connection.c', 'login.c', 'properties.c', 'tool.c'),
+    include_directories: root_include, dependencies: admin_needs)
+admin_dep = declare_dependency(link_with: admin_library, include_directories: root_include, dependencies: admin_needs)
+
 # broker/daemon links the program, so that it lies beside the others.
 tools_sources = files(
     'acls.c',
-    'admin.c',
     'cluster.c',
     'configs.c',
-    'connection.c',
     'console.c',
     'console_consumer.c',
     'console_producer.c',
     'groups.c',
-    'login.c',
     'main.c',
-    'properties.c',
-    'tool.c',
     'topic_description.c',
     'topics.c',
 )

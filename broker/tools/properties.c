@@ -129,7 +129,7 @@ void properties_warn_unused(struct properties *properties, const char *prefix)
 char **properties_brokers(struct properties *properties, uint32_t *ret_count)
 {
     struct tool *tool = properties->tool;
-    const char *list = properties_take(properties, "bootstrap.servers", NULL);
+    const char *list = properties_take(properties, "bootstrap.servers", tool->default_brokers);
     if (list == NULL || tool_has(tool, "bootstrap-server"))
         list = tool_required(tool, "bootstrap-server");
     char **brokers = tool_split(tool, list, ',', ret_count);

@@ -16,7 +16,8 @@ struct tool_argument {
 
 struct tool {
     const char *name;
-    const char *error_prefix; /* If set, errors also go to standard output, behind this text. */
+    const char *error_prefix;    /* If set, errors also go to standard output, behind this text. */
+    const char *default_brokers; /* NULL: the user must name them. */
     struct tool_argument *arguments;
     uint32_t argument_count;
     struct arena arena;

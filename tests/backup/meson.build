@@ -11,6 +11,8 @@ foreach name : [
     'thinning_test',
     'tiers_test',
     'uploader_test',
+    'survey_test',
+    'verify_test',
 ]
     test(name, executable(name, name + '.c', dependencies: backup_fixture_dep), suite: 'unit')
 endforeach

@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Any node can look, and can begin or cancel a restore. A save is passed on to the controller. It
+ * may take hours, so it outlives its requests, which only ask how far it is. */
+#include "backup/commands.h"
+
+#include "backup/generation.h"
+#include "backup/restore.h"
+#include "backup/rounds.h"
+#include "base/memory.h"
+#include "handle/cluster/backup_request.h"
+#include "handle/handlers.h"
+#include "handle/security/audit_request.h"
+#include "wire/api_backup.h"
+#include "wire/call.h"
+
+enum { SAVES_MAX = 64, PASS_ON_MS = 5000 };
+
+struct saving {
+    struct rounds_save save;
+    int64_t id;
+    int64_t asked_ms;
+    enum { SAVING_FREE, SAVING_RUNS, SAVING_ENDED } state;
+};
+
+struct commands {
+    struct saving saves[SAVES_MAX];
+};
+
+/* A request that waits. It lives in the request's arena. */
+struct waiting {
+    struct backup *backup;
+    struct request *request;
+    struct call call;
+    struct restore_order order;
+};
+
+/* ---- answers ---- */
+
+static struct slice text_keep(struct request *request, const char *text, bool *is_complete)
+{
+    struct slice copy = arena_copy(&request->arena, slice_of(text));
+    *is_complete = *is_complete && !slice_is_null(copy);
+    return copy;
+}
+
+static struct slice id_keep(struct request *request, struct uuid id, bool *is_complete)
+{
+    char hex[OBJECT_HEX_BYTES];
+    object_hex(&id, hex);
+    return text_keep(request, uuid_is_zero(&id) ? "" : hex, is_complete);
+}
+
+static bool troubles_fill(const struct backup_status *status, struct request *request)
+{
+    struct backup_response *response = request->response;
+    response->troubles =
+        arena_allocate_array(&request->arena, BACKUP_JOBS, sizeof *response->troubles);
+    bool is_complete = response->troubles != NULL;
+    for (enum backup_job job = 0; is_complete && job < BACKUP_JOBS; job++) {
+        const struct failure *trouble = &status->troubles[job];
+        if (job == BACKUP_JOB_CHECKPOINTS && trouble->code == ERROR_NONE)
+            trouble = &status->round;
+        if (trouble->code != ERROR_NONE)
+            response->troubles[response->troubles_count++] = (struct backup_response_trouble){
+                slice_of(backup_job_name(job)), text_keep(request, trouble->where, &is_complete)};
+    }
+    return is_complete;
+}
+
+static bool restore_fill(const struct backup *backup, struct request *request)
+{
+    struct backup_response *response = request->response;
+    struct restore_progress progress;
+    bool is_complete = true;
+    restore_progress(backup, &progress);
+    response->restore_state = (int8_t)progress.state;
+    response->restore_checkpoint = text_keep(request, progress.checkpoint.text, &is_complete);
+    response->restore_checkpoint_ms = progress.checkpoint.time_ms;
+    response->restore_generation = id_keep(request, progress.checkpoint.generation, &is_complete);
+    response->restore_topic = text_keep(request, progress.topic, &is_complete);
+    response->restore_started_ms = progress.started_ms;
+    response->restore_bytes_done = progress.bytes_done;
+    response->restore_bytes = progress.bytes_all;
+    response->restore_partitions_done = (int32_t)progress.partitions_done;
+    response->restore_partitions_failed = (int32_t)progress.partitions_failed;
+    response->restore_partitions = (int32_t)progress.partitions_all;
+    response->restore_failure = text_keep(
+        request, progress.failure.code == ERROR_NONE ? "" : progress.failure.where, &is_complete);
+    return is_complete;
+}
+
+static void answer(const struct backup *backup, struct request *request, const char *checkpoint)
+{
+    const struct backup_status *status = &backup->service.status;
+    const struct broker *broker = backup->broker;
+    struct backup_response *response = request->response;
+    bool is_complete = troubles_fill(status, request) && restore_fill(backup, request);
+    response->checkpoint = text_keep(request, checkpoint, &is_complete);
+    response->node_id = broker->node_id;
+    response->url = text_keep(request, backup->bucket->url, &is_complete);
+    response->is_read_only = backup->bucket->is_read_only;
+    response->generation =
+        id_keep(request, generation_noted(broker->catalog, NOTE_GENERATION), &is_complete);
+    response->now_ms = executor_wall_clock_ms(broker->executor);
+    response->current_ms = status->current_ms;
+    response->whole_ms = status->whole_ms;
+    response->newest_checkpoint = text_keep(request, status->checkpoint, &is_complete);
+    request_end(request, is_complete);
+}
+
+static void refuse(struct request *request, enum error error, const struct failure *failure)
+{
+    backup_request_refuse(request, error,
+                          failure->code == ERROR_NONE ? error_text(error) : failure->where);
+}
+
+/* A node that passes a request on has audited it for its user. */
+static void audit(const struct request *request, const char *topic, const char *change)
+{
+    if (request->requester.peer_node_id == PEER_CLIENT)
+        audit_done(request, topic[0] == '\0' ? "CLUSTER" : "TOPIC", slice_of(topic),
+                   slice_of(change));
+}
+
+/* ---- saving ---- */
+
+static void saved(struct rounds_save *save)
+{
+    container_of(save, struct saving, save)->state = SAVING_ENDED;
+}
+
+/* The save with this id, else the place that was unused for longest. NULL: all are running. */
+static struct saving *saving_find(struct commands *commands, int64_t id)
+{
+    struct saving *spare = NULL;
+    for (struct saving *each = commands->saves; each < commands->saves + SAVES_MAX; each++) {
+        if (each->state != SAVING_FREE && each->id == id)
+            return each;
+        if (each->state != SAVING_RUNS && (spare == NULL || each->asked_ms < spare->asked_ms))
+            spare = each;
+    }
+    if (spare != NULL)
+        *spare = (struct saving){.id = id, .save.done = saved};
+    return spare;
+}
+
+static void save_here(struct backup *backup, struct request *request)
+{
+    const struct backup_request *body = request->body;
+    struct backup_response *response = request->response;
+    struct saving *saving = saving_find(backup->commands, body->save_id);
+    if (saving == NULL) {
+        backup_request_refuse(request, ERROR_NOT_CONTROLLER, "too many other saves are waiting");
+        return;
+    }
+    saving->asked_ms = executor_monotonic_ms(backup->broker->executor);
+    if (saving->state == SAVING_FREE) {
+        saving->state = SAVING_RUNS;
+        response->has_begun = true;
+        audit(request, "", "save");
+        rounds_save_start(backup, &saving->save);
+    }
+    response->saved_bytes = saving->save.saved_bytes;
+    response->left_bytes = saving->save.left_bytes;
+    if (saving->state == SAVING_RUNS) {
+        answer(backup, request, "");
+        return;
+    }
+    if (saving->save.error == ERROR_NONE)
+        answer(backup, request, saving->save.name.text);
+    else
+        refuse(request, saving->save.error, &saving->save.failure);
+    *saving = (struct saving){0};
+}
+
+static void controller_answered(struct call *call)
+{
+    struct waiting *waiting = container_of(call, struct waiting, call);
+    struct request *request = waiting->request;
+    struct backup_response *response = request->response;
+    const struct backup_response *theirs = call->response;
+    char text[sizeof(struct failure)];
+    if (call->error != ERROR_NONE) {
+        backup_request_refuse(request, ERROR_NOT_CONTROLLER, "the controller does not answer");
+    } else if (theirs->error_code != 0) {
+        (void)snprintf(text, sizeof text, "controller %d: %.*s", call->node_id,
+                       SLICE_PRINT(theirs->error_message));
+        backup_request_refuse(request, error_from_kafka(theirs->error_code), text);
+    } else {
+        if (theirs->has_begun)
+            audit(request, "", "save");
+        response->has_begun = theirs->has_begun;
+        response->saved_bytes = theirs->saved_bytes;
+        response->left_bytes = theirs->left_bytes;
+        (void)snprintf(text, sizeof text, "%.*s", SLICE_PRINT(theirs->checkpoint));
+        answer(waiting->backup, request, text);
+    }
+    call_done(call);
+}
+
+static void save(struct waiting *waiting)
+{
+    struct request *request = waiting->request;
+    struct broker *broker = request->broker;
+    int32_t controller = broker_controller_id(broker);
+    if (controller == broker->node_id) {
+        save_here(waiting->backup, request);
+    } else if (controller < 0 || request->requester.peer_node_id != PEER_CLIENT) {
+        /* Passing on another node's request could go round. */
+        backup_request_refuse(request, ERROR_NOT_CONTROLLER, "the cluster has no controller");
+    } else {
+        call_init(&waiting->call, broker->caller, request->api, controller, CALL_CONTROL,
+                  PASS_ON_MS);
+        waiting->call.body = request->body;
+        waiting->call.done = controller_answered;
+        call_start(broker->executor, &waiting->call);
+    }
+}
+
+/* ---- restoring ---- */
+
+static void ordered(struct restore_order *order)
+{
+    struct waiting *waiting = container_of(order, struct waiting, order);
+    struct request *request = waiting->request;
+    const struct backup_request *body = request->body;
+    char change[TOPIC_NAME_BYTES_MAX + 2 * CHECKPOINT_NAME_BYTES];
+    if (order->error != ERROR_NONE) {
+        refuse(request, order->error, &order->failure);
+        return;
+    }
+    (void)snprintf(change, sizeof change, "restore checkpoint=%s%s%s", order->name.text,
+                   order->new_name[0] == '\0' ? "" : " as=", order->new_name);
+    audit(request, order->topic, body->action == BACKUP_CANCEL ? "cancel restore" : change);
+    answer(waiting->backup, request, order->name.text);
+}
+
+/* NULL: it is no name. */
+static const char *name_keep(struct request *request, struct slice name, bool *is_complete)
+{
+    if (name.size == 0)
+        return "";
+    if (name.size > 2 * TOPIC_NAME_BYTES_MAX || memchr(name.data, '\0', name.size) != NULL)
+        return NULL;
+    const char *copy = (const char *)arena_copy(&request->arena, name).data;
+    *is_complete = *is_complete && copy != NULL;
+    return copy;
+}
+
+static void restore(struct waiting *waiting)
+{
+    struct request *request = waiting->request;
+    const struct backup_request *body = request->body;
+    struct restore_order *order = &waiting->order;
+    bool is_complete = true;
+    *order =
+        (struct restore_order){.generation = name_keep(request, body->generation, &is_complete),
+                               .checkpoint = name_keep(request, body->checkpoint, &is_complete),
+                               .topic = name_keep(request, body->topic, &is_complete),
+                               .new_name = name_keep(request, body->new_name, &is_complete),
+                               .skips_damage = body->skips_damage,
+                               .done = ordered};
+    if (!is_complete)
+        request_fail(request);
+    else if (order->generation == NULL || order->checkpoint == NULL || order->topic == NULL ||
+             order->new_name == NULL)
+        backup_request_refuse(request, ERROR_INVALID_REQUEST, "a name is too long, or has a NUL");
+    else if (body->action == BACKUP_CANCEL)
+        restore_cancel(waiting->backup, order);
+    else
+        restore_begin(waiting->backup, order);
+}
+
+static void command(struct backup_service *service, struct request *request)
+{
+    struct backup *backup = container_of(service, struct backup, service);
+    const struct backup_request *body = request->body;
+    struct waiting *waiting = arena_allocate(&request->arena, sizeof *waiting);
+    if (waiting == NULL) {
+        request_fail(request);
+        return;
+    }
+    *waiting = (struct waiting){.backup = backup, .request = request};
+    if (!backup->is_started || backup->is_stopped)
+        backup_request_refuse(request, ERROR_NOT_CONTROLLER, "the node is starting or stopping");
+    else if (body->action == BACKUP_LOOK)
+        answer(backup, request, "");
+    else if (catalog_level(backup->broker->catalog) < CATALOG_LEVEL_BACKUP)
+        /* A new cluster reaches the level a moment after its start. */
+        backup_request_refuse(request, ERROR_NOT_CONTROLLER,
+                              "not every node is known to run a release that has backups");
+    else if (body->action == BACKUP_SAVE)
+        save(waiting);
+    else
+        restore(waiting);
+}
+
+/* ---- the part ---- */
+
+static enum error commands_make(struct backup *backup)
+{
+    backup->service.command = command;
+    backup->commands = memory_allocate(sizeof *backup->commands);
+    return backup->commands == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+static void commands_stop(struct backup *backup)
+{
+    for (size_t i = 0; backup->commands != NULL && i < SAVES_MAX; i++)
+        if (backup->commands->saves[i].state == SAVING_RUNS)
+            rounds_save_cancel(backup, &backup->commands->saves[i].save);
+}
+
+static bool commands_idle(const struct backup *backup)
+{
+    for (size_t i = 0; backup->commands != NULL && i < SAVES_MAX; i++)
+        if (backup->commands->saves[i].state == SAVING_RUNS)
+            return false;
+    return true;
+}
+
+static void commands_free(struct backup *backup)
+{
+    memory_free(backup->commands);
+    backup->commands = NULL;
+}
+
+const struct backup_part commands_part = {
+    .make = commands_make, .stop = commands_stop, .idle = commands_idle, .free = commands_free};

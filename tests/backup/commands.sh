@@ -1,0 +1,141 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# topicfs backup and topicfs mount with a directory as the bucket: save, look, damage, restore, forget.
+. "$(dirname "$0")/../harness.sh"
+
+needs kcat fusermount3
+bucket=$TEST_DIR/bucket files=$TEST_DIR/files
+settings=("topicfs.backup.url=$bucket" topicfs.backup.piece.bytes=20000 topicfs.http.listener=none topicfs.audit=true)
+mkdir "$bucket" "$files" "$TEST_DIR/tmp"
+cd "$TEST_DIR" || exit
+
+# Both run `topicfs backup`, keep its output in the file said, and print its exit status.
+offline() {
+    "$TOPICFS" backup "$@" > said 2>&1
+    echo $?
+}
+ask() {
+    offline "$@" --bootstrap-server "$BOOTSTRAP"
+}
+# WORDS STATUS PATTERN ACTUAL_STATUS
+check_said() {
+    if [ "$2" = "$4" ] && grep -Eq -- "$3" said; then pass "$1"; else fail "$1 (status $4: $(head -c 900 said))"; fi
+}
+now() {
+    "$TOPICFS" backup now --bootstrap-server "$BOOTSTRAP"
+}
+show() {
+    TMPDIR=$TEST_DIR/tmp "$TOPICFS" mount "$@" "$files"
+}
+nothing_is_left() {
+    [ -z "$(ls "$TEST_DIR/tmp")" ]
+}
+pieces_are_saved() {
+    [ -n "$(find "$bucket" -path '*/manifests/*' -type f)" ] && now > /dev/null &&
+        [ "$(find "$bucket" -path '*/pieces/*' -type f -printf '%s\n' | awk '{ sum += $1 } END { print sum + 0 }')" -ge 100000 ]
+}
+
+# ---- the command line ----
+check_said 'the help names the commands' 0 'forget +Removes' "$(offline --help)"
+check_said 'and each has its own' 0 'Usage: topicfs backup restore' "$(offline restore --help)"
+check_said 'an unknown command is a mistake' 2 "unknown command 'resotre'" "$(offline resotre)"
+check_said 'an empty topic never means the whole cluster' 2 'empty' "$(offline restore --topic '')"
+check_said '--as needs a topic' 2 'needs --topic' "$(offline restore --as x)"
+check_said 'an empty directory is no backup' 1 'holds no backup' "$(offline verify bucket)"
+check_error 'without a command, backup is a mount point' "mount point $TEST_DIR/backup" \
+    "$TOPICFS" backup --override "log.dirs=$TEST_DIR/data"
+choose_port
+users=$BOOTSTRAP reservation=$PORT_RESERVATION
+trap 'rmdir "$reservation"; clean_up' EXIT
+choose_port
+check_said 'a cluster that is not there is named' 1 "gave up.*$BOOTSTRAP" "$(ask status --timeout 1)"
+
+# ---- saving and looking ----
+start_node "${settings[@]}" "listeners=PLAINTEXT://$BOOTSTRAP,SASL_PLAINTEXT://$users" super.users=User:ANONYMOUS \
+    'listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required user_ann="secret";' \
+    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer sasl.enabled.mechanisms=PLAIN \
+    group.initial.rebalance.delay.ms=0
+mkdir "$MOUNT/orders" "$MOUNT/old"
+seq 1000000 1020000 | tee expected | kcat -P -b "$BOOTSTRAP" -t orders -p 0 -X batch.num.messages=500
+echo early > "$MOUNT/old/0"
+kcat -q -b "$BOOTSTRAP" -G readers -o beginning -c 5 orders > /dev/null
+first=$(now)
+check 'now prints the name of a checkpoint' test -f "$bucket"/*/checkpoints/"$first"
+check 'the pieces are saved' wait_for 20 pieces_are_saved
+generation=$(ls "$bucket")
+rmdir "$MOUNT/old"
+echo last | tee -a expected >> "$MOUNT/orders/0"
+second=$(now)
+check_said 'status has the generation' 0 "^generation +$generation" "$(ask status)"
+check_said 'list has the topics' 0 '^  orders +1 +20002$' "$(offline list bucket)"
+check 'and the one in the trash' grep -q '^  old@.*in the trash' said
+echo "topicfs.backup.url=$bucket" > node.properties
+check_said "a node's file names the backup too" 0 "topics of checkpoint $first" "$(offline list -c node.properties --checkpoint "$first")"
+check_said 'a time before the backup is refused' 1 'no whole checkpoint that old' "$(offline list bucket --checkpoint -2d)"
+check_said 'verify finds it sound' 0 'is sound' "$(offline verify "$bucket")"
+check_said 'and all its checkpoints' 0 'checkpoints are sound' "$(offline verify bucket --all)"
+
+# ---- access rules ----
+printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN \
+    'sasl.jaas.config=PlainLoginModule required username="ann" password="secret";' > ann.properties
+ann=(--bootstrap-server "$users" --command-config ann.properties)
+check_said 'looking needs a right' 1 'needs DESCRIBE' "$(offline status "${ann[@]}")"
+echo 'CLUSTER LITERAL kafka-cluster ALLOW DESCRIBE * User:ann' > "$MOUNT/.acls"
+check_said 'with which a user sees the status' 0 '^url' "$(offline status "${ann[@]}")"
+check_said 'but may not save' 1 'needs ALTER' "$(offline now "${ann[@]}")"
+check 'the audit has the refusal' wait_for 5 grep -qs 'User:ann.*"Backup".*AUTHORIZATION_FAILED' "$MOUNT/__audit/0"
+
+# ---- one topic ----
+check_said 'a topic comes back under another name' 0 "^restored topic copy from checkpoint $second" \
+    "$(ask restore --topic orders --as copy --checkpoint "$second")"
+check_same 'with its records' expected "$MOUNT/copy/0"
+check_said 'a topic that exists is not overwritten' 1 'orders' "$(ask restore --topic orders)"
+check_said 'there is nothing to cancel' 1 'restore' "$(ask restore --cancel)"
+check 'the audit has the restore' wait_for 5 grep -qs "restore checkpoint=$second as=copy" "$MOUNT/__audit/0"
+check_said 'a living generation is not forgotten' 1 'seems alive' "$(offline forget "$generation" bucket --yes)"
+committed=$(cat "$MOUNT/.groups/readers/orders/0")
+kill_node
+mv data data.lost
+
+# ---- as files ----
+before=$(find "$bucket" -type f -printf '%p %T@\n' | sort)
+check 'the backup is mounted without a node' show -o "checkpoint=$second" "$bucket"
+check_same 'it has the records' expected "$files/orders/0"
+check_equal 'their size' "$(stat -c %s expected)" "$(stat -c %s "$files/orders/0")"
+check_equal 'and the offsets of groups' "$committed" "$(cat "$files/.groups/readers/orders/0")"
+check_error 'it is read-only' 'Read-only' append_line "$files/orders/0" more
+fusermount3 -u "$files"
+check 'umount removes the temporary directory' wait_for 10 nothing_is_left
+check_error 'an unknown checkpoint is refused' "no checkpoint 'soon'" show -o checkpoint=soon ./bucket
+check 'which leaves nothing either' wait_for 10 nothing_is_left
+check_equal 'the bucket is as it was' "$before" "$(find "$bucket" -type f -printf '%p %T@\n' | sort)"
+
+# ---- damage ----
+cp -a bucket whole
+find "$bucket" -path '*/pieces/*' -type f > pieces
+while read -r piece; do printf XXXX | dd of="$piece" bs=1 seek=200 conv=notrunc status=none; done < pieces
+check_said 'verify names a damaged piece' 3 '^orders/0, offsets 0 to [0-9]+: [0-9a-f]+/pieces/.* is damaged' \
+    "$(offline verify bucket --checkpoint "$second")"
+check 'and goes on after it' [ "$(grep -c 'is damaged' said)" -gt 2 ]
+xargs rm < pieces
+check_said 'and a missing one' 3 '^orders/0, offsets 0 to .* is missing' "$(offline verify bucket --checkpoint "$second")"
+
+# ---- the whole cluster ----
+start_node "${settings[@]}"
+check_said 'a restore says what has failed' 3 'failed, such as: .*/pieces/' "$(ask restore --checkpoint "$second")"
+check_said 'and so does status' 3 '^restore +stuck' "$(ask status)"
+cp -a "whole/$generation/pieces" "bucket/$generation/"
+check_said 'it goes on once the objects are back' 0 "^restored the cluster from checkpoint $second" "$(ask restore)"
+check_same 'with the records' expected "$MOUNT/orders/0"
+now > /dev/null
+check_said 'list shows the descent' 0 "restored from ${generation:0:8}" "$(offline list bucket)"
+
+# ---- forgetting ----
+quickly=(--override topicfs.backup.interval.ms=10)
+check_said 'forget wants a confirmation' 1 'not confirmed' "$(offline forget "${generation:0:8}" bucket "${quickly[@]}" <<< yes)"
+check_said 'and removes the old generation after it' 0 "removed generation $generation" \
+    "$(offline forget "${generation:0:8}" bucket "${quickly[@]}" <<< "${generation:0:8}")"
+check_equal 'no object of it is left' '' "$(find "$bucket" -path "*/$generation/*" -type f)"
+check_said 'the new one is sound without it' 0 'sound' "$(offline verify bucket --all)"
+stop_node
+finish
