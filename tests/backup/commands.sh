@@ -53,7 +53,7 @@ check_said 'a cluster that is not there is named' 1 "gave up.*$BOOTSTRAP" "$(ask
 # ---- saving and looking ----
 start_node "${settings[@]}" "listeners=PLAINTEXT://$BOOTSTRAP,SASL_PLAINTEXT://$users" super.users=User:ANONYMOUS \
     'listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required user_ann="secret";' \
-    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer sasl.enabled.mechanisms=PLAIN \
+    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer topicfs.insecure=true \
     group.initial.rebalance.delay.ms=0
 mkdir "$MOUNT/orders" "$MOUNT/old"
 seq 1000000 1020000 | tee expected | kcat -P -b "$BOOTSTRAP" -t orders -p 0 -X batch.num.messages=500
