@@ -44,8 +44,10 @@ static void mark(struct marking *marking, const struct uuid *generation, const s
 
 /* ---- manifests ---- */
 
-static void root_add(struct marking *marking, struct marking_root root)
+static void root_add(struct marking *marking, struct marking_root root, bool is_needed)
 {
+    if (is_needed)
+        fail(marking, id_set_add(&marking->needed, &root.head.id), NULL);
     if (uuid_is_zero(&root.head.id) || id_set_has(&marking->seen, &root.head.id))
         return;
     if (marking->root_count == marking->root_capacity) {
@@ -78,25 +80,13 @@ static int root_compare(const void *left, const void *right)
     return order != 0 ? order : memcmp(a->head.id.bytes, b->head.id.bytes, UUID_BYTES);
 }
 
-static void mark_pieces(struct marking *marking, const struct log_piece *pieces, uint32_t count)
-{
-    for (uint32_t i = 0; i < count; i++)
-        mark(marking, &pieces[i].generation, &pieces[i].id);
-}
-
+/* The pieces that the load has omitted were marked with an earlier manifest of the lane. */
 static void mark_manifest(struct marking *marking, const struct manifest *manifest)
 {
-    uint32_t at = 0;
-    for (uint32_t i = 0; i < manifest->page_count; at += manifest->pages[i++].piece_count) {
-        const struct manifest_page *page = &manifest->pages[i];
-        if (id_set_has(&marking->seen, &page->id))
-            continue;
-        fail(marking, id_set_add(&marking->seen, &page->id), NULL);
-        mark(marking, &manifest->head.generation, &page->id);
-        mark_pieces(marking, manifest->pieces + at, page->piece_count);
-    }
-    if (at < manifest->piece_count)
-        mark_pieces(marking, manifest->pieces + at, manifest->piece_count - at);
+    for (uint32_t i = 0; i < manifest->page_count; i++)
+        mark(marking, &manifest->head.generation, &manifest->pages[i].id);
+    for (uint32_t i = 0; i < manifest->piece_count; i++)
+        mark(marking, &manifest->pieces[i].generation, &manifest->pieces[i].id);
 }
 
 static void manifest_loaded(struct manifest_load *load);
@@ -116,6 +106,7 @@ static void lane_go_on(struct marking_lane *lane)
     lane->load = (struct manifest_load){.bucket = marking->bucket,
                                         .head = marking->roots[lane->next++].head,
                                         .known = lane->known,
+                                        .omits_known = true,
                                         .done = manifest_loaded};
     marking->running++;
     manifest_load_start(&lane->load);
@@ -126,7 +117,9 @@ static void manifest_loaded(struct manifest_load *load)
     struct marking_lane *lane = container_of(load, struct marking_lane, load);
     struct marking *marking = lane->marking;
     marking->running--;
-    fail_reading(marking, &load->head.generation, load->error, &load->failure);
+    /* A cluster that was restored from an old checkpoint may name a manifest that has gone. */
+    if (load->error != ERROR_NOT_FOUND || id_set_has(&marking->needed, &load->head.id))
+        fail_reading(marking, &load->head.generation, load->error, &load->failure);
     if (load->error == ERROR_NONE) {
         mark_manifest(marking, load->manifest);
         manifest_free(lane->known);
@@ -142,8 +135,10 @@ static bool add_topic_roots(void *context, const struct catalog_topic *topic)
 {
     struct marking *marking = context;
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
-        root_add(marking, (struct marking_root){topic->id, i,
-                                                manifest_head_of(marking->catalog, &topic->id, i)});
+        root_add(
+            marking,
+            (struct marking_root){topic->id, i, manifest_head_of(marking->catalog, &topic->id, i)},
+            true);
     return marking->error == ERROR_NONE;
 }
 
@@ -168,7 +163,8 @@ static void mark_checkpoint(struct marking *marking, const struct checkpoint *ch
         mark(marking, &checkpoint->name.generation, &checkpoint->tails[i].id);
     for (uint32_t i = 0; i < checkpoint->row_count; i++) {
         const struct checkpoint_row *row = &checkpoint->rows[i];
-        root_add(marking, (struct marking_root){row->topic_id, row->partition, row->manifest});
+        root_add(marking, (struct marking_root){row->topic_id, row->partition, row->manifest},
+                 is_own(marking, &checkpoint->name.generation));
     }
 }
 
@@ -213,6 +209,7 @@ void marking_done(struct marking *marking)
         manifest_free(marking->lanes[i].known);
     memory_free(marking->roots);
     id_set_done(&marking->seen);
+    id_set_done(&marking->needed);
     id_set_done(&marking->named);
     *marking = (struct marking){0};
 }

@@ -34,7 +34,8 @@ struct marking {
     /* The implementation's own. */
     struct checkpoint_load load;
     uint32_t next_name;
-    struct id_set seen; /* Roots and pages, of any generation. */
+    struct id_set seen;   /* Roots, of any generation. */
+    struct id_set needed; /* The roots that our checkpoints or the catalog name. */
     struct marking_root *roots;
     size_t root_count, root_capacity, next_root;
     struct marking_lane lanes[MARKING_LANES];
