@@ -312,12 +312,22 @@ static void finish(struct upload_job *job)
     upload_mark(entry, true);
 }
 
+/* The grace may be lowered while a job runs, and the collector then goes by the new one. */
+static void deadline_update(struct upload_job *job)
+{
+    const struct config_set *config = job->entry->uploader->backup->broker->config;
+    int64_t end_ms = job->begun_ms + config_node_number(config, "topicfs.backup.grace.ms") / 4;
+    if (end_ms < job->deadline_ms)
+        job->deadline_ms = end_ms;
+}
+
 /* The catalog also tells the outcome of a proposal that has timed out. */
 static void check(struct upload_job *job)
 {
     struct upload_entry *entry = job->entry;
     struct manifest_head noted = noted_head(job);
     struct failure failure = {0};
+    deadline_update(job);
     if (!upload_is_ours(entry) || partition_leader_epoch(entry->partition) != job->leader_epoch ||
         !uuid_equals(&entry->uploader->backup->generation, &job->generation) ||
         !uuid_equals(&noted.id, &job->noted_id)) {
