@@ -162,9 +162,11 @@ static bool options_set(struct transfer *transfer, const char *url, struct curl_
                   SET(USERAGENT, "topicfs/" TOPICFS_VERSION) && SET(NOSIGNAL, 1L) &&
                   SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && SET(TCP_KEEPALIVE, 1L) &&
                   SET(SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) &&
-                  SET(BUFFERSIZE, (long)BUFFER_BYTES) && SET(WRITEFUNCTION, on_received) &&
-                  SET(WRITEDATA, transfer) && SET(NOPROGRESS, 0L) &&
-                  SET(XFERINFOFUNCTION, on_progress) && SET(XFERINFODATA, transfer);
+                  SET(WRITEFUNCTION, on_received) && SET(WRITEDATA, transfer) &&
+                  SET(NOPROGRESS, 0L) && SET(XFERINFOFUNCTION, on_progress) &&
+                  SET(XFERINFODATA, transfer);
+    /* libcurl 7.88 keeps its buffer after a request that got no connection, and refuses this. */
+    (void)SET(BUFFERSIZE, (long)BUFFER_BYTES);
     if (exchange->address->is_direct)
         is_set = is_set && SET(PROXY, "");
     if (settings->ca_file != NULL)
@@ -221,6 +223,12 @@ static enum error explain(const struct transfer *transfer, CURLcode code, const 
     if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
         return failure_because(failure, ERROR_NOT_PERMITTED,
                                "%s: %.100s (see topicfs.backup.s3.ca.file)", host, reason);
+    /* libcurl's text quotes a malformed proxy's URL, with the password in it. */
+    if (code == CURLE_COULDNT_RESOLVE_PROXY || code == CURLE_NOT_BUILT_IN)
+        return failure_because(failure, ERROR_NETWORK,
+                               "cannot use the proxy for %s: its URL is malformed, or its host is "
+                               "unknown",
+                               host);
     if (code == CURLE_COULDNT_CONNECT) /* Its own text holds a time, and would never repeat. */
         return failure_because(failure, ERROR_NETWORK, "cannot connect to %s", host);
     return failure_because(failure, ERROR_NETWORK, "%s: %.100s", host, reason);

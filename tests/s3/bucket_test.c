@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <limits.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/stat.h>
@@ -475,6 +476,38 @@ static bool set(const char *key, const char *value)
     return config_set_put(config, CONFIG_NODE, key, value, reason) == ERROR_NONE;
 }
 
+/* The endpoint is a port of this test, spelled so that a proxy applies. The retries use a handle
+ * whose last request got no connection. */
+static void the_password_of_a_malformed_proxy_is_not_shown(void **state)
+{
+    (void)state;
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t size = sizeof address;
+    int port = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(bind(port, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(getsockname(port, (struct sockaddr *)&address, &size), 0);
+    char text[64];
+    (void)snprintf(text, sizeof text, "http://[::ffff:127.0.0.1]:%d", ntohs(address.sin_port));
+    assert_true(set("topicfs.backup.url", "s3://bucket") &&
+                set("topicfs.backup.s3.endpoint", text));
+    (void)snprintf(text, sizeof text, "http://user:hid#den@127.0.0.1:%d", ntohs(address.sin_port));
+    assert_int_equal(clearenv(), 0);
+    assert_int_equal(setenv("http_proxy", text, 1) | setenv("AWS_ACCESS_KEY_ID", "a", 1) |
+                         setenv("AWS_SECRET_ACCESS_KEY", "b", 1),
+                     0);
+    bucket_close(bucket);
+    assert_int_equal(bucket_open(config, monitor, &bucket, NULL), ERROR_NONE);
+    struct bucket_request request;
+    bucket_request_init(&request, bucket, BUCKET_GET, "any");
+    request.timeout_ms = 300;
+    run_all(&request, 1);
+    assert_int_not_equal(request.error, ERROR_NONE);
+    assert_null(strstr(request.failure.where, "hid#den"));
+    if (request.error != ERROR_REQUEST_TIMED_OUT) /* A busy machine. */
+        assert_non_null(strstr(request.failure.where, "cannot use the proxy"));
+    assert_int_equal(close(port), 0);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest every[] = {
@@ -492,6 +525,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_large_folder_is_listed_whole),
         cmocka_unit_test(a_missing_root_is_not_an_empty_bucket),
         cmocka_unit_test(puts_survive_the_removal_of_their_empty_folder),
+        cmocka_unit_test(the_password_of_a_malformed_proxy_is_not_shown), /* It ends the bucket. */
     };
     const struct CMUnitTest hanging[] = {
         cmocka_unit_test(a_stalled_attempt_is_repeated),
