@@ -4,7 +4,7 @@
  *   simulate_cluster --seed N [--nodes 3..7] [--count K] [--steps M] [--twice] [--verbose]
  *                    [--reach]
  *
- * With --reach the seeds together must meet every situation that groups.h lists. */
+ * With --reach the seeds together must meet every situation that groups.h or backups.h lists. */
 #include "sim/cluster.h"
 
 #include "base/assertion.h"
@@ -165,6 +165,8 @@ static bool cluster_step(struct cluster *cluster)
         uint32_t before = process_memory_select(process);
         (void)simulated_executor_step(next > CLUSTER_NODES ? cluster->client_events
                                                            : cluster->nodes[next].events);
+        if (next < CLUSTER_NODES)
+            cluster_backups_stepped(&cluster->nodes[next]);
         (void)process_memory_select(before);
     }
     deaths_look(cluster);
@@ -196,7 +198,7 @@ void cluster_restart_all(struct cluster *cluster)
     restart_some(cluster, true);
 }
 
-static void step(struct cluster *cluster)
+void cluster_disturb(struct cluster *cluster)
 {
     uint64_t choice = random_below(&cluster->random, 100);
     if (choice < 3)
@@ -208,6 +210,11 @@ static void step(struct cluster *cluster)
     else
         for (uint64_t i = random_below(&cluster->random, 60); i > 0; i--)
             (void)cluster_step(cluster);
+}
+
+static void step(struct cluster *cluster)
+{
+    cluster_disturb(cluster);
     cluster_health_check(cluster);
     cluster_faults_look(cluster);
     cluster_moment_act(cluster);
@@ -221,8 +228,8 @@ static void step(struct cluster *cluster)
 }
 
 /* Without `otherwise` the groups say what is missing. */
-static void settle(struct cluster *cluster, bool (*ended)(struct cluster *cluster),
-                   const char *otherwise)
+void cluster_settle(struct cluster *cluster, bool (*ended)(struct cluster *cluster),
+                    const char *otherwise)
 {
     int64_t end_ms = cluster_now_ms(cluster) + FINISH_MS;
     while (!ended(cluster)) {
@@ -241,12 +248,12 @@ static void settle(struct cluster *cluster, bool (*ended)(struct cluster *cluste
 
 static void lose_rack(struct cluster *cluster)
 {
-    settle(cluster, cluster_racks_moves_ended, "voters and replicas do not stop moving");
+    cluster_settle(cluster, cluster_racks_moves_ended, "voters and replicas do not stop moving");
     cluster_racks_lose_one(cluster);
-    settle(cluster, cluster_racks_writes_go_on, "writes do not go on without a rack");
+    cluster_settle(cluster, cluster_racks_writes_go_on, "writes do not go on without a rack");
     cluster_racks_cut_apart(cluster);
-    settle(cluster, cluster_racks_cut_is_over, "the cut between the racks does not end");
-    settle(cluster, cluster_clients_idle, "without a rack not everything is answered");
+    cluster_settle(cluster, cluster_racks_cut_is_over, "the cut between the racks does not end");
+    cluster_settle(cluster, cluster_clients_idle, "without a rack not everything is answered");
 }
 
 static bool groups_finished(struct cluster *cluster)
@@ -257,35 +264,39 @@ static bool groups_finished(struct cluster *cluster)
 static void finish_classic_groups(struct cluster *cluster)
 {
     cluster_committers_finish(cluster);
-    settle(cluster, cluster_committers_finished,
-           "a group's offsets are not committed or cannot be asked for");
+    cluster_settle(cluster, cluster_committers_finished,
+                   "a group's offsets are not committed or cannot be asked for");
     cluster_members_finish(cluster);
-    settle(cluster, cluster_members_finished, "a group's members do not share all partitions");
+    cluster_settle(cluster, cluster_members_finished,
+                   "a group's members do not share all partitions");
 }
 
 static void finish(struct cluster *cluster)
 {
     cluster_faults_end(cluster);
     if (cluster->disaster == DISASTER_MAJORITY)
-        settle(cluster, cluster_majority_is_over, "the replicas do not return after a recovery");
-    settle(cluster, cluster_clients_idle, "without faults not everything is answered");
+        cluster_settle(cluster, cluster_majority_is_over,
+                       "the replicas do not return after a recovery");
+    cluster_settle(cluster, cluster_clients_idle, "without faults not everything is answered");
     if (cluster->disaster == DISASTER_RACK)
         lose_rack(cluster);
-    settle(cluster, cluster_clients_quiet, "a reader has no answer");
+    cluster_settle(cluster, cluster_clients_quiet, "a reader has no answer");
     if (cluster_has_groups(cluster))
-        settle(cluster, groups_finished, NULL);
+        cluster_settle(cluster, groups_finished, NULL);
     else
         finish_classic_groups(cluster);
-    settle(cluster, cluster_copies_finished, "not every record is copied and committed");
+    cluster_settle(cluster, cluster_copies_finished, "not every record is copied and committed");
     cluster_copies_read_all(cluster);
-    settle(cluster, cluster_copies_finished, "not every committed copy can be read");
+    cluster_settle(cluster, cluster_copies_finished, "not every committed copy can be read");
     cluster_read_all(cluster);
-    settle(cluster, cluster_read_all_done, "not all that was acknowledged can be read");
-    settle(cluster, cluster_clients_quiet, "a reader has no answer");
-    settle(cluster, cluster_rot_healed, "not every replica is sound and in sync");
+    cluster_settle(cluster, cluster_read_all_done, "not all that was acknowledged can be read");
+    cluster_settle(cluster, cluster_clients_quiet, "a reader has no answer");
+    cluster_settle(cluster, cluster_rot_healed, "not every replica is sound and in sync");
     cluster_check(cluster);
     if (cluster->disaster == DISASTER_OLD_DISK)
         cluster_old_disk_finish(cluster);
+    if (cluster->backups != NULL)
+        cluster_backups_finish(cluster);
 }
 
 /* Five shares no divisor with the periods of the other choices that follow from the seed. */
@@ -293,12 +304,12 @@ static enum cluster_disaster disaster_of(uint64_t seed)
 {
     static const enum cluster_disaster kinds[] = {
         DISASTER_OLD_DISK, DISASTER_OLD_DISK, DISASTER_OLD_DISK, DISASTER_MAJORITY, DISASTER_RACK};
-    if (seed >= CLUSTER_GROUP_SEEDS && seed % 13 != 0)
+    if (seed_has_backup(seed) || (seed >= CLUSTER_GROUP_SEEDS && seed % 13 != 0))
         return DISASTER_NONE;
     return seed < CLUSTER_DISASTER_SEEDS ? DISASTER_NONE : kinds[seed % 5];
 }
 
-static void cluster_open(struct cluster *cluster, uint64_t seed, uint32_t nodes, bool verbose)
+static void cluster_prepare(struct cluster *cluster, uint64_t seed, uint32_t nodes, bool verbose)
 {
     *cluster = (struct cluster){.world = {.broker_of = broker_of,
                                           .served_of = served_of,
@@ -316,8 +327,8 @@ static void cluster_open(struct cluster *cluster, uint64_t seed, uint32_t nodes,
                                               .wall_at_zero_ms = SIMULATED_WALL_CLOCK_MS};
     random_seed(&cluster->random, seed);
     static const uint32_t sizes[] = {3, 3, 3, 4, 5, 7};
-    static const uint32_t sizes_with_groups[] = {3, 3, 3, 3, 4, 5};
-    const uint32_t *choices = cluster_has_groups(cluster) ? sizes_with_groups : sizes;
+    static const uint32_t smaller_sizes[] = {3, 3, 3, 3, 4, 5};
+    const uint32_t *choices = seed >= CLUSTER_BACKUP_SEEDS ? smaller_sizes : sizes;
     cluster->founder_count = nodes != 0 ? nodes : choices[random_below(&cluster->random, 6)];
     cluster->node_count = cluster->founder_count;
     for (uint32_t i = 0; i < CLUSTER_NODE_IDS; i++)
@@ -338,19 +349,29 @@ static void cluster_open(struct cluster *cluster, uint64_t seed, uint32_t nodes,
     cluster_majority_init(cluster);
     cluster_clients_init(cluster);
     cluster_checks_init(cluster);
+}
+
+static void nodes_start(struct cluster *cluster)
+{
+    cluster_backups_init(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         cluster_node_init(cluster, i);
         cluster_node_start(&cluster->nodes[i]);
     }
 }
 
-static void cluster_close(struct cluster *cluster)
+void cluster_lose(struct cluster *cluster)
 {
-    for (uint32_t i = 0; i < cluster->node_count; i++) {
+    for (uint32_t i = 0; i < cluster->node_count; i++)
         if (cluster_node_is_up(&cluster->nodes[i]))
             cluster_node_crash(&cluster->nodes[i], false);
+}
+
+static void cluster_close(struct cluster *cluster)
+{
+    cluster_lose(cluster);
+    for (uint32_t i = 0; i < cluster->node_count; i++)
         cluster_node_done(&cluster->nodes[i]);
-    }
     simulated_network_up(cluster->network, CLUSTER_CLIENT, false);
     uint32_t before = process_memory_select(CLUSTER_CLIENT + 1);
     simulated_network_free(cluster->network);
@@ -362,25 +383,48 @@ static void cluster_close(struct cluster *cluster)
     cluster_identities_done(cluster);
 }
 
+void cluster_reopen(struct cluster *cluster, uint32_t nodes)
+{
+    struct cluster *lost = simulation_allocate(sizeof *lost);
+    cluster_close(cluster);
+    *lost = *cluster;
+    cluster_prepare(cluster, lost->seed, nodes, lost->verbose);
+    cluster->is_second = true;
+    cluster->backups = lost->backups;
+    cluster->clock = lost->clock;
+    cluster->step = lost->step;
+    cluster->trace = lost->trace;
+    cluster->faults = lost->faults;
+    cluster->faults.rot = false;
+    cluster->replicated = lost->replicated;
+    free(lost);
+    nodes_start(cluster);
+}
+
 static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verbose)
 {
     struct cluster *cluster = simulation_allocate(sizeof *cluster);
     printf("seed %" PRIu64, seed);
     (void)fflush(stdout);
-    cluster_open(cluster, seed, nodes, verbose);
+    cluster_prepare(cluster, seed, nodes, verbose);
+    nodes_start(cluster);
     if (cluster_has_groups(cluster)) /* Their clients do more in a step. */
         steps = steps * 2 / 3;
     for (cluster->step = 0; cluster->step < steps; cluster->step++)
         step(cluster);
     finish(cluster);
-    uint64_t trace = cluster->trace;
     cluster_say(cluster, "%u failed disks were left as they were", cluster->spared);
     printf(" nodes %u trace %016" PRIx64 " acknowledged %" PRIu64 " read %" PRIu64
            " committed %" PRIu64 " copied %" PRIu64 " crashes %" PRIu64 " rots %" PRIu64
            " ms %" PRId64 "\n",
-           cluster->node_count, trace, cluster->acknowledged, cluster->read, cluster->committed,
-           cluster->copied, cluster->crashes, cluster->rots, cluster_now_ms(cluster));
+           cluster->node_count, cluster->trace, cluster->acknowledged, cluster->read,
+           cluster->committed, cluster->copied, cluster->crashes, cluster->rots,
+           cluster_now_ms(cluster));
+    if (cluster->backups != NULL)
+        cluster_backups_restore(cluster);
+    uint64_t trace = cluster->trace;
     cluster_close(cluster);
+    cluster_backups_done(cluster->backups);
     free(cluster);
     return trace;
 }
@@ -427,5 +471,6 @@ int main(int count, char **words)
             return 1;
         }
     }
-    return reach && !cluster_groups_reached_all();
+    return reach &&
+           !(seed_has_backup(seed) ? cluster_backups_reached_all() : cluster_groups_reached_all());
 }

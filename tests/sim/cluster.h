@@ -17,6 +17,7 @@
 #include "handle/nodes/membership.h"
 #include "replicate/core/bootstrap.h"
 #include "replicate/engine/engine_quorum.h"
+#include "sim/simulated_bucket.h"
 #include "sim/simulated_caller.h"
 #include "sim/simulated_raft_io.h"
 #include "sim/simulated_storage.h"
@@ -34,10 +35,14 @@ enum {
     CLUSTER_INDEXES = 1 << 16,
     CLUSTER_FIXED_ID_SEEDS = 90000, /* Up to the next: a node keeps its id when its disk is lost. */
     CLUSTER_DISASTER_SEEDS = 100000,
+    CLUSTER_BACKUP_SEEDS = 5000000, /* Up to the next: the cluster has a backup (backups.h). */
     CLUSTER_GROUP_SEEDS = 10000000, /* From here on the clients are those of groups.h. */
 };
 
+struct backups;
+struct client_call;
 struct cluster;
+struct create_topics_request_creatable_topic;
 struct ledger;
 struct client_producer;
 struct client_reader;
@@ -62,6 +67,7 @@ struct cluster_node {
     char rack[2]; /* "": none. */
     struct simulated_storage *disk;
     struct simulated_executor *events;
+    struct simulated_bucket *bucket; /* NULL: there is no backup. */
     enum cluster_node_state state;
     bool dead, disk_is_full;
     int32_t fixed_id;            /* The configured node.id; -1: none. */
@@ -198,6 +204,8 @@ struct cluster {
     struct client_steward *steward;
     struct client_copies *copies; /* NULL in most seeds. */
     struct cluster_facts *facts;
+    struct backups *backups;                           /* NULL in seeds without a backup. */
+    bool is_second;                                    /* It replaces a cluster that was lost. */
     bool rotten[CLUSTER_NODE_IDS][CLUSTER_PARTITIONS]; /* Replicas that may hold what has rotted. */
     uint64_t rots;
     int64_t trash_next_ms; /* Of cluster_trash.c; 0: nobody deletes the topic. */
@@ -225,8 +233,46 @@ static inline bool cluster_has_groups(const struct cluster *cluster)
     return cluster->seed >= CLUSTER_GROUP_SEEDS;
 }
 
+static inline bool seed_has_backup(uint64_t seed)
+{
+    return seed >= CLUSTER_BACKUP_SEEDS && seed < CLUSTER_GROUP_SEEDS;
+}
+
 /* Starts every node that is down and was not removed. */
 void cluster_restart_all(struct cluster *cluster);
+/* One step's fault, restart or events. */
+void cluster_disturb(struct cluster *cluster);
+/* Lets the clients finish until `ended`, or fails with the text. */
+void cluster_settle(struct cluster *cluster, bool (*ended)(struct cluster *cluster),
+                    const char *otherwise);
+/* Every node dies. */
+void cluster_lose(struct cluster *cluster);
+/* After that: empty nodes found another cluster. It has the same clock, faults and bucket. */
+void cluster_reopen(struct cluster *cluster, uint32_t nodes);
+
+/* ---- backups.c and its neighbours ---- */
+
+void cluster_backups_init(struct cluster *cluster);
+void cluster_backups_done(struct backups *backups);
+void cluster_backups_act(struct cluster *cluster, bool finish);
+void cluster_backups_applied(const struct cluster_node *node, int64_t index);
+/* After each event of the node. */
+void cluster_backups_stepped(struct cluster_node *node);
+struct simulated_bucket *cluster_backups_view(struct cluster *cluster,
+                                              struct simulated_executor *events);
+/* In seeds with tiers the topic keeps its first two settings, and becomes tiered. */
+void cluster_backups_tier(struct client_call *call,
+                          struct create_topics_request_creatable_topic *topic);
+void cluster_backups_configure(struct cluster_node *node);
+int64_t cluster_backups_skew_max_ms(const struct cluster *cluster);
+/* The first offset on the node's disk; 0: it is not known. */
+int64_t cluster_local_start(const struct cluster_node *node, const struct uuid *topic_id,
+                            int32_t index);
+/* These two end a run. */
+void cluster_backups_finish(struct cluster *cluster);
+void cluster_backups_restore(struct cluster *cluster);
+/* As cluster_groups_reached_all. */
+bool cluster_backups_reached_all(void);
 
 /* ---- cluster_old_disk.c ---- */
 

@@ -249,6 +249,9 @@ static void node_check(struct cluster_node *node)
             replaced_check(node, partition);
         }
         committed_note(node, partition);
+        int64_t local_start = cluster_local_start(node, &cluster_topic(node->catalog)->id, i);
+        if (replica->checked < local_start)
+            replica->checked = local_start;
         while (bytes_check(node, partition, replica))
             ;
     }

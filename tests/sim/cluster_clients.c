@@ -395,6 +395,8 @@ static void admin_act(struct client_admin *admin)
         configs[4].name = slice_of("min.cleanable.dirty.ratio");
         configs[4].value = slice_of("0.1");
         body->topics->configs_count = 5;
+    } else {
+        cluster_backups_tier(&admin->call, body->topics);
     }
     client_call_start(&admin->call, create_ended);
 }
@@ -471,6 +473,7 @@ void cluster_clients_act(struct cluster *cluster, bool finish)
     if (!finish && !cluster->majority.holds_steward)
         cluster_steward_act(cluster);
     cluster_trash_act(cluster, finish);
+    cluster_backups_act(cluster, finish);
     (void)process_memory_select(before);
 }
 

@@ -178,6 +178,7 @@ static void topic_make(struct client_copies *copies)
     configs[1].value = slice_of("fsync");
     body->topics->configs = configs;
     body->topics->configs_count = 2;
+    cluster_backups_tier(call, body->topics);
     client_call_start(call, make_ended);
 }
 
@@ -185,7 +186,10 @@ static void topic_make(struct client_copies *copies)
 
 void cluster_copies_init(struct cluster *cluster)
 {
-    if (cluster->seed % 4 != 1 || cluster_has_groups(cluster))
+    /* They do not cope with a topic in the trash. */
+    bool has_copiers =
+        seed_has_backup(cluster->seed) ? cluster->seed % 8 != 6 : cluster->seed % 4 == 1;
+    if (!has_copiers || cluster_has_groups(cluster))
         return;
     struct client_copies *copies = cluster->copies = simulation_allocate(sizeof *copies);
     copies->maker.cluster = cluster;

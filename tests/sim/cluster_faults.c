@@ -85,7 +85,7 @@ static void fail_calls(struct cluster_node *node)
                                              : SIMULATED_WRITE | SIMULATED_OPEN | SIMULATED_RENAME,
                                     .countdown = (long)random_below(random, 12),
                                     .error = ERROR_STORAGE};
-    if (!sync && cluster_has_groups(node->cluster) && random_chance(random, 1, 2))
+    if (!sync && node->cluster->seed >= CLUSTER_BACKUP_SEEDS && random_chance(random, 1, 2))
         fault.operations = SIMULATED_READ;
     simulated_storage_fail(node->disk, &fault);
     node->sync_armed = sync;
@@ -105,11 +105,11 @@ void cluster_faults_look(struct cluster *cluster)
     }
 }
 
-/* With groups a node may also stop cleanly, while their requests wait in it. */
+/* With groups or a backup a node may also stop cleanly, while their requests wait in it. */
 static void end_process(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
-    if (cluster_has_groups(cluster) && node->state == NODE_SERVING && !node->sync_armed &&
+    if (cluster->seed >= CLUSTER_BACKUP_SEEDS && node->state == NODE_SERVING && !node->sync_armed &&
         !simulated_network_is_paused(cluster->network, node->number) &&
         random_chance(&cluster->random, 1, 2))
         cluster_node_stop(node);
@@ -123,6 +123,7 @@ void cluster_fault_act(struct cluster *cluster)
     const struct cluster_faults *faults = &cluster->faults;
     struct cluster_node *node = &cluster->nodes[random_below(random, cluster->node_count)];
     bool up = cluster_node_is_up(node);
+    int64_t skew_ms = cluster->backups != NULL ? cluster_backups_skew_max_ms(cluster) : 3600000;
     uint64_t kind = random_below(random, 12);
     if (kind == 11 && faults->rot)
         cluster_rot_act(node);
@@ -147,7 +148,7 @@ void cluster_fault_act(struct cluster *cluster)
     else if (kind == 8 && faults->slow_disks)
         simulated_executor_work_takes(node->events, random_between(random, 0, 200));
     else if (kind == 9 && faults->clock_jumps)
-        simulated_executor_skew(node->events, random_between(random, -3600000, 3600000));
+        simulated_executor_skew(node->events, random_between(random, -skew_ms, skew_ms));
     else if (kind == 9 && faults->power_cuts && !cluster->replicated && random_chance(random, 1, 4))
         for (uint32_t i = 0; i < cluster->node_count; i++)
             if (cluster_node_is_up(&cluster->nodes[i]))

@@ -27,15 +27,17 @@ static struct executor *executor_of(struct cluster_node *node)
 void cluster_node_init(struct cluster *cluster, uint32_t number)
 {
     struct cluster_node *node = &cluster->nodes[number];
-    uint64_t seed = cluster->seed * 1000 + number;
+    uint64_t seed = cluster->seed * 1000 + number + (cluster->is_second ? 500 : 0);
     *node = (struct cluster_node){.cluster = cluster, .number = number, .fixed_id = -1};
     node->disk = simulated_storage_new(seed);
     node->events = simulated_executor_new(seed ^ 0x5eed, &cluster->clock);
+    node->bucket = cluster_backups_view(cluster, node->events);
 }
 
 void cluster_node_done(struct cluster_node *node)
 {
     ASSERT(node->state == NODE_DOWN);
+    simulated_bucket_free(node->bucket);
     simulated_executor_free(node->events);
     simulated_storage_free(node->disk);
 }
@@ -109,6 +111,8 @@ static void config_make(struct cluster_node *node)
     config_put(node, rows, sizeof rows / sizeof *rows);
     if (cluster_has_groups(node->cluster))
         config_put(node, group_rows, sizeof group_rows / sizeof *group_rows);
+    if (node->bucket != NULL)
+        cluster_backups_configure(node);
 }
 
 static void partition_reported(struct partition_reporter *reporter, int level, const char *event,
@@ -163,6 +167,7 @@ static struct core_options core_options_of(struct cluster_node *node)
         .version = "simulated",
         .reporter = &node->reporter,
         .fresh = node->fresh,
+        .bucket = node->bucket == NULL ? NULL : simulated_bucket_seam(node->bucket),
         /* One node in two works on answers while it asks for the next. */
         .fetch_early_bytes_max = node->number % 2 == 0 ? 0 : 4096,
         .caller = &node->caller.base,
@@ -257,6 +262,7 @@ static void applied(struct catalog_watcher *watcher, int64_t index)
     cluster->hashes[place] = hash;
     cluster_check_applied(node, index);
     cluster_groups_applied(node);
+    cluster_backups_applied(node, index);
 }
 
 /* What was sent to another node that was at this address is not for this one. */
@@ -413,6 +419,7 @@ void cluster_node_begin(struct cluster_node *node)
                                  .disk = node->disk,
                                  .fixed_id = node->fixed_id,
                                  .events = node->events,
+                                 .bucket = node->bucket,
                                  .disk_is_full = node->disk_is_full,
                                  .sync_armed = node->sync_armed,
                                  .disk_failed = node->disk_failed,
@@ -446,6 +453,8 @@ void cluster_node_crash(struct cluster_node *node, bool power_cut)
     cluster_steward_crashed(node);
     uint32_t before = process_memory_select(node->number + 1);
     simulated_executor_drop_all(node->events);
+    if (node->bucket != NULL)
+        simulated_bucket_crash(node->bucket);
     simulated_executor_restart(node->events);
     simulated_storage_guard(node->disk, false);
     simulated_storage_forget(node->disk);

@@ -395,6 +395,11 @@ static void flight_arrive(struct flight *flight)
         flight_wait(flight, RETRY_MS, flight_arrive);
         return;
     }
+    if (store->faults.expiry_ms > 0 &&
+        flight->request->timeout_ms - left_ms > store->faults.expiry_ms) {
+        is_away = true;
+        flight->may_be_late = false;
+    }
     if (is_away) {
         flight->planned = ERROR_NETWORK;
         flight->fails_after = false;

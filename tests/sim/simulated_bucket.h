@@ -26,6 +26,9 @@ struct simulated_store_faults {
     /* A PUT or REMOVE that failed by chance, was cancelled or lost its node may be carried out up
      * to this much later. 0: never. */
     int64_t late_ms;
+    /* A request that arrives so long after its start ends with NETWORK. It bounds how late a paused
+     * node can act, as the expiry of a signature does. 0: no limit. */
+    int64_t expiry_ms;
     uint32_t page_entries_max; /* A LIST gives 1 .. this many. 0: BUCKET_ENTRIES_MAX. */
     bool is_away;              /* Requests wait for its return, or end with NETWORK. */
     enum error refusal;        /* Every request ends with it at once. */
@@ -45,6 +48,8 @@ struct simulated_object {
     uint8_t *bytes; /* A test may change them. */
     size_t size;    /* A test may lower it. */
     int64_t modified_ms;
+    uint32_t uses; /* These two are the test's own. */
+    int64_t used_ms;
 };
 
 /* Each may be NULL. They run in the process of whichever node made the store act. */
