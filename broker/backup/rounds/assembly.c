@@ -141,6 +141,14 @@ static bool row_differs(const struct checkpoint_row *row, const struct checkpoin
            (last->is_behind && !row->is_behind);
 }
 
+/* A restored cluster has the transactions of its parent, though it may have no coordinator yet. */
+static bool may_lack_restored_records(const struct assembly *assembly,
+                                      const struct checkpoint_row *last)
+{
+    struct uuid parent = generation_noted(assembly->rounds->broker->catalog, NOTE_PARENT);
+    return !uuid_is_zero(&parent) && (last == NULL || last->is_behind);
+}
+
 static void row_add(struct assembly *assembly, const struct entry *entry,
                     const struct catalog_topic *topic)
 {
@@ -171,7 +179,8 @@ static void row_add(struct assembly *assembly, const struct entry *entry,
     assembly->has_changed |= row_differs(&row, last);
     if (row.is_behind) {
         round->is_complete = false;
-        round->is_torn |= round->coordinators != 0 || strcmp(topic->name, "_schemas") == 0;
+        round->is_torn |= round->coordinators != 0 || strcmp(topic->name, "_schemas") == 0 ||
+                          may_lack_restored_records(assembly, last);
         round_note(round, ERROR_REQUEST_TIMED_OUT, "%.200s/%d is behind", topic->name,
                    row.partition);
     }
