@@ -247,6 +247,7 @@ static void test_settings_users_rules_and_the_trash_come_back(void **state)
     assert_string_equal(resource_get(fresh, CATALOG_RESOURCE_ACL, "CLUSTER LITERAL kafka-cluster"),
                         "old");
     assert_int_equal(catalog_feature_level(catalog, slice_of(ACCESS_DEFAULT_FEATURE)), 1);
+    assert_non_null(strstr(fresh->reports, "restored_rules_not_enforced"));
     struct uuid parent = generation_noted(catalog, NOTE_PARENT);
     assert_true(uuid_equals(&parent, &old->node.core.backup->generation));
     propose(fresh, (struct catalog_command){.kind = CATALOG_TOPIC_RESTORE,

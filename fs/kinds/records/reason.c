@@ -2,6 +2,7 @@
 /* Reasons that name the cause, the limit and the way out. */
 #include "fs/kinds/records/reason.h"
 
+#include "catalog/restoring.h"
 #include "fs/kinds/records/append.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
@@ -54,6 +55,9 @@ static const char *reason_of_partition(struct tree *tree, const struct inode *in
             out, REASON_BYTES,
             "no node leads the partition: all eligible replicas are down (%s): start one",
             away_count > 0 ? away : "or damaged, see .health");
+    else if (catalog_is_restoring(catalog, &topic->id, index))
+        (void)snprintf(out, REASON_BYTES,
+                       "the partition is being restored: see topicfs backup status");
     else if (partition.leader == tree->broker->node_id)
         (void)snprintf(out, REASON_BYTES,
                        "its records were not acknowledged within %lld s (mount option timeo); "
