@@ -210,11 +210,61 @@ static void pieces_that_a_restored_cluster_uses_stay(void **state)
     backup_node_run(clone, 5000);
     (void)backup_node_checkpoint(clone);
 
+    struct backup *backup = backup_node_enter(scene->node);
+    const struct catalog *catalog = backup->broker->catalog;
+    struct manifest_head head =
+        manifest_head_of(catalog, &catalog_topic_find(catalog, slice_of("orders"))->id, 0);
     backup_node_delete_topic(scene->node, "orders", false);
     work_for(scene->node, KEEP_MS + 4 * GRACE_MS);
     assert_all_sound(scene);
     assert_non_null(strstr(backup_node_read(clone, "orders", 0, true), " 29:"));
+
+    /* A manifest that only the other cluster names does not stop the sweeps when it is missing. */
+    char key[BUCKET_KEY_BYTES];
+    object_key(OBJECT_MANIFEST, &head.generation, &head.id, key);
+    simulated_store_remove(scene->store, key);
+    work_for(scene->node, 3 * GRACE_MS);
+    assert_string_equal(backup->service.status.troubles[BACKUP_JOB_COLLECTION].where, "");
     backup_node_free(clone);
+}
+
+/* Manifests that share pages, and differ in the pieces before the first page. */
+static void pieces_before_a_shared_page_stay(void **state)
+{
+    struct scene *scene = *state;
+    backup_node_fill(scene->node, "orders", 0, 3000);
+    (void)backup_node_checkpoint(scene->node);
+    assert_true(count(scene, "/pieces/") > 2 * MANIFEST_PAGE_PIECES);
+    backup_node_delete_records(scene->node, "orders", 0, 50);
+    work_for(scene->node, KEEP_MS + 3 * GRACE_MS);
+    for (int64_t offset = 100; offset <= 500; offset += 50) {
+        backup_node_delete_records(scene->node, "orders", 0, offset);
+        work_for(scene->node, 500);
+    }
+    work_for(scene->node, 2 * GRACE_MS);
+    assert_all_sound(scene);
+}
+
+static enum error refuse_manifests(void *context, const struct bucket_request *request)
+{
+    (void)context;
+    return request->verb == BUCKET_PUT && strstr(request->key, "/manifests/") != NULL
+               ? ERROR_NETWORK
+               : ERROR_NONE;
+}
+
+static void a_shorter_grace_applies_to_uploads_under_way(void **state)
+{
+    struct scene *scene = *state;
+    backup_node_configure(scene->node, NULL, "topicfs.backup.grace.ms=4000000");
+    simulated_store_watcher(scene->store)->refuse = refuse_manifests;
+    backup_node_fill(scene->node, "orders", 1, 30);
+    backup_node_run(scene->node, 200);
+    backup_node_configure(scene->node, NULL, "topicfs.backup.grace.ms=4000");
+    work_for(scene->node, 5 * GRACE_MS);
+    simulated_store_watcher(scene->store)->refuse = NULL;
+    work_for(scene->node, 3 * GRACE_MS);
+    assert_all_sound(scene);
 }
 
 static void a_set_of_ids_grows(void **state)
@@ -247,6 +297,8 @@ int main(void)
         WITH_SCENE(a_damaged_manifest_stops_the_sweep),
         WITH_SCENE(failures_lose_nothing),
         WITH_SCENE(a_node_stops_in_each_step_of_a_sweep),
+        WITH_SCENE(pieces_before_a_shared_page_stay),
+        WITH_SCENE(a_shorter_grace_applies_to_uploads_under_way),
         WITH_SCENE(pieces_that_a_restored_cluster_uses_stay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
