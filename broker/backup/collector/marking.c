@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* checkpoints, one at a time -> the catalog -> their manifests, by partition and oldest first */
+/* Reads the checkpoints one at a time, then the catalog, and then all their manifests. */
 #include "backup/collector/marking.h"
 
 #include "base/memory.h"

@@ -205,18 +205,12 @@ SMALL_FILE(cluster_topics_class, "cluster-topics", cluster_topics_render);
 SMALL_FILE(cluster_partitions_class, "cluster-partitions", cluster_partitions_render);
 
 static const struct fixed_entry cluster_entries[] = {
-    {"backup", &cluster_backup_class, true},
-    {"controller", &cluster_controller_class, false},
-    {"events", &cluster_events_class, false},
-    {"features", &cluster_features_class, false},
-    {"id", &cluster_id_class, false},
-    {"partitions", &cluster_partitions_class, false},
-    {"quorum", &cluster_quorum_class, false},
-    {"racks", &cluster_racks_class, false},
-    {"token", &cluster_token_class, false},
-    {"topics", &cluster_topics_class, false},
-    {"version", &cluster_version_class, false},
-    {NULL, NULL, false},
+    {"backup", &cluster_backup_class, true},    {"controller", &cluster_controller_class, false},
+    {"events", &cluster_events_class, false},   {"features", &cluster_features_class, false},
+    {"id", &cluster_id_class, false},           {"partitions", &cluster_partitions_class, false},
+    {"quorum", &cluster_quorum_class, false},   {"racks", &cluster_racks_class, false},
+    {"token", &cluster_token_class, false},     {"topics", &cluster_topics_class, false},
+    {"version", &cluster_version_class, false}, {NULL, NULL, false},
 };
 
 static struct inode *cluster_entry(struct tree *tree, struct inode *directory, const char *name)
