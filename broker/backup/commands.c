@@ -73,6 +73,11 @@ static bool restore_fill(const struct backup *backup, struct request *request)
     struct restore_progress progress;
     bool is_complete = true;
     restore_progress(backup, &progress);
+    if (progress.may_lack_records)
+        (void)failure_because(&progress.failure, ERROR_CORRUPT_MESSAGE,
+                              "damaged objects were to be skipped, and topicfs backup verify "
+                              "--checkpoint %s names them",
+                              progress.checkpoint.text);
     response->restore_state = (int8_t)progress.state;
     response->restore_checkpoint = text_keep(request, progress.checkpoint.text, &is_complete);
     response->restore_checkpoint_ms = progress.checkpoint.time_ms;

@@ -58,6 +58,7 @@ struct restore_progress {
     int64_t bytes_done, bytes_all;        /* To download. Both are 0 while the job prepares. */
     uint32_t partitions_done, partitions_failed, partitions_all;
     struct failure failure; /* Why a partition has failed or waits; code NONE: none does. */
+    bool may_lack_records;  /* It is done, and was told to skip damage. */
 };
 /* Looks at each partition of the job once. */
 void restore_progress(const struct backup *backup, struct restore_progress *ret_progress);

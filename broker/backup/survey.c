@@ -244,8 +244,8 @@ static enum error current_find(const struct backup_survey *survey,
                                survey->bucket->url);
     if (count > 1)
         return failure_because(failure, ERROR_INVALID_REQUEST,
-                               "%u generations could be meant (%s%s): name one with --generation; "
-                               "see topicfs backup list",
+                               "%u generations could be meant (%s%s): name one with --generation, "
+                               "or -o generation= for a mount",
                                count, list, count > SHOWN ? ", ..." : "");
     return ERROR_NONE;
 }

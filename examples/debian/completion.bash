@@ -4,6 +4,14 @@ _topicfs() {
     local word=${COMP_WORDS[COMP_CWORD]} before=${COMP_WORDS[COMP_CWORD - 1]}
     [ "$word" != = ] || word=
     if [ "$before" = = ]; then before=${COMP_WORDS[COMP_CWORD - 2]}; fi
+    if [ "${COMP_WORDS[1]}" = backup ] && [ "$COMP_CWORD" -eq 2 ] && [[ $word != -* ]]; then
+        mapfile -t COMPREPLY < <(compgen -W 'status now restore list verify forget' -- "$word")
+        return
+    fi
+    if [ "${COMP_WORDS[1]}" = backup ] && [[ $word == -* && ${COMP_WORDS[2]} =~ ^[a-z]+$ ]]; then
+        mapfile -t COMPREPLY < <(compgen -W "$(topicfs backup "${COMP_WORDS[2]}" --usage 2> /dev/null | grep -o -- '--[a-z-]*')" -- "$word")
+        return
+    fi
     case $before in
     --override)
         mapfile -t COMPREPLY < <(compgen -S = -W "$(topicfs --help=config 2> /dev/null | sed -n '/^[a-z]/p')" -- "$word")

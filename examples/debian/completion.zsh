@@ -7,6 +7,11 @@ _topicfs_keys() {
     compadd -S = -- $keys
 }
 
+if [[ $words[2] == backup && $CURRENT == 3 && $PREFIX != -* ]]; then
+    compadd status now restore list verify forget
+    return
+fi
+
 _arguments -s \
     '(-f --foreground)'{-f,--foreground}'[stay in the foreground]' \
     '(-c --config)'{-c+,--config=}'[read the configuration from this file]:file:_files' \

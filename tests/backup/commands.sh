@@ -30,9 +30,11 @@ show() {
 nothing_is_left() {
     [ -z "$(ls "$TEST_DIR/tmp")" ]
 }
+# Whether the newest checkpoint has the first records of both topics in pieces: a copy without pieces shows it.
 pieces_are_saved() {
-    [ -n "$(find "$bucket" -path '*/manifests/*' -type f)" ] && now > /dev/null &&
-        [ "$(find "$bucket" -path '*/pieces/*' -type f -printf '%s\n' | awk '{ sum += $1 } END { print sum + 0 }')" -ge 100000 ]
+    now > /dev/null && rm -rf probe && mkdir probe && tar -C bucket --exclude pieces --exclude .incoming -c . | tar -C probe -x
+    offline verify probe > /dev/null
+    [ "$(grep -c '^orders/0.*/pieces/' said)" -gt 2 ] && grep -q '^tiered/0.*/pieces/' said
 }
 
 # ---- the command line ----
@@ -55,7 +57,11 @@ start_node "${settings[@]}" "listeners=PLAINTEXT://$BOOTSTRAP,SASL_PLAINTEXT://$
     'listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required user_ann="secret";' \
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer topicfs.insecure=true \
     group.initial.rebalance.delay.ms=0
-mkdir "$MOUNT/orders" "$MOUNT/old"
+mkdir "$MOUNT"/{orders,old,tiered,payments}
+echo true > "$MOUNT/tiered/.config/remote.storage.enable"
+seq 5000 > "$MOUNT/tiered/0"
+echo '{"type":"record","name":"Payment","fields":[{"name":"cents","type":"long"}]}' > "$MOUNT/.schemas/payments-value/new"
+printf '\0\0\0\0\1\16' | produce payments 0
 seq 1000000 1020000 | tee expected | kcat -P -b "$BOOTSTRAP" -t orders -p 0 -X batch.num.messages=500
 echo early > "$MOUNT/old/0"
 kcat -q -b "$BOOTSTRAP" -G readers -o beginning -c 5 orders > /dev/null
@@ -103,6 +109,7 @@ check 'the backup is mounted without a node' show -o "checkpoint=$second" "$buck
 check_same 'it has the records' expected "$files/orders/0"
 check_equal 'their size' "$(stat -c %s expected)" "$(stat -c %s "$files/orders/0")"
 check_equal 'and the offsets of groups' "$committed" "$(cat "$files/.groups/readers/orders/0")"
+check 'records are decoded by the saved schemas' grep -q '"cents":7' "$files/payments/.decoded/0"
 check_error 'it is read-only' 'Read-only' append_line "$files/orders/0" more
 fusermount3 -u "$files"
 check 'umount removes the temporary directory' wait_for 10 nothing_is_left
@@ -122,6 +129,13 @@ check_said 'and a missing one' 3 '^orders/0, offsets 0 to .* is missing' "$(offl
 
 # ---- the whole cluster ----
 start_node "${settings[@]}"
+check_said 'a restore can do without damaged records' 3 '^records may be missing' \
+    "$(ask restore --topic orders --as rest --checkpoint "$second" --skip-damaged)"
+check_said 'or gets stuck' 3 '^restored only 0 of 1' "$(ask restore --topic orders --checkpoint "$second")"
+check_said 'until it is cancelled' 0 '^cancelled the restore of topic orders' "$(ask restore --cancel)"
+stop_node
+rm -r data
+start_node "${settings[@]}"
 check_said 'a restore says what has failed' 3 'failed, such as: .*/pieces/' "$(ask restore --checkpoint "$second")"
 check_said 'and so does status' 3 '^restore +stuck' "$(ask status)"
 cp -a "whole/$generation/pieces" "bucket/$generation/"
@@ -131,11 +145,19 @@ now > /dev/null
 check_said 'list shows the descent' 0 "restored from ${generation:0:8}" "$(offline list bucket)"
 
 # ---- forgetting ----
-quickly=(--override topicfs.backup.interval.ms=10)
-check_said 'forget wants a confirmation' 1 'not confirmed' "$(offline forget "${generation:0:8}" bucket "${quickly[@]}" <<< yes)"
-check_said 'and removes the old generation after it' 0 "removed generation $generation" \
-    "$(offline forget "${generation:0:8}" bucket "${quickly[@]}" <<< "${generation:0:8}")"
-check_equal 'no object of it is left' '' "$(find "$bucket" -path "*/$generation/*" -type f)"
-check_said 'the new one is sound without it' 0 'sound' "$(offline verify bucket --all)"
 stop_node
+second_generation=$(find "$bucket" -mindepth 2 -name format ! -path "*/$generation/*" -printf '%h')
+second_generation=${second_generation##*/}
+id=${second_generation:0:8}
+is_refused_as_last() {
+    offline forget "$id" bucket --yes --override topicfs.backup.interval.ms=10 > /dev/null
+    grep -q 'the one that a restore would take' said
+}
+check 'the only generation to restore from stays' wait_for 5 is_refused_as_last
+check_said 'and one whose pieces a tiered topic uses, even with --force' 1 "uses pieces of ${generation:0:8}" \
+    "$(offline forget "$generation" bucket --yes --force)"
+check_said 'forget wants a confirmation' 1 'not confirmed' "$(offline forget "$id" bucket --force <<< yes)"
+check_said 'and removes the generation after it' 0 "removed generation $second_generation" "$(offline forget "$id" bucket --force <<< "$id")"
+check_equal 'no object of it is left' '' "$(find "$bucket" -path "*/$second_generation/*" -type f)"
+check_said 'the other is sound' 0 'sound' "$(offline verify bucket --all)"
 finish

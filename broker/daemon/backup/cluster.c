@@ -283,7 +283,7 @@ static int outcome_print(struct session *session, const struct backup_response *
                plural(job->restore_partitions), size_text(job->restore_bytes, size));
     if (job->restore_failure.size == 0)
         return cancels ? EXIT_FAILURE : EXIT_SUCCESS;
-    tool_print("records are missing: %.*s\n", SLICE_PRINT(job->restore_failure));
+    tool_print("records may be missing: %.*s\n", SLICE_PRINT(job->restore_failure));
     return EXIT_UNSOUND;
 }
 

@@ -90,8 +90,6 @@ static void progress_look(struct timer *timer)
     /* The command that waits for the mount was interrupted. */
     if (poll(&(struct pollfd){.fd = files->node->background->descriptor}, 1, 0) > 0)
         files->order.error = failure_at(&files->order.failure, ERROR_INTERRUPTED, "mount");
-    if (job.state == RESTORE_DONE && job.failure.code != ERROR_NONE)
-        background_note(files->node->background, job.failure.where);
     if (job.state == RESTORE_DONE || files->order.error != ERROR_NONE) {
         control_post(&files->node->control, &files->ended);
         return;
@@ -146,6 +144,15 @@ bool backup_files_is_meant(int argc, char **argv)
     return is_backup(argv[2]) || (is_backup(argv[argc - 2]) && argv[argc - 1][0] != '-');
 }
 
+static void append(struct backup_files *files, char ***list, size_t *count, char *word)
+{
+    char **longer = tool_allocate(&files->tool, *count + 1, sizeof *longer);
+    for (size_t i = 0; i < *count; i++)
+        longer[i] = (*list)[i];
+    longer[(*count)++] = word;
+    *list = longer;
+}
+
 /* The value of "name=value"; NULL: it is another option. */
 static const char *value_of(const char *option, const char *name)
 {
@@ -155,7 +162,8 @@ static const char *value_of(const char *option, const char *name)
 
 static void mount_options_take(struct backup_files *files, char *list, struct argp_state *state)
 {
-    char **others = files->options.mount_options, *rest;
+    struct options *options = &files->options;
+    char *rest;
     for (char *option = strtok_r(list, ",", &rest); option != NULL;
          option = strtok_r(NULL, ",", &rest)) {
         const char *checkpoint = value_of(option, "checkpoint");
@@ -168,7 +176,7 @@ static void mount_options_take(struct backup_files *files, char *list, struct ar
         else if (strcmp(option, "skip_damaged") == 0)
             files->order.skips_damage = true;
         else
-            others[0] = tool_format(&files->tool, "%s,%s", others[0], option);
+            append(files, &options->mount_options, &options->mount_option_count, option);
     }
 }
 
@@ -188,7 +196,7 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
     case 'X':
         if (strncmp(argument, KEYS, strlen(KEYS)) != 0)
             argp_error(state, "-X takes the keys that begin with " KEYS);
-        files->given.overrides[files->given.override_count++] = argument;
+        append(files, &files->given.overrides, &files->given.override_count, argument);
         return 0;
     case ARGP_KEY_ARG:
         if (files->url == NULL)
@@ -222,12 +230,10 @@ static void command_parse(struct backup_files *files, int argc, char **argv)
                                        .args_doc = "s3://BUCKET/PREFIX|/DIRECTORY MOUNTPOINT",
                                        .doc = "Mounts a checkpoint of a backup, read-only."};
     struct tool *tool = &files->tool;
-    files->given.overrides = tool_allocate(tool, (size_t)argc, sizeof(char *));
     files->given.container = access("/etc/topicfs/container", F_OK) == 0;
-    files->options.mount_options = tool_allocate(tool, 1, sizeof(char *));
     /* The cluster's access rules are not enforced here, so not even root's mount is for all. */
-    files->options.mount_options[files->options.mount_option_count++] =
-        tool_format(tool, "ro,noallow_other");
+    append(files, &files->options.mount_options, &files->options.mount_option_count,
+           tool_format(tool, "ro,noallow_other"));
     argv[1] = tool_format(tool, "%s", tool->name);
     if (argp_parse(&parser, argc - 1, argv + 1, 0, NULL, files) != 0)
         tool_fail(tool, "out of memory");
@@ -237,12 +243,7 @@ static void command_parse(struct backup_files *files, int argc, char **argv)
 
 static void key_add(struct backup_files *files, char *pair)
 {
-    struct options *options = &files->options;
-    char **longer = tool_allocate(&files->tool, options->override_count + 1, sizeof *longer);
-    for (size_t i = 0; i < options->override_count; i++)
-        longer[i] = options->overrides[i];
-    longer[options->override_count++] = pair;
-    options->overrides = longer;
+    append(files, &files->options.overrides, &files->options.override_count, pair);
 }
 
 /* The file may be that of a node in a cluster: only its keys for the backup apply. */
@@ -279,11 +280,12 @@ static void sweeper_start(struct tool *tool, const char *directory)
     _exit(tree_remove(AT_FDCWD, directory) == ERROR_NONE ? EXIT_SUCCESS : EXIT_FAILURE);
 }
 
-/* Not /tmp, which is often memory: the cache of pieces lies here. */
+/* The cache of pieces lies here, and /tmp is often memory. The container image has only /tmp. */
 static const char *directory_make(struct tool *tool)
 {
     const char *parent = getenv("TMPDIR");
-    parent = parent != NULL && parent[0] == '/' ? parent : "/var/tmp";
+    if (parent == NULL || parent[0] != '/')
+        parent = access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp";
     char *directory = tool_format(tool, "%s/topicfs-backup-XXXXXX", parent);
     if (mkdtemp(directory) == NULL)
         tool_fail(tool, "cannot make a directory in %s: %s; set TMPDIR", parent, strerror(errno));
