@@ -396,6 +396,7 @@ TESTED_ELSEWHERE = {
     "fs/tree/kept.c": "two lives of a mount: tests/fs/resume_test.c",
     "fs/kinds/values/ops_value.c": MOUNT,
     "fs/kinds/records/partition_file.c": MOUNT,
+    "fs/kinds/records/view_places.c": MOUNT,
     "fs/kinds/records/rewrite.c": "tests/mount/in_place.sh; tests/cluster/forwarding.sh",
     "fs/kinds/root.c": MOUNT,
     "fs/kinds/records/reason.c": "tests/mount/reasons.sh; tests/cluster/minority.sh",

@@ -9,6 +9,7 @@
 #include "partition/journal.h"
 #include "partition/partition.h"
 #include "partition/refusals.h"
+#include "partition/retention.h"
 #include "partition/sync.h"
 #include "partition/tiering.h"
 
@@ -238,22 +239,6 @@ struct scrub {
     int64_t next_offset;
     size_t spent; /* Bytes, in the step under way. */
     uint32_t round;
-};
-
-/* See retention.c. While `work` is under way the pool thread owns `files`. */
-struct retention {
-    struct log_lookup lookup;
-    struct log_loan loan;         /* Of a damaged log. */
-    struct log_retained retained; /* Its result. */
-    struct timer timer;
-    struct work work;
-    struct partition *partition; /* That is looked at; counted. NULL: none. */
-    const struct log *log;       /* Its log then; only compared, it may be closed meanwhile. */
-    struct log_deleted files;
-    uint32_t round; /* The one under way, or the last. */
-    bool is_over;   /* Until the next round only partition_retain_soon gives a turn. */
-    int64_t next_round_ms;
-    uint32_t looked_at; /* Partitions, in this turn. */
 };
 
 /* See directory_writer.c. During a round the pool thread owns `checkpoint` and the moves' results.
@@ -507,15 +492,6 @@ bool renewal_consider(struct partition *partition);
 
 /* This replica is in sync: the damaged copy it took the place of can go. */
 void renewal_finish(struct partition *partition);
-
-/* ---- retention.c ---- */
-
-/* What a trim came to; perhaps from inside queue_trim. */
-void retention_trimmed(struct partition *partition, const struct log_retained *retained,
-                       enum error error);
-
-void retention_start(struct partition_table *table);
-void retention_stop(struct partition_table *table);
 
 /* ---- scrub.c ---- */
 

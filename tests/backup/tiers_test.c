@@ -3,6 +3,7 @@
  * the mount are in tiers.sh. */
 #include "backup/fixture.h"
 #include "backup/tiers.h"
+#include "base/memory.h"
 #include "partition/restoring.h"
 #include "partition/tiering.h"
 #include "wire/api_fetch.h"
@@ -350,6 +351,54 @@ static void a_full_disk_fails_only_the_read(void **state)
     reads_all(f);
 }
 
+struct reading {
+    struct log_lookup lookup;
+    bool is_due;
+};
+
+static void read_due(struct log_lookup *lookup)
+{
+    container_of(lookup, struct reading, lookup)->is_due = true;
+}
+
+static enum error read_at(struct fixture *f, int64_t offset)
+{
+    struct reading reading = {0};
+    struct log_slice slice = {0};
+    struct partition_offsets offsets;
+    for (;;) {
+        enum error error =
+            partition_read_local(partition_of(f, 0), offset, 1, true, PARTITION_READ_COMMITTED,
+                                 &reading.lookup, &slice, &offsets);
+        reading.is_due = false;
+        if (!log_lookup_wait(&reading.lookup, backup_node_enter(f->node)->broker->executor,
+                             read_due)) {
+            assert_true(error != ERROR_NONE || slice.base_offset == offset);
+            log_slice_release(&slice);
+            log_lookup_end(&reading.lookup);
+            return error;
+        }
+        backup_node_until_set(f->node, &reading.is_due);
+    }
+}
+
+static void any_allocation_of_a_read_may_fail(void **state)
+{
+    struct fixture *f = *state;
+    int failures = 0;
+    backup_node_configure(f->node, NULL, "topicfs.backup.cache.bytes=0");
+    for (int nth = 0; nth < 40; nth++) {
+        backup_node_run(f->node, SETTLE_MS); /* The cache is empty again. */
+        memory_fault_arm(nth);
+        enum error error = read_at(f, 10);
+        memory_fault_arm(-1);
+        assert_true(error == ERROR_NONE || error_to_kafka(error) == error_to_kafka(ERROR_STORAGE));
+        failures += error != ERROR_NONE;
+    }
+    assert_in_range(failures, 3, 35);
+    reads_all(f);
+}
+
 static void a_node_stops_in_the_middle_of_a_download(void **state)
 {
     struct fixture *f = *state;
@@ -427,6 +476,7 @@ int main(void)
         WITH_PIECES(a_reader_that_goes_backwards_does_not_wait_for_itself),
         FILLED(many_readers_share_a_small_cache),
         WITH_PIECES(a_full_disk_fails_only_the_read),
+        WITH_PIECES(any_allocation_of_a_read_may_fail),
         WITH_PIECES(a_node_stops_in_the_middle_of_a_download),
         WITH_PIECES(a_leader_begins_behind_pieces),
     };

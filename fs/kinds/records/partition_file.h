@@ -134,8 +134,9 @@ void partition_source_init(struct partition_source *from, struct tree *tree,
                            struct open_file *file);
 
 /* After lacks_piece: looks for `wanted` in this node's replica, so that its piece is downloaded.
- * Inside the monitor. */
-enum error partition_source_await(struct partition_source *from, struct log_lookup *lookup);
+ * Sets `miss` if that piece is not there. Inside the monitor. */
+enum error partition_source_await(struct partition_source *from, struct log_lookup *lookup,
+                                  struct failure *miss);
 
 /* As text_reader_read, under partition_file_of(file)->reading; starved it gives what there was
  * before. Outside the monitor. */

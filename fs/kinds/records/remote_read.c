@@ -19,7 +19,6 @@
 #include "fs/tree/kept.h"
 #include "fs/tree/op.h"
 #include "handle/broker.h"
-#include "partition/tiering.h"
 #include "wire/api_text_read.h"
 #include <errno.h>
 
@@ -383,27 +382,13 @@ static void log_awaited(struct log_lookup *lookup)
     read_ask(container_of(lookup, struct read_op, lookup));
 }
 
-static enum error piece_await(struct read_op *read)
-{
-    struct piece_watch watch = piece_watch_begin(read->op.tree->broker->partitions, &read->lookup);
-    enum error error = partition_source_await(&read->from, &read->lookup);
-    const struct failure *miss = piece_watch_miss(&watch);
-    if (error == ERROR_NONE || miss == NULL)
-        return error;
-    read->miss = *miss;
-    if (time_left_ms(read) == 0) {
-        log_lookup_end(&read->lookup);
-        return ERROR_REQUEST_TIMED_OUT;
-    }
-    return error;
-}
-
 static void read_here(struct read_op *read)
 {
     enum error error = partition_await(records_of(read->op.inode)->partition, &read->lookup);
     if (error == ERROR_NONE && read->from.lacks_piece)
-        error = piece_await(read);
-    if (log_lookup_wait(&read->lookup, tree_executor(read->op.tree), log_awaited))
+        error = partition_source_await(&read->from, &read->lookup, &read->miss);
+    bool is_overdue = read->miss.code == ERROR_PENDING && time_left_ms(read) == 0;
+    if (!is_overdue && log_lookup_wait(&read->lookup, tree_executor(read->op.tree), log_awaited))
         return;
     log_lookup_end(&read->lookup);
     if (error == ERROR_NONE)

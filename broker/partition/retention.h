@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rounds of retention. Only broker/partition includes it. */
+#ifndef BROKER_PARTITION_RETENTION_H
+#define BROKER_PARTITION_RETENTION_H
+
+#include "partition/partition.h"
+
+/* While `work` is under way the pool thread owns `files`. */
+struct retention {
+    struct log_lookup lookup;
+    struct log_loan loan;         /* Of a damaged log. */
+    struct log_retained retained; /* Its result. */
+    struct timer timer;
+    struct work work;
+    struct partition *partition; /* That is looked at; counted. NULL: none. */
+    const struct log *log;       /* Its log then; only compared, it may be closed meanwhile. */
+    struct log_deleted files;
+    uint32_t round; /* The one under way, or the last. */
+    bool is_over;   /* Until the next round only partition_retain_soon gives a turn. */
+    int64_t next_round_ms;
+    uint32_t looked_at; /* Partitions, in this turn. */
+};
+
+/* What a trim came to; perhaps from inside queue_trim. */
+void retention_trimmed(struct partition *partition, const struct log_retained *retained,
+                       enum error error);
+
+void retention_start(struct partition_table *table);
+void retention_stop(struct partition_table *table);
+
+#endif
