@@ -91,7 +91,8 @@ printf '%s\n' '{"topic":"orders","payload":"a book"}' '{"topic":"payments","payl
 mkdir -p "$kafka/.groups/billing/orders"
 echo 4711 > "$kafka/.groups/billing/orders/0"
 echo '"long"' > "$kafka/.schemas/payments-value/new"
-wait_for grep -q 1999 "$kafka/payments/0" && wait_for grep -q book "$kafka/orders/0" || refuse "the transaction is not there"
+wait_for grep -q 1999 "$kafka/payments/0" || refuse "the payment is not there"
+wait_for grep -q book "$kafka/orders/0" || refuse "the order is not there"
 contents > "$home/before"
 wc -l "$kafka"/{orders,payments}/0
 

@@ -30,6 +30,7 @@ serves() {
 }
 
 all_in_sync() {
+    # shellcheck disable=SC2016 # For awk.
     timeout 5 awk '$1 ~ /^[0-9]+$/ { found = 1; if (split($4, isr, ",") < 3) lacking = 1 } END { exit lacking || !found }' \
         "$kafka"/{plain,tiered,state,pairs}/.info 2> /dev/null
 }
@@ -91,7 +92,7 @@ end_all() {
     local status=$?
     kill -KILL "${pids[@]}" "${producers[@]}" 2> /dev/null
     wait "${pids[@]}" "${producers[@]}" 2> /dev/null
-    return $status
+    return "$status"
 }
 
 # shellcheck disable=SC2046 # A word each flag.

@@ -16,8 +16,8 @@ bool thinning_is_last_of_slot(struct thinning thinning, const struct checkpoint_
             return false;
     if (names[index].is_whole)
         return true;
-    for (uint32_t i = index; i-- > 0 && slot_of(thinning, &names[i]) == slot;)
-        if (names[i].is_whole)
+    for (uint32_t i = index; i > 0 && slot_of(thinning, &names[i - 1]) == slot; i--)
+        if (names[i - 1].is_whole)
             return false;
     return true;
 }
