@@ -178,6 +178,20 @@ static void restart(bool has_backup)
 
 /* ---- when pieces are cut ---- */
 
+/* The stop shows that jobs which end between a look-up and its cut keep no segment. */
+static void test_a_slow_disk_uploads_a_backlog(void **state)
+{
+    (void)state;
+    restart(false);
+    id = backup_node_topic(node, "t", 8, "");
+    for (int32_t i = 0; i < 8; i++)
+        backup_node_fill(node, "t", i, 100);
+    restart(true);
+    simulated_executor_work_takes(node->node.events, 100);
+    backup_node_run(node, 60000);
+    assert_in_range(head_of(7).end_offset, 97, 100);
+}
+
 static void test_full_pieces_go_at_once_and_the_rest_waits(void **state)
 {
     (void)state;
@@ -561,6 +575,7 @@ static void test_a_node_may_stop_or_crash_at_any_step(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(test_a_slow_disk_uploads_a_backlog),
         TEST(test_full_pieces_go_at_once_and_the_rest_waits),
         TEST(test_slow_partitions_go_one_by_one_despite_restarts),
         TEST(test_a_piece_ends_at_the_last_stable_offset),

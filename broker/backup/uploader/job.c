@@ -306,6 +306,7 @@ static void finish(struct upload_job *job)
     list_remove(&job->link);
     uploader->job_count--;
     entry->job = NULL;
+    log_lookup_end(&job->lookup); /* It may have answers for a cut that never began. */
     memory_free(job->copied);
     memory_free(job->added);
     memory_free(job);
