@@ -71,7 +71,9 @@ enum error log_cleanable_below(struct log *log, int64_t limit, int64_t cleaned_o
         first = cleaned_offset;
     struct log_cleanable cleanable = {.first_dirty_offset = first, .end_offset = first};
     *ret_cleanable = cleanable;
-    if (!log->config.compact_enabled || log->failed || log_damaged(log))
+    /* A tombstone that went would bring back the value that a piece has. */
+    if (!log->config.compact_enabled || log->failed || log_damaged(log) ||
+        log_start_offset(log) < log->start_offset)
         return ERROR_NONE;
     int64_t end = settled_end(log) < limit ? settled_end(log) : limit;
     enum error error = ERROR_NONE;

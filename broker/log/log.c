@@ -387,6 +387,7 @@ static enum error log_load(struct log *log, const struct log_open_options *optio
     if (options->log_start_offset > log->start_offset)
         log->start_offset = options->log_start_offset < log->end_offset ? options->log_start_offset
                                                                         : log->end_offset;
+    log->text_origin = log->start_offset;
     log_tier_start_move(log, options->log_start_offset);
     log->durable.base_offset = -1;
     log->synced_offset = log->end_offset;

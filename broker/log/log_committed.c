@@ -288,14 +288,21 @@ static int by_first_offset(const void *left, const void *right)
     return (a->first_offset > b->first_offset) - (a->first_offset < b->first_offset);
 }
 
+/* A gap before the first position would make the positions of committed records negative. */
+static int64_t scan_start(const struct log *log)
+{
+    int64_t base = log->segments[0]->place.base_offset;
+    return log->text_origin > base ? log->text_origin : base;
+}
+
 /* All of them, by first offset. */
 static enum error transactions_find(struct log *log, struct arena *arena,
                                     struct found_transaction **ret_found, uint32_t *ret_count)
 {
     struct log_aborted *aborted;
     uint32_t count;
-    enum error error = log_local_aborted(log, log->segments[0]->place.base_offset, log->end_offset,
-                                         arena, &aborted, &count);
+    enum error error =
+        log_local_aborted(log, scan_start(log), log->end_offset, arena, &aborted, &count);
     if (error != ERROR_NONE)
         return error;
     struct found_transaction *found =
@@ -439,8 +446,8 @@ enum error log_committed_find(struct log *log)
     scan.found = found;
     while (error == ERROR_NONE && scan.next < scan.count) {
         int64_t offset = scan.found[scan.next].first_offset;
-        if (offset < log->segments[0]->place.base_offset)
-            offset = log->segments[0]->place.base_offset;
+        if (offset < scan_start(log))
+            offset = scan_start(log);
         uint32_t i = log_segment_index(log, offset);
         do
             error = segment_look(&scan, log->segments[i], offset);

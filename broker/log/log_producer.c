@@ -224,7 +224,8 @@ enum error log_snapshots_prune(struct log *log)
 /* ---- building anew ---- */
 
 /* Loads the newest snapshot that can be trusted, removing those that cannot; the offset from which
- * batches must be replayed. */
+ * batches must be replayed. One from before the first segment would miss the markers between, and
+ * leave their transactions open for ever. */
 static enum error snapshot_load(struct log *log, int64_t *ret_offset)
 {
     uint32_t before = log->snapshot_count;
@@ -232,7 +233,7 @@ static enum error snapshot_load(struct log *log, int64_t *ret_offset)
     while (log->snapshot_count > 0) {
         int64_t offset = log->snapshots[log->snapshot_count - 1];
         enum error error = ERROR_MALFORMED;
-        if (offset <= log->end_offset)
+        if (offset >= log->segments[0]->place.base_offset && offset <= log->end_offset)
             error = producer_state_load(&log->producers, log->storage, log->directory, offset);
         if (error == ERROR_NONE) {
             *ret_offset = offset;
@@ -352,7 +353,7 @@ enum error log_producers_seek(struct log *log, int64_t offset)
 {
     producer_state_clear(&log->producers);
     int64_t replayed = log->segment_count > 0 ? log->segments[0]->place.base_offset : offset;
-    for (uint32_t i = log->snapshot_count; i > 0; i--) {
+    for (uint32_t i = log->snapshot_count; i > 0 && log->snapshots[i - 1] >= replayed; i--) {
         if (log->snapshots[i - 1] > offset)
             continue;
         enum error error = producer_state_load(&log->producers, log->storage, log->directory,

@@ -82,6 +82,7 @@ struct log {
     struct piece_source *source; /* May be NULL. */
     int64_t start_offset;        /* The local start: pieces may come before it. */
     int64_t start_text;          /* Of start_offset. */
+    int64_t text_origin;         /* The offset from whose batch on positions count, and gaps. */
     int64_t end_offset;
     int64_t synced_offset;
     struct log_durable_point durable; /* Synced in place or in the journal up to here. */

@@ -163,6 +163,7 @@ enum error log_empty_move(struct log *log, int64_t offset, int64_t text)
         return error;
     log->end_offset = offset;
     log->start_offset = offset;
+    log->text_origin = offset;
     log->synced_offset = offset;
     log->sync_clip = offset;
     log->damage = (struct log_damage){.offset = -1};

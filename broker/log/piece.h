@@ -44,15 +44,15 @@ struct log_cut_options {
  * base_offset is not on this disk any more. The cut holds its segments and may outlive the log. */
 enum error log_cut_begin(struct log *log, const struct log_cut_options *options,
                          struct log_lookup *lookup, struct log_cut **ret_cut);
-/* On a pool thread. Checks every batch: CORRUPT_MESSAGE. Fills all of *ret_piece but the first
- * three fields. The caller owns *ret_payload. */
+/* On a pool thread. Checks every batch: CORRUPT_MESSAGE. NOT_FOUND: the first batch ends above
+ * end_offset. Fills all of *ret_piece but the first three fields. The caller owns *ret_payload. */
 enum error log_cut_run(struct log_cut *cut, struct log_piece *ret_piece,
                        struct buffer **ret_payload);
 /* Inside the monitor. Accepts NULL. */
 void log_cut_free(struct log_cut *cut);
 
 /* Whether `payload` is the piece that the manifest describes, in any thread. It does not check the
- * batches' own checksums. CORRUPT_MESSAGE, UNSUPPORTED_VERSION. */
+ * batches' own checksums. CORRUPT_MESSAGE, UNSUPPORTED_VERSION, OUT_OF_MEMORY. */
 enum error log_piece_check(const struct log_piece *piece, struct slice payload);
 
 #endif

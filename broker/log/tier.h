@@ -26,7 +26,8 @@ struct piece_file;
 enum error piece_file_open(struct storage *storage, const char *path, const struct log_piece *piece,
                            struct slice payload, struct piece_file **ret_file);
 /* Inside the monitor. Whether slices or look-ups hold it, so that closing it frees no disk space.
- * Nobody is told when that ends. One look-up holds at most three pieces of a log. */
+ * Nobody is told when that ends. One look-up holds up to three pieces of a log, and a search by
+ * time also those in which only markers are new enough. */
 bool piece_file_is_pinned(const struct piece_file *file);
 /* Inside the monitor, at any time: a pinned file lives on until its last user ends. Accepts NULL.
  */

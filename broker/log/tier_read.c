@@ -285,6 +285,10 @@ enum error log_tier_last(struct log *log, enum log_view view, int64_t count,
         enum error error = piece_get(log, index, false, lookup, &piece);
         if (error == ERROR_NONE && last_skips(tier, index, view, count, last))
             continue;
+        /* Any question pins it. Else a full cache could drop it for the next piece, for ever. */
+        struct question pin = {.kind = QUESTION_BEGINNING};
+        if (error == ERROR_NONE && piece->segments[0]->place.base_offset >= last->offset)
+            error = log_ask(piece, piece->segments[0], pin, lookup, &(struct answer){0});
         if (error == ERROR_NONE)
             error = log_view_last(piece, view, last->offset, count - last->count, lookup, &part);
         if (error != ERROR_NONE)

@@ -43,6 +43,16 @@ static uint32_t listed_count(const struct log_tier *tier)
     return tier->is_lost ? 0 : tier->count;
 }
 
+/* Right after log_open the stable offset does not know of markers that are not visible yet. */
+static int64_t decided_offset(const struct log *log)
+{
+    const struct committed_text *text = &log->committed;
+    int64_t stable = log_stable_offset(log);
+    if (text->undecided_count > 0 && text->undecided[0].run.offset < stable)
+        return text->undecided[0].run.offset;
+    return stable;
+}
+
 /* The offered pieces that can join the list. They must be decided and durable here too, or a crash
  * could leave a log that ends inside a piece. */
 static const struct log_piece *offered_usable(const struct log *log, uint32_t *ret_count)
@@ -50,7 +60,7 @@ static const struct log_piece *offered_usable(const struct log *log, uint32_t *r
     const struct log_tier *tier = log->tier;
     uint32_t listed = listed_count(tier);
     int64_t from = listed > 0 ? tier->pieces[listed - 1].end_offset : log_start_offset(log);
-    int64_t stable = log_stable_offset(log);
+    int64_t stable = decided_offset(log);
     uint32_t first = tier_piece_index(tier->offered, tier->offered_count, from);
     uint32_t behind = tier_piece_index(tier->offered, tier->offered_count,
                                        stable < log->synced_offset ? stable : log->synced_offset);
@@ -74,7 +84,7 @@ int64_t log_tier_covered(const struct log *log)
     if (count > 0)
         return offered[count - 1].end_offset;
     int64_t end = listed > 0 ? tier->pieces[listed - 1].end_offset : -1;
-    return end <= log_stable_offset(log) ? end : -1;
+    return end <= decided_offset(log) ? end : -1;
 }
 
 /* ---- moving the local start ---- */
@@ -92,7 +102,7 @@ static enum error range_measure(struct log *log, const struct log_piece *pieces,
                               last->end_offset};
     for (uint32_t i = count; i-- > fresh;) {
         all = tier_sums_add(all, tier_sums_of(&pieces[i]));
-        if (pieces[i].base_offset >= log->segments[0]->place.base_offset) {
+        if (pieces[i].base_offset >= log->start_offset) {
             offsets[MARK_FIRST] = pieces[i].base_offset;
             local = all;
         }

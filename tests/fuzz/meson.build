@@ -21,6 +21,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'peer_door_fuzz': [handle_dep, peer_dep],
         'peer_stream_fuzz': peer_dep,
         'index_fuzz': log_fixture_dep,
+        'piece_fuzz': log_fixture_dep,
         'principal_rules_fuzz': secure_dep,
         'rest_request_fuzz': rest_dep,
         'protobuf_fuzz': schema_dep,
@@ -50,6 +51,7 @@ if meson.get_compiler('c').get_id() == 'clang'
     executable('journal_seeds', 'journal_seeds.c', dependencies: log_fixture_dep)
     executable('manifest_seeds', 'manifest_seeds.c', dependencies: backup_dep)
     executable('node_request_seeds', 'node_request_seeds.c', dependencies: wire_samples_dep)
+    executable('piece_seeds', 'piece_seeds.c', dependencies: log_fixture_dep)
     executable('segment_seeds', 'segment_seeds.c', dependencies: log_fixture_dep)
     executable('topology_seeds', 'topology_seeds.c', dependencies: group_fixture_dep)
 endif

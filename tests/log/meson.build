@@ -1,5 +1,6 @@
 log_test_include = include_directories('..')
-log_fixture = static_library('log_fixture', ['cleaning_fixture.c', 'fixture.c', 'journal_fixture.c'],
+log_fixture = static_library('log_fixture',
+    ['cleaning_fixture.c', 'fixture.c', 'journal_fixture.c', 'tier_fixture.c'],
     include_directories: log_test_include,
     dependencies: [log_dep, simulation_dep])
 log_fixture_dep = declare_dependency(link_with: log_fixture, include_directories: log_test_include,
@@ -42,6 +43,7 @@ foreach name : [
     'log_truncate_test',
     'log_verify_test',
     'log_visible_test',
+    'piece_test',
     'producer_snapshot_test',
     'lookup_test',
     'producer_state_test',
@@ -49,6 +51,8 @@ foreach name : [
     'segment_test',
     'set_aside_test',
     'sparse_index_test',
+    'tier_file_test',
+    'tier_test',
     'transaction_index_test',
 ]
     test(name, executable(name, name + '.c', dependencies: log_fixture_dep), suite: 'unit')
