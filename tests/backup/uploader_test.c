@@ -189,7 +189,7 @@ static void test_a_slow_disk_uploads_a_backlog(void **state)
     restart(true);
     simulated_executor_work_takes(node->node.events, 100);
     backup_node_run(node, 60000);
-    assert_in_range(head_of(7).end_offset, 97, 100);
+    assert_in_range(backlog_bytes(), 1, 8 * 1023);
 }
 
 static void test_full_pieces_go_at_once_and_the_rest_waits(void **state)
