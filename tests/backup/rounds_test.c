@@ -5,6 +5,7 @@
 
 #include "backup/fixture.h"
 #include "backup/generation.h"
+#include "backup/restore.h"
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
@@ -237,6 +238,11 @@ static void test_pieces_release_tails_and_a_slow_partition_keeps_no_large_one(vo
     assert_int_equal(saved()->tail_count, 0);
 }
 
+static void restore_begun(struct restore_order *order)
+{
+    assert_string_equal(order->failure.where, "");
+}
+
 static void test_a_backlog_is_left_to_pieces_and_is_not_called_current(void **state)
 {
     (void)state;
@@ -257,6 +263,13 @@ static void test_a_backlog_is_left_to_pieces_and_is_not_called_current(void **st
     assert_has(status_of(node)->checkpoint, "-torn");
     assert_int_equal(status_of(node)->current_ms, current_ms);
     assert_int_equal(saved_end(&id, 1), 1);
+    struct checkpoint_name torn = rounds_newest(backup_node_enter(node))->name;
+    struct restore_order order = {
+        .checkpoint = torn.text, .topic = "orders", .new_name = "copy", .done = restore_begun};
+    restore_begin(backup_node_enter(node), &order);
+    backup_node_run(node, 5000);
+    assert_has(node->reports, "restored_behind orders-0 end_offset=0 ");
+    assert_null(strstr(node->reports, "restored_behind orders-1"));
     simulated_store_faults(store)->held = NULL;
     assert_int_equal(checkpoint_row_find(saved(), &id, 0)->end_offset, 60);
     assert_int_equal(status_of(node)->troubles[BACKUP_JOB_CHECKPOINTS].code, ERROR_NONE);

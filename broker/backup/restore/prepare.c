@@ -49,6 +49,19 @@ static struct topic_shape shape_of(const struct catalog *image, const struct cat
     return shape;
 }
 
+/* A restore of a partition that was behind succeeds, so only this says that records are missing. */
+static void behind_report(struct restorer *restorer, const struct catalog_topic *source)
+{
+    for (int32_t i = 0; i < (int32_t)source->partition_count; i++) {
+        const struct checkpoint_row *row =
+            checkpoint_row_find(restorer->plan.load.checkpoint, &source->id, i);
+        if (row != NULL && row->is_behind)
+            restorer_report(restorer, REPORT_WARNING, "restored_behind", source->name, i,
+                            "end_offset=%lld lost=\"any later records: the checkpoint lacks them\"",
+                            (long long)row->end_offset);
+    }
+}
+
 /* Places and proposes the partitions of `source` that the new topic, `made` or NULL, lacks. */
 static bool partitions_propose(struct restorer *restorer, const struct catalog_topic *source,
                                const struct catalog_topic *made, struct catalog_command *command)
@@ -79,6 +92,8 @@ static bool partitions_propose(struct restorer *restorer, const struct catalog_t
     if (is_proposed && made == NULL && replicas < shape.replicas && !source->internal)
         restorer_report(restorer, REPORT_NOTICE, "restored_with_fewer_replicas", source->name, -1,
                         "replicas=%u before=%u", replicas, shape.replicas);
+    if (is_proposed && made == NULL)
+        behind_report(restorer, source);
     return is_proposed;
 }
 
