@@ -24,6 +24,16 @@ static inline bool catalog_is_restoring(const struct catalog *catalog, const str
     return catalog_note_find(catalog, catalog_restoring_note(topic_id, partition)) != NULL;
 }
 
+/* The job's note begins with this while it may replace topics that were found empty. All but the
+ * internal topics are closed meanwhile, because a record written to them would be lost. */
+#define NOTE_RESTORE_CLOSES "!"
+
+static inline bool catalog_restore_closes_all(const struct catalog *catalog)
+{
+    const char *job = catalog_note_find(catalog, catalog_cluster_note(NOTE_RESTORE));
+    return job != NULL && job[0] == NOTE_RESTORE_CLOSES[0];
+}
+
 /* Turns a TOPIC_CREATE or a PARTITIONS_ADD into that of a restore. The new partitions begin in
  * command->leader_epoch, and have `value` as their NOTE_RESTORING. A new topic takes the directory
  * and the place in the trash of `like`, unless that is NULL: groups store their offsets under the

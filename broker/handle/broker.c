@@ -181,6 +181,7 @@ struct broker_follower {
     struct broker *broker;
     struct config_set *config; /* broker->config. */
     struct catalog_watcher watcher;
+    bool is_all_closed;       /* By a restore. */
     struct timer retry_timer; /* Something was left out for want of memory. */
 };
 
@@ -237,6 +238,12 @@ static bool leads(const struct broker *broker, const struct catalog_topic *topic
     return local != NULL && partition_leads(local);
 }
 
+static bool is_closed(const struct broker *broker, const struct catalog_topic *topic, int32_t index)
+{
+    return catalog_is_restoring(broker->catalog, &topic->id, index) ||
+           (!topic->internal && catalog_restore_closes_all(broker->catalog));
+}
+
 /* OUT_OF_MEMORY: it is not yet what the catalog says. */
 static enum error follow_partition(struct broker *broker, const struct catalog_topic *topic,
                                    const struct partition_config *config, int32_t index)
@@ -252,8 +259,7 @@ static enum error follow_partition(struct broker *broker, const struct catalog_t
         error = partition_table_assign(broker->partitions, topic->name, &topic->id, index, config,
                                        &assignment, &local, NULL);
         if (error == ERROR_NONE)
-            partition_set_restoring(local,
-                                    catalog_is_restoring(broker->catalog, &topic->id, index));
+            partition_set_restoring(local, is_closed(broker, topic, index));
     } else if (local != NULL) {
         partition_retire(local, known.doubted_epoch);
     }
@@ -403,19 +409,32 @@ static void node_config_changed(struct broker_follower *follower)
     configure_parts(broker);
 }
 
+static void close_or_open(void *context, struct partition *local)
+{
+    const struct broker *broker = context;
+    struct uuid id = partition_topic_id(local);
+    const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &id);
+    if (topic != NULL && !topic->internal)
+        partition_set_restoring(local, is_closed(broker, topic, partition_index(local)));
+}
+
 /* A restored partition opens when its note is removed. */
 static void note_changed(struct catalog_watcher *watcher, struct slice name)
 {
-    struct broker *broker = container_of(watcher, struct broker_follower, watcher)->broker;
+    struct broker_follower *follower = container_of(watcher, struct broker_follower, watcher);
+    struct broker *broker = follower->broker;
     struct catalog_note note;
+    if (follower->is_all_closed != catalog_restore_closes_all(broker->catalog)) {
+        follower->is_all_closed = !follower->is_all_closed;
+        partition_table_each(broker->partitions, close_or_open, broker);
+    }
     if (!catalog_note_of_name(name, &note))
         return;
     const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &note.topic_id);
     const struct partition *local =
         partition_table_find_id(broker->partitions, &note.topic_id, note.partition);
     if (topic != NULL && local != NULL && (uint32_t)note.partition < topic->partition_count &&
-        partition_is_restoring(local) !=
-            catalog_is_restoring(broker->catalog, &note.topic_id, note.partition))
+        partition_is_restoring(local) != is_closed(broker, topic, note.partition))
         partitions_changed(watcher, topic, &note.partition, 1);
 }
 
@@ -486,6 +505,7 @@ enum error broker_follow_catalog(struct broker *broker, struct broker_follower *
                                                  .topic_renamed = topic_renamed,
                                                  .config_changed = config_changed};
     follower->retry_timer.fire = retry;
+    follower->is_all_closed = catalog_restore_closes_all(broker->catalog);
     catalog_held_each(broker->catalog, take_up, follower);
     catalog_watch(broker->catalog, &follower->watcher);
     configure_parts(broker);

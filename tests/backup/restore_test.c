@@ -303,7 +303,15 @@ static void test_only_an_empty_cluster_is_restored(void **state)
     struct backup_producer early = backup_node_producer(fresh, "early");
     assert_refused(fresh, whole, "have had records: busy.");
     backup_node_delete_topic(fresh, "busy", false);
-    restore(fresh, whole);
+    (void)backup_node_topic(fresh, "other", 1, "");
+    simulated_store_faults(scene.store)->held = "/tails/";
+    begin(fresh, whole);
+    backup_node_run(fresh, 1000);
+    assert_int_equal(progress_of(fresh).state, RESTORE_PREPARING);
+    assert_false(partition_leads(node_partition(&fresh->node, "orders", 0)));
+    simulated_store_faults(scene.store)->held = NULL;
+    await(fresh, RESTORE_DONE);
+    assert_int_equal(backup_node_produce(fresh, "other", 0, "open"), 0);
     assert_orders(&scene);
     struct log *log;
     struct log_producer known;

@@ -53,19 +53,21 @@ static struct failure failure_take(const struct words *words, enum error code)
 void restore_job_write(const struct restore_job *job, char ret_text[RESTORE_JOB_BYTES])
 {
     char generation[OBJECT_HEX_BYTES], source[OBJECT_HEX_BYTES], target[OBJECT_HEX_BYTES];
+    bool closes = job->state == RESTORE_PREPARING && restore_job_is_whole(job);
     object_hex(&job->checkpoint.generation, generation);
     object_hex(&job->source, source);
     object_hex(&job->target, target);
-    (void)snprintf(ret_text, RESTORE_JOB_BYTES, "%d %u %u %lld %lld %u %s %s %lld %d %s %s %s %s",
-                   (int)job->state, job->attempt, job->flags, (long long)job->started_ms,
-                   (long long)job->bytes, job->partitions, generation, job->checkpoint.text,
-                   (long long)job->checkpoint.time_ms, job->checkpoint.is_whole, source, target,
+    (void)snprintf(ret_text, RESTORE_JOB_BYTES, "%s%d %u %u %lld %lld %u %s %s %lld %d %s %s %s %s",
+                   closes ? NOTE_RESTORE_CLOSES : "", (int)job->state, job->attempt, job->flags,
+                   (long long)job->started_ms, (long long)job->bytes, job->partitions, generation,
+                   job->checkpoint.text, (long long)job->checkpoint.time_ms,
+                   job->checkpoint.is_whole, source, target,
                    job->topic[0] == '\0' ? "*" : job->topic, job->failure.where);
 }
 
 struct restore_job restore_job_read(const char *text)
 {
-    struct words words = {.at = text == NULL ? "" : text};
+    struct words words = {.at = text == NULL ? "" : text + strspn(text, NOTE_RESTORE_CLOSES)};
     struct restore_job job = {.state = (enum restore_state)number_take(&words, RESTORE_CANCELLED)};
     job.attempt = (uint32_t)number_take(&words, INT32_MAX);
     job.flags = (unsigned)number_take(&words, INT32_MAX);
