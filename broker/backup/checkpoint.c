@@ -85,6 +85,29 @@ int checkpoint_row_compare(const void *a, const void *b)
                       : (one->partition > other->partition) - (one->partition < other->partition);
 }
 
+struct failure checkpoint_behind(const struct checkpoint *checkpoint, const struct catalog *image,
+                                 const struct uuid *topic_id)
+{
+    const struct checkpoint_row *first = NULL;
+    struct failure failure = {0};
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < checkpoint->row_count; i++) {
+        const struct checkpoint_row *row = &checkpoint->rows[i];
+        if (row->is_behind && (uuid_is_zero(topic_id) || uuid_equals(topic_id, &row->topic_id)) &&
+            count++ == 0)
+            first = row;
+    }
+    if (first == NULL)
+        return failure;
+    const struct catalog_topic *topic = catalog_held_find_id(image, &first->topic_id);
+    (void)failure_because(&failure, ERROR_OFFSET_NOT_AVAILABLE,
+                          "the checkpoint may lack newer records of %u partition%s, such as "
+                          "%.80s/%d from offset %lld on",
+                          count, count == 1 ? "" : "s", topic == NULL ? "?" : topic->name,
+                          first->partition, (long long)first->end_offset);
+    return failure;
+}
+
 const struct checkpoint_row *checkpoint_row_find(const struct checkpoint *checkpoint,
                                                  const struct uuid *topic_id, int32_t partition)
 {

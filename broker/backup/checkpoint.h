@@ -100,6 +100,11 @@ static inline int64_t checkpoint_row_floor(const struct checkpoint_row *row)
 const struct checkpoint_row *checkpoint_row_find(const struct checkpoint *checkpoint,
                                                  const struct uuid *topic_id, int32_t partition);
 
+/* Names the partitions that were behind, of one topic or with a zero id of all. `image` is the
+ * checkpoint's catalog. The code is NONE if there is none. */
+struct failure checkpoint_behind(const struct checkpoint *checkpoint, const struct catalog *image,
+                                 const struct uuid *topic_id);
+
 /* Reads a checkpoint. The contract of executor.h holds. Zero-initialised, then filled. */
 struct checkpoint_load {
     struct bucket *bucket;

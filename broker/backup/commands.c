@@ -237,6 +237,9 @@ static void ordered(struct restore_order *order)
     (void)snprintf(change, sizeof change, "restore checkpoint=%s%s%s", order->name.text,
                    order->new_name[0] == '\0' ? "" : " as=", order->new_name);
     audit(request, order->topic, body->action == BACKUP_CANCEL ? "cancel restore" : change);
+    if (order->behind.code != ERROR_NONE) /* The order lives in the request's arena. */
+        ((struct backup_response *)request->response)->error_message =
+            slice_of(order->behind.where);
     answer(waiting->backup, request, order->name.text);
 }
 

@@ -28,6 +28,7 @@ struct restore_order {
     enum error error;
     struct failure failure;
     struct checkpoint_name name; /* The checkpoint that was chosen. */
+    struct failure behind;       /* checkpoint_behind of the topics to restore. */
     struct task task;            /* The implementation's own. */
 };
 

@@ -491,6 +491,7 @@ static void extents_came(struct checkpoint_extents *extents)
         row_plan(verifying, &checkpoint->rows[i]);
     qsort(verifying->parts, verifying->part_count, sizeof *verifying->parts, part_compare);
     verifying->verify->partitions += checkpoint->row_count;
+    verifying->verify->behind = checkpoint_behind(checkpoint, verifying->catalog, &UUID_ZERO);
     pump(verifying);
 }
 

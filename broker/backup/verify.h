@@ -37,6 +37,7 @@ struct backup_verify {
     struct failure failure;
     uint64_t fault_count;
     struct failure first_fault;
+    struct failure behind; /* checkpoint_behind of the last one that was read. It is no fault. */
     /* These grow while it runs. */
     uint32_t checkpoints_done;
     uint64_t partitions, pieces, extents, records;

@@ -3,6 +3,7 @@
 #include "backup/verify.h"
 
 #include "backup/fixture.h"
+#include "backup/rounds.h"
 #include "base/memory.h"
 #include "handle/cluster/backup_request.h"
 #include "wire/api_backup.h"
@@ -290,11 +291,46 @@ static void the_request_refuses_nonsense_and_reports_a_bucket_that_refuses(void 
     assert_string_equal(text, "too many other saves are waiting");
 }
 
+/* Without transactions such a checkpoint counts as whole, so a restore takes it unasked. */
+static void a_partition_that_was_behind_is_named(void **state)
+{
+    struct scene *s = *state;
+    static char word[100001];
+    memset(word, 'x', sizeof word - 1);
+    assert_int_equal(faults_of_newest(s), 0);
+    assert_int_equal(s->verify.behind.code, ERROR_NONE);
+    backup_node_topic(s->node, "large", 1, "");
+    simulated_store_faults(s->store)->is_away = true;
+    for (int i = 0; i < 60; i++)
+        backup_node_produce(s->node, "large", 0, word);
+    backup_node_run(s->node, 100000);
+    simulated_store_faults(s->store)->held = "/pieces/";
+    simulated_store_faults(s->store)->is_away = false;
+    backup_node_run(s->node, 60000);
+    s->names[1] = rounds_newest(backup_node_enter(s->node))->name;
+    assert_true(s->names[1].is_whole);
+    simulated_store_faults(s->store)->held = NULL;
+    assert_int_equal(faults_of_newest(s), 0);
+    assert_non_null(strstr(s->verify.behind.where, "1 partition, such as large/0 from offset"));
+
+    struct exchange exchange;
+    *(struct backup_request *)backup_node_request(s->node, &exchange, API_BACKUP, 0) =
+        (struct backup_request){.action = BACKUP_RESTORE,
+                                .checkpoint = slice_of(s->names[1].text),
+                                .topic = slice_of("large"),
+                                .new_name = slice_of("copy")};
+    const struct backup_response *response = backup_node_answer(s->node, &exchange);
+    assert_int_equal(response->error_code, 0);
+    assert_true(slice_equals_text(response->error_message, s->verify.behind.where));
+    exchange_done(&exchange);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, scene_make, scene_free)
     const struct CMUnitTest tests[] = {
         TEST(a_sound_backup_is_read_once),
+        TEST(a_partition_that_was_behind_is_named),
         TEST(every_damaged_piece_is_named_with_its_offsets),
         TEST(a_bad_batch_in_a_well_sealed_piece_is_found),
         TEST(damage_to_a_tail_costs_only_its_records),

@@ -348,6 +348,8 @@ static void checkpoint_loaded(struct checkpoint_load *load)
                               "checkpoint %s has no topic %.120s: see topicfs backup list",
                               load->name.text, ordering->topic);
     }
+    ordering->order->behind =
+        checkpoint_behind(load->checkpoint, ordering->image, &ordering->job.source);
     if (ordering->failure.code == ERROR_NONE)
         size_check(ordering);
     if (!order_is_over(ordering))

@@ -310,6 +310,8 @@ int backup_restore_run(struct backup_command *command)
     if (!command->cancels)
         (void)fprintf(stderr, "%s %s\n", joins ? "following the restore of" : "restoring",
                       job_text(&session, job));
+    if (job->error_message.size > 0)
+        tool_warn(session.tool, "%.*s", SLICE_PRINT(job->error_message));
     job = job_follow(&session, job, command->cancels);
     int status = outcome_print(&session, job, command->cancels);
     admin_close(&session.admin);

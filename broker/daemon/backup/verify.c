@@ -100,6 +100,8 @@ static int verdict_print(const struct run *run)
     char size[AMOUNT_BYTES], time[TIME_TEXT_BYTES];
     if (count == 0)
         tool_fail(run->offline.tool, "the checkpoints were removed meanwhile");
+    if (!run->all && verify->behind.code != ERROR_NONE)
+        tool_warn(run->offline.tool, "%s", verify->behind.where);
     if (!run->all)
         tool_print("checkpoint %s of %s is %s", first->text, text_time(first->time_ms, time),
                    faults == 0 ? "sound" : "DAMAGED");
