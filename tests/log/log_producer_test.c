@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Producer state across closing, crashing and rolling. */
+#include "log/cleaning_fixture.h"
 #include "log/file_name.h"
-#include "log/fixture.h"
 
 #include "base/memory.h"
 
@@ -125,6 +125,31 @@ static void silent_producers_are_forgotten(void **state)
     fixture_done(&fixture);
 }
 
+/* A power cut can tear the newer snapshot, and bring back the older one. */
+static void a_snapshot_from_before_the_first_segment_is_not_used(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    struct log_producer producer;
+    uint32_t deleted;
+    fixture_init(&fixture, 1);
+    fixture_open(&fixture, false, -1);
+    keyed_append_transactional(fixture.log, 7, 0, 1);
+    assert_int_equal(log_roll(fixture.log), ERROR_NONE);
+    keyed_append_marker(fixture.log, &(struct transaction_marker){7, 0, 1, true, 1000});
+    assert_int_equal(keyed_settle(fixture.log), ERROR_NONE);
+    const char *older = FIXTURE_DIRECTORY "/00000000000000000001.snapshot";
+    assert_int_equal(storage_rename(fixture.storage, older, "kept"), ERROR_NONE);
+    assert_int_equal(log_start_advance(fixture.log, 2), ERROR_NONE);
+    assert_int_equal(log_retention(fixture.log, 0, &deleted), ERROR_NONE);
+    fixture_close(&fixture, false);
+    assert_int_equal(storage_rename(fixture.storage, "kept", older), ERROR_NONE);
+    simulated_storage_rot(fixture.disk, FIXTURE_DIRECTORY "/00000000000000000002.snapshot", 9, 1);
+    fixture_open(&fixture, false, 2);
+    assert_false(log_oldest_transaction(fixture.log, &producer));
+    fixture_done(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +157,7 @@ int main(void)
         cmocka_unit_test(unanswered_batches_are_known_after_a_stop),
         cmocka_unit_test(old_snapshots_go),
         cmocka_unit_test(silent_producers_are_forgotten),
+        cmocka_unit_test(a_snapshot_from_before_the_first_segment_is_not_used),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

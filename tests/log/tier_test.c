@@ -79,6 +79,7 @@ static void retention_step(struct twins *twins)
     struct log *log = twins->tiered.log;
     struct log_config config = twins->tiered.config;
     twins_settle(twins); /* The twin follows by DeleteRecords, which keeps open transactions. */
+    assert_int_equal(twins_retain(twins, log, NOW_MS), ERROR_NONE); /* Below the log start. */
     config.retention_bytes = log_size_bytes(log) * 4 / 5;
     log_configure(log, &config);
     assert_int_equal(twins_retain(twins, log, NOW_MS), ERROR_NONE);
