@@ -47,6 +47,13 @@ check 'transactions are committed' commit first
 check 'a whole checkpoint has them' is_saved first
 uploads=$(tails_with first-)
 
+# Some of these partitions will have no leader, which in the trash must do no harm.
+root=$(mount_of "$(living)")
+mkdir "$root/lonely"
+echo 1 > "$root/lonely/.config/replication.factor"
+echo 12 > "$root/lonely/.config/partitions"
+rmdir "$root/lonely"
+
 victim=$(settled controller)
 survivor=$((victim % 3 + 1))
 member_kill "$victim"

@@ -177,7 +177,8 @@ static void row_add(struct assembly *assembly, const struct entry *entry,
         assembly->has_changed = true;
     }
     assembly->has_changed |= row_differs(&row, last);
-    if (row.is_behind) {
+    if (row.is_behind &&
+        !plan_is_given_up(assembly->rounds->broker->catalog, topic, row.partition)) {
         round->is_complete = false;
         round->is_torn |= round->coordinators != 0 || strcmp(topic->name, "_schemas") == 0 ||
                           may_lack_restored_records(assembly, last);

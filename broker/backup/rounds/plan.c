@@ -51,6 +51,14 @@ static void node_add(void *context, const struct catalog_node *node)
     round->nodes[round->node_count++] = (struct round_node){.id = node->id};
 }
 
+bool plan_is_given_up(const struct catalog *catalog, const struct catalog_topic *topic,
+                      int32_t index)
+{
+    struct catalog_partition partition;
+    return topic->deleted_ms != 0 && catalog_partition_find(catalog, topic, index, &partition) &&
+           partition.leader < 0;
+}
+
 /* A round that is torn from the start has no use for a hold. */
 static bool leaders_check(void *context, const struct catalog_topic *topic)
 {
@@ -58,7 +66,7 @@ static bool leaders_check(void *context, const struct catalog_topic *topic)
     const struct catalog *catalog = rounds->broker->catalog;
     struct catalog_partition partition;
     for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++) {
-        if (partition.leader >= 0)
+        if (partition.leader >= 0 || plan_is_given_up(catalog, topic, i))
             continue;
         if (restore_has_topic(catalog, topic))
             break;
@@ -146,7 +154,7 @@ static void partition_plan(struct planning *planning, const struct catalog_topic
     struct backup_round_request *body = body_of(planning, node_find(round, partition->leader));
     if (!planning->fills) {
         entry_add(planning, &topic->id, partition->index);
-        if (partition->leader < 0)
+        if (partition->leader < 0 && topic->deleted_ms == 0)
             round_note(round, ERROR_LEADER_NOT_AVAILABLE, "%.200s/%d has no leader", topic->name,
                        partition->index);
         if (body != NULL)

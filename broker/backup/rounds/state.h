@@ -243,6 +243,10 @@ void round_note(struct round *round, enum error error, const char *format, ...)
 enum error plan_begin(struct rounds *rounds);
 /* Makes the requests of the round's stage from the catalog as it is now. OUT_OF_MEMORY. */
 enum error plan_stage(struct rounds *rounds);
+/* Whether the partition is in the trash and has no leader. Deleting is how an operator gives up a
+ * lost partition, so it holds up no checkpoint. */
+bool plan_is_given_up(const struct catalog *catalog, const struct catalog_topic *topic,
+                      int32_t index);
 /* round.coordinators as it is now; 0: the cluster has no transactions. */
 int64_t plan_coordinators(const struct catalog *catalog);
 
