@@ -299,6 +299,7 @@ TESTED_ELSEWHERE = {
     "broker/backup/tiers/adoption.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
     "broker/backup/tiers/cache.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
     "broker/backup/tiers/download.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
+    "broker/backup/tiers/leaders.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
     "broker/partition/tiering.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
     "broker/page/remote.c": "needs other nodes: tests/cluster/lag.sh",
     "broker/page/process.c": "tests/node/metrics.sh",

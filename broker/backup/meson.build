@@ -42,6 +42,7 @@ backup_sources = files(
     'tiers/adoption.c',
     'tiers/cache.c',
     'tiers/download.c',
+    'tiers/leaders.c',
     'tiers/tiers.c',
 )
 backup_needs = [client_dep, zstd]

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The partition's directory at open: what is there, what a crash left half done, whose it is. */
 #include "log/directory.h"
-#include "log/log_state.h"
+#include "log/tier_state.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
@@ -335,6 +335,21 @@ static bool metadata_torn(const struct log_open_options *options, const char *te
     return options->recovery_point <= 0 && (size < METADATA_BYTES || memchr(text, 0, size) != NULL);
 }
 
+/* Without the mark the log would lose its pieces, and the backup would drop them. */
+static enum error metadata_renew(struct log *log)
+{
+    char path[FILE_PATH_BYTES];
+    struct storage_file *file;
+    file_path_in(log->directory, TIER_FILE_NAME, path);
+    enum error error = log->directory_made ? ERROR_NOT_FOUND
+                                           : storage_open(log->storage, path, STORAGE_READ, &file);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? metadata_write(log) : error;
+    storage_close(file);
+    log->is_marked = true;
+    return log_metadata_mark(&(struct file_place){log->storage, log->directory, 0}, &log->topic_id);
+}
+
 enum error log_metadata_agree(struct log *log, const struct log_open_options *options,
                               struct failure *failure)
 {
@@ -348,7 +363,7 @@ enum error log_metadata_agree(struct log *log, const struct log_open_options *op
     if (error == ERROR_NOT_FOUND) {
         if (uuid_is_zero(&log->topic_id))
             return ERROR_NONE;
-        error = metadata_write(log);
+        error = metadata_renew(log);
         return error == ERROR_NONE ? ERROR_NONE
                                    : failure_at(failure, error, "write %s", METADATA_FILE_NAME);
     }

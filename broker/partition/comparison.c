@@ -23,7 +23,8 @@ enum {
 
 bool partition_leads(const struct partition *partition)
 {
-    return partition->role == PARTITION_LEADER && !partition->comparing && !partition->is_restoring;
+    return partition->role == PARTITION_LEADER && !partition->comparing &&
+           !partition->is_restoring && !partition->awaits_pieces;
 }
 
 bool comparison_waits(const struct partition *partition)

@@ -36,8 +36,10 @@ void partition_resume(struct partition *partition)
         partition_discard_log(partition);
     } else if (partition->log != NULL) {
         log_configure(partition->log, &partition->topic->config.log);
-        if (partition->role == PARTITION_LEADER && partition->epoch_start < 0)
+        if (partition->role == PARTITION_LEADER && partition->epoch_start < 0) {
             followers_epoch_begun(partition);
+            tiering_consider(partition);
+        }
         partition_commit(partition);
         partition_sync_vote(partition); /* Of a follower, too: nothing more may come for long. */
         partition_check(partition);

@@ -90,7 +90,7 @@ static bool found_records_are_known(const struct partition *partition)
 bool partition_is_settled(struct partition *partition)
 {
     struct log *log;
-    if (partition->is_restoring)
+    if (partition->is_restoring || partition->awaits_pieces)
         return false;
     if (!partition_has_log(partition))
         return true;
@@ -180,7 +180,7 @@ enum error partition_read_local(struct partition *partition, int64_t offset, siz
     enum log_read_limit limit =
         isolation == PARTITION_READ_COMMITTED ? LOG_READ_STABLE : LOG_READ_VISIBLE;
     struct partition_offsets offsets;
-    if (partition->is_restoring)
+    if (partition->is_restoring || partition->awaits_pieces)
         return ERROR_NOT_LEADER_OR_FOLLOWER;
     enum error error = partition_await(partition, lookup);
     if (error == ERROR_NONE)

@@ -65,7 +65,9 @@ static enum error check_replica_leader(const struct partition *partition, int32_
         return ERROR_UNKNOWN_LEADER_EPOCH;
     if (partition->role == PARTITION_OFFLINE)
         return ERROR_STORAGE;
-    return partition->role == PARTITION_LEADER ? ERROR_NONE : ERROR_NOT_LEADER_OR_FOLLOWER;
+    /* No follower is to cut its log after the example of one that is about to grow. */
+    bool serves = partition->role == PARTITION_LEADER && !partition->awaits_pieces;
+    return serves ? ERROR_NONE : ERROR_NOT_LEADER_OR_FOLLOWER;
 }
 
 static enum error offsets_without_making(struct partition *partition,
@@ -217,7 +219,8 @@ enum error replica_follows(const struct partition *partition, int32_t leader_epo
     if (partition->table->closing)
         return ERROR_CLOSING;
     /* The bucket stands in for a leader. No node both follows and leads in one epoch. */
-    bool follows = partition->role == PARTITION_FOLLOWER || partition_restores(partition);
+    bool follows = partition->role == PARTITION_FOLLOWER || partition_restores(partition) ||
+                   partition->awaits_pieces;
     if (!follows || partition->leader_epoch != leader_epoch)
         return ERROR_FENCED_LEADER_EPOCH;
     return ERROR_NONE;

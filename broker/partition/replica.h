@@ -124,6 +124,7 @@ struct partition {
     bool comparing;      /* These two as assigned. */
     bool is_eligible;
     bool is_restoring;      /* See restoring.h. */
+    bool awaits_pieces;     /* partition_awaits_pieces */
     bool isr_changing;      /* One of ours is under way. */
     bool isr_uncertain;     /* One ended without saying how, and may still be applied. */
     bool fed;               /* The feed brings this follower its records. */
@@ -520,6 +521,8 @@ void truncation_restart(struct partition *partition, int32_t leader_epoch, int64
 /* The table's piece_source.get. */
 enum error tiering_get(struct piece_source *source, const struct log_piece *pieces, uint32_t count,
                        struct log_lookup *lookup, struct piece_file **ret_file);
+/* Whenever the role changes, or a leader learns where its log ends. */
+void tiering_consider(struct partition *partition);
 /* These three need the open log. */
 void tiering_opened(struct partition *partition);
 void tiering_prepare(struct partition *partition);

@@ -140,6 +140,7 @@ enum error role_assign(struct partition *partition, const struct partition_assig
         lead(partition, led && same_epoch);
     else
         partition->role = PARTITION_FOLLOWER;
+    tiering_consider(partition);
     if (moved)
         partition_tell(partition, PARTITION_NEWS_ROLE);
     if (moved || compared)
@@ -157,6 +158,7 @@ void partition_set_restoring(struct partition *partition, bool is_restoring)
     if (partition->is_restoring == is_restoring)
         return;
     partition->is_restoring = is_restoring;
+    tiering_consider(partition);
     partition_wake_waits(partition);
 }
 

@@ -21,9 +21,17 @@ enum error tiering_get(struct piece_source *source, const struct log_piece *piec
     return error;
 }
 
+static void consider_one(void *context, struct partition *partition)
+{
+    (void)context;
+    tiering_consider(partition);
+}
+
 void partition_table_tiers(struct partition_table *table, struct partition_tiers *tiers)
 {
     table->tiers = tiers;
+    if (tiers != NULL)
+        partition_table_each(table, consider_one, NULL);
 }
 
 struct partition_uploaded partition_uploaded(const struct partition *partition)
@@ -107,6 +115,54 @@ bool piece_watch_leave(const struct piece_watch *watch, struct task *task)
 }
 
 /* ---- catching up ---- */
+
+bool partition_ends_below_pieces(struct partition *partition)
+{
+    if (!partition->topic->config.log.remote_enabled ||
+        (partition->log == NULL && partition->lent.log == NULL && partition_has_log(partition)))
+        return false;
+    struct partition_position own = loan_position(partition);
+    struct partition_uploaded uploaded = partition_uploaded(partition);
+    return own.end_offset < uploaded.end_offset && own.last_epoch <= uploaded.last_epoch;
+}
+
+/* The comparison comes first: another replica may have more than the pieces. A damaged log cannot
+ * begin anew, and serves its sound records. */
+void tiering_consider(struct partition *partition)
+{
+    bool awaits = partition->role == PARTITION_LEADER && !partition->comparing &&
+                  !partition->is_restoring && !partition->deleted &&
+                  partition_ends_below_pieces(partition) && !partition_is_damaged(partition);
+    if (awaits == partition->awaits_pieces)
+        return;
+    partition->awaits_pieces = awaits;
+    partition_wake_waits(partition);
+    if (!awaits)
+        return;
+    queue_revoke(partition, ERROR_NOT_LEADER_OR_FOLLOWER);
+    partition_report(
+        partition, REPORT_NOTICE, "leader_awaits_pieces",
+        "end=%lld pieces_end=%lld reason=\"the bucket has records that this log lacks\"",
+        (long long)loan_position(partition).end_offset,
+        (long long)partition_uploaded(partition).end_offset);
+    partition->table->tiers->awaited(partition->table->tiers);
+}
+
+bool partition_awaits_pieces(struct partition *partition, struct partition_catch_up *ret_catch_up)
+{
+    if (partition->awaits_pieces)
+        tiering_consider(partition);
+    if (!partition->awaits_pieces)
+        return false;
+    struct partition_uploaded uploaded = partition_uploaded(partition);
+    int64_t start = loan_position(partition).log_start_offset;
+    *ret_catch_up = (struct partition_catch_up){
+        .partition = partition,
+        .leader_epoch = partition->leader_epoch,
+        .start_offset = start > uploaded.start_offset ? start : uploaded.start_offset,
+        .local_start = uploaded.end_offset};
+    return true;
+}
 
 static void catch_up_ended(struct task *task)
 {

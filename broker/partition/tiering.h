@@ -37,6 +37,8 @@ struct partition_tiers {
                                           const struct partition *partition);
     /* Sets the error and posts the task in the end. */
     void (*catch_up)(struct partition_tiers *tiers, struct partition_catch_up *catch_up);
+    /* partition_awaits_pieces has become true for a partition. */
+    void (*awaited)(struct partition_tiers *tiers);
 };
 
 /* NULL: there is no bucket any more, and pieces cannot be read. */
@@ -72,8 +74,17 @@ bool piece_watch_leave(const struct piece_watch *watch, struct task *task);
 
 /* ---- beginning behind pieces ---- */
 
-/* As follower. OFFSET_NOT_AVAILABLE: this node's catalog has no manifest that reaches from the
- * leader's log start to its local start. OFFSET_MOVED_TO_TIERED_STORAGE: it has no bucket. */
+/* Whether the log of a tiered topic is known to end below its pieces, and has no record of a later
+ * leader epoch. The pieces were committed, and the bucket may have their only copy. */
+bool partition_ends_below_pieces(struct partition *partition);
+
+/* Such a leader serves nobody until it has caught up with the pieces, or the topic is not tiered
+ * any more. True: *ret_catch_up has all but `done`. */
+bool partition_awaits_pieces(struct partition *partition, struct partition_catch_up *ret_catch_up);
+
+/* As follower, or where partition_awaits_pieces. OFFSET_NOT_AVAILABLE: this node's catalog has no
+ * manifest that reaches from the leader's log start to its local start.
+ * OFFSET_MOVED_TO_TIERED_STORAGE: it has no bucket. */
 void partition_catch_up(struct partition_catch_up *catch_up);
 
 /* Filled by the caller, whose it is until truncation.done. The rest is as in log_pieces_adopt. */
@@ -85,8 +96,8 @@ struct partition_adoption {
     struct slice last_payload;
 };
 
-/* As follower, or where partition_restores. Drops all records. Errors as of partition_reset_replica
- * and log_pieces_adopt. */
+/* As partition_catch_up, or where partition_restores. Drops all records. Errors as of
+ * partition_reset_replica and log_pieces_adopt. */
 void partition_adopt(struct partition *partition, int32_t leader_epoch,
                      struct partition_adoption *adoption);
 

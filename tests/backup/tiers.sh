@@ -138,4 +138,25 @@ leads() { [ "$(leader_of t 0)" = "$1" ]; }
 member_stop "$leader"
 check 'it leads' wait_for 20 leads "$follower"
 check 'and serves everything' has_all <(consume_all)
+
+# ---- a replica that is far behind wins an unclean election ----
+
+member_start "$leader"
+third=$((6 - leader - follower))
+there=$(mount_of "$third")
+echo true > "$there/t/.config/unclean.leader.election.enable"
+echo 2 > "$there/t/.config/replication.factor"
+wait_for 30 isr_is_full t 0 2
+ahead=$(settled leader_of t 0)
+behind=$(info_column t 0 3 | tr , '\n' | grep -vx "$ahead")
+member_stop "$behind"
+add_records 13000 15999
+wait_for 30 has_shed "$ahead" t 14000
+member_kill "$ahead"
+member_start "$behind"
+check 'it takes the pieces that it lacks' wait_for 30 grep -q leader_awaits_pieces "$TEST_DIR/$behind/node.log"
+has_first() { cmp -s <(consume_all 2> /dev/null | head -n "$1") <(head -n "$1" "$lines"); }
+check 'and serves them' wait_for 30 has_first 14000
+member_start "$ahead"
+check 'the old leader follows it' wait_for 30 isr_is_full t 0 2
 finish

@@ -458,6 +458,58 @@ static void a_leader_begins_behind_pieces(void **state)
     assert_true(backup_node_produce(f->node, "t", 1, "next") >= local_start(f));
 }
 
+/* ---- a leader that lacks something ---- */
+
+static void a_log_without_partition_metadata_keeps_its_pieces(void **state)
+{
+    struct fixture *f = *state;
+    backup_node_stop(f->node);
+    assert_int_equal(
+        storage_remove(simulated_storage_seam(f->node->node.disk), "t-0/partition.metadata"),
+        ERROR_NONE);
+    for (int life = 0; life < 2; life++) {
+        backup_node_start(f->node);
+        backup_node_run(f->node, SETTLE_MS);
+        reads_all(f);
+        assert_int_equal(partition_uploaded(partition_of(f, 0)).start_offset, 0);
+        backup_node_stop(f->node);
+    }
+}
+
+static void a_short_leader_takes_its_pieces_before_it_serves(void **state)
+{
+    struct fixture *f = *state;
+    struct fetched one = {0};
+    int64_t end = partition_uploaded(partition_of(f, 0)).end_offset;
+    backup_node_stop(f->node);
+    for (size_t i = 0; i < 4; i++) {
+        static const char *const lost[] = {"t-0", "recovery-point-offset-checkpoint",
+                                           "replication-offset-checkpoint",
+                                           "log-start-offset-checkpoint"};
+        (void)storage_remove(simulated_storage_seam(f->node->node.disk), lost[i]);
+    }
+    f->faults->held = "/pieces/";
+    backup_node_start(f->node);
+    backup_node_run(f->node, SETTLE_MS);
+    (void)fetch(f, 0, &one, 1);
+    assert_int_equal(one.error, ERROR_NOT_LEADER_OR_FOLLOWER);
+    f->faults->held = NULL;
+    f->faults->is_away = true;
+    backup_node_run(f->node, SETTLE_MS);
+    backup_node_stop(f->node);
+    backup_node_start(f->node);
+    (void)fetch(f, 100, &one, 1);
+    assert_int_equal(one.error, ERROR_NOT_LEADER_OR_FOLLOWER);
+    f->faults->is_away = false;
+    backup_node_run(f->node, SETTLE_MS);
+    const char *records = backup_node_read(f->node, "t", 0, false);
+    assert_true(strlen(records) > strlen(f->all) / 2);
+    assert_memory_equal(records, f->all, strlen(records));
+    assert_int_equal(backup_node_produce(f->node, "t", 0, "next"), end);
+    (void)backup_node_checkpoint(f->node);
+    assert_null(strstr(f->node->reports, "backup_diverged"));
+}
+
 #define FILLED(test) cmocka_unit_test_setup_teardown(test, filled, finished)
 #define WITH_PIECES(test) cmocka_unit_test_setup_teardown(test, tiered, finished)
 
@@ -479,6 +531,8 @@ int main(void)
         WITH_PIECES(any_allocation_of_a_read_may_fail),
         WITH_PIECES(a_node_stops_in_the_middle_of_a_download),
         WITH_PIECES(a_leader_begins_behind_pieces),
+        WITH_PIECES(a_log_without_partition_metadata_keeps_its_pieces),
+        WITH_PIECES(a_short_leader_takes_its_pieces_before_it_serves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,7 +23,14 @@ struct tiers {
     struct list adoptions_waiting;
     struct list adoptions_running;
     uint32_t adoption_turns;
+    /* leaders.c */
+    struct timer leaders_timer;
+    uint32_t leaders_catching_up;
 };
+
+/* ---- leaders.c ---- */
+
+void leaders_awaited(struct partition_tiers *seam);
 
 /* ---- adoption.c ---- */
 

@@ -224,7 +224,7 @@ static enum error tiers_make(struct backup *backup)
         memory_free(tiers);
         return ERROR_OUT_OF_MEMORY;
     }
-    *tiers = (struct tiers){.seam = {get, prepare, uploaded, adoption_catch_up},
+    *tiers = (struct tiers){.seam = {get, prepare, uploaded, adoption_catch_up, leaders_awaited},
                             .backup = backup,
                             .cache = cache,
                             .watcher.config_changed = config_changed,
@@ -245,6 +245,7 @@ static void tiers_stop(struct backup *backup)
         return;
     catalog_unwatch(backup->broker->catalog, &tiers->watcher);
     executor_timer_stop(backup->broker->executor, &tiers->timer);
+    executor_timer_stop(backup->broker->executor, &tiers->leaders_timer);
     for (struct followed *each = tiers->followed; each != NULL; each = each->hh.next)
         if (each->is_loading)
             manifest_load_cancel(&each->load);
@@ -256,7 +257,7 @@ static bool tiers_idle(const struct backup *backup)
 {
     const struct tiers *tiers = backup->tiers;
     return tiers == NULL || (tiers->loads_running == 0 && list_empty(&tiers->adoptions_running) &&
-                             cache_idle(tiers->cache));
+                             tiers->leaders_catching_up == 0 && cache_idle(tiers->cache));
 }
 
 static void tiers_free(struct backup *backup)
@@ -265,6 +266,7 @@ static void tiers_free(struct backup *backup)
     if (tiers == NULL)
         return;
     partition_table_tiers(backup->broker->partitions, NULL);
+    executor_timer_stop(backup->broker->executor, &tiers->leaders_timer);
     struct followed *followed, *next;
     HASH_ITER(hh, tiers->followed, followed, next)
     {

@@ -5,7 +5,7 @@
 #include "backup/restore.h"
 #include "backup/tiers.h"
 #include "base/byteorder.h"
-#include "log/tier.h"
+#include "partition/tiering.h"
 
 enum {
     ROLE_POLL_MS = 1000,
@@ -28,7 +28,8 @@ bool upload_is_ours(const struct upload_entry *entry)
 {
     const struct backup *backup = entry->uploader->backup;
     if (!backup->is_started || backup->is_stopped || uuid_is_zero(&backup->generation) ||
-        partition_deleted(entry->partition) || !partition_leads(entry->partition))
+        partition_deleted(entry->partition) || !partition_leads(entry->partition) ||
+        partition_ends_below_pieces(entry->partition))
         return false;
     const struct catalog_topic *topic = topic_of(entry);
     return topic != NULL && backup_saves(topic) &&
