@@ -160,13 +160,27 @@ static struct upload_entry *largest(struct uploader *uploader)
     return container_of(uploader->ranks[rank].next, struct upload_entry, queue_link);
 }
 
+/* A restore reads at most CHECKPOINT_EXTENTS_MAX extents. A partition adds one a round until its
+ * next piece, and each has a batch. If the first bound is too high, the nodes share the second. */
+static int64_t ranked_bytes_max(const struct uploader *uploader)
+{
+    const int64_t extents = CHECKPOINT_EXTENTS_MAX / 4 * 3;
+    int64_t partitions = catalog_partition_count(uploader->catalog) +
+                         (int64_t)catalog_trash_partition_count(uploader->catalog);
+    uint32_t nodes = catalog_node_count(uploader->catalog);
+    if (nodes == 0 || partitions <= extents / (uploader->piece_ms / uploader->interval_ms + 1))
+        return RANKED_BYTES_MAX;
+    int64_t share = extents * BATCH_HEADER_BYTES / nodes;
+    return share < RANKED_BYTES_MAX ? share : RANKED_BYTES_MAX;
+}
+
 static void jobs_start(struct uploader *uploader)
 {
     while (uploader->job_count < JOBS_MAX) {
         struct upload_entry *entry;
         if (!list_empty(&uploader->ready)) {
             entry = container_of(uploader->ready.next, struct upload_entry, queue_link);
-        } else if (uploader->ranked_bytes > RANKED_BYTES_MAX) {
+        } else if (uploader->ranked_bytes > ranked_bytes_max(uploader)) {
             entry = largest(uploader);
             entry->known.flush_offset = entry->known.from.offset + 1;
         } else {
@@ -301,6 +315,7 @@ static void configure(struct uploader *uploader)
     const struct config_set *config = uploader->backup->broker->config;
     uploader->piece_bytes = config_node_number(config, "topicfs.backup.piece.bytes");
     uploader->piece_ms = config_node_number(config, "topicfs.backup.piece.ms");
+    uploader->interval_ms = config_node_number(config, "topicfs.backup.interval.ms");
     uploader->copy_rate =
         config_node_number(config, "remote.log.manager.copy.max.bytes.per.second");
     for (struct upload_entry *entry = uploader->entries; entry != NULL;

@@ -65,7 +65,7 @@ struct uploader {
     struct catalog_watcher watcher;
     struct cleaner_gate gate;
     struct uuid generation; /* The entries were looked at for this one. */
-    int64_t piece_bytes, piece_ms, copy_rate;
+    int64_t piece_bytes, piece_ms, interval_ms, copy_rate;
 
     struct upload_entry *entries;
     struct list marked; /* For the next pass. */
