@@ -7,7 +7,7 @@
 #ifndef TESTS_SIM_BACKUPS_H
 #define TESTS_SIM_BACKUPS_H
 
-#include "backup/checkpoint.h"
+#include "backup/restore/state.h"
 #include "record/batch.h"
 #include "sim/cluster_copies.h"
 
@@ -41,6 +41,8 @@ enum saved_kind { SAVED_NONE, SAVED_PLAIN, SAVED_TRANSACTIONAL, SAVED_COMMIT, SA
 struct saved_record {
     enum saved_kind kind;
     bool is_tombstone;
+    /* A replica came to this tombstone after delete.retention.ms, and may never have seen it. */
+    bool may_be_missed;
     bool is_covered; /* An object of the checkpoint answers for this offset. */
     int8_t group;    /* Of a copy, or of a copier's group offset; else -1. */
     int32_t leader_epoch;
@@ -68,9 +70,17 @@ struct history {
     int64_t start_max; /* Nobody has asked to delete records from here on. */
     /* A restore has left out the records below it. A log start may go back after an election. */
     int64_t restored_start;
+    int64_t restored_end;
+    int64_t high_watermarks[CLUSTER_NODES];
 };
 
-enum { HISTORIES_MAX = 128 };
+enum { HISTORIES_MAX = 128, TOMBSTONE_MS = 500 };
+
+/* A restore may set a bit in the ids, to keep them apart from those of live producers. */
+static inline int64_t saved_producer_id(int64_t id)
+{
+    return id < 0 ? id : id & ~RESTORE_PRODUCER_BIT;
+}
 
 struct saved_record *saved_at(struct saved_log *log, int64_t offset);
 /* Takes the records between the two offsets from the whole, sound batches at the front of `bytes`.
@@ -166,7 +176,7 @@ struct backups {
 
     struct list checkpoints; /* Those in the bucket, in the order of their landing. */
     int64_t catalog_index;
-    struct uuid manifest_ids[HISTORIES_MAX];
+    struct manifest_head heads[HISTORIES_MAX];
     struct named_objects manifests[HISTORIES_MAX];
     char sealed[BUCKET_KEY_BYTES]; /* The generation that must not change any more; "": none. */
 

@@ -85,7 +85,7 @@ static void topic_make(struct backups_client *maker, const char *name)
     if (name == names[0]) {
         config_add(topic, "cleanup.policy", "compact");
         config_add(topic, "min.cleanable.dirty.ratio", "0.01");
-        config_add(topic, "delete.retention.ms", "500");
+        config_add(topic, "delete.retention.ms", "500"); /* TOMBSTONE_MS. */
     } else {
         cluster_backups_tier(call, topic);
     }
@@ -214,9 +214,10 @@ static void aborted_check(const struct backups_browser *browser,
         bool is_hidden = false;
         for (uint32_t i = 0; i < data->aborted_transactions_count; i++) {
             const struct fetch_response_aborted_transaction *told = &data->aborted_transactions[i];
-            is_hidden = is_hidden ||
-                        (told->producer_id == record->producer_id && told->first_offset <= offset &&
-                         saved_fate(&history->log, told->first_offset, offset) == SAVED_NONE);
+            is_hidden =
+                is_hidden || (saved_producer_id(told->producer_id) == record->producer_id &&
+                              told->first_offset <= offset &&
+                              saved_fate(&history->log, told->first_offset, offset) == SAVED_NONE);
         }
         if (saved_fate(&history->log, offset, history->end_offset) !=
             (is_hidden ? SAVED_ABORT : SAVED_COMMIT))
@@ -243,6 +244,12 @@ static void browsed(struct client_call *call)
                     history->name, history->partition, data->error_code);
         return;
     }
+    /* A new leader's high watermark may lag. */
+    if (browser->whole != NULL && data->high_watermark < history->end_offset)
+        return;
+    if (browser->whole != NULL && data->last_stable_offset < data->high_watermark)
+        cluster_fail(call->cluster, "%s-%d is restored with an open transaction", history->name,
+                     history->partition);
     struct saved_log part = {0}, *log = browser->whole != NULL ? browser->whole : &part;
     int64_t end = saved_add(log, history, data->records.data, browser->offset, INT64_MAX);
     if (end > browser->offset)

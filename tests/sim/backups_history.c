@@ -50,7 +50,7 @@ static struct saved_record saved_of(const struct history *history,
                                  .is_covered = true,
                                  .group = -1,
                                  .leader_epoch = header->leader_epoch,
-                                 .producer_id = header->producer_id,
+                                 .producer_id = saved_producer_id(header->producer_id),
                                  .key_hash = simulated_hash(1, record->key.data, record->key.size)};
     saved.hash = simulated_hash(saved.key_hash ^ (uint64_t)record->timestamp, record->value.data,
                                 record->value.size);
@@ -166,6 +166,15 @@ static void partition_follow(void *context, struct partition *partition)
         strcmp(partition_topic(partition), "__transaction_state") == 0)
         return;
     struct history *history = history_of(node, partition);
+    int64_t *known = &history->high_watermarks[node->number];
+    for (int64_t offset = *known;
+         *known > 0 && offset < partition->high_watermark && offset < history->end_offset;
+         offset++) {
+        struct saved_record *record = saved_at(&history->log, offset);
+        if (record->is_tombstone && backups_wall_ms(backups) - record->committed_ms >= TOMBSTONE_MS)
+            record->may_be_missed = true;
+    }
+    *known = partition->high_watermark;
     while (history->end_offset < partition->high_watermark) {
         if (!history_extend(backups, history, partition)) {
             backups->followed[node->number] = -1;
@@ -235,6 +244,18 @@ static uint32_t state_of(struct saved_log *log, int64_t start_offset, int64_t en
     return count;
 }
 
+/* As in Kafka, a replica that lags for too long keeps a deleted key, and may lead later. */
+static void missed_tombstones_apply(struct history *history, struct saved_log *log,
+                                    int64_t end_offset)
+{
+    for (int64_t offset = 0; offset < end_offset; offset++) {
+        const struct saved_record *tombstone = saved_at(&history->log, offset);
+        for (int64_t at = 0; tombstone->may_be_missed && at < offset; at++)
+            if (saved_at(log, at)->key_hash == tombstone->key_hash)
+                saved_at(log, at)->kind = SAVED_NONE;
+    }
+}
+
 void history_check_log(struct backups *backups, struct history *history, struct saved_log *log,
                        int64_t start_offset, int64_t end_offset, const char *where)
 {
@@ -242,8 +263,10 @@ void history_check_log(struct backups *backups, struct history *history, struct 
         cluster_fail(backups->cluster, "%s: %s-%d begins at %" PRId64 ", and nobody deleted so far",
                      where, history->name, history->partition, start_offset);
     history_check_part(backups, history, log, start_offset, end_offset, where);
-    if (!history->is_compacted)
+    /* A restored log is compacted already, so a part of it has no state. */
+    if (!history->is_compacted || end_offset < history->restored_end)
         return;
+    missed_tombstones_apply(history, log, end_offset);
     int64_t got[KEYS_MAX], known[KEYS_MAX];
     uint32_t got_count = state_of(log, start_offset, end_offset, got);
     uint32_t known_count = state_of(&history->log, start_offset, end_offset, known);

@@ -211,6 +211,10 @@ static void topics_read(struct reading *reading, const struct checkpoint *checkp
         landed->has_topic[i] = catalog_held_find_id(catalog, &history->topic_id) != NULL;
         if (!landed->has_topic[i] && landed->ends[i] > 0)
             cluster_fail(backups->cluster, "%s: its image lacks %s", reading->where, history->name);
+        if (landed->has_topic[i] && landed->name.is_whole &&
+            landed->ends[i] < history->restored_end)
+            cluster_fail(backups->cluster, "%s lacks restored records of %s", reading->where,
+                         history->name);
     }
     catalog_free(catalog);
 }
@@ -322,14 +326,19 @@ void backups_follow_manifests(struct backups *backups, const struct catalog *cat
         const struct history *history = &backups->histories[i];
         struct manifest_head head =
             manifest_head_of(catalog, &history->topic_id, history->partition);
-        if (uuid_equals(&head.id, &backups->manifest_ids[i]))
+        if (uuid_equals(&head.id, &backups->heads[i].id))
             continue;
         cluster_say(backups->cluster, "the pieces of %s-%d are %" PRId64 " to %" PRId64,
                     history->name, history->partition, head.start_offset, head.end_offset);
         struct reading reading = {.backups = backups, .named = &backups->manifests[i]};
         (void)snprintf(reading.where, sizeof reading.where, "the catalog's manifest of %s-%d",
                        history->name, history->partition);
-        backups->manifest_ids[i] = head.id;
+        /* No election is unclean here, so only a deposed leader could do that. */
+        if (head.end_offset < backups->heads[i].end_offset &&
+            uuid_equals(&head.generation, &backups->heads[i].generation))
+            cluster_fail(backups->cluster, "%s goes back to %" PRId64, reading.where,
+                         head.end_offset);
+        backups->heads[i] = head;
         named_release(backups, reading.named);
         manifest_read(&reading, &head);
     }

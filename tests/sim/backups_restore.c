@@ -44,6 +44,7 @@ static void wait_for(struct restoring *restoring, const char *otherwise)
             cluster_tell(cluster);
         cluster_fail(cluster, "%s", otherwise);
     }
+    cluster_trash_act(cluster, true);
     cluster_run_for(cluster, 10);
     cluster_restart_all(cluster);
 }
@@ -101,7 +102,7 @@ static void history_rewind(struct backups *backups, const struct landed_checkpoi
         struct history *history = &backups->histories[i];
         for (int64_t offset = landed->ends[i]; offset < history->end_offset; offset++)
             *saved_at(&history->log, offset) = (struct saved_record){0};
-        history->end_offset = landed->ends[i];
+        history->end_offset = history->restored_end = landed->ends[i];
         history->start_max = history->restored_start = landed->starts[i];
     }
     backups->catalog_index = 0;
