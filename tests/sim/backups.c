@@ -9,6 +9,7 @@
 #include "backup/backup.h"
 #include "log/tier.h"
 #include "partition/replica.h"
+#include "sim/process_memory.h"
 #include "sim/simulated_file.h"
 #include "transaction/state.h"
 
@@ -101,12 +102,30 @@ void cluster_backups_applied(const struct cluster_node *node, int64_t index)
     backups_follow_manifests(backups, node->catalog);
 }
 
+/* A hold is short, so commits would rarely meet it by chance. */
+static void commits_hurry(struct cluster *cluster)
+{
+    uint32_t before = process_memory_select(CLUSTER_CLIENT + 1);
+    for (int i = 0; cluster->copies != NULL && i < COPIES_COPIERS; i++) {
+        struct client_copier *copier = &cluster->copies->copiers[i];
+        if (copier->phase == COPIER_ENDS_TRANSACTION && !cluster->backups->is_calm) {
+            copier->next_ms = 0;
+            client_copier_act(copier, false);
+        }
+    }
+    (void)process_memory_select(before);
+}
+
 void cluster_backups_stepped(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
     if (cluster->backups == NULL || !core_is_open(&node->core))
         return;
     history_extend_from(node);
+    bool holds = node->core.broker.transactions->holds;
+    if (holds && !cluster->backups->holds[node->number])
+        commits_hurry(cluster);
+    cluster->backups->holds[node->number] = holds;
     int64_t *since_ms = &cluster->backups->held_since_ms[node->number];
     if (list_empty(&node->core.broker.transactions->held)) {
         *since_ms = 0;

@@ -20,7 +20,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { TOPICS = 3, PARTITIONS = 2, KEYS = 12, VALUE_BYTES_MAX = 150, CONFIGS_MAX = 8 };
+enum { TOPICS = 3, PARTITIONS = 2, KEYS = 24, VALUE_BYTES_MAX = 300, CONFIGS_MAX = 8 };
 
 static const char *const names[TOPICS] = {"table", "events", "passing"};
 
@@ -126,7 +126,7 @@ static struct slice batch_make(struct backups *backups, struct client_call *call
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
     batch_builder_init(&builder, &options);
-    for (int64_t left = random_between(random, 1, 3); left > 0; left--) {
+    for (int64_t left = random_between(random, 1, has_keys ? 4 : 3); left > 0; left--) {
         uint8_t key = (uint8_t)random_below(random, KEYS), bytes[VALUE_BYTES_MAX];
         struct slice value = slice_from(bytes, (size_t)random_between(random, 1, sizeof bytes));
         random_fill(random, bytes, value.size);
@@ -146,8 +146,11 @@ static struct slice batch_make(struct backups *backups, struct client_call *call
 
 static void write_some(struct backups *backups, struct client_call *call)
 {
-    const char *name = names[random_below(&backups->random, 5) % TOPICS];
-    int32_t partition = (int32_t)random_below(&backups->random, PARTITIONS);
+    /* Half of it goes to one compacted partition, so that it is cleaned often. */
+    uint64_t choice = random_below(&backups->random, 2 * (uint64_t)TOPICS * PARTITIONS);
+    choice = choice < (uint64_t)TOPICS * PARTITIONS ? choice : 0;
+    const char *name = names[choice / PARTITIONS];
+    int32_t partition = (int32_t)(choice % PARTITIONS);
     int32_t leader = leader_of(backups->cluster, name, partition);
     if (leader < 0)
         return;

@@ -440,6 +440,9 @@ static void commit_ended(struct client_call *call)
     copier->aborts = random_chance(&call->cluster->random, 1, 5);
     copier->phase =
         random_chance(&call->cluster->random, 1, 3) ? COPIER_LOOKS : COPIER_ENDS_TRANSACTION;
+    /* It waits for a round of the backup to begin: see backups.c. */
+    if (call->cluster->backups != NULL && copier->phase == COPIER_ENDS_TRANSACTION)
+        copier->next_ms += random_between(&call->cluster->random, 0, 800);
 }
 
 static void offsets_commit(struct client_copier *copier)

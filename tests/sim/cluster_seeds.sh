@@ -10,6 +10,7 @@ status=0
 SIMULATE=$programs/simulate_cluster "$here/run_seeds.sh" 101 1000 || status=1
 SIMULATE=$programs/simulate_cluster "$here/run_seeds.sh" 90000 100 || status=1 # Lost disks of nodes with a node.id.
 SIMULATE=$programs/simulate_cluster "$here/run_seeds.sh" 100000 500 || status=1 # With disasters.
+SIMULATE=$programs/simulate_cluster "$here/run_seeds.sh" 5000030 50 || status=1 # With a backup.
 SIMULATE=$programs/simulate_cluster "$here/run_seeds.sh" 10000100 500 || status=1 # Consumer, share and streams groups.
 SIMULATE=$programs/simulate_quorum "$here/run_seeds.sh" 101 400 3000 || status=1
 exit $status

@@ -91,6 +91,9 @@ test('cluster_same_seed_same_trace', simulate_cluster, args: ['--seed', '1', '--
 test('group_seeds', simulate_cluster, args: ['--seed', '10000000', '--count', '100', '--reach'], suite: 'sim', timeout: 300)
 test('group_same_seed_same_trace', simulate_cluster, args: ['--seed', '10000000', '--count', '5', '--twice'], suite: 'sim',
     timeout: 300)
+test('backup_seeds', simulate_cluster, args: ['--seed', '5000000', '--count', '30', '--reach'], suite: 'sim', timeout: 300)
+test('backup_same_seed_same_trace', simulate_cluster, args: ['--seed', '5000000', '--count', '2', '--twice'], suite: 'sim',
+    timeout: 300)
 test('quorum_seeds_1', simulate_quorum, args: ['--seed', '1', '--count', '100'], suite: 'sim', timeout: 300)
 test('quorum_old_disks', simulate_quorum, args: ['--seed', '100000', '--count', '100'], suite: 'sim', timeout: 300)
 test('quorum_figure8', simulate_quorum, args: ['--figure8', '--seed', '1', '--count', '60'], suite: 'sim', timeout: 300)
