@@ -120,7 +120,7 @@ TESTED_ELSEWHERE = {
     "broker/share/persist.c": SHARE_LEADER,
     "broker/share/session.c": SHARE_LEADER,
     **{f"broker/backup/restore/{name}.c": "through whole restores: tests/backup/restore_test.c, restore.sh"
-       for name in ("control", "copy", "download", "job", "order", "plan", "prepare", "restorer", "seal")},
+       for name in ("control", "copy", "download", "groups", "job", "order", "plan", "positions", "prepare", "restorer", "seal")},
     "broker/share/share_partition.c": SHARE_LEADER,
     "broker/tools/acls.c": TOOLS,
     "broker/tools/admin.c": TOOLS,

@@ -78,6 +78,8 @@ static bool restore_fill(const struct backup *backup, struct request *request)
                               "damaged objects were to be skipped, and topicfs backup verify "
                               "--checkpoint %s names them",
                               progress.checkpoint.text);
+    if (progress.remark.code != ERROR_NONE)
+        response->error_message = text_keep(request, progress.remark.where, &is_complete);
     response->restore_state = (int8_t)progress.state;
     response->restore_checkpoint = text_keep(request, progress.checkpoint.text, &is_complete);
     response->restore_checkpoint_ms = progress.checkpoint.time_ms;

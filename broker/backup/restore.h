@@ -60,6 +60,8 @@ struct restore_progress {
     uint32_t partitions_done, partitions_failed, partitions_all;
     struct failure failure; /* Why a partition has failed or waits; code NONE: none does. */
     bool may_lack_records;  /* It is done, and was told to skip damage. */
+    struct failure
+        remark; /* It is done, and these groups did not get their offsets of the topic. */
 };
 /* Looks at each partition of the job once. */
 void restore_progress(const struct backup *backup, struct restore_progress *ret_progress);

@@ -135,7 +135,7 @@ check_said 'or gets stuck' 3 '^restored only 0 of 1' "$(ask restore --topic orde
 check_said 'until it is cancelled' 0 '^cancelled the restore of topic orders' "$(ask restore --cancel)"
 stop_node
 rm -r data
-start_node "${settings[@]}"
+start_node "${settings[@]}" authorizer.class.name=
 check_said 'a restore says what has failed' 3 'failed, such as: .*/pieces/' "$(ask restore --checkpoint "$second")"
 check_said 'and so does status' 3 '^restore +stuck' "$(ask status)"
 cp -a "whole/$generation/pieces" "bucket/$generation/"

@@ -16,5 +16,7 @@ foreach name : [
 ]
     test(name, executable(name, name + '.c', dependencies: backup_fixture_dep), suite: 'unit')
 endforeach
-test('restore_test', executable('restore_test', 'restore_test.c', dependencies: backup_fixture_dep,
-    link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit')
+foreach name : ['restore_test', 'restore_groups_test']
+    test(name, executable(name, name + '.c', 'restore_scene.c', dependencies: backup_fixture_dep,
+        link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit')
+endforeach

@@ -100,11 +100,16 @@ check_equal 'schema ids of the lost cluster are skipped' 100002 "$(last_schema_i
 check 'the new cluster is saved' backup now
 check 'one topic is restored beside itself' backup restore --topic paid --as paid-again
 check_equal 'with the same offsets' "$(records paid)" "$(records paid-again)"
+check_equal 'and those of its groups' "$(cat "$one/.groups/readers/paid/0")" "$(cat "$one/.groups/readers/paid-again/0")"
 check 'and saved' backup now
 
 orders=$(records orders && records tiered)
 for node in 1 2 3; do member_kill "$node"; done
 start_node "${settings[@]}" topicfs.backup.read.only=true
+BOOTSTRAP=127.0.0.1:$PORT
+check_error 'a node that enforces no rules does not restore the cluster' 'had access rules' backup restore
+stop_node
+start_node "${settings[@]}" topicfs.backup.read.only=true authorizer.class.name=
 BOOTSTRAP=127.0.0.1:$PORT
 check 'a single node restores the backup of three' backup restore
 check_equal 'with the records' "$orders" "$(records orders && records tiered)"

@@ -1,105 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One node writes a backup, and it or a new one restores from it. */
-#include "backup/fixture.h"
 #include "backup/generation.h"
 #include "backup/restore/job.h"
+#include "backup/restore_scene.h"
 #include "base/memory.h"
 #include "catalog/survivors.h"
 #include "handle/security/access.h"
-#include "replicate/engine/engine_io.h"
 
 #include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-struct scene {
-    struct simulated_store *store;
-    struct backup_node *old, *fresh;
-};
-
-static struct scene scene_new(const struct node_setting *settings)
-{
-    struct scene scene = {.store = simulated_store_new(1)};
-    scene.old = backup_node_new(scene.store, 1, settings);
-    return scene;
-}
-
-/* The new cluster only reads, so the bucket stays as the old one left it. */
-static struct backup_node *fresh_start(struct scene *scene)
-{
-    if (scene->fresh != NULL)
-        backup_node_free(scene->fresh);
-    scene->fresh = backup_node_make(scene->store, 2, NULL);
-    scene->fresh->bucket->is_read_only = true;
-    backup_node_start(scene->fresh);
-    return scene->fresh;
-}
-
-static void scene_free(struct scene *scene)
-{
-    backup_node_free(scene->old);
-    if (scene->fresh != NULL)
-        backup_node_free(scene->fresh);
-    simulated_store_free(scene->store);
-}
-
-static bool is_answered;
-
-static void answered(struct restore_order *order)
-{
-    (void)order;
-    is_answered = true;
-}
-
-static struct restore_order give(struct backup_node *node, struct restore_order order,
-                                 void (*call)(struct backup *, struct restore_order *))
-{
-    order.done = answered;
-    is_answered = false;
-    call(backup_node_enter(node), &order);
-    backup_node_until_set(node, &is_answered);
-    return order;
-}
-
-static void begin(struct backup_node *node, struct restore_order order)
-{
-    order = give(node, order, restore_begin);
-    if (order.error != ERROR_NONE)
-        fail_msg("refused: %s", order.failure.where);
-}
-
-static void assert_refused(struct backup_node *node, struct restore_order order, const char *words)
-{
-    order = give(node, order, restore_begin);
-    if (order.error == ERROR_NONE || strstr(order.failure.where, words) == NULL)
-        fail_msg("not refused with \"%s\": %s", words, order.failure.where);
-}
-
-static struct restore_progress progress_of(struct backup_node *node)
-{
-    struct restore_progress progress;
-    restore_progress(backup_node_enter(node), &progress);
-    return progress;
-}
-
-static bool rests(void *context)
-{
-    enum restore_state state = progress_of(context).state;
-    return state == RESTORE_STUCK || state >= RESTORE_DONE;
-}
-
-static void await(struct backup_node *node, enum restore_state state)
-{
-    backup_node_until(node, rests, node);
-    if (progress_of(node).state != state)
-        fail_msg("state %d: %s", progress_of(node).state, progress_of(node).failure.where);
-}
-
-static void restore(struct backup_node *node, struct restore_order order)
-{
-    begin(node, order);
-    await(node, RESTORE_DONE);
-}
 
 static const struct restore_order whole;
 
@@ -230,6 +140,11 @@ static void test_settings_users_rules_and_the_trash_come_back(void **state)
                                           .feature_level = 1});
     (void)backup_node_checkpoint(old);
 
+    assert_refused(fresh_start(&scene), whole, "or with an empty value to let everybody in");
+    scene.fresh_settings = (const struct node_setting[]){
+        {"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"},
+        {"super.users", "User:ANONYMOUS"},
+        {NULL, NULL}};
     struct backup_node *fresh = fresh_start(&scene);
     resource_set(fresh, CATALOG_RESOURCE_USER, "admin", "new");
     restore(fresh, whole);
@@ -247,7 +162,6 @@ static void test_settings_users_rules_and_the_trash_come_back(void **state)
     assert_string_equal(resource_get(fresh, CATALOG_RESOURCE_ACL, "CLUSTER LITERAL kafka-cluster"),
                         "old");
     assert_int_equal(catalog_feature_level(catalog, slice_of(ACCESS_DEFAULT_FEATURE)), 1);
-    assert_non_null(strstr(fresh->reports, "restored_rules_not_enforced"));
     struct uuid parent = generation_noted(catalog, NOTE_PARENT);
     assert_true(uuid_equals(&parent, &old->node.core.backup->generation));
     propose(fresh, (struct catalog_command){.kind = CATALOG_TOPIC_RESTORE,
@@ -264,6 +178,9 @@ static void test_a_partition_is_closed_until_it_is_complete(void **state)
     orders_write(scene.old, "");
     resource_set(scene.old, CATALOG_RESOURCE_ACL, "CLUSTER LITERAL kafka-cluster", "old");
     (void)backup_node_checkpoint(scene.old);
+    assert_refused(fresh_start(&scene), whole, "had access rules");
+    scene.fresh_settings =
+        (const struct node_setting[]){{"authorizer.class.name", ""}, {NULL, NULL}};
     struct backup_node *fresh = fresh_start(&scene);
     simulated_store_faults(scene.store)->held = "/pieces/";
     begin(fresh, whole);
@@ -325,6 +242,27 @@ static void test_only_an_empty_cluster_is_restored(void **state)
     restore(fresh_start(&scene), whole);
     assert_string_equal(backup_node_read(scene.fresh, "orders", 3, true), "0:newer ");
     assert_same(scene.old, "orders", scene.fresh, "orders", 1);
+    scene_free(&scene);
+}
+
+/* The restore would make each topic again that the trash removes. */
+static void test_a_trash_whose_time_is_over_does_not_hold_up_the_restore(void **state)
+{
+    (void)state;
+    struct scene scene = scene_new(NULL);
+    orders_write(scene.old, "");
+    struct backup_node *fresh = fresh_start(&scene);
+    (void)backup_node_topic(fresh, "spent", 1, "");
+    backup_node_delete_topic(fresh, "spent", true);
+    simulated_store_faults(scene.store)->held = "/tails/";
+    begin(fresh, whole);
+    backup_node_configure(fresh, NULL, "topicfs.trash.retention.ms=1");
+    backup_node_run(fresh, 120000);
+    assert_int_equal(catalog_trash_count(fresh->node.catalog), 1);
+    simulated_store_faults(scene.store)->held = NULL;
+    await(fresh, RESTORE_DONE);
+    backup_node_run(fresh, 120000);
+    assert_int_equal(catalog_trash_count(fresh->node.catalog), 0);
     scene_free(&scene);
 }
 
@@ -480,14 +418,6 @@ static void test_slow_partitions_share_their_requests(void **state)
     scene_free(&scene);
 }
 
-/* The order may be refused, or be noted though it failed. */
-static void restore_despite_faults(struct scene *scene)
-{
-    while (progress_of(scene->fresh).state == RESTORE_NONE)
-        (void)give(scene->fresh, whole, restore_begin);
-    await(scene->fresh, RESTORE_DONE);
-}
-
 static void test_each_request_fails_once(void **state)
 {
     (void)state;
@@ -497,25 +427,12 @@ static void test_each_request_fails_once(void **state)
     do {
         (void)fresh_start(&scene);
         simulated_store_fail(scene.store, ++nth, ERROR_NETWORK, false);
-        restore_despite_faults(&scene);
+        restore_despite_faults(&scene, whole);
         assert_orders(&scene);
     } while (!simulated_store_will_fail(scene.store));
     assert_true(nth > 10);
     scene_free(&scene);
 }
-
-/* The quorum's engine has memory: libraft does not survive a refusal inside raft_apply. */
-/* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names. */
-void __real_engine_io_turn(struct engine_io *io, struct engine *engine);
-void __wrap_engine_io_turn(struct engine_io *io, struct engine *engine);
-
-void __wrap_engine_io_turn(struct engine_io *io, struct engine *engine)
-{
-    long countdown = memory_fault_pause();
-    __real_engine_io_turn(io, engine);
-    memory_fault_resume(countdown);
-}
-/* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
 static void test_each_allocation_fails_once(void **state)
 {
@@ -526,18 +443,13 @@ static void test_each_allocation_fails_once(void **state)
     for (bool has_fired = true; has_fired; nth++) {
         (void)fresh_start(&scene);
         memory_fault_arm(nth);
-        restore_despite_faults(&scene);
+        restore_despite_faults(&scene, whole);
         has_fired = memory_fault_fired();
         memory_fault_arm(-1);
         assert_orders(&scene);
     }
     assert_true(nth > 100);
     scene_free(&scene);
-}
-
-static bool counts_down(void *context)
-{
-    return --*(int *)context <= 0;
 }
 
 static void test_the_power_is_cut_after_each_event(void **state)
@@ -584,6 +496,7 @@ int main(void)
         cmocka_unit_test(test_settings_users_rules_and_the_trash_come_back),
         cmocka_unit_test(test_a_partition_is_closed_until_it_is_complete),
         cmocka_unit_test(test_only_an_empty_cluster_is_restored),
+        cmocka_unit_test(test_a_trash_whose_time_is_over_does_not_hold_up_the_restore),
         cmocka_unit_test(test_one_topic_comes_back_beside_its_producers),
         cmocka_unit_test(test_cancelling_removes_the_unfinished_topic),
         cmocka_unit_test(test_a_damaged_object_is_named_and_stops_only_its_partitions),

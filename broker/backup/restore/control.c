@@ -58,7 +58,9 @@ static bool step_found_nothing(const struct restorer *restorer)
     return restorer->commands_running == 0 && !restorer->is_step_cut;
 }
 
-static void job_move(struct restorer *restorer, enum restore_state state)
+/* With a NULL failure the job keeps its own. */
+static void job_move(struct restorer *restorer, enum restore_state state,
+                     const struct failure *failure)
 {
     static const char *const events[] = {[RESTORE_COPYING] = "restore_prepared",
                                          [RESTORE_CANCELLING] = "restore_given_up",
@@ -71,8 +73,8 @@ static void job_move(struct restorer *restorer, enum restore_state state)
         job.bytes = restorer->plan.bytes;
         job.partitions = restorer->plan.entry_count;
     }
-    if (state == RESTORE_CANCELLING)
-        job.failure = restorer->refusal;
+    if (failure != NULL)
+        job.failure = *failure;
     restore_job_write(&job, text);
     struct catalog_command command = catalog_note_command(
         catalog_cluster_note(NOTE_RESTORE), -1, restore_job_text(restorer->broker->catalog), text);
@@ -93,15 +95,17 @@ static bool remove_if_unfinished(void *context, const struct catalog_topic *topi
 static void preparing_step(struct restorer *restorer)
 {
     const struct restore_plan *plan = &restorer->plan;
+    struct failure remark;
     if (restore_error_is_damage(plan->failure.code))
         restorer->refusal = plan->failure;
     if (restorer->refusal.code == ERROR_NONE && plan->state == PLAN_READY) {
         prepare_catalog(restorer);
-        if (restorer->refusal.code == ERROR_NONE && step_found_nothing(restorer))
-            job_move(restorer, RESTORE_COPYING);
+        if (restorer->refusal.code == ERROR_NONE && step_found_nothing(restorer) &&
+            groups_restore(restorer, &remark))
+            job_move(restorer, RESTORE_COPYING, &remark);
     }
     if (restorer->refusal.code != ERROR_NONE)
-        job_move(restorer, RESTORE_CANCELLING);
+        job_move(restorer, RESTORE_CANCELLING, &restorer->refusal);
 }
 
 static void copying_step(struct restorer *restorer)
@@ -114,7 +118,7 @@ static void copying_step(struct restorer *restorer)
         return;
     prepare_last_rules(restorer);
     if (progress.partitions_failed == 0 && step_found_nothing(restorer))
-        job_move(restorer, RESTORE_DONE);
+        job_move(restorer, RESTORE_DONE, NULL);
 }
 
 void control_step(struct restorer *restorer)
@@ -130,7 +134,7 @@ void control_step(struct restorer *restorer)
     if (job->state == RESTORE_CANCELLING) {
         catalog_held_each(broker->catalog, remove_if_unfinished, restorer);
         if (step_found_nothing(restorer))
-            job_move(restorer, RESTORE_CANCELLED);
+            job_move(restorer, RESTORE_CANCELLED, NULL);
     } else if (plan_is_of(&restorer->plan, job)) {
         (job->state == RESTORE_PREPARING ? preparing_step : copying_step)(restorer);
     }

@@ -22,7 +22,7 @@ struct restore_job {
     struct checkpoint_name checkpoint;
     struct uuid source, target; /* The topic's id in the backup and here; zero: the cluster. */
     char topic[TOPIC_NAME_BYTES_MAX + 1];
-    struct failure failure;
+    struct failure failure; /* Why it was cancelled. Before that: restore_progress.remark. */
 };
 
 enum { RESTORE_JOB_BYTES = 800, RESTORE_MARK_BYTES = 320 };

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "catalog/survivors.h"
 #include "client/consumer.h"
+#include "handle/security/access.h"
 #include "handle/topics/topic_creation.h"
 #include "wire/api_list_offsets.h"
 
@@ -322,6 +323,28 @@ static void size_check(struct ordering *ordering)
     arena_done(&arena);
 }
 
+static void rule_found(void *context, struct slice name, const struct config_set *kept)
+{
+    (void)name;
+    (void)kept;
+    *(bool *)context = true;
+}
+
+/* A node decides at its start whether it enforces rules. */
+static void access_check(struct ordering *ordering)
+{
+    const struct broker *broker = ordering->restorer->broker;
+    bool was_guarded = catalog_feature_level(ordering->image, slice_of(ACCESS_DEFAULT_FEATURE)) > 0;
+    catalog_resource_each(ordering->image, CATALOG_RESOURCE_ACL, rule_found, &was_guarded);
+    if (was_guarded && broker->access == NULL && !access_is_configured(broker->static_config) &&
+        (ordering->job.flags & RESTORE_BY_REFERENCE) == 0)
+        (void)failure_because(&ordering->failure, ERROR_INVALID_REQUEST,
+                              "the old cluster had access rules, and this one enforces none. "
+                              "Restart all nodes with authorizer.class.name="
+                              "org.apache.kafka.metadata.authorizer.StandardAuthorizer, or with an "
+                              "empty value to let everybody in");
+}
+
 static void checkpoint_loaded(struct checkpoint_load *load)
 {
     struct ordering *ordering = container_of(load, struct ordering, load);
@@ -352,6 +375,8 @@ static void checkpoint_loaded(struct checkpoint_load *load)
         checkpoint_behind(load->checkpoint, ordering->image, &ordering->job.source);
     if (ordering->failure.code == ERROR_NONE)
         size_check(ordering);
+    if (ordering->failure.code == ERROR_NONE && is_whole)
+        access_check(ordering);
     if (!order_is_over(ordering))
         (is_whole ? search_step : job_begin)(ordering);
 }
@@ -467,6 +492,8 @@ void restore_cancel(struct backup *backup, struct restore_order *order)
     ordering->job = restore_job_of(backup->broker->catalog);
     if (!restore_job_runs(&ordering->job))
         (void)failure_because(&ordering->failure, ERROR_NOT_FOUND, "no restore is running");
+    if (ordering->job.state != RESTORE_CANCELLING)
+        ordering->job.failure = (struct failure){0};
     ordering->job.state = RESTORE_CANCELLING;
     if (!order_is_over(ordering))
         job_note(ordering);

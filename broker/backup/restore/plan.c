@@ -148,7 +148,7 @@ void plan_keep(struct restorer *restorer)
         checkpoint_extents_cancel(&plan->extents);
     }
     if (!is_current && plan->state == PLAN_READY && restorer->copy_count == 0 &&
-        restorer->wave.items == NULL)
+        restorer->wave.items == NULL && restorer->groups == NULL)
         plan_free(plan);
     if (plan->state != PLAN_NONE || (is_current && plan->retry_ms > restorer_now_ms(restorer)))
         return;

@@ -240,14 +240,7 @@ static void features_prepare(struct restorer *restorer)
     const struct catalog *image = restorer->plan.image;
     const struct catalog_topic *offsets = catalog_topic_find(image, slice_of("__consumer_offsets"));
     char name[CATALOG_GROUPS_NOTE_BYTES];
-    struct slice denies = slice_of(ACCESS_DEFAULT_FEATURE);
-    if (restorer->broker->access == NULL &&
-        catalog_feature_level(image, denies) >
-            catalog_feature_level(restorer->broker->catalog, denies))
-        restorer_report(restorer, REPORT_WARNING, "restored_rules_not_enforced", "", -1,
-                        "lost=nothing do=\"restart each node: until then everybody may do "
-                        "everything\"");
-    feature_prepare(restorer, denies);
+    feature_prepare(restorer, slice_of(ACCESS_DEFAULT_FEATURE));
     if (offsets == NULL)
         return;
     feature_prepare(restorer, slice_of(CATALOG_GROUP_PLACES_FEATURE));

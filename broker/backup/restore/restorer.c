@@ -70,17 +70,20 @@ void restore_progress(const struct backup *backup, struct restore_progress *ret_
                                               .checkpoint = job.checkpoint,
                                               .started_ms = job.started_ms,
                                               .bytes_all = job.bytes,
-                                              .partitions_all = job.partitions,
-                                              .failure = job.failure};
+                                              .partitions_all = job.partitions};
+    if (job.state == RESTORE_CANCELLING || job.state == RESTORE_CANCELLED)
+        ret_progress->failure = job.failure;
     memcpy(ret_progress->topic, job.topic, sizeof job.topic);
     if (job.state == RESTORE_DONE) {
+        ret_progress->remark = job.failure;
         ret_progress->bytes_done = job.bytes;
         ret_progress->partitions_done = job.partitions;
         ret_progress->may_lack_records = (job.flags & RESTORE_SKIPS_DAMAGE) != 0;
     } else if (job.state == RESTORE_COPYING && plan_is_ready(restorer, &job)) {
         progress_count(restorer, &job, ret_progress);
     } else if (plan_is_of(&restorer->plan, &job)) {
-        ret_progress->failure = restorer->plan.failure;
+        ret_progress->failure =
+            restorer->plan.state == PLAN_READY ? groups_failure(restorer) : restorer->plan.failure;
     }
 }
 
@@ -100,6 +103,7 @@ static void look(struct timer *timer)
     restorer->job = restore_job_of(restorer->broker->catalog);
     orders_look(restorer);
     copies_keep(restorer);
+    groups_keep(restorer);
     plan_keep(restorer);
     control_step(restorer);
     trouble_tell(restorer);
@@ -178,6 +182,7 @@ static void restorer_stop(struct backup *backup)
     executor_timer_stop(restorer->broker->executor, &restorer->timer);
     orders_stop(restorer);
     copies_keep(restorer);
+    groups_keep(restorer);
     plan_keep(restorer);
 }
 
@@ -187,7 +192,7 @@ static bool restorer_idle(const struct backup *backup)
     return restorer == NULL ||
            (list_empty(&restorer->orders) && restorer->plan.state != PLAN_LOADING &&
             restorer->commands_running == 0 && restorer->copy_count == 0 &&
-            restorer->download_count == 0);
+            restorer->download_count == 0 && groups_idle(restorer));
 }
 
 static void restorer_free(struct backup *backup)
@@ -197,6 +202,7 @@ static void restorer_free(struct backup *backup)
         return;
     list_remove(&restorer->pump.link);
     catalog_unwatch(restorer->broker->catalog, &restorer->watcher);
+    memory_free(restorer->groups);
     plan_free(&restorer->plan);
     memory_free(restorer);
     backup->restorer = NULL;

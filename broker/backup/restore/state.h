@@ -130,8 +130,9 @@ struct restorer {
     /* Of the controller. */
     uint32_t commands_running;
     int64_t commands_retry_ms;
-    bool is_step_cut;       /* The step has left something for the next one. */
-    struct failure refusal; /* The job cannot go on. */
+    bool is_step_cut;              /* The step has left something for the next one. */
+    struct failure refusal;        /* The job cannot go on. */
+    struct restore_groups *groups; /* NULL: no offsets of groups are being restored. */
 
     /* Of a leader. */
     struct list stages[COPY_STAGES];
@@ -193,6 +194,17 @@ bool control_propose(struct restorer *restorer, const struct catalog_command *co
 /* Propose what the catalog still lacks of the plan. The rules on the cluster itself come last. */
 void prepare_catalog(struct restorer *restorer);
 void prepare_last_rules(struct restorer *restorer);
+
+/* ---- groups.c ---- */
+
+/* Goes on giving groups their offsets of one topic. True: that is over, and the remark names those
+ * that got none. */
+bool groups_restore(struct restorer *restorer, struct failure *ret_remark);
+/* Why that waits; code NONE: it does not. */
+struct failure groups_failure(const struct restorer *restorer);
+/* Ends it when the job has moved on, or this node is no longer the controller. */
+void groups_keep(struct restorer *restorer);
+bool groups_idle(const struct restorer *restorer);
 
 /* ---- copy.c, seal.c ---- */
 

@@ -281,6 +281,8 @@ static int outcome_print(struct session *session, const struct backup_response *
                   job->restore_failure.size > 0 ? ": " : "", SLICE_PRINT(job->restore_failure));
     tool_print("restored %s: %d partition%s, %s downloaded\n", what, job->restore_partitions,
                plural(job->restore_partitions), size_text(job->restore_bytes, size));
+    if (job->error_message.size > 0)
+        tool_warn(session->tool, "%.*s", SLICE_PRINT(job->error_message));
     if (job->restore_failure.size == 0)
         return cancels ? EXIT_FAILURE : EXIT_SUCCESS;
     tool_print("records may be missing: %.*s\n", SLICE_PRINT(job->restore_failure));

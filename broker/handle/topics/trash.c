@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "catalog/restoring.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/proposal.h"
 
@@ -130,6 +131,9 @@ static bool lacks_room(const struct broker *broker)
 static const struct catalog_topic *find_due(struct trash_keeper *keeper)
 {
     const struct broker *broker = keeper->broker;
+    /* The restore would make the topic again, and might never get beyond that. */
+    if (catalog_restore_closes_all(broker->catalog))
+        return NULL;
     if (executor_monotonic_ms(broker->executor) >= keeper->room_rests_until_ms &&
         lacks_room(broker)) {
         keeper->reason = "room was needed";
