@@ -44,7 +44,7 @@ MAY_INCLUDE = {
                "share", "secure"},
     "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "share", "handle"},
     "backup": {"base", "record", "wire", "log", "partition", "catalog", "transaction", "handle",
-               "client"},
+               "group", "client"},
     # The buckets of the real world.
     "s3": {"base", "catalog"},
     # Each loop owns the codec contexts its connections decompress with.
