@@ -123,6 +123,7 @@ static void every_row_is_of_a_file(void **state)
                                         ".schemas",
                                         ".brokers",
                                         ".cluster",
+                                        ".cluster/backup",
                                         ".cluster/events",
                                         ".cluster/quorum",
                                         ".cluster/racks",
