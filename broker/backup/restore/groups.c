@@ -90,9 +90,11 @@ static void reader_end(struct groups_reader *reader, enum error error, const cha
 
 static bool reader_is_dropped(struct groups_reader *reader)
 {
-    if (reader->groups->is_dropped)
-        reader_end(reader, ERROR_NONE, NULL);
-    return reader->groups->is_dropped;
+    if (!reader->groups->is_dropped)
+        return false;
+    reader_rewind(reader);
+    restorer_wake(reader->groups->restorer);
+    return true;
 }
 
 /* ---- committing ---- */
