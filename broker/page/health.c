@@ -3,6 +3,7 @@
  * partitions. Each line names the node, since when, and what to do. */
 #include "page/health.h"
 
+#include "catalog/ids.h"
 #include "catalog/lost_nodes.h"
 #include "catalog/placement.h"
 #include "catalog/survivors.h"
@@ -387,10 +388,16 @@ static bool add_partition_health(const struct health *health, const struct catal
     if (partition->leader < 0) {
         text_add(text, "offline: %s/%d has no leader", topic->name, partition->index);
     } else if (cluster_partition_under_replicated(partition)) {
-        text_add(text, "under-replicated: %s/%d has %u of %u replicas in sync: ", topic->name,
-                 partition->index, partition->isr_count, wanted);
+        /* Replicas that a reassignment adds count in neither number. */
+        uint32_t added = 0;
         for (uint32_t i = 0; i < partition->isr_count; i++)
-            text_add(text, "%s%d", i > 0 ? "," : "", partition->isr[i]);
+            added += ids_contain(partition->adding, partition->adding_count, partition->isr[i]);
+        text_add(text, "under-replicated: %s/%d has %u of %u replicas in sync", topic->name,
+                 partition->index, partition->isr_count - added, wanted);
+        if (added > 0)
+            text_add(text, ", and %u being added", added);
+        for (uint32_t i = 0; i < partition->isr_count; i++)
+            text_add(text, "%s%d", i > 0 ? "," : ": ", partition->isr[i]);
     } else {
         return false;
     }

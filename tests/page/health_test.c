@@ -73,11 +73,37 @@ static void a_certificate_that_ends_soon_is_named(void **state)
     }
 }
 
+static void a_replica_that_is_being_added_is_counted_apart(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct uuid id = fixture_replicated_topic(f, "big")->id;
+    fixture_add_node(f, 4);
+    fixture_add_node(f, 5);
+    struct catalog_assignment target = {{1, 4, 5}, 3};
+    struct catalog_command command = {
+        .kind = CATALOG_REASSIGN, .topic_id = id, .assignments = &target, .assignment_count = 1};
+    assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
+    command = (struct catalog_command){.kind = CATALOG_ISR_CHANGE,
+                                       .topic_id = id,
+                                       .node_id = 1,
+                                       .partition = fixture_partition(f, "big", 0)};
+    command.partition.isr[2] = 4;
+    for (uint32_t i = 0; i < command.partition.isr_count; i++)
+        command.isr_epochs[i] =
+            catalog_node_find(f->broker.catalog, command.partition.isr[i])->epoch;
+    assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
+    struct text text = {0};
+    health_write(&text, &f->broker, HEALTH_PARTITIONS_MAX);
+    assert_non_null(strstr(text.bytes, "big/0 has 2 of 3 replicas in sync, and 1 being added: "));
+    text_done(&text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(a_hanging_transaction_is_named),
         WITH_BROKER(a_certificate_that_ends_soon_is_named),
+        WITH_BROKER(a_replica_that_is_being_added_is_counted_apart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
