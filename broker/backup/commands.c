@@ -13,7 +13,7 @@
 #include "wire/api_backup.h"
 #include "wire/call.h"
 
-enum { SAVES_MAX = 64, PASS_ON_MS = 5000 };
+enum { SAVES_MAX = 64, PASS_ON_MS = 5000, NAMES_BYTES = 4000 };
 
 struct saving {
     struct rounds_save save;
@@ -32,6 +32,7 @@ struct waiting {
     struct request *request;
     struct call call;
     struct restore_order order;
+    const char *removed; /* A cancel's sentence about its topics. NULL: there is none. */
 };
 
 /* ---- answers ---- */
@@ -75,8 +76,8 @@ static bool restore_fill(const struct backup *backup, struct request *request)
     restore_progress(backup, &progress);
     if (progress.may_lack_records)
         (void)failure_because(&progress.failure, ERROR_CORRUPT_MESSAGE,
-                              "damaged objects were to be skipped, and topicfs backup verify "
-                              "--checkpoint %s names them",
+                              "damaged objects were skipped; restore_damaged in the nodes' logs "
+                              "names them, and so does topicfs backup verify --checkpoint %s",
                               progress.checkpoint.text);
     if (progress.remark.code != ERROR_NONE)
         response->error_message = text_keep(request, progress.remark.where, &is_complete);
@@ -242,7 +243,46 @@ static void ordered(struct restore_order *order)
     if (order->behind.code != ERROR_NONE) /* The order lives in the request's arena. */
         ((struct backup_response *)request->response)->error_message =
             slice_of(order->behind.where);
+    if (waiting->removed != NULL)
+        ((struct backup_response *)request->response)->error_message = slice_of(waiting->removed);
     answer(waiting->backup, request, order->name.text);
+}
+
+struct unfinished {
+    const struct catalog *catalog;
+    char names[NAMES_BYTES];
+    size_t size;
+    uint32_t count, named;
+};
+
+static bool unfinished_add(void *context, const struct catalog_topic *topic)
+{
+    struct unfinished *all = context;
+    if (!restore_has_topic(all->catalog, topic))
+        return true;
+    all->count++;
+    if (all->size + strlen(topic->name) + sizeof ", " <= sizeof all->names)
+        all->size += (size_t)snprintf(all->names + all->size, sizeof all->names - all->size, "%s%s",
+                                      all->named++ > 0 ? ", " : "", topic->name);
+    return true;
+}
+
+/* The topics are gone soon after the order, so they are named before it. */
+static void cancel(struct waiting *waiting)
+{
+    struct unfinished all = {.catalog = waiting->backup->broker->catalog};
+    char text[NAMES_BYTES + 100];
+    bool is_complete = true;
+    catalog_held_each(all.catalog, unfinished_add, &all);
+    (void)snprintf(text, sizeof text, "deleting %u unfinished topic%s: %s%s", all.count,
+                   all.count == 1 ? "" : "s", all.names,
+                   all.named < all.count ? ", ...; the controller's log names all" : "");
+    if (all.count > 0)
+        waiting->removed = (const char *)text_keep(waiting->request, text, &is_complete).data;
+    if (is_complete)
+        restore_cancel(waiting->backup, &waiting->order);
+    else
+        request_fail(waiting->request);
 }
 
 /* NULL: it is no name. */
@@ -276,7 +316,7 @@ static void restore(struct waiting *waiting)
              order->new_name == NULL)
         backup_request_refuse(request, ERROR_INVALID_REQUEST, "a name is too long, or has a NUL");
     else if (body->action == BACKUP_CANCEL)
-        restore_cancel(waiting->backup, order);
+        cancel(waiting);
     else
         restore_begin(waiting->backup, order);
 }

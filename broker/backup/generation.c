@@ -1,11 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The format object of a generation: cluster id | parent | created_ms | the cluster's name. */
+/* The format object of a generation: cluster id | parent | created_ms | parent_ms | the cluster's
+ * name. */
 #include "backup/generation.h"
 
 #include "base/byteorder.h"
 #include "catalog/notes.h"
 
-enum { PARENT_AT = UUID_BYTES, CREATED_AT = 2 * UUID_BYTES, NAME_AT = CREATED_AT + 8 };
+#include <stdlib.h>
+
+enum {
+    PARENT_AT = UUID_BYTES,
+    CREATED_AT = 2 * UUID_BYTES,
+    PARENT_MS_AT = CREATED_AT + 8,
+    NAME_AT = PARENT_MS_AT + 8
+};
 
 struct buffer *generation_encode(const struct generation *generation)
 {
@@ -16,6 +24,7 @@ struct buffer *generation_encode(const struct generation *generation)
     memcpy(object->data, generation->cluster_id.bytes, UUID_BYTES);
     memcpy(object->data + PARENT_AT, generation->parent.bytes, UUID_BYTES);
     store_be64(object->data + CREATED_AT, (uint64_t)generation->created_ms);
+    store_be64(object->data + PARENT_MS_AT, (uint64_t)generation->parent_ms);
     memcpy(object->data + NAME_AT, generation->cluster_name.text, name_size);
     object->size = NAME_AT + name_size;
     char key[BUCKET_KEY_BYTES];
@@ -30,7 +39,9 @@ bool generation_decode(const struct uuid *id, struct slice payload,
     if (payload.size < NAME_AT)
         return false;
     *ret_generation =
-        (struct generation){.id = *id, .created_ms = (int64_t)load_be64(payload.data + CREATED_AT)};
+        (struct generation){.id = *id,
+                            .created_ms = (int64_t)load_be64(payload.data + CREATED_AT),
+                            .parent_ms = (int64_t)load_be64(payload.data + PARENT_MS_AT)};
     memcpy(ret_generation->cluster_id.bytes, payload.data, UUID_BYTES);
     memcpy(ret_generation->parent.bytes, payload.data + PARENT_AT, UUID_BYTES);
     return ret_generation->created_ms >= 0 &&
@@ -43,4 +54,10 @@ struct uuid generation_noted(const struct catalog *catalog, const char *kind)
     const char *text = catalog_note_find(catalog, catalog_cluster_note(kind));
     struct uuid id = UUID_ZERO;
     return text != NULL && object_hex_read(text, &id) ? id : UUID_ZERO;
+}
+
+int64_t generation_noted_parent_ms(const struct catalog *catalog)
+{
+    const char *text = catalog_note_find(catalog, catalog_cluster_note(NOTE_PARENT));
+    return text == NULL ? 0 : strtoll(text + strcspn(text, " "), NULL, 10);
 }

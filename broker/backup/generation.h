@@ -14,6 +14,7 @@ struct generation {
     struct cluster_name cluster_name;
     int64_t created_ms;
     struct uuid parent; /* The generation that the cluster was restored from; zero: none. */
+    int64_t parent_ms;  /* The time of the checkpoint that it was restored from. */
 };
 
 /* The sealed object; NULL: out of memory. */
@@ -23,11 +24,13 @@ struct buffer *generation_encode(const struct generation *generation);
 bool generation_decode(const struct uuid *id, struct slice payload,
                        struct generation *ret_generation);
 
-/* The catalog's notes about the cluster. Each is a generation in hexadecimal. */
+/* The catalog's notes about the cluster. Each begins with a generation in hexadecimal. */
 #define NOTE_GENERATION "generation" /* The one that this cluster writes to. */
-#define NOTE_PARENT "parent"         /* Set by a restore of the whole cluster. */
+#define NOTE_PARENT "parent"         /* Set by a restore of the whole cluster. parent_ms follows. */
 
 /* Zero: there is no such note. */
 struct uuid generation_noted(const struct catalog *catalog, const char *kind);
+/* 0: there is no parent. */
+int64_t generation_noted_parent_ms(const struct catalog *catalog);
 
 #endif

@@ -54,6 +54,8 @@ static void page_ask(struct bucket_listing *listing, const char after[BUCKET_KEY
     bucket_request_init(request, listing->bucket, BUCKET_LIST, listing->folder);
     memcpy(request->after, after, sizeof request->after);
     request->lists_folders = listing->lists_folders;
+    if (after[0] == '\0' && listing->first_timeout_ms > 0)
+        request->timeout_ms = listing->first_timeout_ms;
     request->done = page_came;
     bucket_start(request);
 }

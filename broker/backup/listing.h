@@ -10,6 +10,7 @@ struct bucket_listing {
     struct bucket *bucket;
     char folder[BUCKET_KEY_BYTES]; /* With its '/', or "". */
     bool lists_folders;            /* Only what lies directly in the folder. */
+    int64_t first_timeout_ms;      /* Of the first page. 0: that of any request. */
     /* Gets each entry once, in byte order. An error ends the listing. */
     enum error (*each)(struct bucket_listing *listing, const struct bucket_entry *entry);
     void (*done)(struct bucket_listing *listing);

@@ -59,7 +59,7 @@ struct restore_progress {
     int64_t bytes_done, bytes_all;        /* To download. Both are 0 while the job prepares. */
     uint32_t partitions_done, partitions_failed, partitions_all;
     struct failure failure; /* Why a partition has failed or waits; code NONE: none does. */
-    bool may_lack_records;  /* It is done, and was told to skip damage. */
+    bool may_lack_records;  /* It is done, and has skipped damage. */
     struct failure
         remark; /* It is done, and these groups did not get their offsets of the topic. */
 };

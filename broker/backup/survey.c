@@ -8,7 +8,12 @@
 #include "base/memory.h"
 #include "base/text.h"
 
-enum { GENERATIONS_MAX = 10000, CHECKPOINTS_MAX = 1 << 22, FORMAT_BYTES_MAX = 1 << 16 };
+enum {
+    GENERATIONS_MAX = 10000,
+    CHECKPOINTS_MAX = 1 << 22,
+    FORMAT_BYTES_MAX = 1 << 16,
+    HURRIED_MS = 10000
+};
 
 struct surveying {
     struct backup_survey *survey;
@@ -111,6 +116,7 @@ static void format_came(struct bucket_request *request)
     }
     object_folder(OBJECT_CHECKPOINT, &found->generation.id, surveying->listing.folder);
     surveying->listing.lists_folders = false;
+    surveying->listing.first_timeout_ms = 0;
     surveying->listing.each = checkpoint_found;
     bucket_listing_start(&surveying->listing);
 }
@@ -150,8 +156,12 @@ void backup_survey_start(struct backup_survey *survey)
     }
     survey->implementation = surveying;
     surveying->survey = survey;
-    surveying->listing = (struct bucket_listing){
-        .bucket = survey->bucket, .lists_folders = true, .each = generation_found, .done = listed};
+    surveying->listing =
+        (struct bucket_listing){.bucket = survey->bucket,
+                                .lists_folders = true,
+                                .first_timeout_ms = survey->is_hurried ? HURRIED_MS : 0,
+                                .each = generation_found,
+                                .done = listed};
     bucket_listing_start(&surveying->listing);
 }
 
@@ -278,19 +288,87 @@ static enum error named_find(const struct backup_survey *survey,
     return ERROR_NONE;
 }
 
-static enum error whole_find(const struct surveyed_generation *found, int64_t until_ms,
+/* The newest whole checkpoint that is not later, else the oldest whole one. NULL: none is whole. */
+static const struct checkpoint_name *whole_near(const struct surveyed_generation *found,
+                                                int64_t until_ms)
+{
+    const struct checkpoint_name *near = NULL;
+    for (uint32_t i = found->checkpoint_count;
+         i-- > 0 && (near == NULL || near->time_ms > until_ms);)
+        if (found->checkpoints[i].is_whole)
+            near = &found->checkpoints[i];
+    return near;
+}
+
+static const struct surveyed_generation *generation_of(const struct backup_survey *survey,
+                                                       const struct uuid *id)
+{
+    for (uint32_t i = 0; i < survey->generation_count; i++)
+        if (uuid_equals(&survey->generations[i].generation.id, id))
+            return &survey->generations[i];
+    return NULL;
+}
+
+/* NULL also if the cluster has left a generation since its restore: the history has a hole there.
+ * Restored checkpoints get older from child to parent, so no walk goes round. */
+static const struct surveyed_generation *parent_of(const struct backup_survey *survey,
+                                                   const struct surveyed_generation *child)
+{
+    const struct generation *own = &child->generation;
+    for (const struct surveyed_generation *each = survey->generations; each < child; each++)
+        if (each->checkpoint_count > 0 &&
+            uuid_equals(&each->generation.cluster_id, &own->cluster_id))
+            return NULL;
+    const struct surveyed_generation *parent = generation_of(survey, &own->parent);
+    return parent != NULL && parent->generation.parent_ms < own->parent_ms ? parent : NULL;
+}
+
+bool backup_survey_go_to_parent(const struct backup_survey *survey, struct checkpoint_name *name)
+{
+    const struct surveyed_generation *child = generation_of(survey, &name->generation);
+    const struct surveyed_generation *parent = child == NULL ? NULL : parent_of(survey, child);
+    for (uint32_t i = parent == NULL ? 0 : parent->checkpoint_count; i-- > 0;) {
+        if (parent->checkpoints[i].is_whole &&
+            parent->checkpoints[i].time_ms <= child->generation.parent_ms) {
+            *name = parent->checkpoints[i];
+            return true;
+        }
+    }
+    return false;
+}
+
+void backup_survey_suggest(const struct backup_survey *survey, const struct checkpoint_name *name,
+                           struct failure *failure)
+{
+    const struct surveyed_generation *found = generation_of(survey, &name->generation);
+    const struct checkpoint_name *near =
+        found == NULL ? NULL : whole_near(found, name->time_ms - 1);
+    size_t size = strlen(failure->where);
+    if (near != NULL && near->time_ms < name->time_ms)
+        (void)snprintf(failure->where + size, sizeof failure->where - size,
+                       "; try the checkpoint before it, %s", near->text);
+}
+
+static enum error whole_find(const struct backup_survey *survey,
+                             const struct surveyed_generation *found, int64_t until_ms,
                              struct checkpoint_name *ret_name, struct failure *failure)
 {
-    const struct checkpoint_name *oldest = NULL;
+    const struct checkpoint_name *oldest = whole_near(found, until_ms);
     char hex[OBJECT_HEX_BYTES], time[TIME_TEXT_BYTES];
-    for (uint32_t i = found->checkpoint_count; i-- > 0;) {
-        if (!found->checkpoints[i].is_whole)
-            continue;
-        oldest = &found->checkpoints[i];
-        if (oldest->time_ms <= until_ms) {
-            *ret_name = *oldest;
-            return ERROR_NONE;
-        }
+    /* Before the restore the history is the parent's. Its later checkpoints are another history. */
+    while (found->checkpoint_count > 0 &&
+           until_ms < (oldest != NULL ? oldest : found->checkpoints)->time_ms) {
+        const struct surveyed_generation *parent = parent_of(survey, found);
+        if (parent == NULL || parent->checkpoint_count == 0)
+            break;
+        if (found->generation.parent_ms < until_ms)
+            until_ms = found->generation.parent_ms;
+        found = parent;
+        oldest = whole_near(found, until_ms);
+    }
+    if (oldest != NULL && oldest->time_ms <= until_ms) {
+        *ret_name = *oldest;
+        return ERROR_NONE;
     }
     object_hex(&found->generation.id, hex);
     if (oldest != NULL)
@@ -329,6 +407,7 @@ enum error backup_survey_choose(const struct backup_survey *survey, const char *
     } else if (found == NULL) {
         error = current_find(survey, &found, failure);
     }
-    return error != ERROR_NONE || found == NULL ? error
-                                                : whole_find(found, until_ms, ret_name, failure);
+    return error != ERROR_NONE || found == NULL
+               ? error
+               : whole_find(survey, found, until_ms, ret_name, failure);
 }

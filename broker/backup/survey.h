@@ -15,6 +15,7 @@ struct surveyed_generation {
 /* The contract of executor.h holds. Zero-initialised, then filled. */
 struct backup_survey {
     struct bucket *bucket;
+    bool is_hurried; /* A user waits, so the first request is given up after 10 seconds. */
     void (*done)(struct backup_survey *survey);
     enum error error; /* After an error it knows nothing. */
     struct failure failure;
@@ -43,9 +44,17 @@ bool backup_survey_is_current(const struct backup_survey *survey,
  * newest such one that is not later, or a checkpoint's name in any generation.
  * `generation` is "" or the beginning of an id. Without one, `own` is taken unless it is zero or
  * NULL. Else exactly one generation must be current. NOT_FOUND, INVALID_REQUEST; the failure says
- * what to type. */
+ * what to type. A time before the generation's checkpoints is looked up in its parents. */
 enum error backup_survey_choose(const struct backup_survey *survey, const char *generation,
                                 const struct uuid *own, const char *wanted,
                                 struct checkpoint_name *ret_name, struct failure *failure);
+
+/* Replaces `name` with the whole checkpoint that its generation was restored from, or the last one
+ * before that. False: there is none. */
+bool backup_survey_go_to_parent(const struct backup_survey *survey, struct checkpoint_name *name);
+
+/* Adds the whole checkpoint before a damaged one to the failure's text, if there is one. */
+void backup_survey_suggest(const struct backup_survey *survey, const struct checkpoint_name *name,
+                           struct failure *failure);
 
 #endif

@@ -346,6 +346,8 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
     const char *end = strncmp(detail, "group=\"", 7) == 0 ? strstr(detail + 7, "\" ") : NULL;
     if (end != NULL)
         end = strncmp(end, "\" first=", 8) == 0 ? strchr(end + 2, ' ') : end + 1;
+    else if (strncmp(detail, "offsets=", 8) == 0) /* Nor one damaged object the next. */
+        end = strchr(detail, ' ');
     (void)snprintf(subject, sizeof subject, "topic=%s partition=%d%s%.*s", topic, partition,
                    end == NULL ? "" : " ", end == NULL ? 0 : (int)(end - detail), detail);
     report((enum report_level)level, event, subject, "%s", end == NULL ? detail : end + 1);

@@ -46,12 +46,13 @@ static void test_a_format_object_names_its_cluster(void **state)
                                     .cluster_id = {{3}},
                                     .cluster_name = {"shop"},
                                     .created_ms = 77,
-                                    .parent = {{4}}};
+                                    .parent = {{4}},
+                                    .parent_ms = 66};
     struct buffer *object = generation_encode(&made);
     assert_true(generation_decode(&generation, payload_of(object), &read));
     assert_memory_equal(&read, &made, sizeof read);
-    assert_false(generation_decode(&generation, slice_from(object->data, 39), &read));
-    object->data[41] = '\n';
+    assert_false(generation_decode(&generation, slice_from(object->data, 47), &read));
+    object->data[49] = '\n';
     assert_false(generation_decode(&generation, payload_of(object), &read));
     buffer_unref(object);
 }

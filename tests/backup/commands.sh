@@ -46,6 +46,8 @@ check_said '--as needs a topic' 2 'needs --topic' "$(offline restore --as x)"
 check_said 'an empty directory is no backup' 1 'holds no backup' "$(offline verify bucket)"
 check_error 'without a command, backup is a mount point' "mount point $TEST_DIR/backup" \
     "$TOPICFS" backup --override "log.dirs=$TEST_DIR/data"
+check_error 'also before an option' "mount point $TEST_DIR/backup" "$TOPICFS" backup -f --override "log.dirs=$TEST_DIR/data"
+check_error 'and behind one' "mount point $TEST_DIR/backup" "$TOPICFS" -f backup --override "log.dirs=$TEST_DIR/data"
 choose_port
 users=$BOOTSTRAP reservation=$PORT_RESERVATION
 trap 'rmdir "$reservation"; clean_up' EXIT
@@ -57,7 +59,7 @@ start_node "${settings[@]}" "listeners=PLAINTEXT://$BOOTSTRAP,SASL_PLAINTEXT://$
     'listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required user_ann="secret";' \
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer topicfs.insecure=true \
     group.initial.rebalance.delay.ms=0
-mkdir "$MOUNT"/{orders,old,tiered,payments}
+mkdir "$MOUNT"/{orders,old,tiered,payments,gone}
 echo true > "$MOUNT/tiered/.config/remote.storage.enable"
 seq 5000 > "$MOUNT/tiered/0"
 echo '{"type":"record","name":"Payment","fields":[{"name":"cents","type":"long"}]}' > "$MOUNT/.schemas/payments-value/new"
@@ -65,11 +67,13 @@ printf '\0\0\0\0\1\16' | produce payments 0
 seq 1000000 1020000 | tee expected | kcat -P -b "$BOOTSTRAP" -t orders -p 0 -X batch.num.messages=500
 echo early > "$MOUNT/old/0"
 kcat -q -b "$BOOTSTRAP" -G readers -o beginning -c 5 orders > /dev/null
+echo purged > "$MOUNT/gone/0"
 first=$(now)
 check 'now prints the name of a checkpoint' test -f "$bucket"/*/checkpoints/"$first"
 check 'the pieces are saved' wait_for 20 pieces_are_saved
 generation=$(ls "$bucket")
-rmdir "$MOUNT/old"
+rmdir "$MOUNT"/{old,gone}
+rmdir "$MOUNT"/.trash/gone@*
 echo last | tee -a expected >> "$MOUNT/orders/0"
 second=$(now)
 check_said 'status has the generation' 0 "^generation +$generation" "$(ask status)"
@@ -86,6 +90,7 @@ printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN \
     'sasl.jaas.config=PlainLoginModule required username="ann" password="secret";' > ann.properties
 ann=(--bootstrap-server "$users" --command-config ann.properties)
 check_said 'looking needs a right' 1 'needs DESCRIBE' "$(offline status "${ann[@]}")"
+check_said 'a restore names its own right' 1 'needs ALTER' "$(offline restore "${ann[@]}")"
 echo 'CLUSTER LITERAL kafka-cluster ALLOW DESCRIBE * User:ann' > "$MOUNT/.acls"
 check_said 'with which a user sees the status' 0 '^url' "$(offline status "${ann[@]}")"
 check_said 'but may not save' 1 'needs ALTER' "$(offline now "${ann[@]}")"
@@ -101,6 +106,7 @@ check 'the audit has the restore' wait_for 5 grep -qs "restore checkpoint=$secon
 check_said 'a living generation is not forgotten' 1 'seems alive' "$(offline forget "$generation" bucket --yes)"
 committed=$(cat "$MOUNT/.groups/readers/orders/0")
 kill_node
+before_disaster=$(date -u +%FT%T.%3NZ)
 mv data data.lost
 
 # ---- as files ----
@@ -129,10 +135,18 @@ check_said 'and a missing one' 3 '^orders/0, offsets 0 to .* is missing' "$(offl
 
 # ---- the whole cluster ----
 start_node "${settings[@]}"
-check_said 'a restore can do without damaged records' 3 '^records may be missing' \
+check_said 'a restore can do without damaged records' 3 '^records are missing' \
     "$(ask restore --topic orders --as rest --checkpoint "$second" --skip-damaged)"
+offline verify bucket --checkpoint "$second" > /dev/null
+check_equal 'the log has the offsets and the name of each object' \
+    "$(sed -En 's|^orders/0, offsets ([0-9]+) to ([0-9]+): .*(pieces/[0-9a-f]+).*|\1-\2 \3|p' said | sort)" \
+    "$(sed -En 's|.*restore_damaged topic=rest .*offsets=([0-9-]+) .*(pieces/[0-9a-f]+).*|\1 \2|p' "$NODE_LOG" | sort)"
+check_said 'with nothing to skip it succeeds' 0 '^restored topic old' \
+    "$(ask restore --topic old --checkpoint "$second" --skip-damaged)"
 check_said 'or gets stuck' 3 '^restored only 0 of 1' "$(ask restore --topic orders --checkpoint "$second")"
 check_said 'until it is cancelled' 0 '^cancelled the restore of topic orders' "$(ask restore --cancel)"
+check 'which names the deleted topic' grep -q 'deleting 1 unfinished topic: orders$' said
+check 'also in the log' grep -q 'restore_deletes_topic topic=orders' "$NODE_LOG"
 stop_node
 rm -r data
 start_node "${settings[@]}" authorizer.class.name=
@@ -143,6 +157,14 @@ check_said 'it goes on once the objects are back' 0 "^restored the cluster from 
 check_same 'with the records' expected "$MOUNT/orders/0"
 now > /dev/null
 check_said 'list shows the descent' 0 "restored from ${generation:0:8}" "$(offline list bucket)"
+check_said "a second restore names a user's topic" 1 'it has topic [a-z]' "$(ask restore --checkpoint "$second")"
+check_said 'a time before the restore is found in the parent' 0 "^restored topic earlier from checkpoint $second" \
+    "$(ask restore --topic orders --as earlier --checkpoint "$before_disaster")"
+check_said 'and so is a topic that was deleted then' 0 '^restored topic gone' "$(ask restore --topic gone)"
+check_equal 'with its record' purged "$(cat "$MOUNT/gone/0")"
+printf XXXX | dd of="whole/$generation/checkpoints/$second" bs=1 seek=20 conv=notrunc status=none
+check_said 'a damaged checkpoint points to the one before' 3 'the checkpoint before it, 2' "$(offline verify whole --checkpoint "$second")"
+check_error 'also in a mount' 'the checkpoint before it, 2' show -o "checkpoint=$second" ./whole
 
 # ---- forgetting ----
 stop_node

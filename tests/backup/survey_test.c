@@ -70,7 +70,8 @@ static void generation_add(struct scene *s, uint8_t id, uint8_t parent, int64_t 
     const struct generation generation = {.id = id_of(id),
                                           .cluster_id = id_of(id),
                                           .created_ms = created_ms,
-                                          .parent = id_of(parent)};
+                                          .parent = id_of(parent),
+                                          .parent_ms = parent == 0 ? 0 : created_ms - hour_ms};
     char key[BUCKET_KEY_BYTES];
     struct buffer *object = generation_encode(&generation);
     object_folder(OBJECT_FORMAT, &generation.id, key);
@@ -148,6 +149,38 @@ static void a_restore_replaces_its_parent_and_a_rehearsal_does_not(void **state)
     assert_chosen("", 0xb0, TWO, TWO);
 }
 
+static void an_early_time_follows_the_parents_up_to_the_restored_checkpoint(void **state)
+{
+    struct scene *s = *state;
+    generation_add(s, 1, 0, noon_ms, NOON);
+    checkpoint_add(s, 1, ONE); /* The restore went back to NOON. */
+    generation_add(s, 2, 1, noon_ms + 3 * hour_ms / 2, TWO);
+    generation_add(s, 3, 2, noon_ms + 3 * hour_ms, THREE);
+    assert_chosen("", 0, "2026-12-26T14:30:00Z", TWO);
+    assert_chosen("", 3, "2026-12-26T13:30:00Z", NOON);
+    assert_chosen("01", 3, "2026-12-26T13:30:00Z", ONE);
+    assert_refused("", 0, "2026-12-26T11:00:00Z", ERROR_NOT_FOUND, "the oldest is " NOON);
+    assert_chosen("", 0, "", THREE);
+    assert_true(backup_survey_go_to_parent(&s->survey, &s->name));
+    assert_string_equal(s->name.text, TWO);
+    assert_true(backup_survey_go_to_parent(&s->survey, &s->name));
+    assert_string_equal(s->name.text, NOON);
+    assert_false(backup_survey_go_to_parent(&s->survey, &s->name));
+    backup_survey_suggest(&s->survey, &s->name, &s->failure);
+    assert_string_equal(s->failure.where, "");
+    assert_chosen("", 0, ONE, ONE);
+    backup_survey_suggest(&s->survey, &s->name, &s->failure);
+    assert_non_null(strstr(s->failure.where, NOON));
+}
+
+static void parents_that_go_round_end_the_search(void **state)
+{
+    struct scene *s = *state;
+    generation_add(s, 1, 2, noon_ms + hour_ms, ONE);
+    generation_add(s, 2, 1, noon_ms + 2 * hour_ms, TWO);
+    assert_refused("02", 0, "2026-12-26T11:00:00Z", ERROR_NOT_FOUND, "the oldest is " ONE);
+}
+
 static void siblings_and_a_lost_parentage_are_in_doubt(void **state)
 {
     struct scene *s = *state;
@@ -207,6 +240,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(names_and_times_choose_within_a_lone_generation),
         TEST(a_restore_replaces_its_parent_and_a_rehearsal_does_not),
+        TEST(an_early_time_follows_the_parents_up_to_the_restored_checkpoint),
+        TEST(parents_that_go_round_end_the_search),
         TEST(siblings_and_a_lost_parentage_are_in_doubt),
         TEST(any_error_leaves_no_result),
     };

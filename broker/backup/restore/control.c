@@ -88,8 +88,13 @@ static bool remove_if_unfinished(void *context, const struct catalog_topic *topi
 {
     struct restorer *restorer = context;
     struct catalog_command command = {.kind = CATALOG_TOPIC_DELETE, .topic_id = topic->id};
-    return !restore_has_topic(restorer->broker->catalog, topic) ||
-           control_propose(restorer, &command);
+    if (!restore_has_topic(restorer->broker->catalog, topic))
+        return true;
+    bool is_proposed = control_propose(restorer, &command);
+    if (is_proposed)
+        restorer_report(restorer, REPORT_NOTICE, "restore_deletes_topic", topic->name, -1,
+                        "why=\"it is unfinished, and the restore is cancelled\"");
+    return is_proposed;
 }
 
 static void preparing_step(struct restorer *restorer)

@@ -46,6 +46,14 @@ static void proposed(struct proposal *proposal)
         copy_step(copy);
 }
 
+static void command_propose(struct copy *copy, const struct catalog_command *command)
+{
+    copy->is_proposing = true;
+    copy->restorer->marks_running++;
+    copy->proposal.done = proposed;
+    proposal_start(copy->restorer->broker, command, RESTORE_PROPOSAL_MS, &copy->proposal);
+}
+
 void copy_propose(struct copy *copy, const char *kind, const char *value)
 {
     struct broker *broker = copy->restorer->broker;
@@ -56,10 +64,7 @@ void copy_propose(struct copy *copy, const char *kind, const char *value)
         return;
     struct catalog_command command =
         catalog_note_command(note_of(copy, kind), copy->leader_epoch, present, value);
-    copy->is_proposing = true;
-    copy->restorer->marks_running++;
-    copy->proposal.done = proposed;
-    proposal_start(broker, &command, RESTORE_PROPOSAL_MS, &copy->proposal);
+    command_propose(copy, &command);
 }
 
 static void mark_propose(struct copy *copy)
@@ -105,18 +110,43 @@ void copy_fail(struct copy *copy, enum error error, const struct failure *failur
     copy_end(copy);
 }
 
-bool copy_skips(struct copy *copy, enum error error, const struct failure *failure)
+/* The job's note must tell of a gap before any log has one, because the next leader would not
+ * notice it. So this copy ends, and the next one meets the same object. */
+static void skip_announce(struct copy *copy)
+{
+    struct restore_job job = copy->restorer->job;
+    char text[RESTORE_JOB_BYTES];
+    job.flags |= RESTORE_HAS_SKIPPED;
+    restore_job_write(&job, text);
+    struct catalog_command command =
+        catalog_note_command(catalog_cluster_note(NOTE_RESTORE), -1,
+                             restore_job_text(copy->restorer->broker->catalog), text);
+    if (!copy->is_proposing && plan_is_of(&copy->restorer->plan, &job))
+        command_propose(copy, &command);
+    copy_end(copy);
+}
+
+bool copy_skips(struct copy *copy, enum error error, const struct failure *failure,
+                int64_t from_offset, int64_t to_offset)
 {
     struct restorer *restorer = copy->restorer;
     bool is_damage = restore_error_is_damage(error) && copy->stage != COPY_OVER;
     bool skips = is_damage && (restorer->job.flags & RESTORE_SKIPS_DAMAGE) != 0;
     char why[2 * sizeof failure->where];
+    if (skips && (restorer->job.flags & RESTORE_HAS_SKIPPED) == 0) {
+        skip_announce(copy);
+        return false;
+    }
     if (is_damage)
-        restorer_report(restorer, REPORT_ERROR, "restore_damaged", partition_topic(copy->partition),
-                        copy->entry->partition,
-                        "why=\"%s\" lost=\"%s\" do=\"see RESTORING in topicfs-backup(7)\"",
-                        report_escape(failure->where, strlen(failure->where), why, sizeof why),
-                        skips ? "its records" : "nothing yet");
+        restorer_report(
+            restorer, REPORT_ERROR, "restore_damaged", partition_topic(copy->partition),
+            copy->entry->partition,
+            "offsets=%lld-%lld why=\"%s\" lost=\"%s\" "
+            "do=\"see RESTORING in topicfs-backup(7)\"",
+            (long long)(from_offset > copy->from_offset ? from_offset : copy->from_offset),
+            (long long)to_offset - 1,
+            report_escape(failure->where, strlen(failure->where), why, sizeof why),
+            skips ? "its records" : "nothing yet");
     if (skips)
         return true;
     copy->is_failed = copy->is_failed || is_damage;
@@ -205,7 +235,7 @@ static void part_step(struct copy *copy, struct download_part *part)
         return;
     if (part->error != ERROR_NONE) {
         struct failure failure = download_failure(part);
-        if (!copy_skips(copy, part->error, &failure))
+        if (!copy_skips(copy, part->error, &failure, part->from_offset, part->to_offset))
             return;
     }
     int64_t end = offsets.log_end_offset;
@@ -237,7 +267,8 @@ static void manifest_loaded(struct manifest_load *load)
     struct copy *copy = container_of(load, struct copy, load);
     copy->is_busy = false;
     copy->manifest = load->manifest;
-    if (load->error != ERROR_NONE && copy_skips(copy, load->error, &load->failure))
+    if (load->error != ERROR_NONE &&
+        copy_skips(copy, load->error, &load->failure, 0, load->head.end_offset))
         copy_move(copy, COPY_READY);
     else if (copy->stage != COPY_OVER)
         copy_move(copy, copy->entry->is_by_reference ? COPY_ADOPTING : COPY_PIECES);

@@ -220,7 +220,9 @@ static bool wave_join(struct restore_wave *wave, size_t *capacity, struct copy *
     uint32_t count = 0;
     enum error error = checkpoint_extents_of(&copy->restorer->plan.extents, copy->entry->row,
                                              &extents, &count, &failure);
-    if (error != ERROR_NONE && !copy_skips(copy, error, &failure))
+    if (error != ERROR_NONE &&
+        !copy_skips(copy, error, &failure, checkpoint_row_floor(copy->entry->row),
+                    copy->entry->row->end_offset))
         return true;
     if (error != ERROR_NONE)
         count = 0;

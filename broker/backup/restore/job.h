@@ -9,7 +9,8 @@
 enum restore_flag {
     RESTORE_BY_REFERENCE = 1 << 0,
     RESTORE_SKIPS_DAMAGE = 1 << 1,
-    RESTORE_HIDES_PRODUCERS = 1 << 2 /* Live producers may have the ids of the backup's. */
+    RESTORE_HIDES_PRODUCERS = 1 << 2, /* Live producers may have the ids of the backup's. */
+    RESTORE_HAS_SKIPPED = 1 << 3
 };
 
 struct restore_job {

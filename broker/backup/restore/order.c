@@ -250,6 +250,12 @@ static bool topic_check(void *context, const struct catalog_topic *source)
     ordering->job.partitions += source->partition_count;
     if (!restore_job_is_whole(&ordering->job))
         return true;
+    /* A user's topic says more than __audit does, so the search goes on for one. */
+    bool is_telling = same != NULL && same->name[0] != '_';
+    if (is_telling)
+        ordering->failure = (struct failure){0};
+    if (ordering->failure.code != ERROR_NONE)
+        return true;
     if (same != NULL)
         (void)failure_because(&ordering->failure, ERROR_INVALID_REQUEST,
                               "the cluster is not empty: it has topic %.100s of this backup. "
@@ -259,7 +265,7 @@ static bool topic_check(void *context, const struct catalog_topic *source)
         (void)failure_because(&ordering->failure, ERROR_INVALID_REQUEST,
                               "the cluster is not empty: remove %.150s from .trash first",
                               owner->name);
-    return ordering->failure.code == ERROR_NONE;
+    return !is_telling;
 }
 
 /* ---- the checkpoint ---- */
@@ -287,6 +293,12 @@ static bool gone_follow(struct ordering *ordering)
         if (slice_equals_text(slice_from(gone->name, size), ordering->topic) &&
             (last == NULL || gone->last.time_ms > last->last.time_ms))
             last = gone;
+    }
+    /* A restored cluster does not remember the topics that were deleted before. */
+    if (last == NULL && !ordering->has_followed_gone &&
+        backup_survey_go_to_parent(&ordering->survey, &ordering->job.checkpoint)) {
+        checkpoint_read(ordering);
+        return true;
     }
     if (last == NULL)
         return false;
@@ -357,6 +369,8 @@ static void checkpoint_loaded(struct checkpoint_load *load)
         (void)failure_because(&ordering->failure, load->error, "%s", load->failure.where);
     else
         (void)restore_image_open(executor, load->checkpoint, &ordering->image, &ordering->failure);
+    if (restore_error_is_damage(ordering->failure.code) && !ordering->has_followed_gone)
+        backup_survey_suggest(&ordering->survey, &load->name, &ordering->failure);
     if (order_is_over(ordering))
         return;
     const struct catalog_topic *source = is_whole ? NULL : source_find(ordering);
@@ -368,7 +382,8 @@ static void checkpoint_loaded(struct checkpoint_load *load)
         return;
     } else if (!is_whole) {
         (void)failure_because(&ordering->failure, ERROR_NOT_FOUND,
-                              "checkpoint %s has no topic %.120s: see topicfs backup list",
+                              "checkpoint %s has no topic %.100s: see topicfs backup list, also "
+                              "with another --generation",
                               load->name.text, ordering->topic);
     }
     ordering->order->behind =
@@ -480,7 +495,8 @@ void restore_begin(struct backup *backup, struct restore_order *order)
     bool names_none = ordering->generation[0] == '\0' && ordering->checkpoint[0] == '\0';
     if (order_is_over(ordering) || (names_none && job_join(ordering)))
         return;
-    ordering->survey = (struct backup_survey){.bucket = backup->bucket, .done = surveyed};
+    ordering->survey =
+        (struct backup_survey){.bucket = backup->bucket, .is_hurried = true, .done = surveyed};
     backup_survey_start(&ordering->survey);
 }
 

@@ -252,8 +252,10 @@ static void parent_prepare(struct restorer *restorer)
 {
     struct catalog_note note = catalog_cluster_note(NOTE_PARENT);
     const char *present = catalog_note_find(restorer->broker->catalog, note);
-    char parent[OBJECT_HEX_BYTES];
-    object_hex(&restorer->job.checkpoint.generation, parent);
+    char hex[OBJECT_HEX_BYTES], parent[OBJECT_HEX_BYTES + 24];
+    object_hex(&restorer->job.checkpoint.generation, hex);
+    (void)snprintf(parent, sizeof parent, "%s %lld", hex,
+                   (long long)restorer->job.checkpoint.time_ms);
     struct catalog_command command = catalog_note_command(note, -1, present, parent);
     if (present == NULL || strcmp(present, parent) != 0)
         (void)control_propose(restorer, &command);

@@ -78,7 +78,7 @@ void restore_progress(const struct backup *backup, struct restore_progress *ret_
         ret_progress->remark = job.failure;
         ret_progress->bytes_done = job.bytes;
         ret_progress->partitions_done = job.partitions;
-        ret_progress->may_lack_records = (job.flags & RESTORE_SKIPS_DAMAGE) != 0;
+        ret_progress->may_lack_records = (job.flags & RESTORE_HAS_SKIPPED) != 0;
     } else if (job.state == RESTORE_COPYING && plan_is_ready(restorer, &job)) {
         progress_count(restorer, &job, ret_progress);
     } else if (plan_is_of(&restorer->plan, &job)) {

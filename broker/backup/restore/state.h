@@ -215,8 +215,10 @@ void copy_move(struct copy *copy, enum copy_stage stage);
 void copy_step(struct copy *copy);
 /* `failure` may be NULL. */
 void copy_fail(struct copy *copy, enum error error, const struct failure *failure);
-/* Reports an object that cannot be read. True: the job leaves it out. Else the copy has failed. */
-bool copy_skips(struct copy *copy, enum error error, const struct failure *failure);
+/* Reports an object that cannot be read, and its offsets. True: the job leaves it out. Else the
+ * copy is over. */
+bool copy_skips(struct copy *copy, enum error error, const struct failure *failure,
+                int64_t from_offset, int64_t to_offset);
 /* False: the copy waits for its log, or has failed. Makes no log. */
 bool copy_offsets(struct copy *copy, struct partition_offsets *ret_offsets);
 void copy_wait(struct copy *copy);

@@ -163,11 +163,12 @@ static void surveyed(struct backup_survey *survey)
 {
     struct rounds *rounds = container_of(survey, struct rounds, opening.survey);
     struct opening *opening = &rounds->opening;
-    struct generation generation = {.cluster_id = catalog_cluster_id(rounds->broker->catalog),
-                                    .cluster_name = rounds->broker->cluster_name,
-                                    .created_ms = executor_wall_clock_ms(rounds->executor),
-                                    .parent =
-                                        generation_noted(rounds->broker->catalog, NOTE_PARENT)};
+    struct generation generation = {
+        .cluster_id = catalog_cluster_id(rounds->broker->catalog),
+        .cluster_name = rounds->broker->cluster_name,
+        .created_ms = executor_wall_clock_ms(rounds->executor),
+        .parent = generation_noted(rounds->broker->catalog, NOTE_PARENT),
+        .parent_ms = generation_noted_parent_ms(rounds->broker->catalog)};
     const struct surveyed_generation *stranger =
         stranger_find(rounds, &generation.parent, &generation.id);
     if (stranger != NULL) {

@@ -25,6 +25,7 @@ struct session {
     struct admin admin;
     struct progress progress;
     const char *advice; /* Follows the message that the cluster does not answer. */
+    const char *denial; /* Replaces the node's words about a missing right. May be NULL. */
     int pause_ms;
 };
 
@@ -80,6 +81,8 @@ attempt(struct session *session, const struct backup_request *request, const cha
     *ret_problem = response->error_message.size == 0
                        ? error_text(error)
                        : tool_format(session->tool, "%.*s", SLICE_PRINT(response->error_message));
+    if (error == ERROR_CLUSTER_AUTHORIZATION_FAILED && session->denial != NULL)
+        *ret_problem = session->denial;
     if (error != ERROR_NOT_CONTROLLER && error != ERROR_NOT_LEADER_OR_FOLLOWER) {
         progress_clear(&session->progress);
         tool_fail(session->tool, "%s", *ret_problem);
@@ -285,7 +288,7 @@ static int outcome_print(struct session *session, const struct backup_response *
         tool_warn(session->tool, "%.*s", SLICE_PRINT(job->error_message));
     if (job->restore_failure.size == 0)
         return cancels ? EXIT_FAILURE : EXIT_SUCCESS;
-    tool_print("records may be missing: %.*s\n", SLICE_PRINT(job->restore_failure));
+    tool_print("records are missing: %.*s\n", SLICE_PRINT(job->restore_failure));
     return EXIT_UNSOUND;
 }
 
@@ -299,6 +302,9 @@ int backup_restore_run(struct backup_command *command)
     request.new_name = slice_of(command->new_name);
     request.skips_damage = command->skips_damage;
     session_open(&session, command);
+    /* The first request only looks, so its refusal would name too small a right. */
+    session.denial = "not authorized: this needs ALTER on the cluster. Log in as one of "
+                     "super.users with --command-config: see RESTORING in topicfs-backup(7)";
     const struct backup_response *job = look(&session);
     const char *name = command->new_name[0] != '\0' ? command->new_name : command->topic;
     bool joins = job_runs(job) && slice_equals_text(job->restore_topic, name);

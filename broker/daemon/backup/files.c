@@ -51,6 +51,8 @@ struct backup_files {
     struct control_call ended;
     struct progress progress;
     int64_t noted_ms;
+    bool is_ordered;
+    struct failure failure; /* Why the mount is given up. */
 };
 
 /* ---- the restore ---- */
@@ -62,9 +64,9 @@ static void ended_run(struct control_call *call)
     char time[TIME_TEXT_BYTES], line[PROGRESS_BYTES];
     if (node->state != NODE_STARTING)
         return;
-    if (files->order.error != ERROR_NONE) {
-        node->failure = files->order.failure;
-        node_start_failed(node, files->order.error, "read the backup");
+    if (files->failure.code != ERROR_NONE) {
+        node->failure = files->failure;
+        node_start_failed(node, files->failure.code, "read the backup");
         return;
     }
     (void)snprintf(line, sizeof line, "showing checkpoint %s of %s", files->order.name.text,
@@ -83,14 +85,16 @@ static void progress_look(struct timer *timer)
     if (core->broker.stopping)
         return;
     restore_progress(core->backup, &job);
-    if (job.state == RESTORE_STUCK || job.state == RESTORE_CANCELLED)
-        files->order.error =
-            failure_because(&files->order.failure, ERROR_CORRUPT_MESSAGE, "%s%s", job.failure.where,
-                            job.state == RESTORE_STUCK ? "; -o skip_damaged shows the rest" : "");
+    if (files->is_ordered && files->order.error != ERROR_NONE)
+        (void)failure_because(&files->failure, files->order.error, "%s",
+                              files->order.failure.where);
+    else if (job.state == RESTORE_STUCK || job.state == RESTORE_CANCELLED)
+        (void)failure_because(&files->failure, ERROR_CORRUPT_MESSAGE, "%s%s", job.failure.where,
+                              job.state == RESTORE_STUCK ? "; -o skip_damaged shows the rest" : "");
     /* The command that waits for the mount was interrupted. */
     if (poll(&(struct pollfd){.fd = files->node->background->descriptor}, 1, 0) > 0)
-        files->order.error = failure_at(&files->order.failure, ERROR_INTERRUPTED, "mount");
-    if (job.state == RESTORE_DONE || files->order.error != ERROR_NONE) {
+        (void)failure_at(&files->failure, ERROR_INTERRUPTED, "mount");
+    if ((files->is_ordered && job.state == RESTORE_DONE) || files->failure.code != ERROR_NONE) {
         control_post(&files->node->control, &files->ended);
         return;
     }
@@ -108,11 +112,7 @@ static void progress_look(struct timer *timer)
 
 static void ordered(struct restore_order *order)
 {
-    struct backup_files *files = container_of(order, struct backup_files, order);
-    if (order->error != ERROR_NONE)
-        control_post(&files->node->control, &files->ended);
-    else
-        progress_look(&files->timer);
+    container_of(order, struct backup_files, order)->is_ordered = true;
 }
 
 void backup_files_restore(struct node *node, void (*serve)(struct node *node))
@@ -127,6 +127,7 @@ void backup_files_restore(struct node *node, void (*serve)(struct node *node))
     files->order.done = ordered;
     monitor_enter(node->control.monitor);
     restore_begin(node->core.backup, &files->order);
+    progress_look(&files->timer);
     monitor_leave(node->control.monitor);
 }
 

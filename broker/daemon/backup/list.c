@@ -110,6 +110,8 @@ static void topics_print(struct listing *listing, const struct checkpoint_name *
     checkpoint_load_start(&listing->load);
     while (offline_waits(offline))
         continue;
+    if (listing->load.error == ERROR_CORRUPT_MESSAGE)
+        backup_survey_suggest(&offline->survey, name, &listing->load.failure);
     if (listing->load.error != ERROR_NONE)
         tool_fail(offline->tool, "%s", listing->load.failure.where);
     struct checkpoint *checkpoint = listing->load.checkpoint;

@@ -79,7 +79,8 @@ void offline_open(struct offline *offline, struct backup_command *command, bool 
         tool_fail(offline->tool, "%s",
                   failure.code == ERROR_NONE ? error_text(error) : failure.where);
     monitor_enter(offline->monitor);
-    offline->survey = (struct backup_survey){.bucket = offline->bucket, .done = surveyed};
+    offline->survey =
+        (struct backup_survey){.bucket = offline->bucket, .is_hurried = true, .done = surveyed};
     backup_survey_start(&offline->survey);
     while (offline_waits(offline))
         continue;

@@ -34,7 +34,10 @@ static void fault_print(struct backup_verify *verify, const struct verify_fault 
     if (fault->topic != NULL)
         tool_print("%s/%d, offsets %" PRId64 " to %" PRId64 ": ", fault->topic, fault->partition,
                    fault->from_offset, fault->to_offset - 1);
-    tool_print("%s\n", fault->failure.where);
+    struct failure failure = fault->failure;
+    if (!run->all && fault->topic == NULL)
+        backup_survey_suggest(&run->offline.survey, current, &failure);
+    tool_print("%s\n", failure.where);
 }
 
 static void verified(struct backup_verify *verify)
