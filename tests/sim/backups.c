@@ -99,6 +99,7 @@ void cluster_backups_applied(const struct cluster_node *node, int64_t index)
     if (backups == NULL || index <= backups->catalog_index)
         return;
     backups->catalog_index = index;
+    backups_again_follow(backups, node->catalog);
     backups_follow_manifests(backups, node->catalog);
 }
 

@@ -25,6 +25,7 @@
     X(MET_THINNED, "a checkpoint was removed")                                                     \
     X(MET_COLLECTED, "another object was removed")                                                 \
     X(MET_TIER_READ, "a client read records that no disk had")                                     \
+    X(MET_AGAIN, "a topic was restored into the running cluster")                                  \
     X(MET_RESTORED, "a cluster was restored")                                                      \
     X(MET_RESTORED_OPEN, "a restore aborted a transaction")                                        \
     X(MET_RESTORED_CRASH, "a node crashed during a restore")
@@ -153,6 +154,20 @@ void backups_clients_begin(struct backups *backups);
 void backups_clients_act(struct backups *backups, bool finish);
 void backups_browse(struct backups_browser *browser);
 
+/* ---- backups_again.c ---- */
+
+struct backups_again {
+    struct restore_order order;
+    const struct cluster_node *asked; /* NULL: no order is under way. */
+    uint32_t asked_life;
+    int64_t next_ms;
+    bool has_begun;
+};
+
+void backups_again_act(struct backups *backups);
+/* The newest catalog has changed. */
+void backups_again_follow(struct backups *backups, const struct catalog *catalog);
+
 /* ---- all of it; it outlives the first cluster ---- */
 
 struct backups {
@@ -184,6 +199,7 @@ struct backups {
     struct backups_client maker, trimmer, writers[BACKUPS_WRITERS];
     struct backups_browser browser;
     int64_t deletes_ms;
+    struct backups_again again;
 };
 
 int64_t backups_wall_ms(const struct backups *backups);

@@ -334,4 +334,5 @@ void backups_clients_act(struct backups *backups, bool finish)
         trim(backups, &backups->trimmer);
     topic_delete(backups);
     browse_some(backups);
+    backups_again_act(backups);
 }

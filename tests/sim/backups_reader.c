@@ -208,7 +208,8 @@ static void topics_read(struct reading *reading, const struct checkpoint *checkp
         cluster_fail(backups->cluster, "%s: its image: %s", reading->where, error_text(error));
     for (uint32_t i = 0; i < backups->history_count; i++) {
         const struct history *history = &backups->histories[i];
-        landed->has_topic[i] = catalog_held_find_id(catalog, &history->topic_id) != NULL;
+        const struct catalog_topic *topic = catalog_held_find_id(catalog, &history->topic_id);
+        landed->has_topic[i] = topic != NULL && !restore_has_topic(catalog, topic);
         if (!landed->has_topic[i] && landed->ends[i] > 0)
             cluster_fail(backups->cluster, "%s: its image lacks %s", reading->where, history->name);
         if (landed->has_topic[i] && landed->name.is_whole &&

@@ -48,6 +48,7 @@ simulate = executable('simulate', [
 simulate_quorum = executable('simulate_quorum', ['quorum.c', 'quorum_checks.c', 'quorum_figure8.c', 'quorum_old_disk.c', 'quorum_nodes.c'], dependencies: node_dep)
 simulate_cluster = executable('simulate_cluster', [
     'backups.c',
+    'backups_again.c',
     'backups_clients.c',
     'backups_history.c',
     'backups_reader.c',

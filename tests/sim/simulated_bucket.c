@@ -418,7 +418,9 @@ static void flight_arrive(struct flight *flight)
 
 static void flight_plan(struct flight *flight, struct simulated_store *store)
 {
-    if (store->fails_in > 0 && --store->fails_in == 0) {
+    bool is_chosen = store->fails_in == 1;
+    store->fails_in -= store->fails_in > 0;
+    if (is_chosen) {
         flight->planned = store->fails_with;
         flight->fails_after = store->fails_after;
         return;
