@@ -144,7 +144,7 @@ def measure_read(bench: Bench) -> None:
 
     def read(side: Contender) -> Result:
         side.stop()  # A start empties the cache.
-        start(bench, side, "read")
+        start(bench, side, "read", "remote.fetch.max.wait.ms=9000")  # The driver takes no empty answer.
         result = side.drive("fetch", "--topic", "old", "--requests", batches // 16)
         return {"rate": result["bytes"] / MIB / result["seconds"]}
 
