@@ -106,7 +106,7 @@ static int64_t local_start_due(const struct log *log, int64_t wall_clock_ms,
 {
     const struct log_config *config = &log->config;
     int64_t covered = log_tier_covered(log);
-    if (log_pieces_are_lost(log))
+    if (tier_needs_mending(log->tier))
         return covered >= log->start_offset ? log->start_offset : -1;
     if (!config->remote_enabled || config->compact_enabled)
         return -1;

@@ -118,6 +118,7 @@ void tier_drop(struct log_tier *tier, uint32_t count)
     tier->count -= count;
     tier->file_first += count;
     tier->is_lost = false;
+    tier->is_stale = tier->is_stale && tier->count > 0;
     tier->is_appendable = tier->is_appendable && tier->count > 0;
     memmove(tier->pieces, tier->pieces + count, tier->count * sizeof *tier->pieces);
     memmove(tier->places, tier->places + count, tier->count * sizeof *tier->places);
@@ -204,12 +205,30 @@ const struct log_piece *log_pieces(const struct log *log, uint32_t *ret_count)
     return *ret_count == 0 ? NULL : log->tier->pieces;
 }
 
+/* Whether `pieces` have everything below the local start, but not in the listed objects. */
+static bool list_is_stale(const struct log *log, const struct log_piece *pieces, uint32_t count)
+{
+    uint32_t listed;
+    const struct log_piece *own = log_pieces(log, &listed);
+    if (listed == 0 || count == 0 || pieces->base_offset > log_start_offset(log) ||
+        pieces[count - 1].end_offset < log->start_offset)
+        return false;
+    uint32_t at = tier_piece_index(pieces, count, log_start_offset(log));
+    for (uint32_t i = 0; i < listed; i++, at++) {
+        if (at == count || !uuid_equals(&own[i].id, &pieces[at].id))
+            return true;
+    }
+    return false;
+}
+
 enum error log_pieces_offer(struct log *log, const struct log_piece *pieces, uint32_t count)
 {
     uint32_t listed;
     const struct log_piece *own = log_pieces(log, &listed);
-    uint32_t first = tier_piece_index(
-        pieces, count, listed > 0 ? own[listed - 1].end_offset : log_start_offset(log));
+    bool is_stale = list_is_stale(log, pieces, count);
+    uint32_t first = tier_piece_index(pieces, count,
+                                      listed > 0 && !is_stale ? own[listed - 1].end_offset
+                                                              : log_start_offset(log));
     struct log_piece *offered = NULL;
     if (first < count) {
         if (log_tier_reserve(log, 0) != ERROR_NONE ||
@@ -221,6 +240,7 @@ enum error log_pieces_offer(struct log *log, const struct log_piece *pieces, uin
         memory_free(log->tier->offered);
         log->tier->offered = offered;
         log->tier->offered_count = count - first;
+        log->tier->is_stale = is_stale;
     }
     return ERROR_NONE;
 }
@@ -340,6 +360,7 @@ enum error log_tier_untrust(struct log *log)
     if (log->tier == NULL)
         return ERROR_NONE;
     log->tier->offered_count = 0;
+    log->tier->is_stale = false;
     return log_tier_store_due(log) && !log->tier->is_appendable ? log_tier_store(log, NULL, 0)
                                                                 : ERROR_NONE;
 }

@@ -62,7 +62,8 @@ bool log_pieces_are_lost(const struct log *log);
  * that it does not read from yet. Repeat it after log_open, a truncation and a reset. With
  * config.remote_enabled, log_retention_begin then removes the segments that these pieces cover and
  * that local retention does not keep. If the pieces hold other batches than the log, the segments
- * stay and retention ends with CORRUPT_MESSAGE. OUT_OF_MEMORY. */
+ * stay and retention ends with CORRUPT_MESSAGE. If they have the offsets below the local start in
+ * other objects than the log's list, retention replaces the list. OUT_OF_MEMORY. */
 enum error log_pieces_offer(struct log *log, const struct log_piece *pieces, uint32_t count);
 
 /* Like log_reset to the end of the last piece, with the pieces below it (blocks; on stable storage

@@ -100,7 +100,8 @@ enum error log_tier_store_begin(struct log *log, const struct tier_range *range,
                                 struct tier_store *ret_store)
 {
     struct log_tier *tier = log->tier;
-    uint32_t kept = tier->is_lost ? 0 : tier->count;
+    bool replaces = tier->is_stale && more > 0;
+    uint32_t kept = tier->is_lost || replaces ? 0 : tier->count;
     struct tier_header header = {tier->sequence + 1, tier->file_first, kept + more,
                                  range != NULL ? *range : tier->range};
     struct tier_store store = {.place = {log->storage, log->directory, header.range.local_start},
@@ -112,7 +113,8 @@ enum error log_tier_store_begin(struct log *log, const struct tier_range *range,
     }
     if (uuid_is_zero(&log->topic_id)) /* Such a log has no partition.metadata. */
         return ERROR_INCONSISTENT_TOPIC_ID;
-    bool appends = tier->is_appendable && (header.first < DEAD_RECORDS_MIN || header.first < kept);
+    bool appends = tier->is_appendable && !replaces &&
+                   (header.first < DEAD_RECORDS_MIN || header.first < kept);
     uint32_t written = appends ? more : header.count;
     size_t records_from = appends ? HEADER_BYTES : RECORDS_AT;
     store.kind = appends ? TIER_STORE_APPEND : TIER_STORE_WHOLE;

@@ -40,7 +40,7 @@ uint32_t log_tier_expire(struct log *log, int64_t wall_clock_ms)
 
 static uint32_t listed_count(const struct log_tier *tier)
 {
-    return tier->is_lost ? 0 : tier->count;
+    return tier_needs_mending(tier) ? 0 : tier->count;
 }
 
 /* Right after log_open the stable offset does not know of markers that are not visible yet. */
@@ -151,6 +151,9 @@ static enum error move_plan(struct log *log, int64_t local_start, struct tier_mo
     const struct log_piece *pieces = tier->pieces + tier->count - listed;
     move->range = tier->range;
     move->range.local_start = local_start;
+    if (tier->is_stale) /* The start's sizes were those in the old first piece. */
+        move->range = (struct tier_range){.start.offset = tier->range.start.offset,
+                                          .local_start = local_start};
     if (tier->is_lost && pieces->base_offset > move->range.start.offset)
         move->range.start.offset = pieces->base_offset;
     error = range_measure(log, pieces, listed + move->more, listed, &move->range);
@@ -199,15 +202,16 @@ enum error log_tier_move_end(struct log *log, struct tier_move *move)
     enum error error = log_tier_store_end(log, &move->store);
     if (error != ERROR_NONE || !move->is_due)
         return error != ERROR_NONE ? error : move->error;
-    bool mends = tier->is_lost;
+    uint32_t replaced = tier->count - listed_count(tier);
     if (listed_count(tier) > 0) { /* A reader may have found the start's sizes meanwhile. */
         move->range.start = tier->range.start;
         move->range.is_exact = tier->range.is_exact;
     }
     tier->range = move->range;
     tier_extend(tier, move->more);
-    if (mends) {
-        tier_drop(tier, 1);
+    if (replaced > 0) {
+        tier_drop(tier, replaced);
+        tier->is_stale = false;
         tier->file_first = 0;
         text_move_up(log, tier_sums_from(tier, 0));
     }

@@ -65,7 +65,8 @@ struct log_tier {
     uint32_t capacity;
     struct tier_range range;
     int64_t largest_timestamp;
-    bool is_lost; /* The only piece stands for those that the damaged file had. */
+    bool is_lost;  /* The only piece stands for those that the damaged file had. */
+    bool is_stale; /* The manifest has other pieces for these offsets. They are the offered ones. */
 
     bool is_marked;     /* partition.metadata may say that the file counts. */
     bool is_dirty;      /* The file has an older range. */
@@ -81,6 +82,12 @@ struct log_tier {
 static inline bool log_has_pieces(const struct log *log)
 {
     return log->tier != NULL && log->tier->count > 0;
+}
+
+/* Whether the offered pieces are to take the place of the whole list. */
+static inline bool tier_needs_mending(const struct log_tier *tier)
+{
+    return tier != NULL && (tier->is_lost || tier->is_stale);
 }
 
 static inline bool log_is_remote(const struct log *log, int64_t offset)

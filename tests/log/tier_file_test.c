@@ -7,7 +7,7 @@
 #define LIST_PATH FIXTURE_DIRECTORY "/topicfs.pieces"
 #define METADATA_PATH FIXTURE_DIRECTORY "/partition.metadata"
 
-enum change { OFFLOAD, ADOPT, TRUNCATE, EXPIRE };
+enum change { OFFLOAD, ADOPT, TRUNCATE, REPLACE, EXPIRE };
 
 struct scene {
     struct twins *twins;
@@ -56,6 +56,14 @@ static void prepare(struct storage *storage, void *context)
     log_close(log, true);
 }
 
+/* As after a lost manifest: the pieces from `first` on are other objects. A second call undoes it.
+ */
+static void ids_change(struct twins *twins, uint32_t first)
+{
+    for (uint32_t i = first; i < twins->piece_count; i++)
+        twins->pieces[i].id.bytes[15] ^= 1;
+}
+
 static enum error change_run(struct scene *scene, struct log *log)
 {
     struct twins *twins = scene->twins;
@@ -69,6 +77,11 @@ static enum error change_run(struct scene *scene, struct log *log)
         return log_pieces_adopt(log, twins->pieces, 4, 0, twins_payload(twins, 3));
     case TRUNCATE:
         return log_truncate(log, twins->pieces[0].end_offset + 1);
+    case REPLACE:
+        ids_change(twins, 1);
+        error = offload(twins, log, twins->piece_count);
+        ids_change(twins, 1);
+        return error;
     case EXPIRE:
         config.retention_bytes = 1;
         log_configure(log, &config);
@@ -98,7 +111,7 @@ static void check(struct storage *storage, void *context, enum error got)
     assert_int_equal(scene_open(twins, storage, &log), ERROR_NONE);
     assert_int_equal(log_damage(log).offset, -1);
     assert_false(log_pieces_are_lost(log));
-    if (scene->change == OFFLOAD || scene->change == EXPIRE)
+    if (scene->change == OFFLOAD || scene->change >= REPLACE)
         assert_int_equal(log_end_offset(log), log_end_offset(twins->plain.log));
     if (got == ERROR_NONE && scene->change == ADOPT)
         assert_int_equal(log_local_start(log), twins->pieces[3].end_offset);
@@ -175,6 +188,43 @@ static void test_a_damaged_list_is_mended_from_the_manifest(void **state)
     assert_int_equal(lost, 4); /* The older header is not needed. */
 }
 
+static void test_a_replica_takes_the_pieces_that_replace_its_own(void **state)
+{
+    (void)state;
+    for (uint32_t turn = 0; turn < 8; turn++) {
+        struct twins *twins = cut_new(4 + turn, 100, 800);
+        struct fixture *tiered = &twins->tiered;
+        uint32_t kept = turn % 2 * 3, count;
+        assert_int_equal(offload(twins, tiered->log, twins->piece_count), ERROR_NONE);
+        if (turn >= 4) {
+            twins->start_checkpoint = twins->pieces[1].end_offset - 1;
+            assert_int_equal(log_start_advance(twins->plain.log, twins->start_checkpoint),
+                             ERROR_NONE);
+            assert_int_equal(log_start_advance(tiered->log, twins->start_checkpoint), ERROR_NONE);
+        }
+        twins_compare(twins, tiered->log);
+        twins_pieces_drop(twins, kept);
+        while (twins_cut(twins, twins->plain.log, turn % 4 < 2 ? 500 : 2000))
+            continue;
+        ids_change(twins, kept);
+        /* The leader has not uploaded everything again yet. */
+        assert_int_equal(offload(twins, tiered->log, kept + 1), ERROR_NONE);
+        assert_int_equal(log_pieces(tiered->log, &count)[count - 1].id.bytes[15], 0);
+        assert_int_equal(offload(twins, tiered->log, twins->piece_count), ERROR_NONE);
+        for (int life = 0; life < 2; life++) {
+            const struct log_piece *pieces = log_pieces(tiered->log, &count);
+            assert_int_equal(pieces[count - 1].id.bytes[15], 1);
+            for (uint32_t i = 0; i < count; i++)
+                assert_true(
+                    uuid_equals(&pieces[i].id, &twins->pieces[load_be32(pieces[i].id.bytes)].id));
+            twins_compare(twins, tiered->log);
+            fixture_close(tiered, false);
+            assert_int_equal(scene_open(twins, tiered->storage, &tiered->log), ERROR_NONE);
+        }
+        twins_free(twins);
+    }
+}
+
 /* ---- the file ---- */
 
 static uint64_t size_of(struct fixture *fixture, const char *path)
@@ -222,6 +272,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_sweeps),
         cmocka_unit_test(test_a_damaged_list_is_mended_from_the_manifest),
+        cmocka_unit_test(test_a_replica_takes_the_pieces_that_replace_its_own),
         cmocka_unit_test(test_a_change_costs_the_same_in_a_long_list),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -173,10 +173,12 @@ static void prepare(struct partition_tiers *seam, struct partition *partition, s
         return;
     if (drops_pieces(tiers->backup, partition))
         partition_drop_pieces(partition);
-    bool sheds = config->remote_enabled &&
-                 (config->local_retention_ms >= 0 || config->local_retention_bytes >= 0);
+    /* A log that sheds no more must still follow, because the manifest's pieces may be replaced. */
+    bool follows = config->remote_enabled &&
+                   (config->local_retention_ms >= 0 || config->local_retention_bytes >= 0 ||
+                    log_local_start(log) > log_start_offset(log));
     const struct manifest *manifest =
-        sheds || log_pieces_are_lost(log) ? manifest_current(tiers, partition) : NULL;
+        follows || log_pieces_are_lost(log) ? manifest_current(tiers, partition) : NULL;
     if (manifest == NULL ||
         log_pieces_offer(log, manifest->pieces, manifest->piece_count) != ERROR_NONE)
         (void)log_pieces_offer(log, NULL, 0); /* This needs no memory. */
