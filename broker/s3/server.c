@@ -19,7 +19,8 @@ enum {
     PAUSE_MS_MIN = 50,
     PAUSE_MS_MAX = 2000,
     STALL_MS_MAX = 20000, /* Of the first attempt. */
-    RENEWALS_MAX = 2,     /* Of refused credentials, for one request. */
+    LIST_TIMEOUTS_MAX = 10,
+    RENEWALS_MAX = 2, /* Of refused credentials, for one request. */
 };
 
 struct server {
@@ -287,11 +288,18 @@ static enum error attempt_until_deadline(struct call *call)
 static enum error list(struct call *call)
 {
     const struct bucket_request *request = call->request;
+    /* Foreign keys and delete markers give empty pages, but not without end. */
+    int64_t end_ms = job_now_ms() + LIST_TIMEOUTS_MAX * request->timeout_ms;
     for (;;) {
         query_write(call);
         enum error error = attempt_until_deadline(call);
         if (error != ERROR_NONE || !request->is_truncated || request->entry_count > 0)
             return error;
+        if (job_now_ms() >= end_ms) {
+            call->failure = (struct failure){0};
+            return failure_because(&call->failure, ERROR_REQUEST_TIMED_OUT,
+                                   "the server sends only empty pages");
+        }
         call->channel.job->deadline_ms = job_now_ms() + request->timeout_ms;
     }
 }

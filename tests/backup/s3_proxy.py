@@ -17,7 +17,8 @@ GET /.proxy/COMMAND steers it:
     whole             drops the Range of an answer, and sends the object that was put last
     web               answers status=N with a page, as a web server does
     flaky             fails every second request for an object: with fail, reset, cut and lose in turn
-    stall             does not answer below hangs/, nor the first request for an object below stalls/
+    stall             does not answer below hangs/, nor the first request for an object below stalls/;
+                      lists endless/ as empty pages without end
 
 It also plays the three endpoints of a role, with the credentials of role?key=K&secret=S&token=T&seconds=N.
 """
@@ -71,6 +72,8 @@ class State:
             fault = self.fault
             if fault in ("flaky", "stall"):
                 self.turns[target] += 1
+            if fault == "stall" and "endless" in target:
+                fault = "endless"
             if fault == "stall":
                 fault = "hang" if "/hangs/" in target or "/stalls/" in target and self.turns[target] == 1 else "pass"
             if fault == "flaky":
@@ -171,6 +174,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.refuse(503, "SlowDown")
         elif fault == "deny":
             self.refuse(403, "AccessDenied")
+        elif fault == "endless":
+            self.answer(200, b"<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>%d"
+                        b"</NextContinuationToken></ListBucketResult>" % time.monotonic_ns(), [])
         elif fault == "web":
             self.answer(int(STATE.options.get("status", "200")), b"<html>Welcome</html>", [])
         elif fault in ("reset", "hang"):

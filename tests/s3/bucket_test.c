@@ -359,6 +359,15 @@ static void a_stalled_attempt_is_repeated(void **state)
     bucket_request_done(&request);
 }
 
+static void a_listing_of_endless_empty_pages_times_out(void **state)
+{
+    (void)state;
+    struct bucket_request request;
+    bucket_request_init(&request, bucket, BUCKET_LIST, "endless/");
+    request.timeout_ms = 150;
+    expect(&request, ERROR_REQUEST_TIMED_OUT);
+}
+
 /* ---- a directory ---- */
 
 static const char *path_of(const char *name)
@@ -529,6 +538,7 @@ int main(int argc, char **argv)
     };
     const struct CMUnitTest hanging[] = {
         cmocka_unit_test(a_stalled_attempt_is_repeated),
+        cmocka_unit_test(a_listing_of_endless_empty_pages_times_out),
         cmocka_unit_test(small_requests_pass_large_ones_that_hang),
         cmocka_unit_test(running_and_queued_requests_time_out),
     };
