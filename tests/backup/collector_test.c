@@ -135,6 +135,35 @@ static void an_unnamed_object_goes_after_the_grace(void **state)
     assert_true(count(scene, "/pieces/") >= pieces);
 }
 
+static void a_clock_that_returns_removes_no_new_object(void **state)
+{
+    struct scene *scene = *state;
+    struct backup *backup = backup_node_enter(scene->node);
+    char key[BUCKET_KEY_BYTES];
+    const int64_t jump_ms = 1000 * KEEP_MS;
+    work_for(scene->node, 2 * GRACE_MS);
+    simulated_executor_skew(scene->node->node.events, jump_ms);
+    (void)simulated_store_advance(scene->store, executor_wall_clock_ms(backup->broker->executor));
+    work_for(scene->node, 500);
+    simulated_executor_skew(scene->node->node.events, 0);
+    int64_t now_ms = executor_wall_clock_ms(backup->broker->executor);
+    object_key(OBJECT_PIECE, &backup->generation, &(struct uuid){{1}}, key);
+    simulated_store_put(scene->store, key, slice_of("on its way"))->modified_ms = now_ms + GRACE_MS;
+    uint64_t lists = simulated_store_counts(scene->store)->by_verb[BUCKET_LIST];
+    backup_node_run(scene->node, 7 * GRACE_MS / 4 - 100);
+    assert_true(simulated_store_counts(scene->store)->by_verb[BUCKET_LIST] > lists + 2);
+    assert_non_null(simulated_store_find(scene->store, key));
+
+    /* Names keep their order, and the age is right again. */
+    char last[CHECKPOINT_NAME_BYTES];
+    memcpy(last, backup->service.status.checkpoint, sizeof last);
+    work_for(scene->node, 500);
+    assert_true(strcmp(backup->service.status.checkpoint, last) > 0);
+    assert_in_range(executor_wall_clock_ms(backup->broker->executor) -
+                        backup->service.status.current_ms,
+                    0, 500);
+}
+
 static void a_damaged_manifest_stops_the_sweep(void **state)
 {
     struct scene *scene = *state;
@@ -294,6 +323,7 @@ int main(void)
         WITH_SCENE(a_deleted_topic_stays_for_the_stated_time),
         WITH_SCENE(an_idle_cluster_removes_nothing_and_asks_nothing),
         WITH_SCENE(an_unnamed_object_goes_after_the_grace),
+        WITH_SCENE(a_clock_that_returns_removes_no_new_object),
         WITH_SCENE(a_damaged_manifest_stops_the_sweep),
         WITH_SCENE(failures_lose_nothing),
         WITH_SCENE(a_node_stops_in_each_step_of_a_sweep),

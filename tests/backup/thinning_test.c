@@ -51,10 +51,12 @@ static void a_checkpoint_ages_only_once_it_is_replaced(void **state)
     add(&history, 0, true);
     assert_int_equal(thin(&history), 1);
     add(&history, 100 * DAY, true);
+    for (int64_t day = 101; day < 107; day++)
+        add(&history, day * DAY, true);
     add(&history, 107 * DAY - 1, true);
-    assert_int_equal(thin(&history), 3);
+    assert_int_equal(thin(&history), 9);
     add(&history, 107 * DAY, true);
-    assert_int_equal(thin(&history), 3);
+    assert_int_equal(thin(&history), 9);
     assert_int_equal(history.names[0].time_ms, 100 * DAY * 60000LL);
 }
 
@@ -72,9 +74,21 @@ static void a_torn_checkpoint_replaces_no_whole_one(void **state)
     assert_int_equal(thin(&history), 4);
     assert_int_equal(history.names[0].time_ms, 60000);
     assert_int_equal(history.names[1].time_ms, (3 * HOUR + 1) * 60000LL);
-    add(&history, 50 * DAY, false);
-    assert_int_equal(thin(&history), 3);
+    for (int64_t day = 50; day < 60; day++)
+        add(&history, day * DAY, false);
+    assert_int_equal(thin(&history), 9);
     assert_true(history.names[0].is_whole);
+}
+
+static void a_jump_of_the_clock_costs_one_day(void **state)
+{
+    static struct history history;
+    (void)state;
+    for (int64_t hour = 0; hour < 7 * 24; hour++)
+        add(&history, hour * HOUR, true);
+    add(&history, 60 * DAY, true);
+    assert_int_equal(thin(&history), 6 * 24 + 2);
+    assert_int_equal(thin(&history), 6 * 24 + 2);
 }
 
 int main(void)
@@ -83,6 +97,7 @@ int main(void)
         cmocka_unit_test(all_of_a_day_stay_and_one_an_hour_of_a_week),
         cmocka_unit_test(a_checkpoint_ages_only_once_it_is_replaced),
         cmocka_unit_test(a_torn_checkpoint_replaces_no_whole_one),
+        cmocka_unit_test(a_jump_of_the_clock_costs_one_day),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

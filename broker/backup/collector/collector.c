@@ -161,6 +161,14 @@ static bool next_garbage(struct sweep *sweep, char ret_key[BUCKET_KEY_BYTES])
     return true;
 }
 
+/* After the bucket's clock was set back, objects on their way look older than the checkpoint. */
+static int64_t not_in_future(const struct sweep *sweep, int64_t stored_ms)
+{
+    int64_t latest_ms = executor_wall_clock_ms(sweep->collector->backup->broker->executor) +
+                        sweep->thinning.grace_ms / 4;
+    return stored_ms < latest_ms ? stored_ms : latest_ms;
+}
+
 /* Checkpoints are listed first. Ages count up to the newest one that was marked, and by the
  * bucket's clock alone: a younger object may belong to a checkpoint or a manifest on its way. */
 static enum error look_at_object(struct bucket_listing *listing, const struct bucket_entry *entry)
@@ -172,7 +180,7 @@ static enum error look_at_object(struct bucket_listing *listing, const struct bu
     if (!object_key_read(entry->key, &garbage.kind, &generation, &garbage.id)) {
         checkpoint_key(&sweep->newest.name, newest);
         if (strcmp(entry->key, newest) == 0)
-            sweep->newest_stored_ms = entry->modified_ms;
+            sweep->newest_stored_ms = not_in_future(sweep, entry->modified_ms);
         return ERROR_NONE;
     }
     if (entry->modified_ms > sweep->newest_stored_ms - sweep->thinning.grace_ms ||

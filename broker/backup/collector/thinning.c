@@ -27,14 +27,16 @@ void thinning_choose(struct thinning thinning, const struct checkpoint_name *nam
 {
     if (count == 0)
         return;
-    int64_t now_ms = names[count - 1].time_ms, next_ms = now_ms, next_whole_ms = now_ms;
+    int64_t next_age_ms = 0, next_whole_age_ms = 0;
     for (uint32_t i = count; i-- > 0;) {
-        int64_t age_ms = now_ms - (names[i].is_whole ? next_whole_ms : next_ms);
+        int64_t age_ms = names[i].is_whole ? next_whole_age_ms : next_age_ms;
         ret_kept[i] =
             age_ms < thinning.grace_ms ||
             (age_ms < thinning.keep_ms && thinning_is_last_of_slot(thinning, names, count, i));
-        next_ms = names[i].time_ms;
+        /* A longer gap may be a jump of the clock, which must not age the whole history. */
+        int64_t gap_ms = i + 1 < count ? names[i + 1].time_ms - names[i].time_ms : 0;
+        next_age_ms += gap_ms < thinning.grace_ms ? gap_ms : thinning.grace_ms;
         if (names[i].is_whole)
-            next_whole_ms = next_ms;
+            next_whole_age_ms = next_age_ms;
     }
 }

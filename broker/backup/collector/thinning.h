@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which checkpoints of a generation are kept. Time counts up to the newest checkpoint, so the
- * backup of an idle or lost cluster stays as it is. */
+ * backup of an idle or lost cluster stays as it is. A gap between two checkpoints counts as one
+ * grace at most. */
 #ifndef BROKER_BACKUP_COLLECTOR_THINNING_H
 #define BROKER_BACKUP_COLLECTOR_THINNING_H
 
