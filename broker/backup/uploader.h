@@ -23,6 +23,10 @@ struct uploader_standing {
 /* Of a partition that this node leads. Needs neither the disk nor the bucket. */
 struct uploader_standing uploader_standing(struct backup *backup, struct partition *partition);
 
+/* A leader's log lacks records behind `offset`, which is not below the manifest's end. True: it may
+ * have been compacted without a backup. It is uploaded whole, and is outdated until then. */
+bool uploader_takes_gap(struct backup *backup, struct partition *partition, int64_t offset);
+
 /* The bytes of batches that this node has uploaded as pieces since its start. */
 int64_t uploader_uploaded_bytes(const struct backup *backup);
 

@@ -322,6 +322,39 @@ static void test_a_deleted_topic_is_remembered_for_as_long_as_checkpoints_are_ke
     assert_int_equal(rounds_newest(backup_node_enter(node))->gone_count, 0);
 }
 
+static void test_no_tail_puts_compacted_records_behind_an_old_piece(void **state)
+{
+    (void)state;
+    struct simulated_bucket *view = node->node.bucket;
+    struct uuid id = backup_node_topic(node, "t", 1,
+                                       "cleanup.policy=compact internal.segment.bytes=1024 "
+                                       "delete.retention.ms=0 min.cleanable.dirty.ratio=0");
+    (void)backup_node_produce(node, "t", 0, "gone=old");
+    backup_node_configure(node, NULL, "topicfs.backup.piece.ms=10");
+    backup_node_run(node, 5000);
+    assert_int_equal(checkpoint_row_find(saved(), &id, 0)->manifest.end_offset, 1);
+    backup_node_stop(node);
+    node->node.bucket = NULL;
+    backup_node_start(node);
+    (void)backup_node_produce(node, "t", 0, "gone=");
+    for (int i = 0; i < 3; i++) {
+        backup_node_fill(node, "t", 0, 20);
+        backup_node_run(node, 30000);
+    }
+    assert_null(strstr(backup_node_read(node, "t", 0, false), "gone="));
+    backup_node_configure(node, "t", "min.cleanable.dirty.ratio=1");
+    assert_int_equal(log_directory_note_cleaned(node->node.directory, "t", 0, 0), ERROR_NONE);
+    backup_node_stop(node);
+    node->node.bucket = view;
+    simulated_store_faults(store)->held = "/manifests/"; /* So a round meets the gap first. */
+    backup_node_start(node);
+    backup_node_run(node, 2000);
+    assert_int_equal(
+        checkpoint_row_find(rounds_newest(backup_node_enter(node)), &id, 0)->end_offset, 1);
+    simulated_store_faults(store)->held = NULL;
+    assert_int_equal(checkpoint_row_find(saved(), &id, 0)->manifest.end_offset, 62);
+}
+
 /* ---- generations ---- */
 
 static void test_another_cluster_writes_nothing_into_the_prefix(void **state)
@@ -507,6 +540,27 @@ static void test_a_round_that_outlasts_a_quarter_of_the_grace_writes_nothing(voi
     assert_int_equal(checkpoint_row_find(saved(), &id, 0)->end_offset, 1);
 }
 
+/* The other nodes' checkpoint waits for this node's answer. */
+static void test_a_tail_that_hangs_ends_its_round_soon(void **state)
+{
+    (void)state;
+    struct uuid id = backup_node_topic(node, "orders", 1, "");
+    (void)saved();
+    simulated_store_faults(store)->held = "/tails/";
+    (void)backup_node_produce(node, "orders", 0, "a");
+    backup_node_run(node, 31000);
+    assert_has(status_of(node)->round.where, "was too slow");
+    simulated_store_faults(store)->held = NULL;
+    assert_int_equal(checkpoint_row_find(saved(), &id, 0)->end_offset, 1);
+
+    simulated_store_faults(store)->hang_chance = 1000;
+    (void)backup_node_produce(node, "orders", 0, "b");
+    backup_node_run(node, 11000);
+    assert_int_equal(status_of(node)->troubles[BACKUP_JOB_CHECKPOINTS].code,
+                     ERROR_REQUEST_TIMED_OUT);
+    simulated_store_faults(store)->hang_chance = 0;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -517,6 +571,7 @@ int main(void)
         WITH(rarely, test_an_open_transaction_goes_into_tails_whatever_its_size),
         WITH(rarely, test_no_whole_checkpoint_has_half_a_commit),
         WITH(only_tails, test_a_deleted_topic_is_remembered_for_as_long_as_checkpoints_are_kept),
+        WITH(rarely, test_no_tail_puts_compacted_records_behind_an_old_piece),
         WITH(rarely, test_another_cluster_writes_nothing_into_the_prefix),
         WITH(only_tails, test_a_missing_right_is_named_until_it_is_given),
         WITH(NULL, test_an_emptied_bucket_gets_a_new_generation_unless_it_had_tiers),
@@ -525,6 +580,7 @@ int main(void)
         WITH(rarely, test_each_request_may_fail),
         WITH(rarely, test_each_allocation_of_a_round_may_fail),
         WITH(rarely, test_a_round_that_outlasts_a_quarter_of_the_grace_writes_nothing),
+        WITH(only_tails, test_a_tail_that_hangs_ends_its_round_soon),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,6 +5,7 @@
  *                                            ^----------------' */
 #include "backup/rounds/state.h"
 
+#include "backup/uploader.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "record/batch.h"
@@ -18,7 +19,11 @@ enum {
     LIGHT_BYTES = 256 << 10, /* A tail up to this size holds any extents. */
     SMALL_EXTENT_BYTES = 16 << 10,
     BACKLOG_BYTES_MIN = 4 << 20,
-    UPLOAD_MS_MAX = 60000
+    UPLOAD_MS_MAX = 60000,
+    /* All nodes' checkpoints wait for a tail, so its time goes by its size. */
+    PUT_MS_MIN = 10000,
+    PUT_BYTES_PER_MS = 256,
+    PUT_TIMES_MAX = 3 /* For a transfer that still moves. */
 };
 
 struct tails {
@@ -37,6 +42,7 @@ struct tails {
     struct tail_extent *extents;
     uint32_t extent_count, extent_capacity;
     struct bucket_request request;
+    struct timer put_timer;
     /* The pool thread's while `work` runs. */
     struct work work;
     struct log_slice slice;
@@ -44,6 +50,7 @@ struct tails {
     size_t copied_bytes;
     int64_t copied_end;
     int32_t copied_epoch;
+    bool has_gaps;
 };
 
 static void go_on(struct tails *tails);
@@ -127,9 +134,20 @@ static void finish(struct tails *tails, enum error error, const struct failure *
 
 /* ---- uploading ---- */
 
+static void put_is_late(struct timer *timer)
+{
+    bucket_cancel(&container_of(timer, struct tails, put_timer)->request);
+}
+
 static void was_put(struct bucket_request *request)
 {
     struct tails *tails = container_of(request, struct tails, request);
+    executor_timer_stop(tails->rounds->executor, &tails->put_timer);
+    if (request->error == ERROR_INTERRUPTED && !tails->is_cancelled) {
+        request->failure = (struct failure){0};
+        request->error = failure_because(&request->failure, ERROR_REQUEST_TIMED_OUT,
+                                         "the upload of %s was too slow", request->key);
+    }
     bucket_request_done(request);
     if (request->error != ERROR_NONE) {
         finish(tails, request->error, &request->failure);
@@ -163,6 +181,11 @@ static void sealed(struct work *work)
     tails->request.done = was_put;
     tails->object = NULL;
     tails->extent_count = 0;
+    int64_t time_ms = PUT_MS_MIN + (int64_t)tails->request.body->size / PUT_BYTES_PER_MS;
+    if (time_ms < tails->request.timeout_ms)
+        tails->request.timeout_ms = time_ms;
+    tails->put_timer.fire = put_is_late;
+    executor_timer_start(tails->rounds->executor, &tails->put_timer, PUT_TIMES_MAX * time_ms);
     bucket_start(&tails->request);
 }
 
@@ -206,6 +229,7 @@ static void copy(struct work *work)
     uint8_t *bytes = tails->object->data + tails->object->size;
     size_t size = 0, at = 0;
     tails->copied_end = mark->row.end_offset;
+    tails->has_gaps = false;
     tails->error =
         storage_read(tails->slice.file, tails->slice.position, bytes, tails->slice.size, &size);
     while (tails->error == ERROR_NONE && tails->copied_end < mark->end &&
@@ -215,6 +239,8 @@ static void copy(struct work *work)
             header.size > size - at || !batch_crc_valid(bytes + at, header.size) ||
             batch_last_offset(&header) < tails->copied_end)
             break; /* The next read begins here, and fails if that was no slice's end. */
+        tails->has_gaps |= header.base_offset > tails->copied_end ||
+                           header.record_count <= batch_last_offset(&header) - header.base_offset;
         if (header.base_offset >= mark->end) {
             tails->copied_end = mark->end;
             break;
@@ -256,6 +282,19 @@ static void extent_grow(struct tails *tails, int64_t end, size_t size)
     log_lookup_end(&tails->lookup);
 }
 
+/* A gap may have held the tombstone of a key that older pieces or tails still have. */
+static bool leaves_at_gap(struct tails *tails)
+{
+    const struct mark *mark = mark_of(tails);
+    struct partition *partition = partition_table_find_id(tails->rounds->broker->partitions,
+                                                          &mark->row.topic_id, mark->row.partition);
+    if (mark->from <= mark->row.start_offset ||
+        !uploader_takes_gap(tails->rounds->backup, partition, mark->row.end_offset))
+        return false;
+    mark_leave(tails, ERROR_INVALID_UPDATE_VERSION, "it was compacted, and is uploaded again");
+    return true;
+}
+
 static void copied(struct work *work)
 {
     struct tails *tails = container_of(work, struct tails, work);
@@ -270,7 +309,7 @@ static void copied(struct work *work)
         mark_leave(tails, ERROR_FENCED_LEADER_EPOCH, "its leader is changing");
     else if (tails->error != ERROR_NONE)
         mark_leave(tails, tails->error, NULL);
-    else
+    else if (!tails->has_gaps || !leaves_at_gap(tails))
         extent_grow(tails, tails->copied_end, tails->copied_bytes);
     go_on(tails);
 }
@@ -354,7 +393,8 @@ static bool copy_step(struct tails *tails)
     }
     if (tails->slice.size == 0) { /* Compaction has left nothing up to the mark. */
         log_slice_release(&tails->slice);
-        extent_grow(tails, mark->end, 0);
+        if (!leaves_at_gap(tails))
+            extent_grow(tails, mark->end, 0);
         return false;
     }
     tails->work = (struct work){.run = copy, .done = copied};

@@ -387,6 +387,22 @@ struct uploader_standing uploader_standing(struct backup *backup, struct partiti
     return (struct uploader_standing){.head = view.head, .is_outdated = view.is_outdated};
 }
 
+bool uploader_takes_gap(struct backup *backup, struct partition *partition, int64_t offset)
+{
+    if (!partition_config(partition)->log.compact_enabled)
+        return false;
+    if (uploader_standing(backup, partition).is_outdated)
+        return true;
+    struct upload_entry *entry = entry_of(backup->uploader, partition);
+    if (entry == NULL)
+        return true;
+    if (offset >= entry->known.doubt_offset)
+        return false;
+    entry->known.is_cleaned_beyond = true;
+    upload_mark(entry, true);
+    return true;
+}
+
 int64_t uploader_uploaded_bytes(const struct backup *backup)
 {
     return backup->uploader != NULL ? backup->uploader->uploaded_bytes : 0;
