@@ -18,7 +18,7 @@ sed -i 's/^Version: .*/Version: 0.0.9/' "$TEST_DIR/before/DEBIAN/control"
 dpkg-deb -Zgzip -z1 -b "$TEST_DIR/before" "$TEST_DIR/before.deb" > /dev/null
 check_equal 'it has the manual' '1/topicfs-mount.1 1/topicfs.1 5/topicfs.conf.5 7/topicfs-backup.7 7/topicfs-cluster.7 7/topicfs-files.7 7/topicfs-groups.7 7/topicfs-kafka.7 7/topicfs-schemas.7 8/mount.topicfs.8' \
     "$(dpkg-deb -c "$package" | sed -n 's|.*/man/man\([^ ]*\)\.gz.*|\1|p' | sort | xargs)"
-check_equal "it recommends the programs of the README's tour" 'jq, kcat' "$(dpkg-deb -f "$package" Recommends)"
+check_equal "it recommends the authorities for S3, and the programs of the README's tour" 'ca-certificates, jq, kcat' "$(dpkg-deb -f "$package" Recommends)"
 unnamed=
 for library in libraft uthash $(objdump -p "$TEST_DIR"/before/usr/bin/topicfs* 2> /dev/null | sed -n 's/^ *NEEDED *\(lib[a-z0-9]*\).*/\1/p'); do
     grep -qw "$library" "$TEST_DIR/before/usr/share/doc/topicfs/copyright" || unnamed+="$library "
