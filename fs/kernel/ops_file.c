@@ -211,6 +211,9 @@ static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, 
         .appends = (info->flags & O_APPEND) != 0,
         .waits = !(info->flags & O_NONBLOCK),
     };
+    if (file->inode->class != &lost_class && file->ops->write_refused != NULL &&
+        !guard_file_allows(tree, file, NEED_WRITE))
+        file->ops->write_refused(tree, file, io.bytes);
     if (ops_file_forbidden(request, number, file, "write", NEED_WRITE))
         return;
     writer_save(tree, file, fuse_req_ctx(request)->pid);

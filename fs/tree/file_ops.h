@@ -60,6 +60,8 @@ struct file_ops {
                  const struct file_io *io);
     void (*write)(struct tree *tree, struct fuse_req *request, struct open_file *file,
                   const struct file_io *io);
+    /* The access rules are about to refuse a write of these bytes. May be NULL. */
+    void (*write_refused)(struct tree *tree, struct open_file *file, struct slice bytes);
     void (*fsync)(struct tree *tree, struct fuse_req *request, struct open_file *file);
     /* close(2) of any descriptor, also of a copy that a shell gave to a command. NULL: close(2)
      * does not wait for the node. */

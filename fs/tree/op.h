@@ -123,7 +123,7 @@ struct node_op {
     char program[WRITER_TEXT_BYTES + 16]; /* and who deletes it, for the cluster's events. */
     char moves_to[256];                   /* The new name of a rename, */
     const struct inode *moves_into;       /* and its directory; only compared. */
-    char reason[200];                     /* Why it failed, "" : the error says it. */
+    char reason[400];                     /* Why it failed, "" : the error says it. */
     uint64_t number;                      /* For the class. */
     int64_t value;                        /* The same. */
     struct client_request request;        /* The one under way, or answered. */

@@ -105,6 +105,8 @@ struct kept_write {
     int32_t tail_failure;
     int32_t sticky_plus_one;
     uint8_t has_written_bits;
+    uint64_t refused_size; /* These two are a struct line_rest. */
+    uint32_t refused_checksum;
 };
 
 /* One step of a batch; the last step counts. It has no size in front, and cannot grow. */

@@ -434,6 +434,35 @@ static void fsync_waits_for_the_tail(void **state)
     cluster_end(&c);
 }
 
+static void a_line_whose_rest_was_refused_is_no_record(void **state)
+{
+    static const char *const paths[] = {"orders/0", "orders/.all", "orders/.kv/0"};
+    static const char *const next_writes[] = {NULL, "k\tother\n", "rest\nk\tend\n"};
+    struct cluster c;
+    cluster_start(&c, *state, false);
+    for (size_t i = 0; i < 9; i++) {
+        fuse_ino_t node;
+        size_t count;
+        struct fuse_file_info info;
+        const char *next = next_writes[i % 3];
+        assert_int_equal(kernel_path(&c.kernel, paths[i / 3], &node), 0);
+        assert_int_equal(kernel_open(&c.kernel, node, O_WRONLY | O_APPEND, &info), 0);
+        assert_int_equal(kernel_write(&c.kernel, node, &info, "k\thalf", &count), 0);
+        assign(&c, -1, 2);
+        assert_int_equal(kernel_write(&c.kernel, node, &info, "rest\nk\tend", &count), ETIMEDOUT);
+        assign(&c, 1, 1);
+        assert_int_equal(kernel_fsync(&c.kernel, node, &info), ETIMEDOUT);
+        if (next != NULL)
+            assert_int_equal(kernel_write(&c.kernel, node, &info, next, &count), 0);
+        kernel_release(&c.kernel, node, &info);
+        kernel_forget(&c.kernel, node);
+        simulated_executor_run_for(c.f->executor, 1000);
+    }
+    assert_text(&c, "k\tother\nk\thalfrest\nk\tend\nk\tother\nk\thalfrest\nk\tend\n"
+                    "other\nhalfrest\nend\n");
+    cluster_end(&c);
+}
+
 /* An interrupted writer is let go after a moment; the mount ends while others wait. */
 static void waiting_writes_are_let_go(void **state)
 {
@@ -472,6 +501,7 @@ int main(void)
         WITH_BROKER(a_record_that_may_be_stored_is_reported_so),
         WITH_BROKER(without_a_producer_id_writes_wait),
         WITH_BROKER(fsync_waits_for_the_tail),
+        WITH_BROKER(a_line_whose_rest_was_refused_is_no_record),
         WITH_BROKER(waiting_writes_are_let_go),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -92,6 +92,32 @@ static void an_unended_line_is_gone_on_with(void **state)
     end_last(&kernel);
 }
 
+static void a_line_whose_rest_was_refused_stays_no_record(void **state)
+{
+    struct kernel kernel;
+    fuse_ino_t node;
+    struct fuse_file_info closed, repeated;
+    size_t count;
+    begin_first(&kernel, *state);
+    assert_int_equal(kernel_path(&kernel, "orders/0", &node), 0);
+    for (int i = 0; i < 2; i++) {
+        struct fuse_file_info *info = i == 0 ? &closed : &repeated;
+        assert_int_equal(kernel_open(&kernel, node, O_WRONLY | O_APPEND, info), 0);
+        assert_int_equal(kernel_write(&kernel, node, info, "one\ntw", &count), 0);
+        memory_fault_arm(0);
+        assert_int_equal(kernel_write(&kernel, node, info, "o\n", &count), ENOMEM);
+        memory_fault_arm(-1);
+    }
+
+    end_and_begin(&kernel, *state);
+
+    kernel_release(&kernel, node, &closed);
+    assert_int_equal(kernel_write(&kernel, node, &repeated, "o\n", &count), 0);
+    kernel_release(&kernel, node, &repeated);
+    expect_text(&kernel, "orders/0", "one\none\ntwo\n");
+    end_last(&kernel);
+}
+
 /* The answer was lost, not the write. */
 static void a_write_that_is_asked_again_is_not_repeated(void **state)
 {
@@ -534,6 +560,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(an_unended_line_is_gone_on_with),
+        WITH_BROKER(a_line_whose_rest_was_refused_stays_no_record),
         WITH_BROKER(a_write_that_is_asked_again_is_not_repeated),
         WITH_BROKER(a_batch_that_was_stored_is_recognised),
         WITH_BROKER(a_write_is_stored_once_wherever_it_is_cut),

@@ -321,6 +321,7 @@ const struct file_ops all_file_ops = {
     .poll = all_poll,
     .read = all_read,
     .write = append_write,
+    .write_refused = append_write_refused,
     .fsync = append_sync,
     .flush = appender_flush,
     .release = appender_release,

@@ -3,11 +3,53 @@
  * the answer follows the last acknowledgement. */
 #include "fs/kinds/records/append_op.h"
 
+#include "base/crc32c.h"
+#include "fs/kinds/records/line_record.h"
+
+/* ---- a line whose rest was refused; under the `writing` lock ---- */
+
+static struct line_rest rest_of(const struct open_file *file, struct slice bytes)
+{
+    if (lines_kept(&appender_of(file)->lines).size == 0 || !has_lines(file->inode) ||
+        bytes.size == 0)
+        return (struct line_rest){0};
+    const uint8_t *end = memchr(bytes.data, '\n', bytes.size);
+    size_t size = end == NULL ? bytes.size : (size_t)(end - bytes.data) + 1;
+    return (struct line_rest){size, crc32c(0, bytes.data, size)};
+}
+
+/* A smaller piece without a newline cannot be compared, and counts as a repetition. */
+static bool is_repeated(const struct line_rest *refused, struct slice bytes)
+{
+    if (bytes.size < refused->size)
+        return bytes.size == 0 || memchr(bytes.data, '\n', bytes.size) == NULL;
+    return crc32c(0, bytes.data, refused->size) == refused->checksum;
+}
+
+/* A writer that ignores the failure and goes on with other bytes must not join two lines into one.
+ * True: the line begun was dropped for that reason. */
+static bool other_line_begins(struct appender *appender, struct slice bytes)
+{
+    if (appender->refused.size == 0 || is_repeated(&appender->refused, bytes))
+        return false;
+    appender->refused = (struct line_rest){0};
+    lines_drop_kept(&appender->lines);
+    return true;
+}
+
+static void rest_refuse(struct appender *appender, struct line_rest rest)
+{
+    appender->refused = lines_kept(&appender->lines).size > 0 ? rest : (struct line_rest){0};
+}
+
+/* ---- the outcome ---- */
+
 /* Saves the answer for the next program, before the writer gets it. Under the `writing` lock. */
 static void write_accept(struct append_op *op)
 {
     struct appender *appender = appender_of(op->file);
     lines_done(&op->previous);
+    appender->refused = (struct line_rest){0};
     atomic_store(&appender->written_to, op->position + op->accepted);
     atomic_fetch_add_explicit(&appender->line_count, op->line_count, memory_order_relaxed);
     appender_save(op->op.tree, op->file, op->id, op->accepted);
@@ -20,7 +62,7 @@ static void write_finish(struct append_op *op, const struct append_outcome *outc
     (void)pthread_mutex_lock(&appender->writing);
     if (error != ERROR_NONE && op->batches != NULL) {
         appender->restored_to = op->restored_from;
-        if (outcome->is_partly_stored || outcome->prefix_bytes > 0)
+        if (outcome->prefix_bytes > 0)
             lines_drop_kept(&appender->lines);
         else
             lines_restore(&appender->lines, &op->previous);
@@ -33,6 +75,7 @@ static void write_finish(struct append_op *op, const struct append_outcome *outc
         write_accept(op);
     } else {
         lines_done(&op->previous);
+        rest_refuse(appender, op->rest);
         appender_save_failure(op->op.tree, op->file, op->id, error);
     }
     (void)pthread_mutex_unlock(&appender->writing);
@@ -151,6 +194,36 @@ static void write_run(struct append_op *op, pid_t thread)
     op_settle(&op->op);
 }
 
+/* Returns how the bytes go on with the line begun. */
+static struct line_rest write_begin(struct tree *tree, struct open_file *file, struct slice bytes)
+{
+    struct appender *appender = appender_of(file);
+    (void)pthread_mutex_lock(&appender->writing);
+    bool is_dropped = other_line_begins(appender, bytes);
+    struct line_rest rest = rest_of(file, bytes);
+    (void)pthread_mutex_unlock(&appender->writing);
+    if (is_dropped) {
+        char path[1024];
+        monitor_enter(tree->monitor);
+        guard_note(tree, file->caller, "write", inode_path(file->inode, path, sizeof path),
+                   ERROR_MALFORMED,
+                   "the beginning of a line is not stored: the write with its rest failed, and was "
+                   "not repeated");
+        monitor_leave(tree->monitor);
+    }
+    return rest;
+}
+
+void append_write_refused(struct tree *tree, struct open_file *file, struct slice bytes)
+{
+    struct appender *appender = appender_of(file);
+    struct line_rest rest = write_begin(tree, file, bytes);
+    (void)pthread_mutex_lock(&appender->writing);
+    rest_refuse(appender, rest);
+    appender_save(tree, file, 0, 0);
+    (void)pthread_mutex_unlock(&appender->writing);
+}
+
 void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                   const struct file_io *io)
 {
@@ -158,6 +231,7 @@ void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
         return;
     struct append_op *op = append_op_new(tree, fuse, file->inode, "write");
     if (op == NULL) {
+        append_write_refused(tree, file, io->bytes);
         (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return;
     }
@@ -169,6 +243,7 @@ void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
     op->file = file;
     op->id = op->op.request;
     op->bytes = io->bytes;
+    op->rest = write_begin(tree, file, io->bytes);
     op->position = io->position;
     op->route.partition = file->inode->index;
     pid_t thread = request_thread(tree, fuse);

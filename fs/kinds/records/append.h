@@ -12,6 +12,9 @@
 void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                   const struct file_io *io);
 
+/* For file_ops.write_refused. */
+void append_write_refused(struct tree *tree, struct open_file *file, struct slice bytes);
+
 /* Whether a request of that size may be a piece of a larger write(2), which the kernel cut at 256
  * pages, the first of which need not be whole. */
 static inline bool append_may_be_cut(size_t size)

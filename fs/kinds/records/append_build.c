@@ -8,6 +8,8 @@
 #include "record/build.h"
 #include "record/partitioner.h"
 
+#include <stdio.h>
+
 enum {
     /* A batch is read and checked as a whole: one that stays in the processor's cache costs half.
      */
@@ -299,6 +301,19 @@ enum error append_build(struct append_op *op)
     return error;
 }
 
+/* The error is that of the write, unless programs would repeat fsync(2) after it for ever. */
+static enum error broken_line_refuse(struct append_op *op, size_t size)
+{
+    enum error error = appender_of(op->file)->failure;
+    if (error == ERROR_NONE || error == ERROR_INTERRUPTED)
+        error = ERROR_MALFORMED;
+    (void)snprintf(op->reason, sizeof op->reason,
+                   "the first %zu bytes of a line are not stored, because the write with its rest "
+                   "failed: see the reason above",
+                   size);
+    return error;
+}
+
 enum error append_build_tail(struct append_op *op)
 {
     struct append_build build;
@@ -307,6 +322,8 @@ enum error append_build_tail(struct append_op *op)
     struct slice tail = has_waited ? slice_from(op->copy.bytes, op->copy.size) : lines_kept(lines);
     if (tail.size == 0)
         return ERROR_NONE;
+    if (!has_waited && appender_of(op->file)->refused.size > 0)
+        return broken_line_refuse(op, tail.size);
     if (!has_lines(op->op.inode) && !inode_is_blob(op->file->inode)) {
         (void)record_input_refuse(&appender_of(op->file)->input, "it is cut short after %zu bytes",
                                   tail.size);

@@ -25,7 +25,6 @@ struct append_outcome {
     /* With an error, these bytes of the request are stored and the rest is certainly not. 0 if the
      * stored records are no such prefix. */
     size_t prefix_bytes;
-    bool is_partly_stored;
     char reason[REASON_BYTES]; /* Set with an error: the cause, and which records are stored. */
 };
 
@@ -42,6 +41,7 @@ struct append_op {
     uint64_t line_count;   /* and how many lines that is. */
     char reason[520];      /* Why a line was refused. */
     struct lines previous; /* The line begun before this write, for when nothing is stored. */
+    struct line_rest rest; /* How this write goes on with that line. */
     struct append_settings settings;
     int64_t restored_from; /* appender.restored_to without the batches that are not stored. */
     struct append_batch *batches;
@@ -71,7 +71,8 @@ void append_route(struct append_op *op, size_t size, pid_t thread);
 enum error append_build(struct append_op *op);
 
 /* Makes a batch of the line begun, and drops that line. A record that states its length and is cut
- * short is refused and stays, so that the writer can go on with it. */
+ * short is refused and stays, so that the writer can go on with it. So does a line whose rest was
+ * refused. */
 enum error append_build_tail(struct append_op *op);
 
 /* ---- append_send.c ---- */

@@ -91,7 +91,6 @@ static void failure_describe(struct append_op *op, const struct tally *tally,
                    cause != NULL ? cause : error_text(error), fate);
     outcome->error = error;
     outcome->prefix_bytes = tally->is_prefix ? tally->prefix_bytes : 0;
-    outcome->is_partly_stored = tally->stored > 0;
 }
 
 /* The results of all batches are final. */

@@ -125,6 +125,7 @@ void appender_abandon(struct tree *tree, struct open_file *file)
         return;
     (void)pthread_mutex_lock(&appender->writing);
     lines_drop_kept(&appender->lines);
+    appender->refused = (struct line_rest){0};
     appender->lines.refusing = ERROR_INTERRUPTED;
     appender_save(tree, file, 0, 0);
     (void)pthread_mutex_unlock(&appender->writing);
@@ -207,6 +208,8 @@ void appender_save(struct tree *tree, struct open_file *file, uint64_t request, 
         .tail_failure = error_to_errno(appender->tail_error),
         .sticky_plus_one = appender->sticky + 1,
         .has_written_bits = !appender->has_written_any,
+        .refused_size = appender->refused.size,
+        .refused_checksum = appender->refused.checksum,
     };
     kept_begin(tree->kept);
     kept_put_with(tree->kept, KEPT_WRITE, file->kernel_number, &value, sizeof value,
@@ -290,6 +293,7 @@ void appender_resume(struct tree *tree, struct open_file *file)
         lines->refusing = ERROR_OUT_OF_MEMORY;
     if (was.is_refusing)
         lines->refusing = ERROR_MESSAGE_TOO_LARGE;
+    appender->refused = (struct line_rest){was.refused_size, was.refused_checksum};
     appender->cut_writer = was.cut_writer;
     appender->restored_to = was.restored_to;
     appender->blob.begin = was.blob_begin;

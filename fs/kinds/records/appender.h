@@ -31,10 +31,19 @@ struct tail_waiter {
     void (*done)(struct tail_waiter *waiter, enum error error, const char *reason);
 };
 
+/* The bytes with which a write goes on with the line begun, up to and with the newline. */
+struct line_rest {
+    size_t size; /* 0: there are none. */
+    uint32_t checksum;
+};
+
 struct appender {
     /* Around the rest; may be taken inside the monitor, never the other way round. */
     pthread_mutex_t writing;
     struct lines lines;
+    /* Set while the last write has failed. The line begun is then no record, and is kept only for a
+     * writer that repeats these bytes. */
+    struct line_rest refused;
     struct record_input input;   /* Files with a format: the line under way. */
     struct line_encoder encoder; /* For `.decoded`. */
     /* Stored batches keep their offsets, and the log ends here; -1: they get new ones. */

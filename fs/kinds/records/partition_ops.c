@@ -345,6 +345,7 @@ const struct file_ops partition_file_ops = {
     .truncate = file_truncate,
     .read = file_read,
     .write = file_write,
+    .write_refused = append_write_refused,
     .fsync = append_sync,
     .flush = appender_flush,
     .release = appender_release,
