@@ -298,6 +298,7 @@ TESTED_ELSEWHERE = {
     "broker/handle/topics/tier_keys.c": "tests/handle/alter_configs_test.c",
     "broker/backup/tiers/adoption.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
     "broker/backup/tiers/cache.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
+    "broker/backup/tiers/damages.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
     "broker/backup/tiers/download.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
     "broker/backup/tiers/leaders.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
     "broker/partition/tiering.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",

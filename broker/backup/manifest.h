@@ -8,7 +8,7 @@
 #define BROKER_BACKUP_MANIFEST_H
 
 #include "backup/object.h"
-#include "catalog/catalog.h"
+#include "catalog/notes.h"
 #include "log/piece.h"
 
 struct manifest_head {
@@ -28,8 +28,6 @@ bool manifest_head_decode(const uint8_t bytes[MANIFEST_HEAD_BYTES], struct manif
 /* As the catalog has it, of whatever generation; all zero if it has none. */
 struct manifest_head manifest_head_of(const struct catalog *catalog, const struct uuid *topic_id,
                                       int32_t partition);
-
-#define NOTE_MANIFEST "manifest"
 
 enum { MANIFEST_PAGE_PIECES = 256, MANIFEST_PIECES_MAX = 1 << 20 };
 

@@ -43,6 +43,7 @@ backup_sources = files(
     'verify.c',
     'tiers/adoption.c',
     'tiers/cache.c',
+    'tiers/damages.c',
     'tiers/download.c',
     'tiers/leaders.c',
     'tiers/tiers.c',

@@ -250,7 +250,7 @@ static enum error current_find(const struct backup_survey *survey,
                        hex, text_time(newest_ms(found), time));
     }
     if (count == 0)
-        return failure_because(failure, ERROR_NOT_FOUND, "%s has no checkpoint",
+        return failure_because(failure, ERROR_NOT_FOUND, "%.200s has no checkpoint",
                                survey->bucket->url);
     if (count > 1)
         return failure_because(failure, ERROR_INVALID_REQUEST,

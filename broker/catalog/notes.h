@@ -14,6 +14,8 @@ struct catalog_note {
     int32_t partition;    /* -1: the topic, or the cluster. */
 };
 
+#define NOTE_MANIFEST "manifest" /* Of a partition that has pieces in the bucket. */
+
 static inline struct catalog_note catalog_cluster_note(const char *kind)
 {
     return (struct catalog_note){.kind = kind, .partition = -1};

@@ -2,11 +2,13 @@
 /* The age of the backup is the time since it last had everything. An idle cluster's is not old. */
 #include "page/backup_state.h"
 
+#include "catalog/notes.h"
 #include "handle/broker.h"
 #include "handle/cluster/backup_service.h"
+#include "handle/topics/tier_keys.h"
 #include "page/series.h"
 
-enum { INTERVALS_LEAST = 3 };
+enum { INTERVALS_LEAST = 3, DAMAGES_SHOWN = 10 };
 
 static int64_t age_of(const struct broker *broker, int64_t then_ms)
 {
@@ -68,10 +70,57 @@ static void add_age(struct text *text, const struct broker *broker)
     text_add(text, "; it catches up by itself, see MONITORING in topicfs-backup(7)\n");
 }
 
+static void add_damages(struct text *text, const struct broker *broker)
+{
+    uint32_t count = 0;
+    for (const struct backup_damage *damage = broker->backup->status.damages; damage != NULL;
+         damage = damage->next) {
+        const struct catalog_topic *topic =
+            catalog_topic_find_id(broker->catalog, &damage->topic_id);
+        if (topic == NULL || ++count > DAMAGES_SHOWN)
+            continue;
+        text_add(text, "backup fails: reads, on node %d: %s/%d: ", broker->node_id, topic->name,
+                 damage->partition);
+        add_cause(text, &damage->failure);
+        text_add(text, "; put the object back, and read its records again\n");
+    }
+    if (count > DAMAGES_SHOWN)
+        text_add(text,
+                 "backup fails: reads, on node %d: %u more pieces; run topicfs backup verify\n",
+                 broker->node_id, count - DAMAGES_SHOWN);
+}
+
+struct bucket_need {
+    struct text *text;
+    const struct broker *broker;
+};
+
+/* Other topics need no bucket: the backup may have been switched off on purpose. */
+static bool add_bucket_need(void *context, const struct catalog_topic *topic)
+{
+    const struct bucket_need *need = context;
+    if (!tier_keys_enabled(topic->config))
+        return true;
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+        struct catalog_note note = {NOTE_MANIFEST, topic->id, i};
+        if (catalog_note_find(need->broker->catalog, note) == NULL)
+            continue;
+        text_add(need->text,
+                 "backup fails: reads, on node %d: it was started without topicfs.backup.url, and "
+                 "cannot read the old records of tiered topics such as %s; set it and restart the "
+                 "node\n",
+                 need->broker->node_id, topic->name);
+        return false;
+    }
+    return true;
+}
+
 void backup_write_health(struct text *text, const struct broker *broker)
 {
-    if (broker->backup == NULL)
+    if (broker->backup == NULL) {
+        catalog_topic_each(broker->catalog, add_bucket_need, &(struct bucket_need){text, broker});
         return;
+    }
     for (enum backup_job job = 0; job < BACKUP_JOBS; job++) {
         const struct failure *trouble = &broker->backup->status.troubles[job];
         if (trouble->code == ERROR_NONE)
@@ -80,6 +129,7 @@ void backup_write_health(struct text *text, const struct broker *broker)
         add_cause(text, trouble);
         text_add(text, "\n");
     }
+    add_damages(text, broker);
     add_age(text, broker);
 }
 

@@ -114,6 +114,47 @@ bool piece_watch_leave(const struct piece_watch *watch, struct task *task)
     return true;
 }
 
+static bool log_has_piece(const struct log *log, const struct log_piece *piece)
+{
+    uint32_t low = 0, high;
+    const struct log_piece *pieces = log_pieces(log, &high);
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (uuid_equals(&pieces[middle].id, &piece->id))
+            return true;
+        if (pieces[middle].end_offset < piece->end_offset)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return false;
+}
+
+struct piece_search {
+    const struct log_piece *piece;
+    struct partition *found;
+};
+
+static void piece_search_in(void *context, struct partition *partition)
+{
+    struct piece_search *search = context;
+    if (search->found == NULL && partition->log != NULL &&
+        log_has_piece(partition->log, search->piece))
+        search->found = partition;
+}
+
+struct partition *partition_of_piece(struct partition_table *table, const struct log_piece *piece)
+{
+    struct piece_search search = {.piece = piece};
+    partition_table_each(table, piece_search_in, &search);
+    return search.found;
+}
+
+bool partition_has_dropped_piece(const struct partition *partition, const struct log_piece *piece)
+{
+    return partition->log != NULL && !log_has_piece(partition->log, piece);
+}
+
 /* ---- catching up ---- */
 
 bool partition_ends_below_pieces(struct partition *partition)

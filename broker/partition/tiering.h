@@ -72,6 +72,12 @@ const struct failure *piece_watch_miss(const struct piece_watch *watch);
  * Unless `task` is NULL it is posted when another attempt is due; list_remove withdraws it. */
 bool piece_watch_leave(const struct piece_watch *watch, struct task *task);
 
+/* A partition whose open log reads from that piece; NULL: none. It looks at every partition. */
+struct partition *partition_of_piece(struct partition_table *table, const struct log_piece *piece);
+
+/* False also while the log is not open. */
+bool partition_has_dropped_piece(const struct partition *partition, const struct log_piece *piece);
+
 /* ---- beginning behind pieces ---- */
 
 /* Whether the log of a tiered topic is known to end below its pieces, and has no record of a later

@@ -45,6 +45,7 @@ mkdir "$one/t" "$one/single"
 check 'a topic becomes tiered' wait_for 20 make_tiered t
 check_not 'it cannot be compacted' bash -c "echo compact > $one/t/.config/cleanup.policy" 2> /dev/null
 check_not 'nor stop being tiered without consent' bash -c "echo false > $one/t/.config/remote.storage.enable" 2> /dev/null
+check 'the reason has the key that gives it' grep -q 'set remote.log.delete.on.disable=true as well' "$one/.errors"
 echo 1 > "$one/single/.config/replication.factor"
 make_tiered single
 
@@ -129,6 +130,8 @@ check 'so does a node without a replica' grep -q 'Input/output error' <(cat "$el
 check 'with the name' grep -q 'read.*single/0.*/pieces/' "$elsewhere/.errors"
 check_error 'a selection is not empty' 'Input/output error' cat "$here/t/0@1234:1236"
 check_equal 'the newest records are read' "$(tail -n 1 "$lines")" "$(tail -n 1 "$here/t/0")"
+check 'the report names the partition' grep -q 'piece_damaged topic=t partition=0 ' "$TEST_DIR/$follower/node.log"
+check 'and so does .health' grep -q '^backup fails: reads.* t/0: .*/pieces/' "$here/.health"
 cp -a "$TEST_DIR/away/." "${pieces[0]}"
 check 'the records are back with the objects' wait_for 20 has_all "$here/t/0"
 
@@ -159,4 +162,11 @@ has_first() { cmp -s <(consume_all 2> /dev/null | head -n "$1") <(head -n "$1" "
 check 'and serves them' wait_for 30 has_first 14000
 member_start "$ahead"
 check 'the old leader follows it' wait_for 30 isr_is_full t 0 2
+
+# ---- a node without the bucket ----
+
+member_stop "$holder"
+member_start "$holder" topicfs.backup.url=
+names_it() { grep -q "^backup fails.*node $holder.*without topicfs.backup.url" "$(mount_of "$1")/.health"; }
+for number in 1 2 3; do check "node $number names a node without the bucket" wait_for 20 names_it "$number"; done
 finish

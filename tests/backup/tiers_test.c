@@ -285,6 +285,33 @@ static void a_damaged_or_missing_object_is_named(void **state)
     assert_int_equal(partition_damage(partition_of(f, 0)), -1);
 }
 
+static void a_missing_piece_is_named_until_it_is_read_or_dropped(void **state)
+{
+    struct fixture *f = *state;
+    struct fetched first = {0}, later = {.next = BATCHES / 4};
+    char key[BUCKET_KEY_BYTES];
+    piece_key(f, 0, key);
+    simulated_store_damage(f->store, key, 100);
+    (void)fetch(f, 5000, &first, 1);
+    (void)fetch(f, 5000, &later, 1);
+    assert_true(first.error == ERROR_CORRUPT_MESSAGE && later.bytes > 0);
+    backup_node_run(f->node, SETTLE_MS);
+    assert_non_null(status(f)->damages);
+    assert_non_null(strstr(status(f)->damages->failure.where, key));
+    simulated_store_damage(f->store, key, 100);
+    (void)fetch(f, 5000, &first, 1);
+    assert_null(status(f)->damages);
+
+    piece_key(f, BATCHES / 8, key);
+    simulated_store_remove(f->store, key);
+    assert_non_null(strstr(backup_node_read(f->node, "t", 0, false), "CORRUPT_MESSAGE"));
+    backup_node_run(f->node, SETTLE_MS);
+    assert_non_null(status(f)->damages);
+    backup_node_configure(f->node, "t", "retention.bytes=2000");
+    backup_node_run(f->node, 2 * SETTLE_MS);
+    assert_null(status(f)->damages);
+}
+
 /* ---- the cache ---- */
 
 static void only_a_reader_in_order_gets_pieces_ahead(void **state)
@@ -524,6 +551,7 @@ int main(void)
         WITH_PIECES(a_fetch_does_not_wait_with_local_records_in_hand),
         WITH_PIECES(a_bucket_that_is_away_gives_a_retriable_error),
         WITH_PIECES(a_damaged_or_missing_object_is_named),
+        WITH_PIECES(a_missing_piece_is_named_until_it_is_read_or_dropped),
         WITH_PIECES(only_a_reader_in_order_gets_pieces_ahead),
         WITH_PIECES(a_reader_that_goes_backwards_does_not_wait_for_itself),
         FILLED(many_readers_share_a_small_cache),

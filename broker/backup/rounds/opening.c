@@ -67,7 +67,7 @@ static void refuse_generation(struct rounds *rounds, const char *why)
     struct failure failure = {0};
     object_hex(&rounds->opening.noted, hex);
     (void)failure_because(&failure, ERROR_INVALID_CONFIG,
-                          "%s; to begin a new generation, set "
+                          "%.160s; to begin a new generation, set "
                           "topicfs.backup.leave.generation=%.8s",
                           why, hex);
     rounds->opening.is_final = true;

@@ -151,6 +151,7 @@ struct telling {
     struct client_request question;
     int64_t heard_ms; /* The controller's last status, or the last question for it. */
     bool has_asked;
+    int32_t asked_id;   /* A new controller is asked at once. */
     struct list saves;  /* struct rounds_save by task.link. */
     int64_t sent_bytes; /* Of all nodes; -1: not known. */
 };

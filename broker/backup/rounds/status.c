@@ -203,7 +203,8 @@ static void ask(struct rounds *rounds)
     int32_t controller_id = broker_controller_id(rounds->broker);
     int64_t silence_ms = 2 * rounds_pause_max_ms(rounds);
     if (request->is_running || controller_id < 0 ||
-        (telling->has_asked && rounds_now_ms(rounds) - telling->heard_ms < silence_ms))
+        (telling->has_asked && telling->asked_id == controller_id &&
+         rounds_now_ms(rounds) - telling->heard_ms < silence_ms))
         return;
     if (client_request_init(request, rounds->broker, SLICE_NULL, API_BACKUP_ROUND, 0) !=
         ERROR_NONE) {
@@ -211,6 +212,7 @@ static void ask(struct rounds *rounds)
         return;
     }
     telling->has_asked = true;
+    telling->asked_id = controller_id;
     telling->heard_ms = rounds_now_ms(rounds);
     ((struct backup_round_request *)request->body)->step = STEP_ASK;
     request->target = client_to_node(controller_id);
@@ -247,6 +249,11 @@ void status_handle(struct rounds *rounds, struct request *request)
             status_take(&rounds->backup->service.status, body);
         if (body->round_error_code == 0 && body->current_ms > 0 && !rounds_is_controller(rounds))
             backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, NULL);
+        /* Waiting does not mend a setting, so every node names it before the backup is old. */
+        if (body->round_error_code == error_to_kafka(ERROR_INVALID_CONFIG) &&
+            !rounds_is_controller(rounds))
+            backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS,
+                           &rounds->backup->service.status.round);
         rounds->telling.heard_ms = rounds_now_ms(rounds);
         response->sent_bytes = rounds->marking.sent_bytes + uploader_uploaded_bytes(rounds->backup);
         response->left_bytes = rounds->marking.left_bytes;

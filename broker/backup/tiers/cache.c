@@ -10,9 +10,9 @@
 #include "backup/tiers/cache.h"
 
 #include "backup/object.h"
+#include "backup/tiers/damages.h"
 #include "backup/tiers/download.h"
 #include "base/assertion.h"
-#include "base/report.h"
 #include "base/table.h"
 
 #include <stdio.h>
@@ -25,6 +25,7 @@ enum {
     TURN_MS = 5000,        /* After this wait a reader gets the room of pieces in use. */
     ASKED_MS = 10000,      /* A queued piece that nobody asks for any more is forgotten. */
     FAILED_MS = 1000,
+    TOLD_MS = 20,    /* The readers that waited for a failure all get it within this time. */
     FILES_MAX = 256, /* Each holds a descriptor. */
     AHEAD_MAX = 16,
     RUNNING_BYTES_MAX = 256 << 20, /* Downloads are in memory. */
@@ -45,6 +46,7 @@ struct entry {
     uint32_t depth;      /* So many pieces are read ahead of it. */
     bool is_unread;      /* It was read ahead. */
     bool is_passed;
+    int64_t told_ms; /* When a reader first got its failure; -1: none has. */
     struct work removal;
 };
 
@@ -63,7 +65,6 @@ struct cache {
     struct work clearing;
     struct task pump;
     struct timer timer;
-    struct uuid reported_id; /* The damaged piece that was reported last. */
 };
 
 static int64_t now_ms(const struct cache *cache)
@@ -108,6 +109,7 @@ static struct entry *entry_find(const struct cache *cache, const struct uuid *id
 static void entry_place(struct entry *entry, enum entry_state state, struct list *list)
 {
     entry->state = state;
+    entry->told_ms = -1;
     entry->state_ms = now_ms(entry->cache);
     list_remove(&entry->link);
     list_push(list, &entry->link);
@@ -192,29 +194,14 @@ static void entry_drop(struct entry *entry)
 
 /* ---- downloads ---- */
 
-static void damage_report(struct cache *cache, const struct download *download)
-{
-    struct partition_reporter *reporter = cache->backup->reporter;
-    const char *where = download->failure.where;
-    if (reporter == NULL || uuid_equals(&cache->reported_id, &download->piece.id))
-        return;
-    cache->reported_id = download->piece.id;
-    char why[2 * sizeof download->failure.where], detail[sizeof why + 200];
-    (void)snprintf(detail, sizeof detail,
-                   "from=%lld end=%lld why=\"%s\" lost=\"these records, until the object is put "
-                   "back\" do=\"run topicfs backup verify\"",
-                   (long long)download->piece.base_offset, (long long)download->piece.end_offset,
-                   report_escape(where, strlen(where), why, sizeof why));
-    reporter->report(reporter, REPORT_ERROR, "piece_damaged", "", -1, detail);
-}
-
 static void entry_fail(struct entry *entry)
 {
     struct cache *cache = entry->cache;
     entry_place(entry, ENTRY_FAILED, &cache->failed);
-    backup_trouble(cache->backup, BACKUP_JOB_READS, &entry->download.failure);
-    if (download_met_damage(entry->download.failure.code))
-        damage_report(cache, &entry->download);
+    bool is_damage = download_met_damage(entry->download.failure.code);
+    backup_trouble(cache->backup, BACKUP_JOB_READS, is_damage ? NULL : &entry->download.failure);
+    if (is_damage)
+        damages_note(cache->backup, &entry->download.piece, &entry->download.failure);
     waiters_wake(entry);
 }
 
@@ -244,6 +231,7 @@ static void downloaded(struct download *download)
         entry_place(entry, ENTRY_READY, &cache->held);
         entry->used_ms = now_ms(cache);
         backup_trouble(cache->backup, BACKUP_JOB_READS, NULL);
+        damages_forget(cache->backup, &entry->download.piece);
         waiters_wake(entry);
     } else {
         held_change(entry, -1);
@@ -390,9 +378,11 @@ static void tick(struct timer *timer)
             entry_drop(entry);
     }
     shrink(cache, CLAIM_READER, limit_of(cache), FILES_MAX);
+    damages_review(cache->backup);
     if (cache->running_count > 0 || !list_empty(&cache->queued) || !list_empty(&cache->failed))
         cache_wake(cache);
-    else if (cache->held_count > 0) /* The limit may be lowered, and pins end without notice. */
+    /* The limit may be lowered. Pins end and logs drop pieces without notice. */
+    else if (cache->held_count > 0 || cache->backup->service.status.damages != NULL)
         executor_timer_start(cache->executor, timer, IDLE_TICK_MS);
 }
 
@@ -453,6 +443,8 @@ static enum error entry_answer(struct entry *entry, struct log_lookup *lookup,
     }
     if (entry->state == ENTRY_FAILED) {
         *why = entry->download.failure;
+        if (entry->told_ms < 0)
+            entry->told_ms = now_ms(entry->cache);
         return download_met_damage(why->code) ? ERROR_CORRUPT_MESSAGE : ERROR_STORAGE;
     }
     char key[BUCKET_KEY_BYTES];
@@ -463,12 +455,24 @@ static enum error entry_answer(struct entry *entry, struct log_lookup *lookup,
                            "%s has not arrived from the bucket", key);
 }
 
+/* A later reader must not get an old answer: the object may be back. Asking for a missing one is
+ * cheap, while a damaged one would be downloaded whole each time. */
+static bool is_worth_asking_again(const struct entry *entry)
+{
+    return entry->state == ENTRY_FAILED && entry->download.failure.code == ERROR_NOT_FOUND &&
+           entry->told_ms >= 0 && now_ms(entry->cache) - entry->told_ms >= TOLD_MS;
+}
+
 enum error cache_get(struct cache *cache, const struct log_piece *pieces, uint32_t count,
                      struct log_lookup *lookup, struct piece_file **ret_file, struct failure *why)
 {
     if (cache->backup->is_stopped)
         return failure_at(why, ERROR_CLOSING, "read from the bucket");
     struct entry *entry = entry_find(cache, &pieces[0].id);
+    if (entry != NULL && lookup != NULL && is_worth_asking_again(entry)) {
+        entry_drop(entry);
+        entry = NULL;
+    }
     if (entry == NULL && lookup == NULL)
         return failure_because(why, ERROR_STORAGE, "the piece is not in the cache");
     bool is_new = entry == NULL;
@@ -532,6 +536,7 @@ void cache_stop(struct cache *cache)
     struct entry *entry, *next;
     list_remove(&cache->pump.link);
     executor_timer_stop(cache->executor, &cache->timer);
+    damages_review(cache->backup);
     HASH_ITER(hh, cache->by_id, entry, next)
     {
         if (entry->state == ENTRY_RUNNING)

@@ -5,6 +5,7 @@
 #define BROKER_HANDLE_CLUSTER_BACKUP_SERVICE_H
 
 #include "base/bucket.h"
+#include "base/uuid.h"
 
 struct request;
 
@@ -29,6 +30,14 @@ static inline const char *backup_job_name(enum backup_job job)
     return names[job];
 }
 
+/* A piece that a reader has found missing or damaged, and that its partition still lists. */
+struct backup_damage {
+    struct backup_damage *next;
+    struct uuid topic_id;
+    int32_t partition;
+    struct failure failure;
+};
+
 struct backup_status {
     const struct bucket *bucket;
     /* The controller tells these four to every node. Times are of the wall clock; 0: never. */
@@ -39,6 +48,7 @@ struct backup_status {
     /* Of this node. */
     int64_t started_ms;
     struct failure troubles[BACKUP_JOBS];
+    struct backup_damage *damages;
     int64_t cache_bytes;
     int64_t backlog_bytes; /* Committed in the partitions that it leads, and in no piece yet. */
 };
