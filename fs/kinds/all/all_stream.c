@@ -180,8 +180,12 @@ static void consumer_arrived(struct client_consumer *consumer)
                                 consumer->end == INT64_MAX ? 0 : consumer->end);
     if (consumer->error != ERROR_NONE)
         stream->error = consumer->error;
-    if (!stream->closing)
-        step_soon(stream);
+    if (stream->closing)
+        return;
+    if (consumer->error == ERROR_CORRUPT_MESSAGE)
+        stream->owner->reason = "records are damaged, or missing in the bucket: see .health of "
+                                "the leaders, or read the partitions one by one";
+    step_soon(stream);
 }
 
 /* ---- reading ---- */
