@@ -63,8 +63,9 @@ void upload_job_stumble(struct upload_job *job, const struct failure *failure)
     enum error error = failure->code;
     if (job->failure.code != ERROR_NONE)
         return;
-    if (!error_is_retriable(error) && !error_is_shortage(error) && error != ERROR_NOT_PERMITTED &&
-        error != ERROR_STORAGE) {
+    bool passes = error_is_retriable(error) || error_is_shortage(error) ||
+                  error == ERROR_NOT_PERMITTED || error == ERROR_STORAGE;
+    if (!passes || error == ERROR_FENCED_LEADER_EPOCH) {
         upload_job_fail(job, failure);
         return;
     }
