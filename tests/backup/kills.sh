@@ -74,16 +74,22 @@ is_prefix() {
 
 # Restores checkpoint $1 onto one new node. $2 is cmp or is_prefix.
 check_restore() {
-    local place
+    local place id
     rm -rf "$TEST_DIR/data"
     start_node "${settings[@]}" "${S3_SETTINGS[@]}" topicfs.backup.read.only=true
     check "$1 is restored" timeout 600 "$TOPICFS" backup restore --bootstrap-server "$BOOTSTRAP" --checkpoint "$1"
     for place in "${partitions[@]}"; do
-        dump "$BOOTSTRAP" "$place" committed > "$TEST_DIR/restored.${place/\//-}" || fail "$place can be read"
-        check "$place is as in the original" "$2" "$TEST_DIR/restored.${place/\//-}" "$TEST_DIR/original.${place/\//-}"
+        dump "$BOOTSTRAP" "$place" uncommitted > "$TEST_DIR/restored" || fail "$place can be read"
+        check "$place is as in the original" "$2" "$TEST_DIR/restored" "$TEST_DIR/original.${place/\//-}"
     done
-    check 'both partitions have the same transactions' \
-        cmp <(cut -d' ' -f4- "$TEST_DIR/restored.pairs-0" | sort) <(cut -d' ' -f4- "$TEST_DIR/restored.pairs-1" | sort)
+    for place in 0 1; do dump "$BOOTSTRAP" pairs/$place committed > "$TEST_DIR/pairs.$place" || fail "pairs/$place can be read"; done
+    # Each writer by itself: one's open transaction is aborted, and may lie before the other's committed ones.
+    for id in 1 2; do
+        for place in 0 1; do awk -v id="writer-$id" '$3 == id { print $4 }' "$TEST_DIR/pairs.$place" > "$TEST_DIR/numbers.$place"; done
+        awk '$1 == "committed" { print $2 }' "$TEST_DIR/told.$id" > "$TEST_DIR/committed"
+        check "the transactions of writer $id are whole" cmp "$TEST_DIR"/numbers.[01]
+        check 'and are those that it committed' "$2" "$TEST_DIR/numbers.0" "$TEST_DIR/committed"
+    done
     [ "$2" != cmp ] || check_equal 'the compacted topic has the same keys' "$(table_of "$original")" "$(table_of "$BOOTSTRAP")"
     stop_node
 }
@@ -152,7 +158,7 @@ committed=$(cat "$TEST_DIR"/told.[12] | grep -c committed)
 check "the original has its $committed transactions" wait_for 60 no_transaction_is_open
 last=$(timeout 120 "$TOPICFS" backup now --bootstrap-server "$original" | grep -oE '[0-9]{8}-[0-9]{6}-[0-9]{3}-[0-9a-f]{4}' | tail -n 1)
 check 'the backup is sound' timeout 300 "$TOPICFS" backup verify "s3://$S3_BUCKET/kills"
-for place in "${partitions[@]}"; do dump "$original" "$place" committed > "$TEST_DIR/original.${place/\//-}"; done
+for place in "${partitions[@]}"; do dump "$original" "$place" uncommitted > "$TEST_DIR/original.${place/\//-}"; done
 check_equal 'the original has every tiered record' $((KILLS * (RECORDS / KILLS / 4 + 1))) "$(wc -l < "$TEST_DIR/original.tiered-0")"
 check_restore "$last" cmp
 for ((round = 0; round <= KILLS / 20; round++)); do check_restore "${seen[$(random_below "$KILLS")]}" is_prefix; done

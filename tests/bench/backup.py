@@ -110,8 +110,8 @@ def curl(*words: object) -> list[str]:
             "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", *map(str, words)]
 
 
-def plain_download(bench: Bench, prefix: str) -> Result:
-    """curl fetches all pieces under the prefix, and keeps nothing."""
+def plain_download(bench: Bench, prefix: str, keeps: bool) -> Result:
+    """curl fetches all pieces under the prefix. If it keeps them, they are synced too."""
     url = urllib.parse.urlsplit(bench.arguments.url)
     bucket = f"{os.environ['AWS_ENDPOINT_URL']}/{url.netloc}"
     folder = urllib.parse.quote(f"{url.path}/{os.getpid()}/{prefix}/".lstrip("/"), safe="")
@@ -119,8 +119,15 @@ def plain_download(bench: Bench, prefix: str) -> Result:
     pieces = re.findall(r"<Key>([^<]*/pieces/[^<]*)</Key>.*?<Size>(\d+)</Size>", listing)
     if not pieces:
         raise RuntimeError("the bucket lists no piece")
-    files = [word for key, _ in pieces for word in ("-o", os.devnull, f"{bucket}/{key}")]
+    paths = [bench.folder / f"piece-{number}" for number in range(len(pieces))]
+    files = [word for (key, _), path in zip(pieces, paths)
+             for word in ("-o", path if keeps else os.devnull, f"{bucket}/{key}")]
+    bench.settle(2 * TOPIC_BYTES if keeps else 0)
     seconds = table.seconds_of(*curl("--parallel", "--parallel-immediate", "--parallel-max", DOWNLOADS, *files))
+    if keeps:
+        seconds += table.seconds_of("sync", "-f", bench.folder)
+        for path in paths:
+            path.unlink()
     return {"rate": sum(int(size) for _, size in pieces) / MIB / seconds}
 
 
@@ -134,8 +141,8 @@ def fill(bench: Bench, node: Contender, partitions: int, configs: dict[str, obje
     return batches
 
 
-def compare(bench: Bench, title: str, prefix: str, ours: list[Result]) -> None:
-    plain = [plain_download(bench, prefix) for _ in ours]
+def compare(bench: Bench, title: str, prefix: str, ours: list[Result], keeps: bool = False) -> None:
+    plain = [plain_download(bench, prefix, keeps) for _ in ours]
     table.print_row(title, [ours, plain], latency("rate"), table.MIB_PER_SECOND, 0.7)
 
 
@@ -169,7 +176,9 @@ def measure_restore(bench: Bench) -> None:
     with bench.attempt("restore"), table.stopped_afterwards(node):
         start(bench, node, "restore")
         batches = fill(bench, node, 4, {})
-        compare(bench, "a node restores 4 partitions", "restore", bench.take_turns([node], restore)[0])
+        ours = bench.take_turns([node], restore)[0]
+        compare(bench, "a node restores 4 partitions", "restore", ours)
+        compare(bench, "the same; curl writes files, which are synced", "restore", ours, keeps=True)
 
 
 FIGURES = {"load": measure_load, "requests": measure_requests, "read": measure_read, "restore": measure_restore}
