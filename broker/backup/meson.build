@@ -46,6 +46,7 @@ backup_sources = files(
     'tiers/damages.c',
     'tiers/download.c',
     'tiers/leaders.c',
+    'tiers/room.c',
     'tiers/tiers.c',
 )
 backup_needs = [client_dep, zstd]

@@ -3,6 +3,7 @@
 #include "daemon/reserve.h"
 
 #include "base/report.h"
+#include "base/reserve_file.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -17,7 +18,7 @@ enum { ROOM_FACTOR = 8 };
 
 static bool path_of(const char *directory, char path[PATH_MAX])
 {
-    int size = snprintf(path, PATH_MAX, "%s/topicfs.reserve", directory);
+    int size = snprintf(path, PATH_MAX, "%s/" RESERVE_FILE_NAME, directory);
     return size > 0 && size < PATH_MAX;
 }
 

@@ -112,6 +112,9 @@ static int64_t local_start_due(const struct log *log, int64_t wall_clock_ms,
         return -1;
     struct limits limits = {config->local_retention_ms, config->local_retention_bytes, covered};
     uint32_t count = expired_count(log, limits, wall_clock_ms, ret_asked);
+    /* A roll needs space, so the sealed segments go before it. */
+    if (count == log->segment_count && count > 1)
+        count--;
     *ret_rolls = count == log->segment_count;
     if (count == 0 || *ret_rolls || *ret_asked != NULL)
         return -1;
@@ -139,7 +142,10 @@ enum error log_removals_reserve(struct log *log, uint32_t count)
 static void removal_add(struct log *log, int64_t base_offset, bool is_renamed)
 {
     ASSERT(log->removal_count < log->removal_capacity);
-    int64_t delay_ms = log->config.file_delete_delay_ms > 0 ? log->config.file_delete_delay_ms : 0;
+    int64_t delay_ms = log->config.file_delete_delay_ms;
+    /* The bucket has these records, and a writer may be waiting for their space. */
+    if (delay_ms < 0 || (log_has_pieces(log) && base_offset < log->start_offset))
+        delay_ms = 0;
     log->removals[log->removal_count++] = (struct log_removal){
         .base_offset = base_offset,
         .due_ms = executor_monotonic_ms(log->executor) + delay_ms,

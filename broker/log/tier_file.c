@@ -13,6 +13,7 @@
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "base/reserve_file.h"
 
 #include <string.h>
 
@@ -187,9 +188,26 @@ static enum error store_run(const struct tier_store *store)
     return error == ERROR_NONE ? log_metadata_mark(place, &store->topic_id) : error;
 }
 
+/* The daemon fills the reserve again once the disk has room. */
+static bool reserve_take(struct storage *storage)
+{
+    struct storage_file *file = NULL;
+    uint64_t size = 0;
+    bool is_taken = storage_open(storage, RESERVE_FILE_NAME, STORAGE_WRITE, &file) == ERROR_NONE &&
+                    storage_size(file, &size) == ERROR_NONE && size > 0 &&
+                    storage_truncate(file, 0) == ERROR_NONE;
+    storage_close(file);
+    return is_taken;
+}
+
 void tier_store_run(struct tier_store *store)
 {
-    if (store->kind != TIER_STORE_NONE)
+    if (store->kind == TIER_STORE_NONE)
+        return;
+    store->error = store_run(store);
+    /* No segment can go before the list is stored, so a full disk would stay full. */
+    if ((store->error == ERROR_DISK_FULL || store->error == ERROR_DISK_QUOTA) &&
+        reserve_take(store->place.storage))
         store->error = store_run(store);
 }
 

@@ -234,10 +234,13 @@ void append_begin(struct partition *partition, struct partition_append *append)
     append->error = ERROR_NONE;
 }
 
-/* Into the queue, or among those that wait for the log. */
+/* Into the queue, or among those that wait for the log or for room on the disk. */
 static enum error admit(struct partition *partition, struct partition_append *append)
 {
     enum error error = check_state(partition, append);
+    /* A marker does not wait: the upload may be waiting for the end of its transaction. */
+    if (error == ERROR_NONE && append->marker == NULL && list_empty(&partition->queue.held))
+        error = tiering_admit(partition, append->size);
     append->is_held =
         error == ERROR_PENDING || (error == ERROR_NONE && !list_empty(&partition->queue.held));
     append->log_start_offset = partition->log != NULL ? log_start_offset(partition->log) : -1;

@@ -340,9 +340,12 @@ enum error queue_write_replica(struct partition *partition, struct partition_rep
     for (uint32_t i = 0; i < count; i++)
         batches[i] = &append->batches->facts[append->next + i];
     enum error error = write_begin(partition, batches, count);
-    if (error == ERROR_NONE)
-        partition->queue.replica = append;
-    return error;
+    if (error != ERROR_NONE)
+        return error;
+    partition->queue.replica = append;
+    for (uint32_t i = 0; i < partition->queue.count && i < count; i++)
+        tiering_note_copy(partition, batches[i]->header.size);
+    return ERROR_NONE;
 }
 
 /* They look for themselves whether they have to wait again. */

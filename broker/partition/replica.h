@@ -134,6 +134,7 @@ struct partition {
     bool visible_lags;      /* The log's visible point is yet to follow the high watermark. */
     bool aside_due;         /* What has the log's name is to be set aside before the log is made. */
     bool damage_stored;     /* The next open will find the damage. */
+    bool sheds_when_synced; /* Local retention waits for a sync. */
     bool retention_asked;   /* partition_retain_soon */
     bool inspecting;        /* Damage is being looked for, or stored. */
     uint32_t cuts_expected; /* Truncations that wait for a lowered recovery point. */
@@ -525,6 +526,10 @@ enum error tiering_get(struct piece_source *source, const struct log_piece *piec
 void tiering_consider(struct partition *partition);
 /* These three need the open log. */
 void tiering_opened(struct partition *partition);
+/* Before a leader takes a batch. PENDING: it waits for the upload to make room. DISK_FULL. */
+enum error tiering_admit(struct partition *partition, size_t bytes);
+/* Before a follower writes a batch. */
+void tiering_note_copy(struct partition *partition, size_t bytes);
 void tiering_prepare(struct partition *partition);
 /* Whether a follower that ends at `offset` is to begin behind the pieces. */
 bool tiering_spares_copy(const struct partition *partition, int64_t offset);

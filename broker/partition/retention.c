@@ -65,12 +65,11 @@ static bool files_remove_start(struct partition *partition)
 
 /* ---- rounds ---- */
 
-static bool has_retention(const struct partition_config *config)
+static bool has_retention(const struct partition *partition)
 {
-    const struct log_config *log = &config->log;
+    const struct log_config *log = &partition->topic->config.log;
     return (log->delete_enabled && (log->retention_ms >= 0 || log->retention_bytes >= 0)) ||
-           (log->remote_enabled &&
-            (log->local_retention_ms >= 0 || log->local_retention_bytes >= 0));
+           partition_has_local_limit(partition);
 }
 
 void retention_trimmed(struct partition *partition, const struct log_retained *retained,
@@ -115,7 +114,7 @@ static void retain(struct partition *partition)
     struct partition_table *table = partition->table;
     struct retention *retention = &table->retention;
     /* Unused since the start, and nothing to delete: there is nothing to open it for. */
-    bool has_work = partition->retention_asked || has_retention(&partition->topic->config);
+    bool has_work = partition->retention_asked || has_retention(partition);
     bool idle = partition->log == NULL && partition->lent.log == NULL &&
                 (!has_work || !partition_has_log(partition));
     idle = idle || partition->is_restoring;

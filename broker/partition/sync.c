@@ -52,6 +52,9 @@ static void sync_run(struct work *work)
 void partition_synced(struct partition *partition)
 {
     partition_tell(partition, PARTITION_NEWS_SYNCED);
+    if (partition->sheds_when_synced)
+        partition_retain_soon(partition);
+    partition->sheds_when_synced = false;
     partition_commit(partition);
     /* Records appended during the sync need one of their own: no later append may ask. */
     if (partition->table->closing)

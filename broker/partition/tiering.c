@@ -45,9 +45,41 @@ static bool has_pieces(const struct log *log)
     return log_local_start(log) > log_start_offset(log);
 }
 
+bool partition_has_local_limit(const struct partition *partition)
+{
+    const struct log_config *config = &partition->topic->config.log;
+    return config->remote_enabled &&
+           (config->local_retention_ms >= 0 || config->local_retention_bytes >= 0);
+}
+
+static bool may_shed(const struct partition *partition)
+{
+    const struct log_config *config = &partition->topic->config.log;
+    return partition->log != NULL && partition_has_local_limit(partition) &&
+           (config->local_retention_ms >= 0 ||
+            log_local_bytes(partition->log) > config->local_retention_bytes);
+}
+
+void partition_shed_soon(struct partition *partition)
+{
+    if (may_shed(partition))
+        partition_retain_soon(partition);
+}
+
+/* Pieces take the place of synced segments only, and not every durability syncs by itself. */
+static void sync_uploaded(struct partition *partition)
+{
+    int64_t synced = log_synced_offset(partition->log);
+    partition->sheds_when_synced = may_shed(partition) && synced < log_end_offset(partition->log) &&
+                                   synced < partition_uploaded(partition).end_offset;
+    if (partition->sheds_when_synced)
+        (void)partition_sync(partition); /* A failure was reported when it came. */
+}
+
 void tiering_prepare(struct partition *partition)
 {
     struct partition_tiers *tiers = partition->table->tiers;
+    sync_uploaded(partition);
     if (tiers != NULL &&
         (partition->topic->config.log.remote_enabled || has_pieces(partition->log)))
         tiers->prepare(tiers, partition, partition->log);
@@ -87,6 +119,47 @@ bool tiering_spares_copy(const struct partition *partition, int64_t offset)
     struct partition_uploaded uploaded = partition_uploaded(partition);
     return uploaded.start_offset <= log_start_offset(partition->log) &&
            uploaded.end_offset >= local_start;
+}
+
+/* ---- room on the disk ---- */
+
+enum error tiering_admit(struct partition *partition, size_t bytes)
+{
+    struct partition_table *table = partition->table;
+    if (table->tiers == NULL)
+        return ERROR_NONE;
+    enum error error = table->tiers->admit(table->tiers, bytes, partition->queue.bytes,
+                                           partition_has_local_limit(partition));
+    if (error != ERROR_NONE)
+        partition_shed_soon(partition);
+    if (error == ERROR_DISK_FULL)
+        partition_report(partition, REPORT_ERROR, "append_refused",
+                         "error=\"%s\" lost=nothing do=\"look at the upload in .health, lower "
+                         "local.retention.bytes, or free space\"",
+                         error_text(error));
+    return error;
+}
+
+void tiering_note_copy(struct partition *partition, size_t bytes)
+{
+    struct partition_tiers *tiers = partition->table->tiers;
+    if (tiers != NULL)
+        (void)tiers->admit(tiers, bytes, 0, false); /* A follower is never refused. */
+}
+
+static void resume_one(void *context, struct partition *partition)
+{
+    (void)context;
+    if (partition->log == NULL || list_empty(&partition->queue.held))
+        return;
+    appends_resume(partition);
+    queue_start(partition);
+}
+
+void partition_table_resume_appends(struct partition_table *table)
+{
+    if (table != NULL)
+        partition_table_each(table, resume_one, NULL);
 }
 
 /* ---- reading ---- */

@@ -39,6 +39,10 @@ struct partition_tiers {
     void (*catch_up)(struct partition_tiers *tiers, struct partition_catch_up *catch_up);
     /* partition_awaits_pieces has become true for a partition. */
     void (*awaited)(struct partition_tiers *tiers);
+    /* `bytes` are about to be written, behind `queued_bytes`. With `may_wait` it can return
+     * DISK_FULL, or PENDING: partition_table_resume_appends follows then. */
+    enum error (*admit)(struct partition_tiers *tiers, size_t bytes, size_t queued_bytes,
+                        bool may_wait);
 };
 
 /* NULL: there is no bucket any more, and pieces cannot be read. */
@@ -48,6 +52,15 @@ struct partition_uploaded partition_uploaded(const struct partition *partition);
 
 /* Retention looks at this partition soon, and not only in its next round. */
 void partition_retain_soon(struct partition *partition);
+
+/* Whether the topic is tiered and has a local limit. */
+bool partition_has_local_limit(const struct partition *partition);
+
+/* As partition_retain_soon, but only if the log is open and may be beyond its local limit. */
+void partition_shed_soon(struct partition *partition);
+
+/* Appends that wait for room on the disk try again. */
+void partition_table_resume_appends(struct partition_table *table);
 
 /* Moves the log start to the local start. The log is open. */
 void partition_drop_pieces(struct partition *partition);

@@ -7,6 +7,7 @@ foreach name : [
     'fixture_test',
     'manifest_test',
     'object_test',
+    'room_test',
     'rounds_test',
     'thinning_test',
     'tiers_test',

@@ -12,6 +12,7 @@
 #include "backup/object.h"
 #include "backup/tiers/damages.h"
 #include "backup/tiers/download.h"
+#include "backup/tiers/state.h"
 #include "base/assertion.h"
 #include "base/table.h"
 
@@ -29,6 +30,9 @@ enum {
     FILES_MAX = 256, /* Each holds a descriptor. */
     AHEAD_MAX = 16,
     RUNNING_BYTES_MAX = 256 << 20, /* Downloads are in memory. */
+    SPARE_PART = 3,                /* The cache's share of the space that records can spare. */
+    MARGIN_PART = 16, /* Of the disk: a little more than is left when it is almost full. */
+    LEAST_PART = 64,  /* Of the free space: a large disk that is almost full still has a cache. */
 };
 
 enum entry_state { ENTRY_QUEUED, ENTRY_RUNNING, ENTRY_READY, ENTRY_FAILED };
@@ -283,7 +287,19 @@ static bool is_kept(const struct entry *entry, enum claim claim, int64_t now)
 
 static int64_t limit_of(const struct cache *cache)
 {
-    return config_node_number(cache->backup->broker->config, "topicfs.backup.cache.bytes");
+    struct broker *broker = cache->backup->broker;
+    struct storage_space space;
+    int64_t limit = config_node_number(broker->config, "topicfs.backup.cache.bytes");
+    if (storage_space(broker->storage, &space) != ERROR_NONE)
+        return limit;
+    int64_t usable = (int64_t)space.free_bytes + cache->held_bytes - cache->running_bytes;
+    int64_t margin = (int64_t)(space.total_bytes / MARGIN_PART);
+    if (margin < room_margin_bytes(&space))
+        margin = room_margin_bytes(&space);
+    int64_t share = (usable - margin) / SPARE_PART;
+    if (share < usable / LEAST_PART)
+        share = usable / LEAST_PART;
+    return share < limit ? share : limit;
 }
 
 /* Closing a pinned file would free nothing, so it stays. */
@@ -298,6 +314,18 @@ static void shrink(struct cache *cache, enum claim claim, int64_t bytes_max, uin
         if (!is_kept(entry, claim, now) && !piece_file_is_pinned(entry->download.file))
             entry_drop(entry);
     }
+}
+
+void cache_give_way(struct cache *cache)
+{
+    /* Files that are being removed count neither as free nor as held. */
+    if (cache->held_count > 0 && cache->works == 0)
+        shrink(cache, CLAIM_READER, limit_of(cache), FILES_MAX);
+}
+
+bool cache_is_empty(const struct cache *cache)
+{
+    return cache->held_count == 0;
 }
 
 /* Pinned files that are not in use do not count: an open file that is not read would stop all other
@@ -377,7 +405,7 @@ static void tick(struct timer *timer)
             (entry->state == ENTRY_QUEUED && now - entry->used_ms >= ASKED_MS))
             entry_drop(entry);
     }
-    shrink(cache, CLAIM_READER, limit_of(cache), FILES_MAX);
+    cache_give_way(cache);
     damages_review(cache->backup);
     if (cache->running_count > 0 || !list_empty(&cache->queued) || !list_empty(&cache->failed))
         cache_wake(cache);

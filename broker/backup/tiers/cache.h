@@ -16,6 +16,10 @@ struct cache *cache_new(struct backup *backup);
 enum error cache_get(struct cache *cache, const struct log_piece *pieces, uint32_t count,
                      struct log_lookup *lookup, struct piece_file **ret_file, struct failure *why);
 
+/* Drops the pieces that exceed the cache's share of the free space, unless they are in use. */
+void cache_give_way(struct cache *cache);
+bool cache_is_empty(const struct cache *cache);
+
 /* After backup->is_stopped is set. Wakes all readers, and removes the files. */
 void cache_stop(struct cache *cache);
 bool cache_idle(const struct cache *cache);

@@ -26,7 +26,20 @@ struct tiers {
     /* leaders.c */
     struct timer leaders_timer;
     uint32_t leaders_catching_up;
+    /* room.c */
+    struct timer room_timer; /* Runs while writers wait. */
+    int64_t room_credit;     /* Bytes that may be written without a look at the disk. */
+    int64_t room_wanted;     /* The size of the last batch that had to wait. */
+    bool lacks_room;         /* A writer had to wait, and there was no room since. */
+    int64_t patience_ends_ms;
 };
+
+/* ---- room.c ---- */
+
+/* Writers wait rather than leave less than this free. */
+int64_t room_margin_bytes(const struct storage_space *space);
+enum error room_admit(struct partition_tiers *seam, size_t bytes, size_t queued_bytes,
+                      bool may_wait);
 
 /* ---- leaders.c ---- */
 

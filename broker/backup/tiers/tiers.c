@@ -6,6 +6,7 @@
 #include "backup/tiers/cache.h"
 #include "backup/tiers/state.h"
 #include "base/table.h"
+#include "catalog/notes.h"
 
 enum { LOADS_MAX = 8, UPKEEP_MS = 10000 };
 
@@ -142,13 +143,13 @@ static const struct manifest *manifest_current(struct tiers *tiers, struct parti
     struct followed *followed = uuid_is_zero(&head.id) ? NULL : followed_get(tiers, partition);
     if (followed == NULL)
         return NULL;
-    bool is_current = followed->manifest != NULL &&
-                      (followed->is_fresh || uuid_equals(&followed->manifest->head.id, &head.id));
+    bool is_fresh = followed->is_fresh;
+    bool is_current =
+        followed->manifest != NULL && uuid_equals(&followed->manifest->head.id, &head.id);
     followed->is_fresh = false;
-    if (is_current)
-        return followed->manifest;
-    load_ask(followed);
-    return NULL;
+    if (!is_current)
+        load_ask(followed);
+    return is_current || is_fresh ? followed->manifest : NULL;
 }
 
 /* ---- the seam ---- */
@@ -168,15 +169,14 @@ static bool drops_pieces(const struct backup *backup, const struct partition *pa
 static void prepare(struct partition_tiers *seam, struct partition *partition, struct log *log)
 {
     struct tiers *tiers = container_of(seam, struct tiers, seam);
-    const struct log_config *config = &partition_config(partition)->log;
     if (tiers->backup->is_stopped)
         return;
     if (drops_pieces(tiers->backup, partition))
         partition_drop_pieces(partition);
     /* A log that sheds no more must still follow, because the manifest's pieces may be replaced. */
-    bool follows = config->remote_enabled &&
-                   (config->local_retention_ms >= 0 || config->local_retention_bytes >= 0 ||
-                    log_local_start(log) > log_start_offset(log));
+    bool follows =
+        partition_has_local_limit(partition) || (partition_config(partition)->log.remote_enabled &&
+                                                 log_local_start(log) > log_start_offset(log));
     const struct manifest *manifest =
         follows || log_pieces_are_lost(log) ? manifest_current(tiers, partition) : NULL;
     if (manifest == NULL ||
@@ -198,11 +198,19 @@ static struct partition_uploaded uploaded(struct partition_tiers *seam,
     return (struct partition_uploaded){head.start_offset, head.end_offset, head.last_epoch};
 }
 
-/* New settings take effect at once, and not with the next round of retention. */
+/* New settings and new pieces take effect at once, and not with the next round of retention. */
 static void config_changed(struct catalog_watcher *watcher, enum catalog_resource resource,
                            struct slice name)
 {
     struct broker *broker = container_of(watcher, struct tiers, watcher)->backup->broker;
+    struct catalog_note note;
+    if (resource == CATALOG_RESOURCE_NOTE && catalog_note_of_name(name, &note) &&
+        note.partition >= 0) {
+        struct partition *partition =
+            partition_table_find_id(broker->partitions, &note.topic_id, note.partition);
+        if (partition != NULL)
+            partition_shed_soon(partition);
+    }
     const struct catalog_topic *topic =
         resource == CATALOG_RESOURCE_TOPIC ? catalog_topic_find(broker->catalog, name) : NULL;
     if (topic == NULL ||
@@ -226,11 +234,12 @@ static enum error tiers_make(struct backup *backup)
         memory_free(tiers);
         return ERROR_OUT_OF_MEMORY;
     }
-    *tiers = (struct tiers){.seam = {get, prepare, uploaded, adoption_catch_up, leaders_awaited},
-                            .backup = backup,
-                            .cache = cache,
-                            .watcher.config_changed = config_changed,
-                            .timer.fire = upkeep};
+    *tiers = (struct tiers){
+        .seam = {get, prepare, uploaded, adoption_catch_up, leaders_awaited, room_admit},
+        .backup = backup,
+        .cache = cache,
+        .watcher.config_changed = config_changed,
+        .timer.fire = upkeep};
     list_init(&tiers->loads_waiting);
     list_init(&tiers->adoptions_waiting);
     list_init(&tiers->adoptions_running);
@@ -248,6 +257,8 @@ static void tiers_stop(struct backup *backup)
     catalog_unwatch(backup->broker->catalog, &tiers->watcher);
     executor_timer_stop(backup->broker->executor, &tiers->timer);
     executor_timer_stop(backup->broker->executor, &tiers->leaders_timer);
+    executor_timer_stop(backup->broker->executor, &tiers->room_timer);
+    partition_table_resume_appends(backup->broker->partitions);
     for (struct followed *each = tiers->followed; each != NULL; each = each->hh.next)
         if (each->is_loading)
             manifest_load_cancel(&each->load);

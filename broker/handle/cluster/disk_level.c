@@ -8,12 +8,16 @@ enum {
     FULL_PART_OF_SMALL_DISK = 16 /* A 16th. */
 };
 
-enum disk_level disk_level_of(uint64_t total_bytes, uint64_t free_bytes, enum disk_level before)
+uint64_t disk_full_bytes(uint64_t total_bytes)
 {
     uint64_t full = total_bytes / FULL_PART_OF_SMALL_DISK;
+    return full < FULL_BYTES ? full : FULL_BYTES;
+}
+
+enum disk_level disk_level_of(uint64_t total_bytes, uint64_t free_bytes, enum disk_level before)
+{
+    uint64_t full = disk_full_bytes(total_bytes);
     uint64_t almost = total_bytes / ALMOST_FULL_PART;
-    if (full > FULL_BYTES)
-        full = FULL_BYTES;
     if (before == DISK_FULL)
         full *= 2;
     if (before != DISK_HAS_ROOM)

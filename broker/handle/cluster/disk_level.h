@@ -8,6 +8,9 @@
 
 enum disk_level { DISK_HAS_ROOM, DISK_ALMOST_FULL, DISK_FULL };
 
+/* With fewer free bytes a disk of this size is full. */
+uint64_t disk_full_bytes(uint64_t total_bytes);
+
 /* Almost full: less than 5 % is free. Full: less than 16 MiB, or a 16th of a small disk. `before`
  * is what it counted as until now: it stays so until a bit more is free. */
 enum disk_level disk_level_of(uint64_t total_bytes, uint64_t free_bytes, enum disk_level before);
