@@ -47,6 +47,7 @@ def operations_of(sample: Sample) -> set[str]:
         found.add("finish")
     if sample.writes_in_two_pieces():  # See test_waits_for_program.
         found.add("abandon")
+        found.add("write_refused")  # It needs a rule that changes between the pieces: tests/fs/guard_test.c.
     return found
 
 
