@@ -97,6 +97,9 @@ int main(int argc, char **argv)
                                      RD_KAFKA_V_VALUE(value, (size_t)size),
                                      RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
                                      RD_KAFKA_V_END) == RD_KAFKA_RESP_ERR_NO_ERROR;
+        /* librdkafka also aborts a transaction whose AddPartitionsToTxn was lost. The coordinator
+         * knows of none then, and its INVALID_TXN_STATE is fatal. */
+        sent = rd_kafka_flush(client, TIMEOUT_MS) == RD_KAFKA_RESP_ERR_NO_ERROR && sent;
         int committed = sent && number % 4 != 3 && commit(client);
         if (!committed)
             abort_it(client);

@@ -331,6 +331,33 @@ static void a_revocation_ends_open_files(void **state)
 }
 
 /* With root_squash the owner is a user like any other. */
+static void half_a_line_is_not_stored_after_a_refusal(void **state)
+{
+    static const char *const paths[] = {"orders/0", "orders/.all"};
+    struct kernel kernel;
+    struct principals *principals = begin(&kernel, *state);
+    fixture_raise_level(*state);
+    rule(&kernel, "TOPIC LITERAL orders ALLOW READ * User:ann\n");
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        fuse_ino_t node;
+        size_t count;
+        struct fuse_file_info info;
+        rule(&kernel, "TOPIC LITERAL orders ALLOW WRITE * User:ann\n");
+        assert_int_equal(kernel_path(&kernel, paths[i], &node), 0);
+        assert_int_equal(kernel_open(&kernel, node, O_WRONLY | O_APPEND, &info), 0);
+        assert_int_equal(kernel_write(&kernel, node, &info, "whole\nha", &count), 0);
+        rule(&kernel, "remove TOPIC LITERAL orders ALLOW WRITE * User:ann\n");
+        assert_int_equal(kernel_write(&kernel, node, &info, "lf\n", &count), EACCES);
+        rule(&kernel, "TOPIC LITERAL orders ALLOW WRITE * User:ann\n");
+        kernel_release(&kernel, node, &info);
+        kernel_forget(&kernel, node);
+    }
+    assert_int_equal(kernel_append(&kernel, "orders/0", "last\n"), 0);
+    assert_int_equal(kernel_cat(&kernel, "orders/0", text, sizeof text), 0);
+    assert_string_equal(text, "one\nwhole\nwhole\nlast\n");
+    end(&kernel, principals);
+}
+
 static void the_owner_can_be_squashed(void **state)
 {
     struct kernel kernel;
@@ -376,6 +403,7 @@ int main(void)
         WITH_BROKER(a_refusal_names_the_rule),
         WITH_BROKER(failures_of_others_are_no_attribute),
         WITH_BROKER(a_revocation_ends_open_files),
+        WITH_BROKER(half_a_line_is_not_stored_after_a_refusal),
         WITH_BROKER(the_owner_can_be_squashed),
         WITH_BROKER(the_other_node_checks_too),
     };
