@@ -47,7 +47,6 @@ def operations_of(sample: Sample) -> set[str]:
         found.add("finish")
     if sample.writes_in_two_pieces():  # See test_waits_for_program.
         found.add("abandon")
-        found.add("write_refused")  # It needs a rule that changes between the pieces: tests/fs/guard_test.c.
     return found
 
 
@@ -55,6 +54,8 @@ def test_recipes(table: dict[str, set[str]]) -> None:
     check("each recipe is for a kind in the table", sorted(recipes.RECIPES.keys() - table.keys()))
     for kind, operations in table.items():
         tried = {operation for sample in recipes.RECIPES.get(kind, []) for operation in operations_of(sample)}
+        if kind in ("partition", "all"):
+            tried.add("write_refused")  # It needs a rule that changes within a line: tests/fs/guard_test.c.
         check(f"each operation of the kind {kind} is in a recipe", sorted(operations - tried))
     manual = " ".join(MANUAL.read_text().split())
     check("the manual states each exception", [quote for quote in recipes.EXCEPTIONS if quote not in manual])
