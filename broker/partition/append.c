@@ -234,15 +234,29 @@ void append_begin(struct partition *partition, struct partition_append *append)
     append->error = ERROR_NONE;
 }
 
+/* The upload may be waiting for the end of a transaction. So a marker does not wait for room,
+ * except behind a batch of its own producer. */
+static bool waits_behind_held(struct partition *partition, const struct partition_append *append)
+{
+    if (append->marker == NULL || !partition_has_local_limit(partition))
+        return !list_empty(&partition->queue.held);
+    list_for_each(link, &partition->queue.held)
+    {
+        const struct partition_append *held = container_of(link, struct partition_append, link);
+        if (held->facts.header.producer_id == append->marker->producer_id)
+            return true;
+    }
+    return false;
+}
+
 /* Into the queue, or among those that wait for the log or for room on the disk. */
 static enum error admit(struct partition *partition, struct partition_append *append)
 {
     enum error error = check_state(partition, append);
-    /* A marker does not wait: the upload may be waiting for the end of its transaction. */
     if (error == ERROR_NONE && append->marker == NULL && list_empty(&partition->queue.held))
         error = tiering_admit(partition, append->size);
     append->is_held =
-        error == ERROR_PENDING || (error == ERROR_NONE && !list_empty(&partition->queue.held));
+        error == ERROR_PENDING || (error == ERROR_NONE && waits_behind_held(partition, append));
     append->log_start_offset = partition->log != NULL ? log_start_offset(partition->log) : -1;
     if (!append->is_held)
         return error == ERROR_NONE ? take(partition, append) : error;

@@ -150,7 +150,7 @@ void tiering_note_copy(struct partition *partition, size_t bytes)
 static void resume_one(void *context, struct partition *partition)
 {
     (void)context;
-    if (partition->log == NULL || list_empty(&partition->queue.held))
+    if (partition->log == NULL || partition->queue.held_bytes == 0)
         return;
     appends_resume(partition);
     queue_start(partition);

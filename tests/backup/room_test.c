@@ -3,6 +3,7 @@
 #include "backup/fixture.h"
 #include "backup/tiers/state.h"
 #include "base/reserve_file.h"
+#include "handle/produce_fixture.h"
 
 #include <cmocka.h>
 #include <stdlib.h>
@@ -132,6 +133,40 @@ static void writers_are_refused_in_the_end_and_leave_room(void **state)
     assert_int_equal(seam->admit(seam, 100, 0, true), ERROR_NONE);
 }
 
+static void appended(struct partition_append *append)
+{
+    (void)append;
+}
+
+/* The upload needs the end of the transaction, and the writer needs the upload. */
+static void a_marker_passes_a_waiting_writer(void **state)
+{
+    struct fixture *f = *state;
+    struct backup_producer producer = backup_node_producer(f->node, "id");
+    (void)backup_node_produce_in(f->node, &producer, "t", 0, "open");
+    leave_room(f);
+    file_make(f, "more", 2 * (size_t)ROOM_BYTES);
+    backup_node_run(f->node, SETTLE_MS);
+    backup_node_enter(f->node)->tiers->room_credit = 0; /* Or it would not ask the disk yet. */
+    struct buffer *batch = batch_make_idempotent(1, producer.id + 1, 0, 0);
+    struct partition_append append = {.batch = batch->data,
+                                      .size = batch->size,
+                                      .facts.offsets_in_order = true,
+                                      .acks = -1,
+                                      .timeout_ms = 60000,
+                                      .done = appended};
+    assert_int_equal(batch_header_read(batch->data, batch->size, &append.facts.header), ERROR_NONE);
+    partition_append(partition_of(f, 0), &append);
+    backup_node_end(f->node, &producer, true);
+    backup_node_run(f->node, 1000);
+    assert_true(append.is_held);
+    assert_int_equal(backup_node_offsets(f->node, "t", 0).last_stable_offset, 2);
+    partition_append_cancel(&append);
+    backup_node_run(f->node, 1000);
+    assert_int_equal(append.error, ERROR_INTERRUPTED);
+    buffer_unref(batch);
+}
+
 static void a_full_disk_frees_itself(void **state)
 {
     struct fixture *f = *state;
@@ -169,6 +204,7 @@ int main(void)
         WITH_DEFAULTS(new_pieces_free_the_disk_at_once),
         WITH_DEFAULTS(a_writer_waits_for_a_slow_upload),
         WITH_DEFAULTS(writers_are_refused_in_the_end_and_leave_room),
+        WITH_DEFAULTS(a_marker_passes_a_waiting_writer),
         WITH_DEFAULTS(a_full_disk_frees_itself),
         WITH_DEFAULTS(the_cache_gives_way_to_records),
     };
