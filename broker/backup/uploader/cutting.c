@@ -11,7 +11,9 @@ enum {
     HELD_BYTES_MAX = 128 << 20,
     /* A long backlog goes up in several changes, so that a restart loses little. */
     JOB_PIECES_MAX = 64,
-    JOB_MS = 2000
+    JOB_MS = 2000,
+    YIELD_BYTES_MIN = 4 << 20,
+    YIELD_MS = 1000
 };
 
 struct upload_put {
@@ -227,13 +229,24 @@ static bool wants_more(const struct upload_job *job)
            (job->is_flush || job->left_bytes >= uploader->piece_bytes);
 }
 
+/* Partitions with an even load fill their pieces together. Hashing them all at once would take
+ * every processor from the producers. The end of the other piece gives this job its next turn. */
+static bool yields(const struct upload_job *job)
+{
+    const struct uploader *uploader = job->entry->uploader;
+    int64_t backlog = job->entry->backlog_bytes;
+    return uploader->puts > 0 && list_empty(&job->puts) && backlog >= YIELD_BYTES_MIN &&
+           backlog < 2 * uploader->piece_bytes &&
+           executor_monotonic_ms(uploader->executor) < job->begun_ms + YIELD_MS;
+}
+
 static bool may_cut(const struct upload_job *job)
 {
     struct uploader *uploader = job->entry->uploader;
     /* The gate lets no further cleaning begin, so the log stays as it is from then on. */
     if (job->is_whole && partition_is_being_cleaned(job->entry->partition))
         return false;
-    if (uploader->cuts == CUTS_MAX || uploader->puts == PUTS_MAX ||
+    if (uploader->cuts == CUTS_MAX || uploader->puts == PUTS_MAX || yields(job) ||
         (uploader->puts > 0 && uploader->held_bytes + uploader->piece_bytes > HELD_BYTES_MAX))
         return false;
     if (rate_is_unlimited(uploader->copy_rate) ||
