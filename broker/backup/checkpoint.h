@@ -35,7 +35,7 @@ struct checkpoint_row {
     int32_t last_epoch;
     struct manifest_head manifest; /* It ends at or below the last stable offset. */
     bool is_behind;                /* The partition had more records, or may have had. */
-    uint32_t first_tail;           /* Its extents in older tails do not count. */
+    uint32_t first_tail;           /* The row's extents in older tails do not count. */
     uint32_t span_count;           /* Rows have their spans one after the other. */
 };
 

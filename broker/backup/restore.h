@@ -50,7 +50,7 @@ enum restore_state {
     RESTORE_CANCELLED /* By the operator, or by the error in `failure`. */
 };
 
-/* Of the running job, or else of the last one, in the whole cluster. */
+/* The progress of the running job in the whole cluster, or else of the last job. */
 struct restore_progress {
     enum restore_state state;
     struct checkpoint_name checkpoint;

@@ -89,7 +89,7 @@ static struct asked *asked_new(struct segment *segment)
     copy->largest_timestamp_offset = segment->largest_timestamp_offset;
     copy->largest_timestamp_known = segment->largest_timestamp_known;
     uint8_t *at = asked->copied;
-    if (segment->is_piece) { /* Its entries never change, and the reference keeps them. */
+    if (segment->is_piece) { /* A piece's indexes never change; the reference keeps them. */
         copy->offsets = segment->offsets;
         copy->times = segment->times;
         copy->lines = segment->lines;

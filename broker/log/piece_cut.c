@@ -21,7 +21,7 @@ struct log_cut {
     struct arena arena;
     struct log_slice slices[CUT_SEGMENTS_MAX];
     uint32_t slice_count;
-    size_t size;                 /* Of the slices. The last batch may be cut short. */
+    size_t size;                 /* Bytes in the slices. The last batch may be cut short. */
     struct log_aborted *aborted; /* In the arena, as are the next two. */
     uint32_t aborted_count;
     struct epoch_entry *epochs;

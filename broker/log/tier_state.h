@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a log knows of its pieces. Only broker/log includes it.
+/* The state of a log's pieces. Only broker/log includes it.
  *
  * log->start_offset and log->start_text are those of the local start, so code that works on
  * segments needs no notion of pieces. The pieces' text is counted back from there. */

@@ -69,8 +69,8 @@ struct marking {
     struct uuid generation;
     struct mark *marks;
     uint32_t count;
-    uint32_t first;        /* Of the step under way. */
-    struct mark *previous; /* Of the last round, sorted. */
+    uint32_t first;        /* The first mark of the running step. */
+    struct mark *previous; /* The last round's marks, sorted. */
     uint32_t previous_count;
     bool holds;
     struct request *request; /* The step under way; NULL: none. */
@@ -116,7 +116,7 @@ struct entry {
 struct round_node {
     int32_t id;
     bool has_failed, takes_part, holds;
-    struct client_request *request; /* Of the step under way. */
+    struct client_request *request; /* The request of the running step. */
 };
 
 enum round_stage { ROUND_HOLD, ROUND_GROUPS, ROUND_RECORDS, ROUND_SAVE };

@@ -31,7 +31,7 @@ enum {
     AHEAD_MAX = 16,
     RUNNING_BYTES_MAX = 256 << 20, /* Downloads are in memory. */
     SPARE_PART = 3,                /* The cache's share of the space that records can spare. */
-    MARGIN_PART = 16, /* Of the disk: a little more than is left when it is almost full. */
+    MARGIN_PART = 16, /* The cache leaves 1/16 of the disk free, so it is not almost full. */
     LEAST_PART = 64,  /* Of the free space: a large disk that is almost full still has a cache. */
 };
 
