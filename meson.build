@@ -52,7 +52,7 @@ endif
 
 # Each room is a static library that may use only the rooms named in its dependencies; its unit tests
 # link just those, so an upward call does not link.
-rooms = ['base', 'record', 'schema', 'wire', 'log', 'partition', 'catalog', 'group', 'transaction', 'share', 'secure', 'handle', 'client', 'backup', 's3', 'net', 'http', 'registry', 'page', 'tools']
+rooms = ['base', 'record', 'schema', 'wire', 'log', 'partition', 'catalog', 'group', 'transaction', 'share', 'secure', 'handle', 'client', 'foreign', 'backup', 's3', 'login', 'net', 'http', 'registry', 'page', 'tools']
 foreach room : rooms
     if import('fs').exists('broker' / room / 'meson.build')
         subdir('broker' / room)

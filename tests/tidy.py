@@ -43,6 +43,9 @@ MAY_INCLUDE = {
     "handle": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure"},
     "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "share", "handle"},
+    # The client's back end for a cluster that the process is no node of.
+    "foreign": {"base", "record", "wire", "partition", "catalog", "handle", "client"},
+    "login": {"base", "wire", "secure", "s3"},
     "backup": {"base", "record", "wire", "log", "partition", "catalog", "transaction", "handle",
                "group", "client"},
     # The buckets of the real world.
@@ -60,10 +63,10 @@ MAY_INCLUDE = {
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
            "page", "schema", "registry"},
     # A client of any Kafka cluster: a program of its own, and the connection of `topicfs backup`.
-    "tools": {"base", "wire", "secure"},
+    "tools": {"base", "wire", "secure", "login"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page",
-               "schema", "registry", "backup", "s3", "tools"},
+               "schema", "registry", "backup", "s3", "tools", "foreign", "login"},
 }
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.
@@ -74,7 +77,7 @@ FS_TABLE_OF_KINDS = "fs/kinds/kinds.h"
 
 # Rooms that run in the simulator: no thread, lock, clock, socket or file but through the seams.
 SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "share", "catalog",
-             "handle", "client", "backup", "replicate/core", "replicate/recovery"}
+             "handle", "client", "foreign", "backup", "replicate/core", "replicate/recovery"}
 OUTSIDE_WORLD = re.compile(
     r"#include <(pthread|threads|time|unistd|fcntl|dirent|poll|uv|raft|semaphore|signal"
     r"|sys/(socket|stat|time|mman|uio|epoll|random|eventfd|file)|netinet/\w+|arpa/\w+)(\.h|/.*)>")

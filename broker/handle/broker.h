@@ -23,6 +23,7 @@ struct catch_up;
 struct cluster_view;
 struct enrolment_lane;
 struct fetch_sessions;
+struct foreign;
 struct formation;
 struct group_coordinator;
 struct membership;
@@ -69,6 +70,7 @@ struct broker {
     struct replica_sessions *replica_sessions;    /* handle/replica_session.h; NULL: no replicas. */
     struct registry *registry;                    /* registry/registry.h */
     struct share_leader *share_leader;            /* share/leader.h; NULL: no share groups. */
+    struct foreign *foreign;                      /* client/foreign.h; NULL: this is a node. */
     struct backup_service *backup;     /* handle/cluster/backup_service.h; NULL: no bucket. */
     struct producer_ids *producer_ids; /* handle/producer_ids.h; made by broker_follow_catalog. */
     /* The node's configuration in force: static, and over it what was altered while running. Given

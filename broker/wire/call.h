@@ -40,6 +40,9 @@ struct call {
     const char *host; /* Borrowed until done. */
     uint16_t port;
     enum call_channel channel;
+    /* 0: the channel's shared connection. Calls with another number have a connection of their own,
+     * because a Kafka broker answers in order and one request that waits holds up all others. */
+    uint32_t lane;
     const struct api *api;
     int16_t version;
     const void *body;   /* struct <api>_request; what it points to is borrowed until done. */
@@ -50,7 +53,8 @@ struct call {
      * NETWORK: the connection went before the answer came; REQUEST_TIMED_OUT: no answer in time:
      * both may have been carried out. CLOSING, INTERRUPTED (call_cancel),
      * CLUSTER_AUTHORIZATION_FAILED, INCONSISTENT_CLUSTER_ID (a node of another cluster is there),
-     * OUT_OF_MEMORY, MALFORMED (the answer). */
+     * OUT_OF_MEMORY, MALFORMED (the answer). From a foreign cluster also SASL_AUTHENTICATION_FAILED
+     * and UNSUPPORTED_VERSION: both were not carried out. */
     enum error error;
     void *response;       /* struct <api>_response in the arena; NULL on error. */
     struct buffer *frame; /* What its slices point into. */

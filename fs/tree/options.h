@@ -25,7 +25,8 @@ struct mount_options {
     bool removes_empty_only; /* rmdir=empty: a topic with records is not deleted by rmdir(2). */
     bool covers;             /* nonempty: mounted over whatever lies in the directory. */
     bool notifies;           /* inotify=on: watchers hear of records of clients and other nodes. */
-    int8_t carriage;         /* crlf=strip|keep: enum carriage. */
+    bool counts_sizes; /* sizes: stat(2) reads the records of a cluster that is not topicfs. */
+    int8_t carriage;   /* crlf=strip|keep: enum carriage. */
     int64_t
         write_timeout_ms; /* timeo=SECONDS: how long a write waits for its commit. Default 30. */
 };

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How a client reaches a cluster: the properties of librdkafka and of Java's clients, and the TLS
+ * and SASL that they ask for.
+ *
+ *   login_new -> login_read, login_set ... -> login_finish -> login_greet, from any threads
+ *
+ * Errors are INVALID_CONFIG or OUT_OF_MEMORY, with words that name the file, line and key. */
+#ifndef BROKER_LOGIN_LOGIN_H
+#define BROKER_LOGIN_LOGIN_H
+
+#include "secure/greeting.h"
+
+struct login;
+
+/* NULL: out of memory. */
+struct login *login_new(void);
+/* Accepts NULL. No greeting is under way. */
+void login_free(struct login *login);
+
+/* A file of either kind; it may be a pipe. Later properties replace earlier ones. */
+enum error login_read(struct login *login, const char *file, struct failure *failure);
+/* "KEY=VALUE". */
+enum error login_set(struct login *login, const char *pair, struct failure *failure);
+
+/* Checks the properties together, and reads the stores that they name. It starts no thread, and the
+ * process may fork and leave its directory afterwards. */
+enum error login_finish(struct login *login, struct failure *failure);
+
+/* By librdkafka's main name of the key, or Java's if librdkafka has none. NULL: it is not set. */
+const char *login_value(const struct login *login, const char *key);
+
+/* Returns the code of greeting->failure. */
+enum error login_greet(struct login *login, struct greeting *greeting);
+
+#endif

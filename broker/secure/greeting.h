@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The beginning of a client's connection to a broker: TLS and the login. broker/login carries it
+ * out. It blocks, so a link runs it on a thread of its own. */
+#ifndef BROKER_SECURE_GREETING_H
+#define BROKER_SECURE_GREETING_H
+
+#include "base/error.h"
+
+#include <stdint.h>
+
+struct tls_session;
+
+struct greeting {
+    int descriptor;   /* Connected and non-blocking. It stays the caller's; shutdown(2) ends a wait.
+                       */
+    const char *host; /* As it was advertised: for the certificate's name, and for Kerberos. */
+    uint16_t port;
+    int64_t timeout_ms;
+
+    /* Results. */
+    struct tls_session *tls; /* The caller's after a success. NULL: the bytes are clear. */
+    int64_t lifetime_ms; /* The broker closes the connection at a request after that; 0: never. */
+    /* NETWORK, REQUEST_TIMED_OUT: another attempt may succeed. SASL_AUTHENTICATION_FAILED: the
+     * login or a certificate was refused, by either side. The words name no secret. */
+    struct failure failure;
+};
+
+#endif
