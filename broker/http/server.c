@@ -243,24 +243,13 @@ static void *serve(void *argument)
     return NULL;
 }
 
-/* evhttp switches a socket's events several times for each request. With the list of changes only
- * the result reaches epoll. */
-static struct event_base *base_new(void)
-{
-    struct event_config *config = event_config_new();
-    if (config == NULL)
-        return NULL;
-    (void)event_config_set_flag(config, EVENT_BASE_FLAG_EPOLL_USE_CHANGELIST);
-    struct event_base *base = event_base_new_with_config(config);
-    event_config_free(config);
-    return base;
-}
-
 static bool events_open(struct http_server *server)
 {
     const struct http_limits *limits = &server->options.limits;
     event_set_log_callback(library_reported);
-    server->base = base_new();
+    /* Not with libevent's list of changes: it removes a socket from epoll after its close, when
+     * the number may be another thread's, and a child process may still hold the socket. */
+    server->base = event_base_new();
     if (server->base == NULL)
         return false;
     server->http = evhttp_new(server->base);
