@@ -39,7 +39,7 @@ mkdir "$bucket"
 cluster_open 3
 cluster_start topicfs.audit=false min.insync.replicas=1 "${STEADY_LEADERS[@]}" "topicfs.backup.url=$bucket" \
     topicfs.backup.interval.ms=200 topicfs.backup.piece.bytes=30000 topicfs.backup.cache.bytes=200000 \
-    log.retention.check.interval.ms=100
+    log.retention.check.interval.ms=100 topicfs.balance.enable=false
 one=$(mount_of 1)
 mkdir "$one/t" "$one/single"
 check 'a topic becomes tiered' wait_for 20 make_tiered t
@@ -149,7 +149,9 @@ third=$((6 - leader - follower))
 there=$(mount_of "$third")
 echo true > "$there/t/.config/unclean.leader.election.enable"
 echo 2 > "$there/t/.config/replication.factor"
-wait_for 30 isr_is_full t 0 2
+# Two replicas may be in sync while the third is still listed.
+has_two_replicas() { [[ $(info_column t 0 3) == ?,? ]] && isr_is_full t 0 2; }
+check 'the topic is down to two replicas' wait_for 30 has_two_replicas
 ahead=$(settled leader_of t 0)
 behind=$(info_column t 0 3 | tr , '\n' | grep -vx "$ahead")
 member_stop "$behind"
@@ -163,10 +165,17 @@ check 'and serves them' wait_for 30 has_first 14000
 member_start "$ahead"
 check 'the old leader follows it' wait_for 30 isr_is_full t 0 2
 
-# ---- a node without the bucket ----
+# ---- a node without the bucket, which leads nothing after its stop ----
 
-member_stop "$holder"
-member_start "$holder" topicfs.backup.url=
-names_it() { grep -q "^backup fails.*node $holder.*without topicfs.backup.url" "$(mount_of "$1")/.health"; }
-for number in 1 2 3; do check "node $number names a node without the bucket" wait_for 20 names_it "$number"; done
+spare=$((holder % 3 + 1))
+# Whether .health of $1 nodes names it.
+is_named_by() {
+    [ "$(grep -l "^backup fails.*node $spare.*without topicfs.backup.url" "$TEST_DIR"/[123]/mount/.health | wc -l)" = "$1" ]
+}
+member_stop "$spare"
+member_start "$spare" topicfs.backup.url=
+check 'every node names a node without the bucket' wait_for 10 is_named_by 3
+member_stop "$spare"
+member_start "$spare"
+check 'until it has the bucket again' wait_for 10 is_named_by 0
 finish

@@ -93,7 +93,7 @@ static void was_put(struct bucket_request *request)
     opening->last_ms = opening->base->name.time_ms;
     memcpy(opening->last_key, request->key, sizeof opening->last_key);
     if (!rounds->round.is_torn)
-        backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, NULL);
+        backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, &rounds->telling.setting);
     finish(rounds, true);
 }
 
@@ -165,7 +165,7 @@ static void assemble(struct rounds *rounds)
     }
     if (error != ERROR_NONE || (round->next == NULL && list_empty(&rounds->telling.saves))) {
         if (error == ERROR_NONE && !round->is_torn)
-            backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, NULL);
+            backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, &rounds->telling.setting);
         finish(rounds, error == ERROR_NONE);
         return;
     }

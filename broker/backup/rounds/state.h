@@ -154,6 +154,8 @@ struct telling {
     int32_t asked_id;   /* A new controller is asked at once. */
     struct list saves;  /* struct rounds_save by task.link. */
     int64_t sent_bytes; /* Of all nodes; -1: not known. */
+    /* A wrong setting of another node. It stays this node's trouble when its own work succeeds. */
+    struct failure setting;
 };
 
 struct rounds {

@@ -119,6 +119,8 @@ static void node_tell(void *context, const struct catalog_node *node)
 {
     struct rounds *rounds = context;
     const struct backup_status *status = &rounds->backup->service.status;
+    const struct failure *why =
+        status->round.code != ERROR_NONE ? &status->round : &rounds->telling.setting;
     if (node->fenced && node->id != rounds->broker->node_id)
         return;
     /* Without memory the node hears of the next round. */
@@ -133,12 +135,35 @@ static void node_tell(void *context, const struct catalog_node *node)
     body->current_ms = status->current_ms;
     body->whole_ms = status->whole_ms;
     body->checkpoint = arena_copy(&request->arena, slice_of(status->checkpoint));
-    body->round_error_code = error_to_kafka(status->round.code);
-    body->round_error_message = arena_copy(&request->arena, slice_of(status->round.where));
+    body->round_error_code = error_to_kafka(why->code);
+    body->round_error_message = arena_copy(&request->arena, slice_of(why->where));
     request->target = client_to_node(node->id);
     request->should_retry = client_never_retry;
     if (!slice_is_null(body->checkpoint) && !slice_is_null(body->round_error_message))
         client_gather_send(request, TELL_MS);
+}
+
+/* A round asks only the nodes that lead something, but any node may lead the next moment. */
+static void settings_judge(struct rounds *rounds, bool is_all)
+{
+    struct telling *telling = &rounds->telling;
+    struct failure found = {0};
+    list_for_each(link, &telling->gather.requests)
+    {
+        const struct client_request *request = container_of(link, struct client_request, link);
+        const struct backup_round_response *response = request->response;
+        if (response != NULL && response->is_final && found.code == ERROR_NONE)
+            (void)failure_because(&found, ERROR_INVALID_CONFIG,
+                                  "node %d cannot save its partitions: %.*s",
+                                  request->target.node_id, SLICE_PRINT(response->error_message));
+    }
+    if ((found.code == ERROR_NONE && !is_all) || strcmp(found.where, telling->setting.where) == 0)
+        return;
+    telling->setting = found;
+    telling->is_due = true;
+    enum error shown = rounds->backup->service.status.troubles[BACKUP_JOB_CHECKPOINTS].code;
+    if (shown == ERROR_NONE || shown == ERROR_INVALID_CONFIG)
+        backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, &found);
 }
 
 static void told(struct client_gather *gather)
@@ -156,6 +181,8 @@ static void told(struct client_gather *gather)
     }
     if (is_all)
         saves_progress(rounds, sent_bytes, left_bytes);
+    if (rounds_is_controller(rounds))
+        settings_judge(rounds, is_all);
     client_gather_done(gather);
     rounds->telling.is_running = false;
     if (rounds->telling.is_due)
@@ -191,6 +218,7 @@ static void asked(struct client_request *request)
                               "the controller, node %d, writes no checkpoints: %.*s",
                               request->target.node_id, (int)response->error_message.size,
                               (const char *)response->error_message.data);
+        rounds->telling.setting = *round;
         backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, round);
     }
     client_request_done(request);
@@ -221,8 +249,9 @@ static void ask(struct rounds *rounds)
     client_request_start(request, TELL_MS);
 }
 
-static void status_take(struct backup_status *status, const struct backup_round_request *body)
+static void status_take(struct rounds *rounds, const struct backup_round_request *body)
 {
+    struct backup_status *status = &rounds->backup->service.status;
     struct slice why = body->round_error_message;
     /* A new controller may know less than the last one has told. */
     if (body->current_ms > 0)
@@ -236,6 +265,11 @@ static void status_take(struct backup_status *status, const struct backup_round_
     if (body->round_error_code != 0)
         (void)failure_because(&status->round, error_from_kafka(body->round_error_code), "%.*s",
                               (int)why.size, (const char *)why.data);
+    /* Waiting does not mend a setting, so every node names it before the backup is old. */
+    bool is_setting = status->round.code == ERROR_INVALID_CONFIG;
+    rounds->telling.setting = is_setting ? status->round : (struct failure){0};
+    if (is_setting || (status->round.code == ERROR_NONE && body->current_ms > 0))
+        backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, &rounds->telling.setting);
 }
 
 void status_handle(struct rounds *rounds, struct request *request)
@@ -246,14 +280,7 @@ void status_handle(struct rounds *rounds, struct request *request)
         if (body->round_id != 0)
             marking_end(rounds, body->round_id);
         if (!rounds_is_controller(rounds))
-            status_take(&rounds->backup->service.status, body);
-        if (body->round_error_code == 0 && body->current_ms > 0 && !rounds_is_controller(rounds))
-            backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, NULL);
-        /* Waiting does not mend a setting, so every node names it before the backup is old. */
-        if (body->round_error_code == error_to_kafka(ERROR_INVALID_CONFIG) &&
-            !rounds_is_controller(rounds))
-            backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS,
-                           &rounds->backup->service.status.round);
+            status_take(rounds, body);
         rounds->telling.heard_ms = rounds_now_ms(rounds);
         response->sent_bytes = rounds->marking.sent_bytes + uploader_uploaded_bytes(rounds->backup);
         response->left_bytes = rounds->marking.left_bytes;

@@ -122,7 +122,7 @@ static void finish(struct tails *tails, enum error error, const struct failure *
     if (error != ERROR_INTERRUPTED &&
         (error != ERROR_NONE || tails->count > 0 || !rounds_is_controller(rounds)))
         backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS,
-                       error == ERROR_NONE ? NULL : &failure);
+                       error == ERROR_NONE ? &rounds->telling.setting : &failure);
     log_lookup_end(&tails->lookup);
     buffer_unref(tails->object);
     memory_free(tails->extents);
