@@ -55,10 +55,11 @@ choose_port
 check_said 'a cluster that is not there is named' 1 "gave up.*$BOOTSTRAP" "$(ask status --timeout 1)"
 
 # ---- saving and looking ----
-start_node "${settings[@]}" "listeners=PLAINTEXT://$BOOTSTRAP,SASL_PLAINTEXT://$users" super.users=User:ANONYMOUS \
+# Later checks take the last checkpoint by `now` for this node's newest, however slow the machine is.
+start_node "${settings[@]}" topicfs.backup.interval.ms=3600000 "listeners=PLAINTEXT://$BOOTSTRAP,SASL_PLAINTEXT://$users" \
     'listener.name.sasl_plaintext.plain.sasl.jaas.config=PlainLoginModule required user_ann="secret";' \
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer topicfs.insecure=true \
-    group.initial.rebalance.delay.ms=0
+    super.users=User:ANONYMOUS group.initial.rebalance.delay.ms=0
 mkdir "$MOUNT"/{orders,old,tiered,payments,gone}
 echo true > "$MOUNT/tiered/.config/remote.storage.enable"
 seq 5000 > "$MOUNT/tiered/0"

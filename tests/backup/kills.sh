@@ -8,7 +8,7 @@ limit_seconds=$((180 + KILLS * 30))
 . "$(dirname "$0")/s3_server.sh"
 needs kcat cc pkg-config
 
-ports=() pids=() producers=() seen=()
+ports=() pids=() producers=() seen=() prepared=
 partitions=(plain/0 plain/1 tiered/0 pairs/0 pairs/1)
 settings=("topicfs.backup.url=s3://$S3_BUCKET/kills" topicfs.backup.interval.ms=200 topicfs.backup.piece.bytes=32768
     log.retention.check.interval.ms=500 log.cleaner.backoff.ms=500)
@@ -56,7 +56,11 @@ transactions_go_on() {
 
 has_new_checkpoint() {
     checkpoint=$(timeout 5 sed -n 's/^checkpoint \([0-9].*\)/\1/p' "$kafka/.cluster/backup")
-    [[ -n $checkpoint && $checkpoint != *-torn && " ${seen[*]} " != *" $checkpoint "* ]]
+    [[ -n $checkpoint && $checkpoint != *-torn && $checkpoint > $prepared && " ${seen[*]} " != *" $checkpoint "* ]]
+}
+
+save() {
+    timeout 120 "$TOPICFS" backup now --bootstrap-server "$original"
 }
 
 # dump BROKERS TOPIC/PARTITION ISOLATION
@@ -121,6 +125,7 @@ for setting in tiered/remote.storage.enable=true tiered/local.retention.bytes=1 
     echo "${setting#*=}" > "$kafka/${name%/*}/.config/${name#*/}" || fail "$setting is set"
 done
 check 'the topics are made' wait_for 30 known_everywhere
+prepared=$(save) || fail 'the topics are saved' # Older checkpoints may lack a partition.
 for id in 1 2; do
     "$TEST_DIR/transactional_producer" "$original" pairs 2 "writer-$id" > "$TEST_DIR/told.$id" 2> "$TEST_DIR/errors.$id" &
     producers+=($!)
@@ -156,7 +161,7 @@ no_transaction_is_open() {
 }
 committed=$(cat "$TEST_DIR"/told.[12] | grep -c committed)
 check "the original has its $committed transactions" wait_for 60 no_transaction_is_open
-last=$(timeout 120 "$TOPICFS" backup now --bootstrap-server "$original" | grep -oE '[0-9]{8}-[0-9]{6}-[0-9]{3}-[0-9a-f]{4}' | tail -n 1)
+last=$(save)
 check 'the backup is sound' timeout 300 "$TOPICFS" backup verify "s3://$S3_BUCKET/kills"
 for place in "${partitions[@]}"; do dump "$original" "$place" uncommitted > "$TEST_DIR/original.${place/\//-}"; done
 check_equal 'the original has every tiered record' $((KILLS * (RECORDS / KILLS / 4 + 1))) "$(wc -l < "$TEST_DIR/original.tiered-0")"

@@ -60,7 +60,7 @@ stop_node
 
 # ---- the server hangs ----
 
-node_options=(-o timeo=1)
+node_options=(-o timeo=600)
 start
 s3_proxy 'hang?method=GET&match=pieces' > /dev/null
 has_asked() { [ "$(s3_proxy faults)" -gt 0 ]; }
@@ -69,8 +69,12 @@ cat "$MOUNT/big/0" > /dev/null &
 reader=$!
 wait_for 10 has_asked
 kill "$reader"
-wait "$reader" 2> /dev/null
-check_not 'a reader is killed before its time is over' grep -q /pieces/ "$MOUNT/.errors"
+has_ended() { ! kill -0 "$reader" 2> /dev/null; }
+check 'a reader is killed before its time is over' wait_for 10 has_ended
+check_not 'which is no error' grep -q /pieces/ "$MOUNT/.errors"
+stop_node
+node_options=(-o timeo=1)
+start
 check_error 'a read fails after timeo' 'Input/output error' cat "$MOUNT/big/0"
 check 'and .errors names the object' grep -q 'big/0.*/pieces/.*has not arrived' "$MOUNT/.errors"
 check 'records are taken meanwhile' append_line "$MOUNT/big/0" newest
