@@ -34,6 +34,18 @@ static void add_one(void *context, const struct api *api)
                                                    .max_version = api->version_max};
 }
 
+/* Other clients are not told of our own requests: some index an array by the key, and Confluent's
+ * brokers use the same numbers. */
+static void each_advertised(const struct api_versions_request *body,
+                            void (*each)(void *context, const struct api *api), void *context)
+{
+    handle_each_supported(each, context);
+    if (!slice_equals_text(body->client_software_name, "topicfs"))
+        return;
+    each(context, api_find(API_TEXT_READ));
+    each(context, api_find(API_TEXT_STAT));
+}
+
 /* KIP-511: [a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])? */
 static bool software_name_valid(struct slice name)
 {
@@ -79,7 +91,7 @@ void handle_api_versions(struct request *request)
     const struct api_versions_request *body = request->body;
     struct api_versions_response *response = request_response(request);
     uint32_t count = 0;
-    handle_each_supported(count_one, &count);
+    each_advertised(body, count_one, &count);
     if (response != NULL)
         response->api_keys =
             arena_allocate_array(&request->arena, count, sizeof *response->api_keys);
@@ -97,7 +109,7 @@ void handle_api_versions(struct request *request)
         request_fail(request);
         return;
     }
-    handle_each_supported(add_one, response);
+    each_advertised(body, add_one, response);
     ASSERT(response->api_keys_count == count);
     response->finalized_features_epoch = catalog_applied_index(request->broker->catalog);
     request_complete(request);

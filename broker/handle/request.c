@@ -20,13 +20,11 @@
 #include "wire/api_replica_fetch.h"
 #include "wire/api_restore_topic.h"
 #include "wire/api_store_batch.h"
-#include "wire/api_text_read.h"
-#include "wire/api_text_stat.h"
 
 /* Who may ask. */
 enum audience {
     FOR_CLIENTS, /* Everybody; advertised. Of the others a client learns nothing. */
-    FOR_ANYBODY, /* The handshake, and `topicfs backup`. */
+    FOR_ANYBODY, /* The handshake, `topicfs backup` and `topicfs mount`. */
     FOR_GUESTS,  /* Whoever proved the cluster's token. */
     FOR_NODES    /* Members of the cluster. */
 };
@@ -117,6 +115,8 @@ static const struct handler_row rows[] = {
     {API_ADD_RAFT_VOTER, handle_add_raft_voter, FOR_CLIENTS, 0},
     {API_REMOVE_RAFT_VOTER, handle_remove_raft_voter, FOR_CLIENTS, 0},
     {API_BACKUP, handle_backup, FOR_ANYBODY, 0},
+    {API_TEXT_READ, handle_text_read, FOR_ANYBODY, 0},
+    {API_TEXT_STAT, handle_text_stat, FOR_ANYBODY, 0},
     {API_PEER_HELLO, handle_peer_hello, FOR_ANYBODY, 0},
     {API_PEER_PROOF, handle_peer_proof, FOR_ANYBODY, 0},
     {API_PROPOSE, handle_propose, FOR_NODES, offsetof(struct propose_response, error_code)},
@@ -131,10 +131,8 @@ static const struct handler_row rows[] = {
      offsetof(struct store_batch_response, error_code)},
     {API_BACKUP_ROUND, handle_backup_round, FOR_NODES,
      offsetof(struct backup_round_response, error_code)},
-    {API_TEXT_READ, handle_text_read, FOR_NODES, offsetof(struct text_read_response, error_code)},
     {API_GROUP_TAKEOVER, handle_group_takeover, FOR_NODES,
      offsetof(struct group_takeover_response, error_code)},
-    {API_TEXT_STAT, handle_text_stat, FOR_NODES, offsetof(struct text_stat_response, error_code)},
     {API_RESTORE_TOPIC, handle_restore_topic, FOR_NODES,
      offsetof(struct restore_topic_response, error_code)},
 };

@@ -37,6 +37,16 @@ static void what_is_served_is_advertised(void **state)
     }
 }
 
+static void only_our_own_client_is_told_of_text(void **state)
+{
+    struct exchange exchange;
+    const struct api_versions_response *answer = ask(*state, &exchange, 4, "topicfs");
+    assert_true(answer->api_keys[answer->api_keys_count - 3].api_key < API_KEY_OWN_MIN);
+    assert_int_equal(answer->api_keys[answer->api_keys_count - 2].api_key, API_TEXT_READ);
+    assert_int_equal(answer->api_keys[answer->api_keys_count - 1].api_key, API_TEXT_STAT);
+    exchange_done(&exchange);
+}
+
 /* KIP-511: a name is letters and digits, with - and . inside. */
 static void odd_software_names_are_refused(void **state)
 {
@@ -65,6 +75,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(what_is_served_is_advertised),
+        WITH_BROKER(only_our_own_client_is_told_of_text),
         WITH_BROKER(odd_software_names_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

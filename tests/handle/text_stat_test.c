@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* TextStat: how far a partition reaches, where places are, and waiting for stable storage. */
 #include "handle/broker_fixture.h"
+#include "secure/acl.h"
+#include "wire/api_text_read.h"
 #include "wire/api_text_stat.h"
 
 #include <cmocka.h>
@@ -105,12 +107,87 @@ static void a_sync_is_waited_for(void **state)
     exchange_done(&asking.exchange);
 }
 
+static void as_ann(struct exchange *exchange)
+{
+    exchange->request.requester.principal = slice_of("User:ann");
+    exchange->request.requester.client_host = slice_of("/10.0.0.7");
+    exchange->request.requester.listener_name = "OUTSIDE";
+    exchange->request.requester.peer_node_id = PEER_CLIENT;
+}
+
+/* The answer to a client that looks for `count` places of one kind, with the value 1. */
+static struct text_stat_response_place_answer ann_looks(struct broker_fixture *f, int8_t kind,
+                                                        uint32_t count, enum error expected)
+{
+    struct asking asking;
+    begin(f, &asking);
+    as_ann(&asking.exchange);
+    asking.partition.places_count = count;
+    for (uint32_t i = 0; i < count; i++)
+        asking.places[i] = (struct text_stat_request_place){kind, 1};
+    const struct text_stat_response_partition_answer *answer = run(f, &asking);
+    assert_kafka_error(answer->error_code, expected);
+    struct text_stat_response_place_answer place = answer->places[0];
+    exchange_done(&asking.exchange);
+    return place;
+}
+
+static void ann_reads(struct broker_fixture *f, struct uuid topic_id, enum error expected)
+{
+    struct exchange exchange;
+    struct text_read_request *body = exchange_begin(f, &exchange, API_TEXT_READ, 0);
+    as_ann(&exchange);
+    body->topic_id = topic_id;
+    body->leader_epoch = -1;
+    body->max_bytes = 1000;
+    const struct text_read_response *answer = exchange_run(f, &exchange);
+    assert_kafka_error(answer->error_code, expected);
+    assert_int_equal(answer->records.data.size > 0, expected == ERROR_NONE);
+    exchange_done(&exchange);
+}
+
+static void a_client_gets_what_its_rights_allow(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct asking asking;
+    fixture_raise_level(f);
+    struct uuid id = fixture_topic(f, "orders", 1)->id;
+    fixture_append(f, "orders", 0, 3, -1);
+    fixture_set(f, "authorizer.class.name",
+                "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    fixture_set(f, "super.users", "User:root");
+    ann_looks(f, 0, 1, ERROR_TOPIC_AUTHORIZATION_FAILED);
+
+    fixture_allow_ann(f, ACL_TOPIC, "orders", ACL_DESCRIBE);
+    assert_int_equal(ann_looks(f, 0, 1, ERROR_NONE).offset, 1);
+    assert_int_equal(ann_looks(f, 0, 1, ERROR_NONE).position, 0);
+    ann_looks(f, 1, 1, ERROR_TOPIC_AUTHORIZATION_FAILED);
+    ann_looks(f, 0, 3, ERROR_INVALID_REQUEST);
+    ann_reads(f, id, ERROR_TOPIC_AUTHORIZATION_FAILED);
+    begin(f, &asking)->sync = true;
+    as_ann(&asking.exchange);
+    const struct text_stat_response *synced = exchange_run(f, &asking.exchange);
+    assert_kafka_error(synced->error_code, ERROR_TOPIC_AUTHORIZATION_FAILED);
+    exchange_done(&asking.exchange);
+
+    fixture_allow_ann(f, ACL_TOPIC, "orders", ACL_READ);
+    assert_true(ann_looks(f, 0, 1, ERROR_NONE).position > 0);
+    assert_int_equal(ann_looks(f, 1, 2, ERROR_NONE).offset, 2);
+    ann_reads(f, id, ERROR_NONE);
+
+    struct catalog_command trash = {
+        .kind = CATALOG_TOPIC_TRASH, .topic_id = id, .deleted_by = slice_of("ann")};
+    assert_int_equal(fixture_propose(f, &trash).error, ERROR_NONE);
+    ann_reads(f, id, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(a_partition_is_measured),
         WITH_BROKER(places_are_found),
         WITH_BROKER(a_sync_is_waited_for),
+        WITH_BROKER(a_client_gets_what_its_rights_allow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TextRead: a node that has no replica of a partition reads its file from the leader, as whole
+/* TextRead: a mount that has no replica of a partition reads its file from the leader, as whole
  * batches straight from the segment. */
 #include "base/memory.h"
 #include "handle/handlers.h"
-#include "handle/security/access.h"
+#include "handle/nodes/text_partition.h"
 #include "partition/tiering.h"
 #include "wire/api_text_read.h"
 
@@ -144,11 +144,9 @@ void handle_text_read(struct request *request)
     }
     request->drop_response = text_read_drop;
     response->records.data = SLICE_EMPTY;
-    struct partition *partition = partition_table_find_id(request->broker->partitions,
-                                                          &body->topic_id, body->partition_index);
-    enum error error = partition == NULL ? ERROR_UNKNOWN_TOPIC_OR_PARTITION : ERROR_NONE;
-    if (!access_allows_id(request, ACL_READ, &body->topic_id))
-        error = ERROR_TOPIC_AUTHORIZATION_FAILED;
+    struct partition *partition = NULL;
+    enum error error =
+        text_partition_find(request, ACL_READ, &body->topic_id, body->partition_index, &partition);
     if (body->position < 0 || body->max_bytes <= 0)
         error = ERROR_INVALID_REQUEST;
     if (error == ERROR_NONE)

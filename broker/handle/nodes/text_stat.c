@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TextStat: what a node that has no replica of a partition must know of its file, from the leader;
+/* TextStat: what a mount that has no replica of a partition must know of its file, from the leader;
  * and, for its fsync(2), that everything there is committed and on stable storage. */
 #include "base/assertion.h"
 #include "handle/handlers.h"
-#include "handle/security/access.h"
+#include "handle/nodes/text_partition.h"
 #include "partition/tiering.h"
 #include "wire/api_text_stat.h"
 
 enum { PLACE_OFFSET, PLACE_BEFORE_END, PLACE_TIME, PLACE_COMMITTED };
 
-enum { SYNC_WAIT_MS_MAX = 600000 };
+enum { SYNC_WAIT_MS_MAX = 600000, CLIENT_PLACES_MAX = 2 };
 
 /* Waits for the partition of a request with Sync. */
 struct text_sync {
@@ -159,6 +159,29 @@ static bool is_unsettled(const struct broker *broker, struct partition *partitio
             partition_epoch_start(partition) > answer->high_watermark);
 }
 
+/* A count of records reads them. */
+static enum acl_operation right_needed(const struct request *request,
+                                       const struct text_stat_request_partition *asked)
+{
+    for (uint32_t i = 0; text_is_for_client(request) && i < asked->places_count; i++)
+        if (asked->places[i].kind == PLACE_BEFORE_END)
+            return ACL_READ;
+    return ACL_DESCRIBE;
+}
+
+/* The distance of two places is the length of a record. A client that may not read learns only
+ * whether a place is at the end, which the lag needs. */
+static void positions_hide(const struct request *request, const struct uuid *topic_id,
+                           struct text_stat_response_partition_answer *answer)
+{
+    if (answer->places_count == 0 || !text_is_for_client(request) ||
+        access_allows_id(request, ACL_READ, topic_id))
+        return;
+    for (uint32_t i = 0; i < answer->places_count; i++)
+        if (answer->places[i].position != answer->text_end)
+            answer->places[i].position = answer->text_start;
+}
+
 static bool answer_partition(struct request *request, const struct uuid *topic_id,
                              const struct text_stat_request_partition *asked, int64_t *first_end,
                              struct text_stat_response_partition_answer *answer)
@@ -172,13 +195,15 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
     answer->places_count = asked->places_count;
     for (uint32_t i = 0; i < answer->places_count; i++)
         text_stat_response_place_answer_init(&answer->places[i]);
-    struct partition *partition =
-        partition_table_find_id(request->broker->partitions, topic_id, asked->partition_index);
-    enum error error = partition == NULL ? ERROR_UNKNOWN_TOPIC_OR_PARTITION
-                                         : partition_check_leader(partition, -1);
     const struct text_stat_request *body = request->body;
-    if (!access_allows_id(request, ACL_DESCRIBE, topic_id))
-        error = ERROR_TOPIC_AUTHORIZATION_FAILED;
+    struct partition *partition = NULL;
+    enum error error = text_partition_find(request, right_needed(request, asked), topic_id,
+                                           asked->partition_index, &partition);
+    if (error == ERROR_NONE && text_is_for_client(request) &&
+        asked->places_count > CLIENT_PLACES_MAX)
+        error = ERROR_INVALID_REQUEST;
+    if (error == ERROR_NONE)
+        error = partition_check_leader(partition, -1);
     if (error == ERROR_NONE) {
         struct piece_watch watch = piece_watch_begin(request->broker->partitions, &request->lookup);
         error = stat_fill(partition, body->read_uncommitted ? LOG_VIEW_ALL : LOG_VIEW_COMMITTED,
@@ -186,6 +211,7 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
         if (piece_watch_miss(&watch) != NULL && request_bucket_wait_ms(request) >= BUCKET_WAIT_MS &&
             piece_watch_leave(&watch, NULL))
             error = ERROR_REQUEST_TIMED_OUT;
+        positions_hide(request, topic_id, answer);
     }
     answer->unsettled = error == ERROR_NONE && is_unsettled(request->broker, partition, answer);
     answer->error_code = error_to_kafka(error);
@@ -295,14 +321,15 @@ static void sync_cancel(struct request *request)
     sync_end(request->handler_state, ERROR_INTERRUPTED);
 }
 
-/* The partition of a request with Sync; NULL: it does not name one alone, or it is not here. */
-static struct partition *sync_partition(struct request *request)
+/* A request with Sync names one partition. */
+static enum error sync_partition_find(struct request *request, struct partition **ret_partition)
 {
     const struct text_stat_request *body = request->body;
     if (body->topics_count != 1 || body->topics[0].partitions_count != 1)
-        return NULL;
-    return partition_table_find_id(request->broker->partitions, &body->topics[0].topic_id,
-                                   body->topics[0].partitions[0].partition_index);
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    return text_partition_find(request, text_is_for_client(request) ? ACL_WRITE : ACL_DESCRIBE,
+                               &body->topics[0].topic_id,
+                               body->topics[0].partitions[0].partition_index, ret_partition);
 }
 
 static void sync_start(struct request *request)
@@ -310,15 +337,13 @@ static void sync_start(struct request *request)
     const struct text_stat_request *body = request->body;
     struct text_stat_response *response = request->response;
     struct text_sync *sync = arena_allocate(&request->arena, sizeof *sync);
-    struct partition *partition = sync_partition(request);
+    struct partition *partition = NULL;
     struct log *log;
-    enum error error = ERROR_NONE;
     if (sync == NULL) {
         request_fail(request);
         return;
     }
-    if (partition == NULL)
-        error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    enum error error = sync_partition_find(request, &partition);
     if (error == ERROR_NONE)
         error = partition_check_leader(partition, -1);
     if (error == ERROR_NONE)
@@ -352,7 +377,7 @@ static bool history_answer(struct request *request)
     const struct text_stat_request *body = request->body;
     struct text_stat_response *response = request->response;
     const struct broker *broker = request->broker;
-    if (body->history_keys_count == 0 || broker->history == NULL)
+    if (body->history_keys_count == 0 || broker->history == NULL || text_is_for_client(request))
         return true;
     response->history = broker->history_copy(broker->history, body->history_keys,
                                              body->history_keys_count, &request->arena);

@@ -6,6 +6,7 @@
 #include "handle/security/quota_entity.h"
 #include "wire/api_fetch.h"
 #include "wire/api_share_fetch.h"
+#include "wire/api_text_read.h"
 
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -333,6 +334,9 @@ void quotas_charge(struct request *request)
     if (request->api->key == API_SHARE_FETCH && request->response != NULL)
         charge(quotas, request, QUOTA_CONSUMER_BYTES,
                (double)share_fetched_bytes(request->response));
+    if (request->api->key == API_TEXT_READ && request->response != NULL)
+        charge(quotas, request, QUOTA_CONSUMER_BYTES,
+               (double)records_bytes(&((struct text_read_response *)request->response)->records));
     charge_time(quotas, request);
     if (request->throttle_ms > 0 && request->response != NULL && request->api->throttle_at >= 0)
         memcpy((uint8_t *)request->response + request->api->throttle_at, &request->throttle_ms,
