@@ -84,6 +84,7 @@ static enum error port_open(struct node *node)
 {
     const struct settings *settings = node->settings;
     struct net_listener_options listeners[ENDPOINTS_MAX];
+    ASSERT(settings->listener_count > 0 || settings->backup_files != NULL);
     enum error error = certificates_open(settings, &node->certificates, &node->failure);
     if (error == ERROR_NONE)
         error = access_settings_check(settings, &node->failure);
