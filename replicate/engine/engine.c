@@ -106,6 +106,9 @@ static enum error submission_start(struct engine *engine, struct catalog_proposa
     int status = raft_apply(&engine->raft, &submission->apply, &buffer, 1, submission_done);
     raft_set_capacity_threshold(&engine->raft, 0);
     if (status != 0) {
+        /* Without memory libraft may give up after it has counted the entry, and perhaps freed the
+         * buffer. That cannot be undone (legacy.c, legacyHandleUpdateEntries). */
+        ASSERT(raft_last_index(&engine->raft) < index);
         raft_free(buffer.base);
         memory_free(submission);
         return error_of_raft(status);
@@ -266,7 +269,9 @@ static void ready_look(struct engine *engine)
         if (engine->barrier_sent || engine->settled_term == term)
             return;
         engine->barrier_term = term;
+        uint64_t last = raft_last_index(&engine->raft);
         engine->barrier_sent = raft_barrier(&engine->raft, &engine->barrier, barrier_done) == 0;
+        ASSERT(engine->barrier_sent || raft_last_index(&engine->raft) == last);
         return;
     }
     if (engine->ready != NULL && raft_state(&engine->raft) == RAFT_FOLLOWER &&

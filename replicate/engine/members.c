@@ -184,7 +184,10 @@ void changes_turn(struct engine *engine)
             return;
         struct engine_change *change = container_of(link, struct engine_change, link);
         engine->change = change;
+        uint64_t last = raft_last_index(&engine->raft);
         int status = change_start(engine, change);
+        /* libraft cannot undo an entry that it has taken half-way: see submission_start. */
+        ASSERT(status != RAFT_NOMEM || raft_last_index(&engine->raft) == last);
         if (status != 0 && engine->change == change) {
             engine->change = NULL;
             change_end(engine, change, error_of_raft(status));
