@@ -115,22 +115,47 @@ static bool add_bucket_need(void *context, const struct catalog_topic *topic)
     return true;
 }
 
+static bool user_topic_find(void *context, const struct catalog_topic *topic)
+{
+    bool *is_found = context;
+    *is_found = topic->name[0] != '_';
+    return !*is_found;
+}
+
+/* An empty cluster beside another cluster's backup is how a restore begins. With topics of its own
+ * the same state is a fault, because nothing saves them. */
+static bool awaits_restore(const struct broker *broker, const struct failure *trouble)
+{
+    bool has_topics = false;
+    if (strncmp(trouble->where, BACKUP_OF_STRANGER, strlen(BACKUP_OF_STRANGER)) != 0)
+        return false;
+    catalog_topic_each(broker->catalog, user_topic_find, &has_topics);
+    return !has_topics;
+}
+
 void backup_write_health(struct text *text, const struct broker *broker)
 {
     if (broker->backup == NULL) {
         catalog_topic_each(broker->catalog, add_bucket_need, &(struct bucket_need){text, broker});
         return;
     }
+    bool waits = false;
     for (enum backup_job job = 0; job < BACKUP_JOBS; job++) {
         const struct failure *trouble = &broker->backup->status.troubles[job];
         if (trouble->code == ERROR_NONE)
             continue;
-        text_add(text, "backup fails: %s, on node %d: ", backup_job_name(job), broker->node_id);
+        if (awaits_restore(broker, trouble)) {
+            waits = true;
+            text_add(text, "backup waits: this cluster is empty, and ");
+        } else {
+            text_add(text, "backup fails: %s, on node %d: ", backup_job_name(job), broker->node_id);
+        }
         add_cause(text, trouble);
         text_add(text, "\n");
     }
     add_damages(text, broker);
-    add_age(text, broker);
+    if (!waits)
+        add_age(text, broker);
 }
 
 void backup_write_file(struct text *text, const struct broker *broker)

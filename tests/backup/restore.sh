@@ -69,6 +69,9 @@ for node in 1 2 3; do
     mv "$TEST_DIR/$node/data" "$TEST_DIR/$node/lost"
 done
 cluster_start "${cluster_settings[@]}"
+for node in 1 2 3; do
+    check "new node $node tells of the backup" wait_for 20 grep -q '^backup waits: .*topicfs backup restore' "$(mount_of "$node")/.health"
+done
 mkdir "$one/orders"
 
 # Without its pieces the restore stays unfinished for as long as the test wants.

@@ -70,11 +70,34 @@ static void an_old_backup_is_a_fault(void **state)
     f->broker.backup = NULL;
 }
 
+static void the_backup_of_another_cluster_is_no_fault_of_an_empty_one(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct bucket bucket = {.url = "s3://b/p"};
+    struct backup_service service = {.status = {.bucket = &bucket}};
+    struct text text = {0};
+    service.status.started_ms = executor_wall_clock_ms(f->broker.executor) - 10 * MINUTE_MS;
+    (void)failure_because(&service.status.troubles[BACKUP_JOB_ACCESS], ERROR_INVALID_CONFIG,
+                          BACKUP_OF_STRANGER "x");
+    f->broker.backup = &service;
+    backup_write_health(&text, &f->broker);
+    assert_string_equal(text.bytes,
+                        "backup waits: this cluster is empty, and " BACKUP_OF_STRANGER "x\n");
+    text_done(&text);
+    f->broker.backup = NULL;
+    (void)fixture_topic(f, "orders", 1);
+    f->broker.backup = &service;
+    expect(f, backup_write_health, "backup fails: access, on node 1: the prefix");
+    expect(f, backup_write_health, "backup behind");
+    f->broker.backup = NULL;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(without_a_bucket_there_is_nothing_to_tell),
         WITH_BROKER(an_old_backup_is_a_fault),
+        WITH_BROKER(the_backup_of_another_cluster_is_no_fault_of_an_empty_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

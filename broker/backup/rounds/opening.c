@@ -151,8 +151,8 @@ static void refuse_prefix(struct rounds *rounds, const struct surveyed_generatio
         cluster_name_shown(&generation->cluster_name, &generation->cluster_id);
     struct failure failure = {0};
     (void)failure_because(&failure, ERROR_INVALID_CONFIG,
-                          "the prefix has the backup of cluster %s: restore it with `topicfs "
-                          "backup restore`, or use another prefix",
+                          BACKUP_OF_STRANGER
+                          "%s: restore it with `topicfs backup restore`, or use another prefix",
                           stranger->is_damaged ? "(unknown)" : name.text);
     backup_survey_done(&rounds->opening.survey);
     rounds->opening.is_final = true;

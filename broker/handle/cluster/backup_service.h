@@ -30,6 +30,9 @@ static inline const char *backup_job_name(enum backup_job job)
     return names[job];
 }
 
+/* Begins the reason on every node of a cluster that has found only another cluster's backup. */
+#define BACKUP_OF_STRANGER "the prefix has the backup of cluster "
+
 /* A piece that a reader has found missing or damaged, and that its partition still lists. */
 struct backup_damage {
     struct backup_damage *next;
