@@ -76,10 +76,13 @@ recovery_dep = declare_dependency(link_with: recovery_library, dependencies: [re
 
 # Sockets to other nodes, and the thread that serves them.
 peer_library = static_library('peer', files(
+    'peer/client.c',
     'peer/dial.c',
+    'peer/greeter.c',
     'peer/hello.c',
     'peer/link.c',
     'peer/lookup.c',
+    'peer/node.c',
     'peer/peers.c',
     'peer/stream.c',
 ),

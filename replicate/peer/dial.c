@@ -6,6 +6,8 @@
  *                 ^  |       lookup, connect and handshake each in time
  *                 '--' the next address
  *
+ * A client has GREET (greeter.c) in place of the last three.
+ *
  * No byte behind the last answer is read: it is the next owner's. */
 #include "base/assertion.h"
 #include "replicate/peer/hello.h"
@@ -26,10 +28,21 @@ enum {
     USER_TIMEOUT_MS = 5000,    /* Bytes not acknowledged so long: the other end is gone. */
     KEEPALIVE_IDLE_S = 5,
     KEEPALIVE_INTERVAL_S = 2,
-    KEEPALIVE_COUNT = 3
+    KEEPALIVE_COUNT = 3,
+    /* A client's link may be slow, and lose packets for some seconds. */
+    CLIENT_CONNECT_TIMEOUT_MS = 4000,
+    CLIENT_PATIENCE = 4 /* Multiplies the times of the user timeout and of keepalive. */
 };
 
-enum dial_state { DIAL_LOOKUP, DIAL_CONNECT, DIAL_HELLO, DIAL_PROOF, DIAL_ENCRYPT, DIAL_CLOSED };
+enum dial_state {
+    DIAL_LOOKUP,
+    DIAL_CONNECT,
+    DIAL_HELLO,
+    DIAL_PROOF,
+    DIAL_ENCRYPT,
+    DIAL_GREET,
+    DIAL_CLOSED
+};
 
 /* One attempt at one address; its own block, because libuv lets go of it later. */
 struct attempt {
@@ -52,6 +65,7 @@ struct dial {
     int descriptor; /* -1: none. */
     struct hello hello;
     struct tls_session *tls; /* ENCRYPT */
+    struct greeter *greeter; /* GREET */
     uint8_t out[HELLO_FRAME_BYTES_MAX];
     size_t out_size;
     size_t out_sent;
@@ -91,11 +105,21 @@ static void dial_free(struct dial *dial)
     dial->state = DIAL_CLOSED;
     if (dial->lookup != NULL)
         lookup_cancel(dial->lookup);
+    if (dial->greeter != NULL)
+        greeter_cancel(dial->greeter);
     tls_session_free(dial->tls);
     attempt_end(dial, false);
     peers_timer_stop(dial->peers, &dial->deadline);
     hello_done(&dial->hello);
     memory_free(dial);
+}
+
+const char *dial_waits_for(const struct dial *dial)
+{
+    if (dial->state == DIAL_LOOKUP)
+        return "its name was not found in time";
+    return dial->state == DIAL_CONNECT ? "it did not accept a connection in time"
+                                       : "it accepts connections and did not answer in time";
 }
 
 void dial_cancel(struct dial *dial)
@@ -328,11 +352,44 @@ static void dial_receive(struct dial *dial)
     dial_answered(dial, slice_from(dial->in + 4, dial->in_size - 4));
 }
 
+/* ---- a client's greeting ---- */
+
+static void greeted(void *context, const struct greeting *greeting)
+{
+    struct dial *dial = context;
+    enum error error = greeting->failure.code;
+    dial->greeter = NULL;
+    dial->descriptor = greeting->descriptor;
+    if (error == ERROR_NONE) {
+        dial->tls = greeting->tls;
+        *dial->options.ret_lifetime_ms = greeting->lifetime_ms;
+        dial_succeed(dial);
+        return;
+    }
+    bool is_kept = error == ERROR_SASL_AUTHENTICATION_FAILED || error == ERROR_OUT_OF_MEMORY;
+    dial_fail(dial, is_kept ? error : ERROR_LEADER_NOT_AVAILABLE, "%s",
+              greeting->failure.where[0] != '\0' ? greeting->failure.where : error_text(error));
+}
+
+/* The greeting has a deadline of its own. */
+static void dial_greet(struct dial *dial)
+{
+    dial->greeter =
+        greeter_start(dial->peers, dial->descriptor, dial->host, dial->options.port, greeted, dial);
+    if (dial->greeter == NULL) {
+        dial_fail(dial, ERROR_OUT_OF_MEMORY, "%s", error_text(ERROR_OUT_OF_MEMORY));
+        return;
+    }
+    dial->state = DIAL_GREET;
+    attempt_end(dial, true);
+    peers_timer_stop(dial->peers, &dial->deadline);
+}
+
 /* ---- TCP ---- */
 
 static void connect_next(struct dial *dial);
 
-static void options_set(int descriptor)
+static void options_set(int descriptor, int patience)
 {
     const struct {
         int level;
@@ -340,10 +397,10 @@ static void options_set(int descriptor)
         int value;
     } options[] = {
         {IPPROTO_TCP, TCP_NODELAY, 1},
-        {IPPROTO_TCP, TCP_USER_TIMEOUT, USER_TIMEOUT_MS},
+        {IPPROTO_TCP, TCP_USER_TIMEOUT, USER_TIMEOUT_MS * patience},
         {SOL_SOCKET, SO_KEEPALIVE, 1},
-        {IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_IDLE_S},
-        {IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S},
+        {IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_IDLE_S * patience},
+        {IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S * patience},
         {IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_COUNT},
     };
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
@@ -372,6 +429,10 @@ static void connected(struct dial *dial)
         return;
     }
     dial->refused = false;
+    if (peers_are_clients(dial->peers)) {
+        dial_greet(dial);
+        return;
+    }
     peers_timer_start(dial->peers, &dial->deadline, dial->peers->options.attempt_timeout_ms);
     dial_ask(dial, DIAL_HELLO, hello_ask(&dial->hello, dial->out, &dial->out_size));
 }
@@ -403,7 +464,7 @@ static int attempt_start(struct dial *dial, const struct sockaddr_storage *addre
     dial->descriptor = socket(address->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (dial->descriptor < 0)
         return errno;
-    options_set(dial->descriptor);
+    options_set(dial->descriptor, peers_are_clients(dial->peers) ? CLIENT_PATIENCE : 1);
     if (connect(dial->descriptor, (const struct sockaddr *)address, size) != 0 &&
         errno != EINPROGRESS)
         return errno;
@@ -429,8 +490,9 @@ static void connect_next(struct dial *dial)
         int errno_value = attempt_start(dial, &dial->found.addresses[dial->address_next++]);
         if (errno_value == 0) {
             int64_t most_ms = dial->peers->options.attempt_timeout_ms;
-            peers_timer_start(dial->peers, &dial->deadline,
-                              most_ms < CONNECT_TIMEOUT_MS ? most_ms : CONNECT_TIMEOUT_MS);
+            int64_t wait_ms =
+                peers_are_clients(dial->peers) ? CLIENT_CONNECT_TIMEOUT_MS : CONNECT_TIMEOUT_MS;
+            peers_timer_start(dial->peers, &dial->deadline, most_ms < wait_ms ? most_ms : wait_ms);
             dial_wait(dial, UV_WRITABLE);
             return;
         }

@@ -78,6 +78,8 @@ static void deadline_fired(struct timer *timer)
     struct outbound *outbound = container_of(timer, struct outbound, deadline);
     struct link *link = outbound->owner;
     if (outbound->hh.tbl == NULL) { /* Not encoded. */
+        if (peers_are_clients(link->peers) && link->dial != NULL && link->node->reason[0] == '\0')
+            peer_node_tell(link->node, dial_waits_for(link->dial));
         outbound_end(outbound, ERROR_LEADER_NOT_AVAILABLE);
         return;
     }
@@ -87,11 +89,16 @@ static void deadline_fired(struct timer *timer)
     if (outbound == NULL)
         return;
     struct call *call = outbound->call;
-    bool unsent = certainly_not_sent(outbound);
+    /* A client goes on sending it, because the link may only be slow. */
+    bool unsent = certainly_not_sent(outbound) && !peers_are_clients(link->peers);
     outbound->call = NULL;
     if (call != NULL)
         peers_call_end(link->peers, call,
                        unsent ? ERROR_LEADER_NOT_AVAILABLE : ERROR_REQUEST_TIMED_OUT);
+    if (peers_are_clients(link->peers)) {
+        client_link_overdue(link, outbound);
+        return;
+    }
     if (unsent || link->received_ms <= outbound->sent_ms) {
         link_failed(link, "it does not answer");
         return;
@@ -109,7 +116,9 @@ static void link_idle(struct link *link)
 {
     link->state = LINK_IDLE;
     link->dial = NULL;
+    link->is_retiring = false;
     peers_timer_stop(link->peers, &link->retry);
+    peers_timer_stop(link->peers, &link->expiry);
 }
 
 static void waiting_end(struct link *link, enum error error)
@@ -143,6 +152,8 @@ static void link_not_reached(struct link *link, enum error error, const char *re
     link_idle(link);
     retry_postpone(link);
     peer_node_tell(link->node, reason);
+    if (error == ERROR_SASL_AUTHENTICATION_FAILED)
+        client_link_refused(link);
     if (refused)
         link_lost(link, PEER_REFUSED);
     waiting_end(link, error);
@@ -162,7 +173,10 @@ static void dialled(void *context, enum error error, int descriptor, struct tls_
     link->state = LINK_READY;
     link->ready_ms = peers_now_ms(link->peers);
     link->received_ms = link->ready_ms;
-    peer_node_tell(link->node, "");
+    if (peers_are_clients(link->peers))
+        client_link_ready(link);
+    else
+        peer_node_tell(link->node, "");
     stream_pump(link->stream);
 }
 
@@ -177,22 +191,17 @@ static void retry_fired(struct timer *timer)
         .address = "",
         .done = dialled,
         .context = link,
-        .port = node->port,
+        .ret_lifetime_ms = &link->lifetime_ms,
     };
     char host[PEER_HOST_BYTES];
-    bool known = true;
-    if (node->node_id >= 0) {
-        monitor_enter(peers->monitor);
-        known = peers->options.address(peers->options.context, node->node_id, host, &options.port);
-        monitor_leave(peers->monitor);
-    } else {
-        memcpy(host, node->host, sizeof host);
-    }
+    bool known = peer_node_locate(node, host, &options.port);
     options.host = host;
     if (!known) {
         link_not_reached(link, ERROR_LEADER_NOT_AVAILABLE, "no node of this id is known", false);
         return;
     }
+    if (peers_are_clients(peers))
+        client_node_located(node, host, options.port, link);
     link->dial = dial_start(peers, &options);
     if (link->dial == NULL)
         link_not_reached(link, ERROR_OUT_OF_MEMORY, error_text(ERROR_OUT_OF_MEMORY), false);
@@ -241,11 +250,46 @@ static void connection_end(struct link *link, enum error error)
     ASSERT(link->on_way == NULL);
 }
 
+void link_renew(struct link *link, bool is_wanted)
+{
+    if (link->state == LINK_READY)
+        connection_end(link, ERROR_NETWORK);
+    if (link->dial != NULL)
+        dial_cancel(link->dial);
+    link_idle(link);
+    link->retry_delay_ms = 0;
+    link->retry_at_ms = 0;
+    if (is_wanted || !list_empty(&link->waiting))
+        link_dial(link);
+}
+
+/* Brokers close idle connections, so that is no fault. One that closes each new connection is not
+ * dialled in a loop. */
+static void client_link_failed(struct link *link, const char *why)
+{
+    bool was_needed = link->on_way != NULL;
+    bool has_served = link->stream->has_served;
+    bool has_lasted = peers_now_ms(link->peers) - link->ready_ms >= PEER_RETRY_MS_MAX;
+    connection_end(link, ERROR_NETWORK);
+    if (has_served && has_lasted)
+        link->retry_delay_ms = 0;
+    else
+        retry_postpone(link);
+    if (was_needed)
+        peer_node_tell(link->node, why);
+    if (!list_empty(&link->waiting))
+        link_dial(link);
+}
+
 void link_failed(struct link *link, const char *why)
 {
     if (link->state != LINK_READY)
         return;
     struct peers *peers = link->peers;
+    if (peers_are_clients(peers)) {
+        client_link_failed(link, why);
+        return;
+    }
     connection_end(link, ERROR_NETWORK);
     if (peers_now_ms(peers) - link->ready_ms >= PEER_RETRY_MS_MAX)
         link->retry_delay_ms = 0; /* It was of use. */
@@ -281,6 +325,16 @@ void link_cancel(struct link *link, struct outbound *outbound)
     struct call *call = outbound->call;
     outbound->call = NULL;
     peers_call_end(link->peers, call, ERROR_INTERRUPTED);
+    if (link->lane != 0) /* The broker would go on holding it up. */
+        link_renew(link, false);
+}
+
+/* A broker that lacks a version of ApiVersions says so in version 0. */
+static int16_t answer_version(const struct call *call, struct slice frame)
+{
+    bool is_refusal = call->api->key == API_API_VERSIONS && frame.size >= 6 &&
+                      load_be16(frame.data + 4) == error_to_kafka(ERROR_UNSUPPORTED_VERSION);
+    return is_refusal ? 0 : call->version;
 }
 
 enum error link_answered(struct link *link, struct buffer *buffer, struct slice frame)
@@ -294,6 +348,7 @@ enum error link_answered(struct link *link, struct buffer *buffer, struct slice 
         return ERROR_MALFORMED;
     struct call *call = outbound->call;
     if (call == NULL) {
+        client_link_answered(link, outbound->api);
         outbound_free(outbound);
         return ERROR_NONE;
     }
@@ -303,10 +358,12 @@ enum error link_answered(struct link *link, struct buffer *buffer, struct slice 
     enum error error = frame_response_decode(&reader, call->api, call->version, &correlation_id);
     if (error == ERROR_NONE) {
         response = arena_allocate(&call->arena, call->api->response.size);
-        error = response == NULL
-                    ? ERROR_OUT_OF_MEMORY
-                    : call->api->response.decode(&reader, call->version, &call->arena, response);
+        error = response == NULL ? ERROR_OUT_OF_MEMORY
+                                 : call->api->response.decode(&reader, answer_version(call, frame),
+                                                              &call->arena, response);
     }
+    if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY)
+        client_link_answered(link, outbound->api);
     if (error == ERROR_NONE) {
         call->response = response;
         call->frame = buffer_ref(buffer);
@@ -328,6 +385,7 @@ struct link *link_new(struct peer_node *node, enum call_channel channel)
     link->peers = node->peers;
     link->channel = channel;
     list_init(&link->lost_link);
+    list_init(&link->lane_link);
     list_init(&link->waiting);
     list_init(&link->sending);
     return link;
@@ -348,5 +406,7 @@ void link_free(struct link *link)
     link_idle(link);
     waiting_end(link, ERROR_CLOSING);
     list_remove(&link->lost_link);
+    list_remove(&link->lane_link);
+    peers_timer_stop(link->peers, &link->unused);
     memory_free(link);
 }

@@ -21,6 +21,7 @@ struct lookup_desk {
     struct list finished;  /* struct lookup.link */
     uint32_t threads;      /* They hold the desk, too. */
     bool closed;
+    int family;
     void (*wake)(void *context);
     void *context;
 };
@@ -35,11 +36,12 @@ struct lookup {
     char host[];
 };
 
-static void result_fill(const char *host, uint16_t port, int flags, struct lookup_result *result)
+static void result_fill(const char *host, uint16_t port, int family, int flags,
+                        struct lookup_result *result)
 {
     char service[8];
     (void)snprintf(service, sizeof service, "%u", port);
-    struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM, .ai_flags = flags};
+    struct addrinfo hints = {.ai_family = family, .ai_socktype = SOCK_STREAM, .ai_flags = flags};
     struct addrinfo *found = NULL;
     *result = (struct lookup_result){0};
     int refused = getaddrinfo(host, service, &hints, &found);
@@ -75,7 +77,7 @@ static void *lookup_thread(void *argument)
     for (struct list *link; !desk->closed && (link = list_take(&desk->waiting)) != NULL;) {
         struct lookup *lookup = container_of(link, struct lookup, link);
         (void)pthread_mutex_unlock(&desk->mutex);
-        result_fill(lookup->host, lookup->port, AI_ADDRCONFIG, &lookup->result);
+        result_fill(lookup->host, lookup->port, desk->family, AI_ADDRCONFIG, &lookup->result);
         (void)pthread_mutex_lock(&desk->mutex);
         if (desk->closed || lookup->done == NULL) {
             memory_free(lookup);
@@ -125,6 +127,11 @@ enum error lookup_desk_new(void (*wake)(void *context), void *context,
     return ERROR_NONE;
 }
 
+void lookup_desk_limit(struct lookup_desk *desk, int family)
+{
+    desk->family = family;
+}
+
 static void lookups_free(struct list *lookups)
 {
     for (struct list *link; (link = list_take(lookups)) != NULL;)
@@ -146,7 +153,7 @@ enum error lookup_start(struct lookup_desk *desk, const char *host, uint16_t por
                         void (*done)(void *context, const struct lookup_result *result),
                         void *context, struct lookup **ret_lookup, struct lookup_result *ret_result)
 {
-    result_fill(host, port, AI_NUMERICHOST, ret_result);
+    result_fill(host, port, desk->family, AI_NUMERICHOST, ret_result);
     *ret_lookup = NULL;
     if (ret_result->count > 0)
         return ERROR_NONE;

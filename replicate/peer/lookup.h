@@ -29,6 +29,9 @@ struct lookup_result {
 enum error lookup_desk_new(void (*wake)(void *context), void *context,
                            struct lookup_desk **ret_desk);
 
+/* Finds only addresses of AF_INET or of AF_INET6. Before the first look-up. */
+void lookup_desk_limit(struct lookup_desk *desk, int family);
+
 /* Nothing is delivered any more, and `wake` does not come again. Accepts NULL. */
 void lookup_desk_free(struct lookup_desk *desk);
 

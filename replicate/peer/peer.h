@@ -10,11 +10,14 @@
  * the shared token both ways (secure/peer_handshake.h), then requests. After a failure the next
  * attempt waits 20 ms, then longer, up to a second, with jitter.
  *
- * Requests are made of memory: the records in them may have no parts in files. */
+ * Requests are made of memory: the records in them may have no parts in files.
+ *
+ * With `client.greet` in the options they are a client's connections to any Kafka. */
 #ifndef REPLICATE_PEER_PEER_H
 #define REPLICATE_PEER_PEER_H
 
 #include "base/monitor.h"
+#include "secure/greeting.h"
 #include "secure/peer_handshake.h"
 #include "secure/tls_context.h"
 #include "wire/call.h"
@@ -27,6 +30,29 @@ enum { PEER_HOST_BYTES = 256 /* With the NUL. */ };
 enum peer_loss {
     PEER_REFUSED, /* Nobody listens at its address: the process is not there. */
     PEER_LOST     /* An open connection ended, and nothing more is known. */
+};
+
+enum {
+    PEER_CLIENT_TIMEOUT_MS = 10000,
+    PEER_LANE_IDLE_MS = 90000, /* A share session ends with its connection: longer than a lock. */
+    PEER_LANES_MAX = 128,      /* Of one channel to one broker. Then: TOO_MANY_OPEN_FILES. */
+    PEER_GREETINGS_MAX = 32    /* At a time. More wait for their turn. */
+};
+
+/* The options of a Kafka client. Of the others it has only `monitor`, `address`, `context` and
+ * `attempt_timeout_ms`. That is also the least silence after which a connection counts as dead. */
+struct peers_client {
+    /* In place of the nodes' proof, on a thread of its own. Returns the code of its failure. All
+     * greetings have returned before `closed` of peers_close. NULL: the peers are a node's. */
+    enum error (*greet)(void *context, struct greeting *greeting);
+    /* A connection could not be made, or has ended while it was needed. A NULL `reason`: a new
+     * connection has brought its first response, or the broker answers again. Inside the monitor,
+     * on the peers' thread, before the calls that it ended are done. May be NULL. */
+    void (*reported)(void *context, int32_t node_id, const char *host, uint16_t port,
+                     const char *reason);
+    const char *id;       /* Kafka's client.id. Borrowed until peers_free. NULL: "topicfs". */
+    int address_family;   /* AF_INET or AF_INET6. 0: both. */
+    int64_t lane_idle_ms; /* An unused lane is closed after it. 0: PEER_LANE_IDLE_MS. */
 };
 
 struct peers_options {
@@ -50,7 +76,9 @@ struct peers_options {
     /* What nodes show each other besides the token; NULL: nothing. Outlives the peers. */
     struct tls_context *certificates;
     void *context;
-    int64_t attempt_timeout_ms; /* For a name, and for the proof; 0: PEER_ATTEMPT_TIMEOUT_MS. */
+    /* For a name, and for the proof; 0: PEER_ATTEMPT_TIMEOUT_MS or PEER_CLIENT_TIMEOUT_MS. */
+    int64_t attempt_timeout_ms;
+    struct peers_client client;
 };
 
 enum { PEER_ATTEMPT_TIMEOUT_MS = 5000 };

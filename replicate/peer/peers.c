@@ -2,11 +2,9 @@
 /* The peers' thread: its mailbox, its timers, and the one stay in the monitor for many results. */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "base/report.h"
 #include "replicate/peer/state.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 
 int64_t peers_now_ms(const struct peers *peers)
@@ -134,92 +132,21 @@ void peers_call_end(struct peers *peers, struct call *call, enum error error)
     list_push(&peers->ended, &call->link);
 }
 
-/* ---- nodes ---- */
-
-/* `host` and `port` count for id -1 only. NULL: out of memory. */
-static struct peer_node *node_find(struct peers *peers, int32_t node_id, const char *host,
-                                   uint16_t port)
-{
-    list_for_each(link, &peers->nodes)
-    {
-        struct peer_node *node = container_of(link, struct peer_node, link);
-        if (node->node_id != node_id)
-            continue;
-        if (node_id >= 0 || (node->port == port && strcmp(node->host, host) == 0))
-            return node;
-    }
-    struct peer_node *node = memory_allocate(sizeof *node);
-    if (node == NULL)
-        return NULL;
-    node->peers = peers;
-    node->node_id = node_id;
-    if (node_id < 0) {
-        (void)snprintf(node->host, sizeof node->host, "%s", host);
-        node->port = port;
-    }
-    list_push(&peers->nodes, &node->link);
-    return node;
-}
-
-void peer_node_tell(struct peer_node *node, const char *reason)
-{
-    if (strcmp(node->reason, reason) == 0)
-        return;
-    char subject[PEER_HOST_BYTES + 24];
-    if (node->node_id >= 0)
-        (void)snprintf(subject, sizeof subject, "node=%d", node->node_id);
-    else
-        (void)snprintf(subject, sizeof subject, "address=%s:%u", node->host, node->port);
-    if (reason[0] == '\0')
-        report(REPORT_NOTICE, "node_reached", subject, "after=\"%s\"", node->reason);
-    else
-        report(REPORT_WARNING, "node_not_reached", subject, "reason=\"%s\" lost=nothing", reason);
-    (void)snprintf(node->reason, sizeof node->reason, "%s", reason);
-}
-
-static void node_free(struct peer_node *node)
-{
-    for (size_t i = 0; i < CALL_CHANNELS; i++) {
-        if (node->links[i] != NULL)
-            link_free(node->links[i]);
-    }
-    list_remove(&node->link);
-    memory_free(node);
-}
-
-/* Of hosts that nobody asks any more nothing is kept. */
-static void guests_prune(struct peers *peers)
-{
-    int64_t since_ms = peers_now_ms(peers) - PEER_GUEST_IDLE_MS;
-    list_for_each_safe(link, &peers->nodes)
-    {
-        struct peer_node *node = container_of(link, struct peer_node, link);
-        bool used = node->node_id >= 0 || node->used_ms > since_ms;
-        for (size_t i = 0; i < CALL_CHANNELS; i++)
-            used = used || (node->links[i] != NULL && !link_is_unused(node->links[i]));
-        if (!used)
-            node_free(node);
-    }
-}
-
 /* ---- taking ---- */
 
 static void call_take(struct peers *peers, struct call *call)
 {
-    if (peers->closing || peers->options.token == NULL) {
+    if (peers->closing || (peers->options.token == NULL && !peers_are_clients(peers))) {
         peers_call_end(peers, call,
                        peers->closing ? ERROR_CLOSING : ERROR_CLUSTER_AUTHORIZATION_FAILED);
         return;
     }
-    struct peer_node *node = node_find(peers, call->node_id, call->host, call->port);
-    if (node != NULL)
-        node->used_ms = peers_now_ms(peers);
-    struct link *link = node == NULL ? NULL : node->links[call->channel];
-    if (node != NULL && link == NULL)
-        link = node->links[call->channel] = link_new(node, call->channel);
-    struct outbound *outbound = link == NULL ? NULL : outbound_new(peers, call);
+    struct peer_node *node = peer_node_find(peers, call->node_id, call->host, call->port);
+    struct link *link = NULL;
+    enum error error = node == NULL ? ERROR_OUT_OF_MEMORY : peer_node_link(node, call, &link);
+    struct outbound *outbound = error == ERROR_NONE ? outbound_new(peers, call) : NULL;
     if (outbound == NULL) {
-        peers_call_end(peers, call, ERROR_OUT_OF_MEMORY);
+        peers_call_end(peers, call, error == ERROR_NONE ? ERROR_OUT_OF_MEMORY : error);
         return;
     }
     (void)pthread_mutex_lock(&peers->mutex);
@@ -235,7 +162,7 @@ static void connect_done(void *context, enum error error, int descriptor, struct
     struct peers *peers = connect->peers;
     (void)refused;
     ASSERT(tls == NULL); /* Raft's sockets are relayed. */
-    struct peer_node *node = node_find(peers, connect->node_id, connect->host, connect->port);
+    struct peer_node *node = peer_node_find(peers, connect->node_id, connect->host, connect->port);
     if (node != NULL)
         peer_node_tell(node, reason);
     list_remove(&connect->link);
@@ -362,7 +289,7 @@ static void mailbox_take(struct peers *peers)
         peers->closing = true;
         connects_end(peers, ERROR_CLOSING);
         while (!list_empty(&peers->nodes))
-            node_free(container_of(peers->nodes.next, struct peer_node, link));
+            peer_node_free(container_of(peers->nodes.next, struct peer_node, link));
     }
 }
 
@@ -413,7 +340,7 @@ void peers_settle(struct peers *peers)
         while (!list_empty(&peers->ended) || !list_empty(&peers->lost))
             completions_give(peers);
     } while (!settle_end(peers));
-    guests_prune(peers);
+    peer_guests_prune(peers);
     timer_arm(peers);
     peers_check_closed(peers);
 }
@@ -422,6 +349,7 @@ static void woken(uv_async_t *wake)
 {
     struct peers *peers = wake->data;
     lookup_desk_deliver(peers->desk);
+    greeters_deliver(peers);
     peers_settle(peers);
 }
 
@@ -509,9 +437,15 @@ static void peers_init(struct peers *peers, const struct peers_options *options)
     peers->identity = options->identity;
     peers->caller.ops = &caller_ops;
     if (peers->options.attempt_timeout_ms == 0)
-        peers->options.attempt_timeout_ms = PEER_ATTEMPT_TIMEOUT_MS;
-    struct list *lists[] = {&peers->calls,   &peers->cancelled, &peers->connects, &peers->nodes,
-                            &peers->dialing, &peers->ended,     &peers->lost,     &peers->spares};
+        peers->options.attempt_timeout_ms =
+            peers_are_clients(peers) ? PEER_CLIENT_TIMEOUT_MS : PEER_ATTEMPT_TIMEOUT_MS;
+    if (peers->options.client.id == NULL)
+        peers->options.client.id = "topicfs";
+    if (peers->options.client.lane_idle_ms == 0)
+        peers->options.client.lane_idle_ms = PEER_LANE_IDLE_MS;
+    struct list *lists[] = {&peers->calls, &peers->cancelled, &peers->connects,
+                            &peers->nodes, &peers->dialing,   &peers->ended,
+                            &peers->lost,  &peers->spares,    &peers->greeters};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
 }
@@ -526,6 +460,7 @@ enum error peers_new(const struct peers_options *options, struct peers **ret_pee
     peers->scratch = scratch;
     if (lookup_desk_new(desk_woke, peers, &peers->desk) != ERROR_NONE)
         goto failed;
+    lookup_desk_limit(peers->desk, options->client.address_family);
     if (uv_loop_init(&peers->uv) != 0)
         goto failed_loop;
     if (uv_async_init(&peers->uv, &peers->wake, woken) != 0)

@@ -5,6 +5,7 @@
  *   peers -- peer_node (a node id, or a host and port) -- link (one a channel) -- stream (a socket)
  *              '-- where it is, what was reported           '-- outbound (one a call)
  *   dial: a socket being made and proved, for a link or for Raft
+ *   greeter: a client's TLS and login, for a dial
  */
 #ifndef REPLICATE_PEER_STATE_H
 #define REPLICATE_PEER_STATE_H
@@ -55,7 +56,8 @@ struct peers {
     struct list dialing;  /* struct peer_connect.link: with a dial. */
     struct list ended;    /* struct call.link: result set, to be completed. */
     struct list lost;     /* struct link.lost_link: `lost` is to be called. */
-    uint32_t dials;       /* With handles that are not closed yet. */
+    struct list greeters; /* struct greeter.link: those with a thread first. */
+    uint32_t dials;       /* With handles that are not closed yet, and greeters. */
     uint32_t streams;     /* The same. */
     struct list spares;   /* struct outbound.link */
     uint32_t spare_count; /* Of them. */
@@ -71,11 +73,17 @@ struct peer_node {
     struct list link;
     struct peers *peers;
     int32_t node_id;
-    char host[PEER_HOST_BYTES]; /* Of id -1. */
+    char host[PEER_HOST_BYTES]; /* Of id -1. A client also keeps a broker's latest here. */
     uint16_t port;
     struct link *links[CALL_CHANNELS]; /* Each made by its first call. */
     int64_t used_ms;                   /* Last call. */
     char reason[PEER_REASON_BYTES];    /* Why it is not reached, as reported last; "": it is. */
+
+    /* A client's. */
+    struct list lanes;        /* struct link.lane_link */
+    int64_t located_ms;       /* When host and port were looked up. */
+    int64_t refusal_delay_ms; /* The back-off after the last refused login; 0: it was accepted. */
+    int64_t refused_until_ms; /* No login is tried before. */
 };
 
 /* One call. */
@@ -89,8 +97,10 @@ struct outbound {
     struct timer deadline;
     struct outgoing outgoing; /* What is left to send. */
     int64_t timeout_ms;
-    int64_t sent_ms; /* All of it is with the system since (or since it was missed last);
-                                 0: not yet. */
+    int64_t sent_ms;         /* All of it is with the system since (or since it was missed last);
+                                         0: not yet. */
+    uint64_t start_position; /* Of its bytes among all that the stream sends. */
+    uint64_t end_position;
 };
 
 enum link_state { LINK_IDLE, LINK_DIALING, LINK_READY };
@@ -115,6 +125,14 @@ struct link {
     struct outbound *on_way; /* Table: sending and sent, by correlation id. */
     uint64_t unsent_bytes;   /* Of sending. */
     int32_t correlation_id;  /* The last one given. */
+
+    /* A client's. */
+    uint32_t lane;
+    struct list lane_link;
+    struct timer unused; /* Frees a lane. */
+    struct timer expiry; /* READY: begins to retire the connection, then ends it. */
+    int64_t lifetime_ms; /* READY: of struct greeting. */
+    bool is_retiring;    /* Nothing more is encoded for this connection. */
 };
 
 /* A proved socket; its own block, because libuv lets go of it later. */
@@ -130,6 +148,10 @@ struct stream {
     size_t expected_bytes;   /* Of late answers with their size, by and by forgotten. */
     struct buffer *spares[PEER_SPARE_BUFFERS]; /* The youngest first. */
     int low_water_bytes;                       /* SO_RCVLOWAT */
+    uint64_t sent_bytes;
+    uint64_t delivered_bytes; /* As last seen: the other end's system has acknowledged them. */
+    bool has_answered;
+    bool has_served; /* It has answered more than ApiVersions, which needs no login. */
 };
 
 /* ---- peers.c ---- */
@@ -151,6 +173,27 @@ void peers_settle(struct peers *peers);
 /* A handle has gone; with the last one of a closing peers, all is closed. */
 void peers_check_closed(struct peers *peers);
 
+static inline bool peers_are_clients(const struct peers *peers)
+{
+    return peers->options.client.greet != NULL;
+}
+
+/* ---- node.c ---- */
+
+/* `host` and `port` count for id -1 only. NULL: out of memory. */
+struct peer_node *peer_node_find(struct peers *peers, int32_t node_id, const char *host,
+                                 uint16_t port);
+void peer_node_free(struct peer_node *node);
+
+/* Frees the hosts that are not asked any more. */
+void peer_guests_prune(struct peers *peers);
+
+/* The link that carries a call. OUT_OF_MEMORY, or as client_link_find. */
+enum error peer_node_link(struct peer_node *node, const struct call *call, struct link **ret_link);
+
+/* Where it listens now. False: that is not known. */
+bool peer_node_locate(struct peer_node *node, char ret_host[PEER_HOST_BYTES], uint16_t *ret_port);
+
 /* What keeps a node from being reached, told once for as long as it stays the same; "" when it is
  * reached. */
 void peer_node_tell(struct peer_node *node, const char *reason);
@@ -169,10 +212,38 @@ bool link_is_unused(const struct link *link);
 /* The connection ended or cannot be used any more. */
 void link_failed(struct link *link, const char *why);
 
+/* Closes a connection that has no fault, or gives up a dial. Calls that were sent end with NETWORK,
+ * and the others get a new connection at once, as does the link itself with `is_wanted`. */
+void link_renew(struct link *link, bool is_wanted);
+
 struct outbound *outbound_new(struct peers *peers, struct call *call);
 
 /* Its call ends, unless that was cancelled, and the outbound is gone. */
 void outbound_end(struct outbound *outbound, enum error error);
+
+/* ---- client.c: where a client's links differ from a node's ---- */
+
+/* Puts the call's lane in place of the shared link. TOO_MANY_OPEN_FILES: all lanes are busy.
+ * SASL_AUTHENTICATION_FAILED: the back-off after a refused login is not over. OUT_OF_MEMORY. */
+enum error client_link_find(struct peer_node *node, const struct call *call,
+                            struct link **ret_link);
+/* Notes a broker's address. If it has changed, all links but `dialling` leave the old one. */
+void client_node_located(struct peer_node *node, const char *host, uint16_t port,
+                         const struct link *dialling);
+void client_link_ready(struct link *link);
+void client_link_refused(struct link *link);
+/* Before the outbound is freed. It does nothing for a node's link. */
+void client_link_answered(struct link *link, const struct api *api);
+
+/* The deadline of a request that was encoded has passed, and its call has ended. */
+void client_link_overdue(struct link *link, struct outbound *outbound);
+
+/* Words for a connection that has ended: a likely cause, or `why`. */
+const char *client_closed_reason(const struct stream *stream, const char *why);
+
+/* Words for a response that cannot be read. `size_bytes` are its first four if they are at fault,
+ * otherwise NULL. Returns NULL for a node's link. */
+const char *client_garbage_reason(const struct stream *stream, const uint8_t *size_bytes);
 
 /* ---- stream.c: bytes of a link's socket ---- */
 
@@ -187,6 +258,9 @@ void stream_pump(struct stream *stream);
 
 /* Takes what the socket has, up to a fair share. The link may fail. */
 void stream_receive(struct stream *stream);
+
+/* How many of the bytes sent the other end's system has acknowledged. With TLS it may say fewer. */
+uint64_t stream_delivered(const struct stream *stream);
 
 /* An answer: decodes it for its call. MALFORMED: to nothing asked, or damaged. */
 enum error link_answered(struct link *link, struct buffer *buffer, struct slice frame);
@@ -207,12 +281,32 @@ struct dial_options {
     void (*done)(void *context, enum error error, int descriptor, struct tls_session *tls,
                  const char *reason, bool refused);
     void *context;
+    int64_t *ret_lifetime_ms; /* A client's: of struct greeting. It is set before `done`. */
 };
 
 /* NULL when out of memory. */
 struct dial *dial_start(struct peers *peers, const struct dial_options *options);
 
+/* Words for a call whose time is up before the dial's. */
+const char *dial_waits_for(const struct dial *dial);
+
 /* `done` does not come any more. */
 void dial_cancel(struct dial *dial);
+
+/* ---- greeter.c ---- */
+
+struct greeter;
+
+/* Takes over the socket, unless it returns NULL for lack of memory. `done` gets it back, never from
+ * inside this call. */
+struct greeter *greeter_start(struct peers *peers, int descriptor, const char *host, uint16_t port,
+                              void (*done)(void *context, const struct greeting *greeting),
+                              void *context);
+
+/* `done` does not come any more. */
+void greeter_cancel(struct greeter *greeter);
+
+/* After a wake: ends the greeters whose threads have returned, and starts those that wait. */
+void greeters_deliver(struct peers *peers);
 
 #endif

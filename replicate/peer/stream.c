@@ -13,7 +13,9 @@
 #include "wire/frame.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -26,6 +28,8 @@ enum {
     SPARE_BYTES_MAX = 16 << 20,    /* Larger buffers are not kept. */
     RECEIVE_SHARE_BYTES = 4 << 20, /* Of one stream in one turn of the loop. */
     LOW_WATER_BYTES_MAX = 256 * 1024,
+    /* More would clamp the receive window, which a link with delay needs to grow. */
+    CLIENT_LOW_WATER_BYTES_MAX = 48 * 1024,
     ENCODED_BYTES_MAX = 1 << 20, /* Beyond it no more is encoded before it is sent. */
     PIECES_MAX = 64              /* In one sendmsg. */
 };
@@ -53,9 +57,10 @@ static void encode_next(struct link *link)
     struct call *call = outbound->call;
     struct outgoing outgoing = {0};
     int32_t correlation_id = link->correlation_id + 1;
+    struct slice user = peers_are_clients(link->peers) ? SLICE_NULL : call->user;
     enum error error =
-        frame_request_encode_for(call->user, call->api, call->version, correlation_id,
-                                 slice_of("topicfs"), call->body, &outgoing);
+        frame_request_encode_for(user, call->api, call->version, correlation_id,
+                                 slice_of(link->peers->options.client.id), call->body, &outgoing);
     list_remove(&outbound->link);
     if (error == ERROR_NONE) {
         outbound->correlation_id = correlation_id;
@@ -71,6 +76,8 @@ static void encode_next(struct link *link)
     }
     link->correlation_id = correlation_id == INT32_MAX ? 0 : correlation_id;
     outbound->outgoing = outgoing;
+    outbound->start_position = link->stream->sent_bytes + link->unsent_bytes;
+    outbound->end_position = outbound->start_position + outgoing.size_bytes;
     link->unsent_bytes += outgoing.size_bytes;
     list_push(&link->sending, &outbound->link);
 }
@@ -100,6 +107,7 @@ static void sent(struct link *link, size_t size)
 {
     ASSERT(size <= link->unsent_bytes);
     link->unsent_bytes -= size;
+    link->stream->sent_bytes += size;
     while (!list_empty(&link->sending)) {
         struct outbound *outbound = container_of(link->sending.next, struct outbound, link);
         struct chunk *chunk = outbound->outgoing.first;
@@ -141,7 +149,8 @@ void stream_pump(struct stream *stream)
 {
     struct link *link = stream->owner;
     while (!stream->send_blocked) {
-        while (!list_empty(&link->waiting) && link->unsent_bytes < ENCODED_BYTES_MAX)
+        while (!link->is_retiring && !list_empty(&link->waiting) &&
+               link->unsent_bytes < ENCODED_BYTES_MAX)
             encode_next(link);
         if (list_empty(&link->sending))
             break;
@@ -154,7 +163,7 @@ void stream_pump(struct stream *stream)
         if (taken < 0 && errno == EINTR)
             continue;
         if (taken < 0 && errno != EAGAIN && errno != EWOULDBLOCK) {
-            link_failed(link, strerror(errno));
+            link_failed(link, client_closed_reason(stream, strerror(errno)));
             return;
         }
         stream->send_blocked = taken < 0 || (stream->tls == NULL && (size_t)taken < size);
@@ -162,6 +171,14 @@ void stream_pump(struct stream *stream)
             sent(link, (size_t)taken);
     }
     stream_poll(stream);
+}
+
+uint64_t stream_delivered(const struct stream *stream)
+{
+    int queued = 0;
+    if (ioctl(stream->descriptor, SIOCOUTQ, &queued) != 0 || queued < 0)
+        return stream->sent_bytes;
+    return stream->sent_bytes > (uint64_t)queued ? stream->sent_bytes - (uint64_t)queued : 0;
 }
 
 /* ---- buffers ---- */
@@ -208,6 +225,12 @@ static enum received fail(struct stream *stream, const char *why)
     return RECEIVED_END;
 }
 
+static enum received fail_at_size(struct stream *stream, const uint8_t *bytes)
+{
+    const char *why = client_garbage_reason(stream, bytes);
+    return fail(stream, why != NULL ? why : "it sent a response with an invalid size");
+}
+
 /* *ret_total: the answer with its size, 0 when that has not come yet. False: no such answer. */
 static bool answer_total(const uint8_t *bytes, size_t size, size_t *ret_total)
 {
@@ -228,7 +251,10 @@ static enum received answer_give(struct stream *stream, struct buffer *buffer, s
     size_t before = stream->expected_bytes;
     stream->expected_bytes = total > before - before / 4 ? total : before - before / 4;
     enum error error = link_answered(stream->owner, buffer, frame);
-    return error == ERROR_NONE ? RECEIVED_SOME : fail(stream, "it sent a response to no request");
+    if (error == ERROR_NONE)
+        return RECEIVED_SOME;
+    const char *why = client_garbage_reason(stream, NULL);
+    return fail(stream, why != NULL ? why : "it sent a response to no request");
 }
 
 /* What an answer of `total` may take now, with `have` bytes of it here. A stream that has brought
@@ -249,7 +275,7 @@ static enum received partial_keep(struct stream *stream, const uint8_t *bytes, s
         return RECEIVED_SOME;
     size_t total;
     if (!answer_total(bytes, size, &total))
-        return fail(stream, "it sent a response with an invalid size");
+        return fail_at_size(stream, bytes);
     size_t capacity = total == 0 ? FIRST_BYTES : answer_capacity(stream, total, size);
     stream->partial = buffer_take(stream, capacity < size ? size : capacity);
     if (stream->partial == NULL)
@@ -265,7 +291,7 @@ static enum received answers_copy(struct stream *stream, const uint8_t *bytes, s
     for (;;) {
         size_t total;
         if (!answer_total(bytes, size, &total))
-            return fail(stream, "it sent a response with an invalid size");
+            return fail_at_size(stream, bytes);
         if (total == 0 || total > size)
             return partial_keep(stream, bytes, size);
         struct buffer *buffer = buffer_new(total - SIZE_BYTES);
@@ -288,7 +314,7 @@ static enum received partial_give(struct stream *stream)
     struct buffer *buffer = stream->partial;
     size_t total;
     if (!answer_total(buffer->data, buffer->size, &total))
-        return fail(stream, "it sent a response with an invalid size");
+        return fail_at_size(stream, buffer->data);
     if (total == 0 || total > buffer->size)
         return RECEIVED_SOME;
     stream->partial = NULL;
@@ -364,7 +390,8 @@ static enum received receive_once(struct stream *stream, size_t *ret_size)
     if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
         return RECEIVED_ALL;
     if (got <= 0)
-        return fail(stream, got == 0 ? "it closed the connection" : strerror(errno));
+        return fail(stream, client_closed_reason(stream, got == 0 ? "it closed the connection"
+                                                                  : strerror(errno)));
     *ret_size = (size_t)got;
     stream->owner->received_ms = peers_now_ms(stream->peers);
     enum received result = direct ? partial_give(stream) : answers_copy(stream, to, (size_t)got);
@@ -386,7 +413,9 @@ static void low_water_set(struct stream *stream)
     if (partial != NULL)
         (void)answer_total(partial->data, partial->size, &total);
     size_t left = total > 0 ? total - partial->size : 1;
-    int wanted = (int)(left < LOW_WATER_BYTES_MAX ? left : LOW_WATER_BYTES_MAX);
+    size_t most =
+        peers_are_clients(stream->peers) ? CLIENT_LOW_WATER_BYTES_MAX : LOW_WATER_BYTES_MAX;
+    int wanted = (int)(left < most ? left : most);
     if (wanted == stream->low_water_bytes)
         return;
     stream->low_water_bytes = wanted;
@@ -425,7 +454,11 @@ static void stream_event(uv_poll_t *poll, int status, int events)
     struct peers *peers = stream->peers;
     struct link *link = stream->owner;
     if (status < 0) {
-        link_failed(link, socket_failure(stream->descriptor));
+        /* A reset may follow bytes that say why, such as a TLS alert. */
+        if (peers_are_clients(peers))
+            stream_receive(stream);
+        if (stream->owner != NULL)
+            link_failed(link, socket_failure(stream->descriptor));
     } else {
         if ((events & UV_WRITABLE) != 0) {
             stream->send_blocked = false;
