@@ -4,6 +4,7 @@
     recipes.py    samples of each kind, and the exceptions that the manual states
     restarts.py   across kill -9 and SIGUSR2 each write is applied once, and readers miss and repeat nothing
     waits.py      harmless signals change nothing, SIGKILL ends the caller, open files are independent
+    far.py        the same for `topicfs mount` on a second host, with brokers killed and the link cut
     identity.py   inode numbers differ, and a user without the right learns nothing
 
 A new kind of file needs only a recipe. The test fails until every operation of the kind is in one.
@@ -18,17 +19,21 @@ import re
 import signal
 import sys
 import time
+from collections.abc import Callable, Iterator
+from functools import partial
 
 from . import recipes
 from .callers import started
+from .far import FarMount
 from .identity import fill, test_inode_numbers, test_secrecy
 from .node import FAR, NEAR, Node
 from .restarts import test_orderly_stop, test_restarts
 from .results import Stuck, check, failures
 from .samples import Sample, Writer
-from .waits import test_waits_for_leader, test_waits_for_program
+from .waits import test_waits_for_leader, test_waits_for_link, test_waits_for_program
 
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / "fs/topicfs-files.7.md"
+FAR_MANUAL = MANUAL.parents[1] / "broker/foreign/topicfs-mount.1.md"
 RESTARTS = int(os.environ.get("RESTARTS", "4"))
 
 # The operations of struct file_ops that a step reaches, besides the one of its own name.
@@ -73,8 +78,7 @@ def endings(rng: random.Random) -> list[signal.Signals]:
 def part_alone(node: Node, rng: random.Random) -> None:
     """One node with default access."""
     test_inode_numbers(node)
-    test_orderly_stop(node, [(kind, sample) for kind, sample in recipes.all_samples(False)
-                             if isinstance(sample, Writer) and sample.before_stop])
+    test_orderly_stop(node)
     if asks_again():
         test_restarts(node, rng, endings(rng), NEAR)
 
@@ -107,27 +111,49 @@ def turn_rules_on(node: Node) -> None:
         pathlib.Path(node.mount, ".acls").write_text(f"{resource} ALLOW ALL * User:ann\n")
 
 
-def main() -> int:
-    way, program, directory, *rest = sys.argv[1:]
-    ports, wanted = [int(port) for port in rest[:3]], rest[3:]
+Parts = Iterator[tuple[str, Callable[[random.Random], None]]]
+
+
+def parts_of_node(node: Node, directory: str) -> Parts:
     lines = pathlib.Path(directory, "kinds").read_text().splitlines()
     test_recipes({kind: set(operations) for kind, *operations in map(str.split, lines)})
     if not asks_again():
         print("skip - restarts: the kernel does not repeat requests")
+    for part in part_alone, part_program, part_rules, part_leader, part_cluster:
+        if part is part_rules:
+            turn_rules_on(node)
+        if part is part_leader:
+            node.add_far_node()
+        yield part.__name__.removeprefix("part_"), partial(part, node)
+
+
+def parts_of_far_mount(node: FarMount) -> Parts:
+    manual = " ".join(FAR_MANUAL.read_text().split())
+    check("the manual states each exception", [quote for quote in recipes.FAR_EXCEPTIONS if quote not in manual])
+    yield "numbers", lambda _: test_inode_numbers(node)
+    yield "stop", lambda _: test_orderly_stop(node)
+    yield "link", partial(test_waits_for_link, node)
+    yield "brokers", lambda rng: test_restarts(node, rng, [signal.SIGKILL] * RESTARTS, NEAR)
+
+
+def main() -> int:
+    way, program, directory, *wanted = sys.argv[1:]
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    node = Node(way, program, directory, ports)
+    if way == "far":
+        far = FarMount(program, directory)
+        node: Node = far
+        parts = parts_of_far_mount(far)
+    else:
+        node, wanted = Node(way, program, directory, [int(port) for port in wanted[:3]]), wanted[3:]
+        parts = parts_of_node(node, directory)
     try:
         node.start()
         for place in "one", "two":  # Also makes the internal topics, before another node could lead them.
             fill(node, place)
-        for part in part_alone, part_program, part_rules, part_leader, part_cluster:
-            name, began = part.__name__.removeprefix("part_"), time.monotonic()
-            if part is part_rules:
-                turn_rules_on(node)
-            if part is part_leader:
-                node.add_far_node()
+        for name, part in parts:
+            began = time.monotonic()
             if name in wanted or not wanted:
-                part(node, random.Random(f"{os.environ['TEST_SEED']} {name}"))
+                part(random.Random(f"{os.environ['TEST_SEED']} {name}"))
                 print(f"# {name}: {time.monotonic() - began:.1f} s")
         node.end(signal.SIGTERM)
     except Stuck as stuck:

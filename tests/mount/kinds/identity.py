@@ -11,7 +11,7 @@ from multiprocessing.connection import Connection
 
 from .callers import Caller, Script
 from .node import NEAR, ONLOOKER, STRANGER, Node
-from .recipes import GROUP, all_samples
+from .recipes import GROUP, every_sample
 from .results import check, require
 from .samples import Sample, expand
 
@@ -51,7 +51,7 @@ def test_inode_numbers(node: Node) -> None:
         pathlib.Path(f"{node.mount}/.groups/{group}/{topic}/0").write_text("1\n")
     numbers = {path: status.st_ino for path, status in walk(node.mount)}
     numbers[node.mount] = os.stat(node.mount).st_ino
-    for path in (f"{node.mount}/{expand(sample.path, 'one')}" for _, sample in all_samples(True) if sample.path):
+    for path in (f"{node.mount}/{expand(sample.path, 'one')}" for _, sample in every_sample() if sample.path):
         if os.path.exists(path):
             numbers[path] = os.stat(path).st_ino
     paths = defaultdict(list)
@@ -111,7 +111,7 @@ def view(node: Node, uid: int, paths: list[str]) -> dict[str, str]:
 
 
 def test_secrecy(node: Node) -> None:
-    samples = [sample for _, sample in all_samples(True) if sample.path]
+    samples = [sample for _, sample in every_sample() if sample.path]
     files = {pathlib.PurePath(expand(sample.path, "hidden")) for sample in samples}
     files |= {pathlib.PurePath(".trash/.list"), pathlib.PurePath(".health")}
     # .errors grows with the user's own probes.

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A recipe for each kind of file in fs/kinds/kinds.c. samples.py explains the terms."""
 
+import dataclasses
 import os
 
+from .node import Node
 from .samples import (Reader, Sample, Steps, Writer, are_queues, counts, holds, holds_in_any_order, logs_in, matches,
                       shows_last)
 
@@ -20,6 +22,8 @@ DELETED_ALL = "its files can be read and copied, except those that merge its par
 OLD_KERNEL = "With a kernel before 6.9 what was being answered when the program ended fails"
 EXCEPTIONS = [APPENDERS, FOLLOWER, UNSEEN_CLOSE, UNSEEN_SIGNAL, PASSWORD, TRANSACTION, AT_MOST_ONCE, DELETED_ALL,
               QUEUE_ORDER, OLD_KERNEL]
+
+FAR_EXCEPTIONS: list[str] = []
 
 # ---- what the recipes share ----
 
@@ -74,6 +78,10 @@ def text(path: str, prepare: Steps = (), needs_rules: bool = False) -> Reader:
     return Reader(path, ("read",), READ, prepare, needs_rules)
 
 
+def of_node(sample: Sample) -> Sample:
+    return dataclasses.replace(sample, needs_node=True)
+
+
 def replace(*pieces: str) -> Steps:
     return ("open replace", *(f"write {piece}" for piece in pieces), "close")
 
@@ -86,7 +94,7 @@ RECIPES: dict[str, list[Sample]] = {
         appender("$P/.json/0", JSON),
         ENCODED,
         appender("$P/.bin/0", "bin <$N>"),
-        appender("$P/.raw/0", "batch <$N>"),
+        of_node(appender("$P/.raw/0", "batch <$N>")),
         unended("$P/0"),
         Writer("$P/0", ("truncate",), APPEND, truth=lambda *_: (0, 0), needs_leader=False),
         tail("$P/0"), tail("$P/.kv/0"), tail("$P/.json/0"), tail("$P/.bin/0"), tail("$P/.raw/0"),
@@ -165,7 +173,7 @@ RECIPES: dict[str, list[Sample]] = {
                may_be_lost_unseen=UNSEEN_CLOSE),
     ],
     "report": [
-        text("$P/.info"), text(".help"), text(".metrics"), text(".groups/$P/.lag", GROUP),
+        text("$P/.info"), text(".help"), of_node(text(".metrics")), text(".groups/$P/.lag", GROUP),
         text(".schemas/$P/latest", ('put .schemas/$P/new "string"\n',)),
     ],
     "growing": [
@@ -182,14 +190,19 @@ NAMES: list[Sample] = [
     Writer("", ("mkdir .groups/$P-$N", "rmdir .groups/$P-$N"), truth=matches(".groups", r"$P-(\d+)", has_items=False),
            needs_leader=False),
     Writer("", ("rmdir $P", "restore $P"), prepare=("put $P/0 kept\n",), truth=shows_last("$P/0", "kept\n"),
-           needs_leader=False),
+           needs_leader=False, needs_node=True),
     Writer("", (f"put .schemas/$P/new {SCHEMA}", "unlink .schemas/$P/$N"), prepare=ANY_SCHEMA,
            truth=matches(".schemas/$P", r"(\d+)", has_items=False), needs_leader=False),
 ]
 
 
-def all_samples(has_rules: bool) -> list[tuple[str, Sample]]:
+def every_sample() -> list[tuple[str, Sample]]:
     """KINDS in the environment narrows them down, to look into a failure."""
     wanted = os.environ.get("KINDS", "").split()
     return [(kind, sample) for kind, samples in [*RECIPES.items(), ("names", NAMES)] for sample in samples
-            if (has_rules or not sample.needs_rules) and (kind in wanted or not wanted)]
+            if kind in wanted or not wanted]
+
+
+def all_samples(node: Node) -> list[tuple[str, Sample]]:
+    return [(kind, sample) for kind, sample in every_sample()
+            if (node.has_rules or not sample.needs_rules) and not (node.way == "far" and sample.needs_node)]

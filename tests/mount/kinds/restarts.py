@@ -209,7 +209,7 @@ def run_round(node: Node, streams: list[Stream], followers: list[Follower], runn
 
 def test_restarts(node: Node, rng: random.Random, endings: list[signal.Signals], leader: int) -> None:
     running = RawValue(ctypes.c_bool, False)
-    samples = all_samples(node.has_rules)
+    samples = all_samples(node)
     writers = [(kind, sample) for kind, sample in samples if isinstance(sample, Writer)]
     readers = [(kind, sample) for kind, sample in samples if isinstance(sample, Reader)]
     feeds = list(dict.fromkeys(reader.feed for _, reader in readers if reader.feed))
@@ -250,8 +250,10 @@ def test_restarts(node: Node, rng: random.Random, endings: list[signal.Signals],
     require("the callers end", lambda: [str(caller.pid) for caller in callers if not caller.reap()])
 
 
-def test_orderly_stop(node: Node, samples: list[tuple[str, Writer]]) -> None:
+def test_orderly_stop(node: Node) -> None:
     """No release follows SIGTERM, so the node itself stores what the open files still hold."""
+    samples = [(kind, sample) for kind, sample in all_samples(node)
+               if isinstance(sample, Writer) and sample.before_stop]
     places = make_places(node, [writer for _, writer in samples])
     scripts = [Script(node, writer, place) for (_, writer), place in zip(samples, places)]
     for (_, writer), script in zip(samples, scripts):

@@ -85,6 +85,7 @@ class Sample:
     opening: Steps = ()  # Once, for a file that stays open.
     prepare: Steps = ()  # Once, by the owner of the mount.
     needs_rules: bool = False  # Without access rules only the owner may use it, or nobody.
+    needs_node: bool = False  # `topicfs mount` lacks the file.
     ends_at_signal: str = ""  # An exception: it quotes the sentence of the manual that states it.
 
     def calls(self) -> set[str]:

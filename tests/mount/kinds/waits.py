@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from multiprocessing.connection import Connection
 
 from .callers import HARMLESS_SIGNALS, Caller, Script, make_places
+from .far import FarMount
 from .node import FAR, NEAR, Node
 from .recipes import all_samples
 from .restarts import untruth
@@ -82,7 +83,7 @@ class Waiter:
 def choose_calls(node: Node, rng: random.Random, with_names: bool) -> list[tuple[str, Sample, int]]:
     """For each call of each kind, some samples and the step in which they make it."""
     found: dict[tuple[str, str], list[tuple[str, Sample, int]]] = defaultdict(list)
-    for kind, sample in all_samples(node.has_rules):
+    for kind, sample in all_samples(node):
         for at, step in enumerate(sample.opening + sample.steps):
             if sample.path or with_names:
                 found[kind, step.split()[0]].append((kind, sample, at))
@@ -140,7 +141,7 @@ def check_results(words: str, waiters: list[Waiter], restarted: bool) -> None:
 def test_waits_for_program(node: Node, rng: random.Random) -> None:
     waiters = prepare_waiters(node, choose_calls(node, rng, with_names=True), NEAR)
     victims = prepare_waiters(node, choose_calls(node, rng, with_names=False), NEAR)
-    halves = prepare_waiters(node, [(kind, sample, 2) for kind, sample in all_samples(node.has_rules)
+    halves = prepare_waiters(node, [(kind, sample, 2) for kind, sample in all_samples(node)
                                     if sample.writes_in_two_pieces() and node.way != "container"], NEAR)
     victims += halves
     node.end(rng.choice([signal.SIGKILL, signal.SIGUSR2]))
@@ -170,7 +171,7 @@ def leader_stopped(node: Node) -> Iterator[None]:
 
 
 def test_waits_for_leader(node: Node, rng: random.Random) -> None:
-    samples = [(kind, sample) for kind, sample in all_samples(node.has_rules) if sample.path]
+    samples = [(kind, sample) for kind, sample in all_samples(node) if sample.path]
     calls = choose_calls(node, rng, with_names=False)
     # Every writer that has a second open file takes part, with its file open.
     calls += [(kind, sample, 1) for kind, sample in samples if isinstance(sample, Writer) and sample.piece]
@@ -197,3 +198,21 @@ def test_waits_for_leader(node: Node, rng: random.Random) -> None:
         check(f"SIGKILL ends a caller that waits for a leader ({len(victims)} calls)", kill(victims))
     check_results("harmless signals change nothing for a caller that waits for a leader", waiters, False)
     require("the killed callers end", lambda: kill(victims + seconds))
+
+
+def test_waits_for_link(node: FarMount, rng: random.Random) -> None:
+    waiters = prepare_waiters(node, choose_calls(node, rng, with_names=False), NEAR)
+    victims = prepare_waiters(node, choose_calls(node, rng, with_names=False), NEAR)
+    halves = prepare_waiters(node, [(kind, sample, 2) for kind, sample in all_samples(node)
+                                    if sample.writes_in_two_pieces()], NEAR)
+    node.order("far_cut")
+    let_call(victims)  # They go first, as above.
+    send_harmless_signals(victims)
+    check(f"SIGKILL ends a caller that waits for the link ({len(victims)} calls)", kill(victims + halves))
+    let_call(waiters)
+    send_harmless_signals(waiters)
+    node.order("far_join")
+    check_results("harmless signals change nothing for a caller that waits for the link", waiters, False)
+    check("a writer that was killed between two pieces has stored nothing", [
+        problem for half in halves if isinstance(half.sample, Writer)
+        for problem in untruth(node, half.sample, half.place, [])])
