@@ -151,9 +151,14 @@ static void workers_join(struct mount *mount)
 /* A session that takes the device over. */
 static enum error session_open(struct mount *mount, int device, struct fuse_session **ret_session)
 {
-    char place[32], program[] = "topicfs";
-    char *arguments[] = {program, NULL};
-    struct fuse_args args = FUSE_ARGS_INIT(1, arguments);
+    char place[32], program[] = "topicfs", options[32];
+    char *arguments[] = {program, options, NULL};
+    /* libfuse carries allow_root and debug out in the session that answers. */
+    const char *more = mount->settings.fuse_options;
+    (void)snprintf(options, sizeof options, "-orw%s%s",
+                   more != NULL && strstr(more, ",allow_root") != NULL ? ",allow_root" : "",
+                   more != NULL && strstr(more, ",debug") != NULL ? ",debug" : "");
+    struct fuse_args args = FUSE_ARGS_INIT(2, arguments);
     struct fuse_lowlevel_ops ops;
     ops_fill(&ops);
     (void)snprintf(place, sizeof place, "/dev/fd/%d", device);
@@ -209,7 +214,9 @@ static enum error device_open(const struct mount_settings *settings, struct moun
                                       .covers = settings->options.covers,
                                       .allow_other = settings->options.allow_other,
                                       .read_only = settings->options.read_only,
-                                      .data_directory = settings->data_directory};
+                                      .data_directory = settings->data_directory,
+                                      .source = settings->source,
+                                      .fuse_options = settings->fuse_options};
     enum error error = mounter_mount(settings->mounter, &order, ret_files, failure);
     if (error != ERROR_NONE)
         return error;
@@ -353,6 +360,8 @@ static enum error mount_new(const struct mount_settings *settings, struct princi
     mount->tree.kept = mount->tree.inodes.kept = error == ERROR_NONE ? kept : NULL;
     mount->tree.inodes.life = kept_life(mount->tree.kept);
     if (error == ERROR_NONE) {
+        if (settings->source != NULL)
+            mount->tree.source = settings->source;
         guard_start(&mount->tree, principals, settings->broker->access != NULL);
         errors_keep(&mount->tree.errors, kept, "", SLICE_EMPTY);
     }
@@ -368,6 +377,8 @@ static struct principals_file principals_file_of(const struct mount_settings *se
 {
     static const char key[] = "topicfs.mount.principals.file";
     const struct config_set *config = settings->broker->static_config;
+    if (settings->broker->foreign != NULL)
+        return (struct principals_file){0};
     const char *path = config_node_value(config, key, NULL);
     bool is_used = settings->broker->access != NULL && path != NULL && path[0] != '\0';
     return (struct principals_file){.path = is_used ? path : NULL,

@@ -25,8 +25,12 @@ struct mount_settings {
     bool earlier_data;          /* Release 0.1 made that directory. */
     int64_t keep_ms;            /* topicfs.mount.keep.ms. */
     struct mount_options options;
-    uint32_t threads;        /* topicfs.mount.threads. */
-    struct monitor *monitor; /* Outlives the mount, as the broker does. */
+    /* The brokers of a mount without a node, for /proc/mounts; NULL: it is a node's. It may be
+     * mounted over another file system, such as the autofs of systemd. */
+    const char *source;
+    const char *fuse_options; /* With `source`: more options of libfuse, each behind a comma. */
+    uint32_t threads;         /* topicfs.mount.threads. */
+    struct monitor *monitor;  /* Outlives the mount, as the broker does. */
     struct broker *broker;
     /* The mount ended by itself: umount(8) or fusermount3 -u. Called once, on one of its threads,
      * outside the monitor; must only set the stop of the node going (mount_close waits for that

@@ -195,8 +195,9 @@ static enum error check_empty(const char *path, bool covers, struct failure *fai
     return failure_because(failure, ERROR_NOT_EMPTY, "%s is not empty, it holds %s", path, names);
 }
 
-enum error mount_point_prepare(const char *path, bool covers, char *ret_path, size_t size,
-                               struct failure *failure)
+/* Resolves the path, and detaches a dead mount of ours. `ret_is_taken`: something else is there. */
+static enum error point_clear(const char *path, char *ret_path, size_t size, bool *ret_is_taken,
+                              struct failure *failure)
 {
     char *mountinfo = NULL;
     struct statx answer;
@@ -208,10 +209,9 @@ enum error mount_point_prepare(const char *path, bool covers, char *ret_path, si
         return failure_at(failure, error, "read /proc/self/mountinfo");
     struct mount_point found = mount_point_parse(mountinfo, ret_path);
     memory_free(mountinfo);
-    if (!found.is_mounted)
-        return check_empty(ret_path, covers, failure);
+    *ret_is_taken = found.is_mounted && !found.is_ours;
     if (!found.is_ours)
-        return failure_at(failure, ERROR_EXISTS, "something else is mounted on %s", ret_path);
+        return ERROR_NONE;
     /* Not stat: the kernel may still remember a dead mount's attributes. */
     if (statx(AT_FDCWD, ret_path, AT_STATX_FORCE_SYNC, STATX_TYPE, &answer) == 0 ||
         !mount_point_is_dead(errno))
@@ -220,5 +220,27 @@ enum error mount_point_prepare(const char *path, bool covers, char *ret_path, si
     if (error != ERROR_NONE)
         return failure_at(failure, error, "%s: detach the mount of a topicfs that was killed",
                           ret_path);
+    return ERROR_NONE;
+}
+
+enum error mount_point_prepare(const char *path, bool covers, char *ret_path, size_t size,
+                               struct failure *failure)
+{
+    bool is_taken = false;
+    enum error error = point_clear(path, ret_path, size, &is_taken, failure);
+    if (error != ERROR_NONE)
+        return error;
+    if (is_taken)
+        return failure_at(failure, ERROR_EXISTS, "something else is mounted on %s", ret_path);
     return check_empty(ret_path, covers, failure);
+}
+
+enum error mount_point_cover(const char *path, char *ret_path, size_t size, struct failure *failure)
+{
+    bool is_taken;
+    struct stat status;
+    enum error error = point_clear(path, ret_path, size, &is_taken, failure);
+    if (error == ERROR_NONE && (stat(ret_path, &status) != 0 || !S_ISDIR(status.st_mode)))
+        return failure_because(failure, ERROR_NOT_FOUND, "%s is no directory", ret_path);
+    return error;
 }

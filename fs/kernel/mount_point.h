@@ -32,6 +32,11 @@ struct mount_point mount_point_parse(const char *mountinfo, const char *path);
 enum error mount_point_prepare(const char *path, bool covers, char *ret_path, size_t size,
                                struct failure *failure);
 
+/* The same for a mount that covers files and other file systems, but no running topicfs. It does
+ * not open the directory: under autofs that would wait for this very mount. */
+enum error mount_point_cover(const char *path, char *ret_path, size_t size,
+                             struct failure *failure);
+
 /* Whether the mount table shows that no node's mount is at `path`, which has no symbolic links.
  * After a lazy unmount the device does not tell: it works until the last open file is closed. */
 bool mount_point_is_vacated(const char *path);

@@ -3,6 +3,7 @@
 #include "fs/kernel/mounter.h"
 
 #include "base/memory.h"
+#include "base/report.h"
 #include "fs/kernel/fuse.h"
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mount_point.h"
@@ -20,14 +21,17 @@
 
 struct mounter {
     struct companion process;
+    bool says_end; /* See duty.reports_kill. */
 };
 
-enum message_kind { MESSAGE_MOUNT, MESSAGE_KEEP, MESSAGE_LEAVE, MESSAGE_UNMOUNT };
+enum message_kind { MESSAGE_MOUNT, MESSAGE_KEEP, MESSAGE_LEAVE, MESSAGE_UNMOUNT, MESSAGE_END };
 
 /* A keeping's ledger comes with it. */
 struct message {
     enum message_kind kind;
     bool covers;
+    char source[MOUNT_SOURCE_BYTES]; /* Empty: a node's mount. */
+    char fuse_options[MOUNT_FUSE_OPTIONS_BYTES];
     struct kept_mount mount;
     struct mount_keeping keeping;
 };
@@ -66,19 +70,35 @@ static enum error mount_refused(const char *path, bool allow_other, struct failu
     return failure_because(failure, ERROR_NOT_PERMITTED, "cannot mount %s: %s", path, cause);
 }
 
+/* NULL: out of memory. The caller frees it with free(3). */
+static char *options_of(const struct message *message)
+{
+    char source[MOUNT_SOURCE_BYTES + 8], *options = NULL;
+    bool is_of_node = message->source[0] == '\0';
+    (void)snprintf(source, sizeof source, "fsname=%s", is_of_node ? "topicfs" : message->source);
+    char others[MOUNT_FUSE_OPTIONS_BYTES + 64];
+    (void)snprintf(others, sizeof others, "subtype=topicfs,nosuid,nodev%s%s%s",
+                   is_of_node ? ",noexec" : message->fuse_options,
+                   message->mount.allow_other ? ",allow_other" : "",
+                   message->mount.read_only ? ",ro" : "");
+    if (fuse_opt_add_opt_escaped(&options, source) == 0 && fuse_opt_add_opt(&options, others) == 0)
+        return options;
+    free(options);
+    return NULL;
+}
+
 static enum error mount_at(const char *path, const struct message *message, int *ret_device,
                            struct failure *failure)
 {
     static const struct fuse_lowlevel_ops none;
-    char options[256];
-    (void)snprintf(
-        options, sizeof options, "fsname=topicfs,subtype=topicfs,nosuid,nodev,noexec%s%s",
-        message->mount.allow_other ? ",allow_other" : "", message->mount.read_only ? ",ro" : "");
+    char *options = options_of(message);
     char program[] = "topicfs", flag[] = "-o";
     char *arguments[] = {program, flag, options, NULL};
     struct fuse_args args = FUSE_ARGS_INIT(3, arguments);
-    struct fuse_session *session = fuse_session_new(&args, &none, sizeof none, NULL);
+    struct fuse_session *session =
+        options == NULL ? NULL : fuse_session_new(&args, &none, sizeof none, NULL);
     fuse_opt_free_args(&args);
+    free(options); /* libfuse's own. */
     if (session == NULL)
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "make a FUSE session");
     enum error error = ERROR_NONE;
@@ -98,6 +118,7 @@ struct duty {
     char point[PATH_MAX]; /* Without symbolic links. */
     struct keeper keeper;
     bool is_kept;
+    bool reports_kill; /* No node follows that would report it. */
 };
 
 static void file_close(int *file)
@@ -131,7 +152,13 @@ static enum error mount_now(struct duty *duty, const struct message *message,
         return ERROR_NONE;
     }
     keep_no_longer(duty);
-    if (!keeper_take(&message->mount, keeper, duty->point) || mount_point_is_vacated(duty->point)) {
+    if (message->source[0] != '\0') {
+        error = mount_point_cover(message->mount.path, duty->point, PATH_MAX, failure);
+        if (error == ERROR_NONE)
+            error = mount_at(duty->point, message, &keeper->device, failure);
+        duty->reports_kill = error == ERROR_NONE;
+    } else if (!keeper_take(&message->mount, keeper, duty->point) ||
+               mount_point_is_vacated(duty->point)) {
         keep_no_longer(
             duty); /* Files that are still open in an unmounted mount fail from now on. */
         error = mount_point_prepare(message->mount.path, message->covers, duty->point, PATH_MAX,
@@ -177,6 +204,10 @@ static enum error carry_out(struct duty *duty, const struct message *message, in
         return mount_now(duty, message, failure);
     if (message->kind == MESSAGE_KEEP)
         return keep_now(duty, message, ledger, failure);
+    if (message->kind == MESSAGE_END) {
+        duty->reports_kill = false;
+        return ERROR_NONE;
+    }
     duty->keeper.unmounts = message->kind == MESSAGE_LEAVE;
     if (duty->keeper.unmounts) {
         /* This process now outlives the node on purpose. systemd warns of a left-over process at
@@ -222,6 +253,11 @@ static void mounter_run(int socket, const void *context)
             break;
     }
     (void)close(socket);
+    if (duty.reports_kill)
+        report(REPORT_ERROR, "mount_killed", "",
+               "path=%s lost=\"open files and unended lines; a write that was under way may be "
+               "stored\" do=\"mount again\"",
+               duty.point);
     if (duty.is_kept)
         keeper_wait(&duty.keeper);
 }
@@ -250,7 +286,7 @@ static enum error order(struct mounter *mounter, const struct message *message, 
     if (!parcel_send(socket, message, sizeof *message, (const int[]){ledger, -1, -1}) ||
         !parcel_receive(socket, &outcome, sizeof outcome, ret_files))
         return failure_because(failure, ERROR_UNKNOWN_SERVER,
-                               "the process that mounts for this node was ended");
+                               "the process topicfs-mounter was ended");
     if (outcome.code != ERROR_NONE)
         return failure_because(failure, outcome.code, "%s", outcome.where);
     return ERROR_NONE;
@@ -271,6 +307,12 @@ enum error mounter_mount(struct mounter *mounter, const struct mount_order *want
     }
     if ((size_t)snprintf(mount->path, sizeof mount->path, "%s", wanted->path) >= sizeof mount->path)
         return failure_at(failure, ERROR_NAME_TOO_LONG, "mount %s", wanted->path);
+    if (wanted->source != NULL) {
+        (void)snprintf(message.source, sizeof message.source, "%s", wanted->source);
+        (void)snprintf(message.fuse_options, sizeof message.fuse_options, "%s",
+                       wanted->fuse_options);
+    }
+    mounter->says_end = wanted->source != NULL;
     enum error error = order(mounter, &message, -1, files, failure);
     *ret_files = (struct mount_files){files[0], files[1], files[2]};
     return error;
@@ -297,6 +339,8 @@ void mounter_free(struct mounter *mounter, bool keeps)
         return;
     int none[PARCEL_FILES_MAX];
     const struct message message = {.kind = MESSAGE_LEAVE};
+    if (mounter->says_end)
+        (void)order(mounter, &(struct message){.kind = MESSAGE_END}, -1, none, NULL);
     if (keeps && order(mounter, &message, -1, none, NULL) == ERROR_NONE)
         companion_leave(&mounter->process);
     else

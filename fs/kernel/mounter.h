@@ -17,6 +17,8 @@
 
 struct mounter;
 
+enum { MOUNT_SOURCE_BYTES = 2048, MOUNT_FUSE_OPTIONS_BYTES = 1024 /* Both with the NUL. */ };
+
 /* What is mounted, and where. */
 struct mount_order {
     const char *path; /* Absolute. */
@@ -24,6 +26,8 @@ struct mount_order {
     bool allow_other;
     bool read_only;
     const char *data_directory; /* Whose mount it is. */
+    const char *source;         /* These two: see struct mount_settings. */
+    const char *fuse_options;
 };
 
 /* How it is kept once the node is gone. */

@@ -146,7 +146,7 @@ static struct node_op *name_op(fuse_req_t request, fuse_ino_t parent, const char
         return NULL;
     }
     if (verb != NULL && tree->options.read_only) {
-        ops_refuse(request, parent, verb, name, ERROR_READ_ONLY, READ_ONLY_REASON);
+        ops_refuse(request, parent, verb, name, ERROR_READ_ONLY, read_only_reason(tree));
         return NULL;
     }
     struct node_op *op = node_op_new(tree, request, inode_of(tree, parent), verb, reply);
@@ -467,12 +467,14 @@ static void ops_init(void *context, struct fuse_conn_info *connection)
     connection->want |= connection->capable & FUSE_CAP_ATOMIC_O_TRUNC;
 }
 
-/* df shows the disk that holds the data, as it is: what other programs use of it counts too. */
+/* df shows the disk that holds the data, as it is: what other programs use of it counts too.
+ * A mount without a node has no disk. */
 static void ops_statfs(fuse_req_t request, fuse_ino_t number)
 {
     (void)number;
-    struct statvfs answer;
-    if (statvfs(tree_of(request)->broker->data_directory, &answer) != 0) {
+    const struct broker *broker = tree_of(request)->broker;
+    struct statvfs answer = {.f_bsize = 512};
+    if (broker->foreign == NULL && statvfs(broker->data_directory, &answer) != 0) {
         (void)fuse_reply_err(request, errno);
         return;
     }

@@ -5,6 +5,7 @@
 #define FS_OPS_H
 
 #include "fs/kernel/fuse.h"
+#include "fs/tree/foreign.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/tree.h"
 
@@ -18,7 +19,6 @@
 #define OPS_SIZE_UNKNOWN (1 << 26)
 
 #define LONG_NAME_REASON "a name has at most 255 bytes, a topic's 249"
-#define READ_ONLY_REASON "mounted with -o ro: nothing can be changed here"
 
 /* Sets every operation this room answers. What is left NULL: lseek, locks,
  * copy_file_range (the kernel's own answers are right for these files). */

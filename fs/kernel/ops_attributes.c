@@ -160,7 +160,7 @@ static const char *attributes_refused(const struct inode *inode, const struct tr
                "noallow_other to keep other users out";
     if (!is_copier && (((to_set & FUSE_SET_ATTR_UID) && wanted->st_uid != tree->uid) ||
                        ((to_set & FUSE_SET_ATTR_GID) && wanted->st_gid != tree->gid)))
-        return "the owner cannot be changed: all files belong to the node's user";
+        return "the owner cannot be changed: all files belong to the user who mounted";
     return NULL;
 }
 

@@ -4,6 +4,7 @@
 
 #include "fs/process/writer.h"
 #include "fs/tree/flock.h"
+#include "handle/broker.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -84,6 +85,9 @@ static void open_inode(struct node_op *op, struct inode *inode)
         node_op_done(op, ERROR_INVALID_REQUEST);
     else if (node_op_opens_to_change(op) && op->op.tree->options.read_only)
         node_op_done(op, ERROR_READ_ONLY);
+    else if (inode->class->file->changes_by_reading && op->op.tree->options.read_only &&
+             op->op.tree->broker->foreign != NULL)
+        node_op_fail(op, ERROR_READ_ONLY, "%s", read_only_reason(op->op.tree));
     else
         inode->class->file->open(op, inode);
 }
@@ -152,7 +156,7 @@ static void ops_create(fuse_req_t request, fuse_ino_t parent, const char *name, 
         return;
     }
     if (tree->options.read_only) {
-        ops_refuse(request, parent, "create", name, ERROR_READ_ONLY, READ_ONLY_REASON);
+        ops_refuse(request, parent, "create", name, ERROR_READ_ONLY, read_only_reason(tree));
         return;
     }
     struct node_op *op = node_op_new(tree, request, directory, "create", reply_create);

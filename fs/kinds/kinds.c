@@ -31,7 +31,7 @@ static void state_free(struct kinds_state *state)
 enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker *broker,
                       const struct mount_options *options, const struct kernel_ops *kernel)
 {
-    const struct tree_setup setup = {kernel, &root_class, guard_rows, reason_of};
+    const struct tree_setup setup = {kernel, &root_class, guard_rows, reason_of, foreign_rows};
     enum error error = tree_init(tree, monitor, broker, options, &setup);
     if (error != ERROR_NONE)
         return error;

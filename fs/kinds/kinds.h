@@ -7,14 +7,15 @@
 #ifndef FS_KINDS_H
 #define FS_KINDS_H
 
-#include "fs/tree/tree.h"
+#include "fs/tree/foreign.h"
 
 struct notifier;
 
 /* Every kind of open file; ended by NULL. tests/mount/kinds.sh tries each. */
 extern const struct file_ops *const file_kinds[];
 
-extern const struct guard_row guard_rows[]; /* fs/kinds/guard_rows.c */
+extern const struct guard_row guard_rows[];     /* fs/kinds/guard_rows.c */
+extern const struct foreign_row foreign_rows[]; /* fs/kinds/foreign_rows.c */
 
 /* tree_init, with the root directory and the kinds' shared state. Inside the monitor. */
 enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker *broker,

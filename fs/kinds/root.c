@@ -233,7 +233,7 @@ static void topic_delete_empty(struct node_op *op, const struct catalog_topic *t
 {
     if (leader_stats_of_topic(op, topic) == NULL)
         return;
-    leader_stats_gather(op, op->op.tree->options.write_timeout_ms, emptiness_known);
+    leader_stats_gather(op, op->op.tree->options.answer_timeout_ms, emptiness_known);
 }
 
 /* rmdir: DeleteTopics, records and all (cgroupfs is the precedent), into

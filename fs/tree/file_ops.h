@@ -43,6 +43,8 @@ struct file_ops {
     /* Set it if write, fsync or flush can wait. The kernel locks an inode during these calls, so
      * each writer gets an inode of its own (fs/tree/own_inode.h). */
     bool has_own_inodes;
+    /* Even a reader joins a group or begins a transaction, so `topicfs mount` needs -o write. */
+    bool changes_by_reading;
 
     /* Inside the monitor. */
     void (*init)(struct open_file *file);

@@ -3,8 +3,9 @@
 #include "fs/tree/guard.h"
 
 #include "base/memory.h"
+#include "client/foreign.h"
 #include "fs/formats/name.h"
-#include "fs/tree/tree.h"
+#include "fs/tree/foreign.h"
 #include "handle/broker.h"
 #include "handle/security/access.h"
 #include "handle/security/audit.h"
@@ -155,6 +156,8 @@ bool guard_file_allows(struct tree *tree, struct open_file *file, enum need need
 
 static enum error error_about(enum acl_resource resource)
 {
+    if (resource == ACL_TRANSACTIONAL_ID)
+        return ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     return resource == ACL_TOPIC   ? ERROR_TOPIC_AUTHORIZATION_FAILED
            : resource == ACL_GROUP ? ERROR_GROUP_AUTHORIZATION_FAILED
                                    : ERROR_CLUSTER_AUTHORIZATION_FAILED;
@@ -218,22 +221,69 @@ static struct slice name_asked(const struct op *op, enum acl_resource resource, 
     return SLICE_NULL;
 }
 
+/* What the op's last request needs, of the kind that its error is about. False: nothing. */
+static bool demand_asked(const struct op *op, struct guard_demand *ret_demand)
+{
+    for (uint32_t i = 0; i < access_row_count && op->asked != NULL; i++) {
+        const struct access_row *row = &access_rows[i];
+        if (row->api == op->asked->key && row->resource != 0 &&
+            error_about(row->resource) == op->error) {
+            *ret_demand = (struct guard_demand){row->resource, row->operation};
+            return true;
+        }
+    }
+    return false;
+}
+
+static struct slice name_refused(const struct op *op, enum acl_resource resource, char *out)
+{
+    struct slice found = name_asked(op, resource, out);
+    return slice_is_null(found) ? name_around(op->inode, resource) : found;
+}
+
 const char *guard_explain(const struct op *op, char ret_reason[GUARD_REASON_BYTES])
 {
     char name[FILE_NAME_BYTES_MAX + 1];
-    for (uint32_t i = 0; i < access_row_count && op->asked != NULL; i++) {
-        const struct access_row *row = &access_rows[i];
-        if (row->api != op->asked->key || row->resource == 0 ||
-            error_about(row->resource) != op->error)
-            continue;
-        struct guard_demand demand = {row->resource, row->operation};
-        struct slice found = name_asked(op, row->resource, name);
-        if (slice_is_null(found))
-            found = name_around(op->inode, row->resource);
-        explain(op->tree, op->caller, &demand, found, ret_reason);
-        return ret_reason;
+    struct guard_demand demand;
+    if (!demand_asked(op, &demand))
+        return NULL;
+    explain(op->tree, op->caller, &demand, name_refused(op, demand.resource, name), ret_reason);
+    return ret_reason;
+}
+
+/* The same from the file's row, for ops whose requests the client makes by itself. */
+static bool demand_of_row(const struct op *op, struct guard_demand *ret_demand)
+{
+    static const char *const reading[] = {"open", "read", "readdir"};
+    const struct guard_row *row = guard_row_of(op->tree->guard.rows, op->inode);
+    enum need need = op->verb == NULL ? NEED_SEE : NEED_WRITE;
+    for (size_t i = 0; op->verb != NULL && i < sizeof reading / sizeof reading[0]; i++)
+        need = strcmp(op->verb, reading[i]) == 0 ? NEED_READ : need;
+    for (int i = 0; row != NULL && i < GUARD_DEMANDS_MAX; i++) {
+        *ret_demand = row->demands[need][i];
+        if (ret_demand->resource != 0 && error_about(ret_demand->resource) == op->error)
+            return true;
     }
-    return NULL;
+    return false;
+}
+
+bool guard_explain_foreign(const struct op *op, const char *said,
+                           char ret_reason[GUARD_REASON_BYTES])
+{
+    char buffer[FILE_NAME_BYTES_MAX + 1];
+    struct guard_demand demand = {ACL_TRANSACTIONAL_ID, ACL_WRITE};
+    bool is_of_id = op->error == error_about(ACL_TRANSACTIONAL_ID);
+    if (!is_of_id && !demand_asked(op, &demand) && !demand_of_row(op, &demand))
+        return false;
+    struct slice name = is_of_id ? slice_of(op->tree->broker->foreign->transactional_prefix)
+                                 : name_refused(op, demand.resource, buffer);
+    (void)snprintf(ret_reason, GUARD_REASON_BYTES,
+                   "%.500s%sthe mount's login lacks the right %s on %s %.*s%s",
+                   said == NULL ? "" : said, said == NULL ? "" : "; ",
+                   acl_word_name(ACL_WORD_OPERATION, (int)demand.operation),
+                   acl_word_name(ACL_WORD_RESOURCE, (int)demand.resource), SLICE_PRINT(name),
+                   is_of_id ? "*; the property transactional.id sets the first part" : "");
+    return true;
 }
 
 void guard_note(struct tree *tree, struct principal *caller, const char *verb, const char *path,
@@ -241,6 +291,8 @@ void guard_note(struct tree *tree, struct principal *caller, const char *verb, c
 {
     int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
     errors_add(&tree->errors, now_ms, verb, path, error, reason);
+    if (tree->broker->foreign != NULL)
+        foreign_failure_report(verb, path, error, reason);
     if (caller == NULL)
         return;
     if (caller->errors.kept == NULL && tree->kept != NULL)

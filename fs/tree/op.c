@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "fs/process/writer.h"
+#include "fs/tree/foreign.h"
 #include "fs/tree/guard.h"
 #include "fs/tree/own_inode.h"
 #include "fs/tree/tree.h"
@@ -75,16 +76,19 @@ void op_unref(struct op *op)
  * failure worth keeping, nor is an interrupt. */
 static void op_note(struct op *op, const char *reason)
 {
-    if (op->verb == NULL || op->error == ERROR_INTERRUPTED)
+    const char *verb = op->verb != NULL ? op->verb : foreign_verb(op);
+    if (verb == NULL || op->error == ERROR_INTERRUPTED)
         return;
     struct tree *tree = op->tree;
     char path[OP_PATH_BYTES], found[REASON_BYTES];
+    if (tree->broker->foreign != NULL && guard_explain_foreign(op, reason, found))
+        reason = found;
     if (reason == NULL)
         reason = tree->explain(tree, op->inode, op->error, found);
     size_t size = strlen(inode_path(op->inode, path, sizeof path));
     if (op->name != NULL)
         (void)snprintf(path + size, sizeof path - size, "%s%s", size > 0 ? "/" : "", op->name);
-    guard_note(tree, op->caller, op->verb, path, op->error, reason);
+    guard_note(tree, op->caller, verb, path, op->error, reason);
     struct inode *shared = inode_shared(op->inode);
     memory_free(shared->error);
     const char *text = reason != NULL ? reason : error_text(op->error);

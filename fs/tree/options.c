@@ -56,10 +56,11 @@ static const char *const generic[] = {
 
 struct mount_options mount_options_default(bool is_root)
 {
-    return (struct mount_options){.acks = -1, .allow_other = is_root, .write_timeout_ms = 30000};
+    return (struct mount_options){
+        .acks = -1, .allow_other = is_root, .write_timeout_ms = 30000, .answer_timeout_ms = 30000};
 }
 
-static bool timeout_parse(const char *text, int64_t *ret_ms)
+static bool timeout_parse(const char *text, struct mount_options *options)
 {
     char *end;
     if (*text < '0' || *text > '9')
@@ -67,14 +68,14 @@ static bool timeout_parse(const char *text, int64_t *ret_ms)
     long seconds = strtol(text, &end, 10);
     if (*end != '\0' || seconds < 1 || seconds > TIMEOUT_SECONDS_MAX)
         return false;
-    *ret_ms = (int64_t)seconds * 1000;
+    options->write_timeout_ms = options->answer_timeout_ms = (int64_t)seconds * 1000;
     return true;
 }
 
 static bool option_apply(const char *option, struct mount_options *options)
 {
     if (strncmp(option, "timeo=", 6) == 0)
-        return timeout_parse(option + 6, &options->write_timeout_ms);
+        return timeout_parse(option + 6, options);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         if (strcmp(rows[i].text, option) != 0)
             continue;

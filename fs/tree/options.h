@@ -29,6 +29,7 @@ struct mount_options {
     int8_t carriage;   /* crlf=strip|keep: enum carriage. */
     int64_t
         write_timeout_ms; /* timeo=SECONDS: how long a write waits for its commit. Default 30. */
+    int64_t answer_timeout_ms; /* Also timeo: for names and offsets. It has a default of its own. */
 };
 
 struct mount_options mount_options_default(bool is_root);

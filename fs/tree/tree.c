@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/tree/foreign.h"
 #include "handle/broker.h"
 
 #include <stdio.h>
@@ -35,10 +36,12 @@ enum error tree_init(struct tree *tree, struct monitor *monitor, struct broker *
     *tree = (struct tree){
         .kernel = setup->kernel,
         .explain = setup->explain,
+        .foreign_rows = setup->foreign_rows,
         .guard = {.rows = setup->rules},
         .monitor = monitor,
         .broker = broker,
         .options = *options,
+        .source = "",
         .uid = geteuid(),
         .gid = getegid(),
     };
@@ -121,6 +124,8 @@ void inode_stat(struct tree *tree, struct inode *inode, struct stat *ret_stat)
     if (inode_ops_of(inode)->stat != NULL)
         inode_ops_of(inode)->stat(tree, inode, ret_stat);
     ret_stat->st_ino = inode->number; /* A partition's is known with its size. */
+    if (tree->broker->foreign != NULL && tree->options.read_only)
+        ret_stat->st_mode &= ~(mode_t)0222;
     if (inode->class->size != NULL)
         ret_stat->st_size = (off_t)inode->class->size(tree, inode);
 }
@@ -164,20 +169,26 @@ struct inode *fixed_inode(struct tree *tree, struct inode *directory,
                           const struct fixed_entry *entries, const char *name)
 {
     const struct fixed_entry *entry = fixed_find(entries, name);
-    return entry == NULL ? NULL : inode_fixed(tree, directory, entry->class, name);
+    if (entry == NULL || foreign_presence(tree, directory, entry) == PRESENCE_ABSENT)
+        return NULL;
+    return inode_fixed(tree, directory, entry->class, name);
 }
 
 bool fixed_lookup(struct node_op *op, const struct fixed_entry *entries)
 {
-    if (fixed_find(entries, op->name) == NULL)
+    const struct fixed_entry *entry = fixed_find(entries, op->name);
+    if (entry == NULL)
         return false;
-    node_op_found(op, fixed_inode(op->op.tree, op->op.inode, entries, op->name));
+    if (foreign_presence(op->op.tree, op->op.inode, entry) == PRESENCE_ABSENT)
+        foreign_lookup_refuse(op);
+    else
+        node_op_found(op, inode_fixed(op->op.tree, op->op.inode, entry->class, op->name));
     return true;
 }
 
 void fixed_list(struct node_op *op, const struct fixed_entry *entries)
 {
     for (; entries->name != NULL; entries++)
-        if (!entries->unlisted)
+        if (foreign_presence(op->op.tree, op->op.inode, entries) == PRESENCE_LISTED)
             listing_add(&op->listing, S_ISDIR(entries->class->mode), entries->name);
 }

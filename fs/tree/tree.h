@@ -21,6 +21,8 @@ enum {
     READ_BYTES_WANTED = 1 << 20, /* The most that the kernel asks for at once. */
 };
 
+struct foreign_row;
+
 /* The parts of a tree that the layers above it supply. */
 struct tree_setup {
     const struct kernel_ops *kernel;
@@ -29,16 +31,19 @@ struct tree_setup {
     /* Why an operation failed, for `.errors`. NULL: the error's own text says it all. */
     const char *(*explain)(struct tree *tree, const struct inode *inode, enum error error,
                            char out[REASON_BYTES]);
+    const struct foreign_row *foreign_rows; /* fs/tree/foreign.h */
 };
 
 struct tree {
     const struct kernel_ops *kernel;
     struct fuse_session *session;
     const char *(*explain)(struct tree *, const struct inode *, enum error, char[REASON_BYTES]);
+    const struct foreign_row *foreign_rows;
     struct kinds_state *kinds; /* Private to fs/kinds/. */
     struct monitor *monitor;
     struct broker *broker;
     struct mount_options options;
+    const char *source; /* The brokers that a mount without a node was given. */
     struct inode_table inodes;
     struct inode *root;
     atomic_uint replies_deferred; /* Not sent yet: they need the session and their open files. */

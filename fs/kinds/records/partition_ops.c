@@ -24,7 +24,7 @@ static void emptiness_ask(struct node_op *op, const struct inode *inode,
         return;
     leader_stats_of(op)->each[0].topic_id = inode->topic_id;
     leader_stats_of(op)->each[0].index = inode->index;
-    leader_stats_gather(op, op->op.tree->options.write_timeout_ms, known);
+    leader_stats_gather(op, op->op.tree->options.answer_timeout_ms, known);
 }
 
 /* False: the op has failed and is complete. */
@@ -131,7 +131,7 @@ static void open_start(struct node_op *op, struct inode *inode, bool is_empty)
     appender_of(file)->restored_to = is_empty ? 0 : -1;
     look->makes_log = true;
     if (file->keeps_positions)
-        node_op_look(op, inode, 0, op->op.tree->options.write_timeout_ms, open_looked);
+        node_op_look(op, inode, 0, op->op.tree->options.answer_timeout_ms, open_looked);
     else /* An appender waits for the leader in write(2), not here. */
         node_op_await_log(op, inode, open_looked);
 }

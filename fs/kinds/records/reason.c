@@ -3,6 +3,7 @@
 #include "fs/kinds/records/reason.h"
 
 #include "catalog/restoring.h"
+#include "client/foreign.h"
 #include "fs/kinds/records/append.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
@@ -83,11 +84,86 @@ static bool disks_are_full(struct tree *tree, const struct inode *inode, int32_t
            cluster_cause_replicas(tree->broker, &partition, out);
 }
 
+/* ---- a cluster that this process is no node of ---- */
+
+struct troubles {
+    struct foreign *foreign;
+    struct text *text;
+    uint32_t count;
+};
+
+static void node_trouble_add(void *context, const struct catalog_node *node)
+{
+    struct troubles *troubles = context;
+    struct client_target target = client_to_node(node->id);
+    struct text one = {0};
+    if (troubles->text->size < REASON_BYTES &&
+        troubles->foreign->ops->trouble_add(troubles->foreign, &target, &one) && !one.failed)
+        text_add(troubles->text, "%s%s", troubles->count++ > 0 ? ", " : "; ", one.bytes);
+    text_done(&one);
+}
+
+static void leader_trouble_add(struct tree *tree, const struct catalog_topic *topic, int32_t index,
+                               enum error error, struct text *text)
+{
+    struct foreign *foreign = tree->broker->foreign;
+    struct catalog_partition partition = {.leader = -1};
+    struct client_target target = client_to_leader(topic->id, index);
+    struct text trouble = {0};
+    (void)catalog_partition_find(tree->broker->catalog, topic, index, &partition);
+    const struct catalog_node *leader = catalog_node_find(tree->broker->catalog, partition.leader);
+    if (error == ERROR_NOT_ENOUGH_REPLICAS || error == ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND)
+        text_add(text, "fewer replicas are in sync than min.insync.replicas asks for");
+    else if (leader == NULL)
+        text_add(text, "the partition has no leader");
+    else
+        text_add(text,
+                 "no answer in time (mount option timeo); its leader, broker %d, advertises "
+                 "%s:%d",
+                 leader->id, leader->host, leader->port);
+    if (foreign->ops->trouble_add(foreign, &target, &trouble) && !trouble.failed)
+        text_add(text, "; %s", trouble.bytes);
+    text_done(&trouble);
+}
+
+/* The op may have asked any broker, so each one with trouble is named. */
+static void cluster_trouble_add(struct tree *tree, const struct inode *inode, enum error error,
+                                struct text *text)
+{
+    struct troubles troubles = {tree->broker->foreign, text, 0};
+    bool is_about_names = inode->parent == NULL || inode->class->scope == SCOPE_TOPIC;
+    if (is_about_names)
+        text_add(text, "no metadata from the cluster at %s", tree->source);
+    else
+        text_add(text, "%s", error == ERROR_NETWORK ? "no connection" : error_text(error));
+    text_add(text, " (mount option timeo)");
+    catalog_node_each(tree->broker->catalog, node_trouble_add, &troubles);
+}
+
+static const char *reason_of_silence(struct tree *tree, const struct inode *inode, int32_t index,
+                                     enum error error, char out[REASON_BYTES])
+{
+    struct text text = {0};
+    const struct catalog_topic *topic = index < 0 ? NULL : inode_topic(tree, inode);
+    if (topic != NULL)
+        leader_trouble_add(tree, topic, index, error, &text);
+    else
+        cluster_trouble_add(tree, inode, error, &text);
+    (void)snprintf(out, REASON_BYTES, "%s", text.failed ? error_text(error) : text.bytes);
+    text_done(&text);
+    return out;
+}
+
+/* ---- both ---- */
+
 const char *reason_of_records(struct tree *tree, const struct inode *inode, int32_t index,
                               enum error error, char out[REASON_BYTES])
 {
     const struct broker *broker = tree->broker;
     bool is_partition = index >= 0 && inode_topic(tree, inode) != NULL;
+    if (broker->foreign != NULL &&
+        (error_is_retriable(error) || error == ERROR_SASL_AUTHENTICATION_FAILED))
+        return reason_of_silence(tree, inode, index, error, out);
     if (error_is_retriable(error) && cluster_cause_no_controller(broker, out))
         return out;
     if (error_is_retriable(error))
@@ -101,6 +177,8 @@ const char *reason_of_records(struct tree *tree, const struct inode *inode, int3
                        topic_around(inode)->file_name);
         return out;
     }
+    if (broker->foreign != NULL)
+        return NULL;
     /* As another node answered: of its own disk this one knows more. */
     if (error == ERROR_STORAGE && is_partition && disks_are_full(tree, inode, index, out))
         return out;

@@ -89,6 +89,22 @@ static void add_lags(struct text *text, const struct catalog_partition *partitio
     }
 }
 
+/* A read-only `topicfs mount` has the columns of release 0.1. */
+static bool is_short(const struct tree *tree)
+{
+    return tree->broker->foreign != NULL && tree->options.read_only;
+}
+
+static void add_reach(struct node_op *op, const struct text_stat_response_partition_answer *answer)
+{
+    if (answer == NULL)
+        text_add(&op->text, "\t-\t-\n");
+    else
+        text_add(&op->text, "\t%lld\t%lld\n", (long long)answer->log_start_offset,
+                 (long long)tree_end_offset(op->op.tree, answer->high_watermark,
+                                            answer->last_stable_offset));
+}
+
 static void add_partition(struct node_op *op, const struct catalog_topic *topic,
                           const struct client_stat *stat)
 {
@@ -101,6 +117,10 @@ static void add_partition(struct node_op *op, const struct catalog_topic *topic,
     add_nodes(text, partition.replicas, partition.replica_count);
     text_add(text, "\t");
     add_nodes(text, partition.isr, partition.isr_count);
+    if (is_short(op->op.tree)) {
+        add_reach(op, stat->answer);
+        return;
+    }
     bool known = stat->answer != NULL || columns_here(op->op.tree, topic, stat->index, &columns);
     if (stat->answer != NULL)
         columns = columns_of(stat->answer);
@@ -128,9 +148,12 @@ static void info_gathered(struct node_op *op)
         node_op_done(op, ERROR_STALE);
         return;
     }
-    text_add(&op->text,
-             "partition\tleader\treplicas\tisr\tstart\thwm\tlso\tend\tsize\tts-last\tlag%s\n",
-             tier_keys_enabled(topic->config) ? "\tlocal-start" : "");
+    if (is_short(op->op.tree))
+        text_add(&op->text, "partition\tleader\treplicas\tisr\tstart\tend\n");
+    else
+        text_add(&op->text,
+                 "partition\tleader\treplicas\tisr\tstart\thwm\tlso\tend\tsize\tts-last\tlag%s\n",
+                 tier_keys_enabled(topic->config) ? "\tlocal-start" : "");
     for (uint32_t i = 0; i < leader_stats_of(op)->count; i++)
         add_partition(op, topic, &leader_stats_of(op)->each[i]);
     node_op_done(op, ERROR_NONE);
@@ -146,8 +169,11 @@ static void info_render(struct node_op *op)
     if (leader_stats_of_topic(op, topic) == NULL)
         return;
     leader_stats_of(op)->with_replicas = true;
-    bool is_cut_off = broker_controller_id(op->op.tree->broker) < 0;
-    leader_stats_gather(op, is_cut_off ? CUT_OFF_WAIT_MS : LEADERS_WAIT_MS, info_gathered);
+    const struct tree *tree = op->op.tree;
+    int64_t wait_ms = broker_controller_id(tree->broker) < 0 ? CUT_OFF_WAIT_MS : LEADERS_WAIT_MS;
+    if (tree->broker->foreign != NULL) /* The link may be slow, and a login comes first. */
+        wait_ms = tree->options.answer_timeout_ms;
+    leader_stats_gather(op, wait_ms, info_gathered);
 }
 
 const struct inode_class topic_info_class = {

@@ -239,6 +239,7 @@ static void tx_close(struct tree *tree, struct open_file *file)
 
 const struct file_ops tx_file_ops = {
     .name = "transaction",
+    .changes_by_reading = true,
     .state_size = sizeof(struct tx *),
     .has_own_inodes = true,
     .open = tx_open,

@@ -373,6 +373,7 @@ static enum error ack_resume(struct tree *tree, struct open_file *file,
 
 const struct file_ops ack_file_ops = {
     .name = "ack",
+    .changes_by_reading = true,
     .state_size = sizeof(struct kept_ack),
     .has_own_inodes = true,
     .init = ack_init,

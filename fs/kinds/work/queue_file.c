@@ -102,6 +102,7 @@ static void queue_close(struct tree *tree, struct open_file *file)
 
 const struct file_ops queue_file_ops = {
     .name = "queue",
+    .changes_by_reading = true,
     .state_size = sizeof(struct worker *),
     .has_own_inodes = true,
     .open = queue_open,

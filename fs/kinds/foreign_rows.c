@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The fixed names of a mount without a node. A new name in one of these directories is absent there
+ * until it has a row, so it may use any part of a node.
+ *
+ * A read-only mount lists what release 0.1 listed: scripts copy and search such mounts. */
+#include "fs/kinds/kinds.h"
+
+#include "fs/formats/format.h"
+
+const struct foreign_row foreign_rows[] = {
+    {"root", ".brokers", PRESENCE_BY_NAME, false},
+    {"root", ".cluster", PRESENCE_BY_NAME, false},
+    {"root", ".errors", PRESENCE_BY_NAME, false},
+    {"root", ".groups", PRESENCE_BY_NAME, false},
+    {"root", ".health", PRESENCE_BY_NAME, false},
+    {"root", ".help", PRESENCE_BY_NAME, false},
+    {"root", ".schemas", PRESENCE_BY_NAME, true},
+    {"root", ".tx", PRESENCE_BY_NAME, false},
+
+    {"topic", ".blob", PRESENCE_BY_NAME, false},
+    {"topic", ".config", PRESENCE_BY_NAME, false},
+    {"topic", ".decoded", PRESENCE_BY_NAME, true},
+    {"topic", ".follow", PRESENCE_BY_NAME, false},
+    {"topic", ".info", PRESENCE_LISTED, false},
+    {"topic", ".raw", PRESENCE_BY_NAME, false},
+    {"follow/", ".decoded", PRESENCE_BY_NAME, true},
+#define ROWS(name)                                                                                 \
+    {"topic", "." #name, PRESENCE_LISTED, false}, {"follow/", "." #name, PRESENCE_BY_NAME, false},
+    RECORD_FORMATS(ROWS)
+#undef ROWS
+
+        {"broker", "host", PRESENCE_LISTED, false},
+    {"broker", "port", PRESENCE_LISTED, false},
+    {"cluster", "controller", PRESENCE_LISTED, false},
+    {"cluster", "id", PRESENCE_LISTED, false},
+    {NULL, NULL, PRESENCE_ABSENT, false},
+};
