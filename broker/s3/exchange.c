@@ -123,13 +123,16 @@ static int on_progress(void *context, curl_off_t to_receive, curl_off_t received
 {
     (void)to_receive, (void)to_send;
     struct transfer *transfer = context;
+    const struct channel *channel = transfer->channel;
     int64_t now_ms = job_now_ms();
     if (received + sent != transfer->moved) {
         transfer->moved = received + sent;
         transfer->moved_ms = now_ms;
-        job_progress(transfer->channel->job);
+        if (channel->job != NULL)
+            job_progress(channel->job);
     }
-    if (job_is_abandoned(transfer->channel->job))
+    if ((channel->job != NULL && job_is_abandoned(channel->job)) ||
+        (channel->is_stopped != NULL && *channel->is_stopped))
         transfer->error = ERROR_INTERRUPTED;
     else if (now_ms - transfer->moved_ms >= transfer->exchange->stall_ms)
         transfer->error = ERROR_REQUEST_TIMED_OUT;
@@ -153,10 +156,33 @@ static bool line_add(const struct libraries *libraries, struct curl_slist **line
 #define SET(option, value)                                                                         \
     (channel->libraries->easy_setopt(channel->handle, CURLOPT_##option, value) == CURLE_OK)
 
+static bool blob_set(const struct channel *channel, CURLoption option, const struct text *text)
+{
+    struct curl_blob blob = {.data = text->bytes, .len = text->size, .flags = CURL_BLOB_NOCOPY};
+    return text->size == 0 ||
+           channel->libraries->easy_setopt(channel->handle, option, &blob) == CURLE_OK;
+}
+
+static bool tls_set(const struct channel *channel)
+{
+    const struct s3_settings *settings = channel->settings;
+    const struct channel_tls *tls = channel->tls;
+    if (tls == NULL) {
+        if (settings->ca_file != NULL || settings->ca_directory != NULL)
+            (void)SET(CAPATH, settings->ca_directory); /* Not every TLS library has it. */
+        return settings->ca_file == NULL || SET(CAINFO, settings->ca_file);
+    }
+    if (tls->authorities.size > 0)
+        (void)(SET(CAINFO, NULL) && SET(CAPATH, NULL));
+    return blob_set(channel, CURLOPT_CAINFO_BLOB, &tls->authorities) &&
+           blob_set(channel, CURLOPT_SSLCERT_BLOB, &tls->certificates) &&
+           blob_set(channel, CURLOPT_SSLKEY_BLOB, &tls->key) &&
+           SET(SSL_VERIFYHOST, tls->skips_name ? 0L : 2L);
+}
+
 static bool options_set(struct transfer *transfer, const char *url, struct curl_slist *lines)
 {
     const struct channel *channel = transfer->channel;
-    const struct s3_settings *settings = channel->settings;
     const struct exchange *exchange = transfer->exchange;
     bool is_set = SET(URL, url) && SET(CUSTOMREQUEST, exchange->method) && SET(HTTPHEADER, lines) &&
                   SET(USERAGENT, "topicfs/" TOPICFS_VERSION) && SET(NOSIGNAL, 1L) &&
@@ -164,15 +190,12 @@ static bool options_set(struct transfer *transfer, const char *url, struct curl_
                   SET(SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) &&
                   SET(WRITEFUNCTION, on_received) && SET(WRITEDATA, transfer) &&
                   SET(NOPROGRESS, 0L) && SET(XFERINFOFUNCTION, on_progress) &&
-                  SET(XFERINFODATA, transfer);
+                  SET(XFERINFODATA, transfer) && SET(TIMEOUT_MS, (long)exchange->limit_ms) &&
+                  tls_set(channel);
     /* libcurl 7.88 keeps its buffer after a request that got no connection, and refuses this. */
     (void)SET(BUFFERSIZE, (long)BUFFER_BYTES);
     if (exchange->address->is_direct)
         is_set = is_set && SET(PROXY, "");
-    if (settings->ca_file != NULL)
-        is_set = is_set && SET(CAINFO, settings->ca_file);
-    if (settings->ca_file != NULL || settings->ca_directory != NULL)
-        (void)SET(CAPATH, settings->ca_directory); /* Not every TLS library has it. */
     if (!slice_is_null(exchange->upload))
         is_set = is_set && SET(UPLOAD, 1L) && SET(UPLOAD_BUFFERSIZE, (long)BUFFER_BYTES) &&
                  SET(INFILESIZE_LARGE, (curl_off_t)exchange->upload.size) &&
@@ -211,9 +234,12 @@ static enum error explain(const struct transfer *transfer, CURLcode code, const 
                           struct failure *failure)
 {
     const char *host = transfer->exchange->address->host;
+    const struct channel_tls *tls = transfer->channel->tls;
     if (transfer->error == ERROR_REQUEST_TIMED_OUT)
         return failure_because(failure, transfer->error, "no answer from %s in %lld ms", host,
                                (long long)transfer->exchange->stall_ms);
+    if (code == CURLE_OPERATION_TIMEDOUT && transfer->exchange->limit_ms > 0)
+        return failure_because(failure, ERROR_REQUEST_TIMED_OUT, "no answer from %s in time", host);
     if (transfer->error == ERROR_TOO_LARGE)
         return failure_because(failure, transfer->error, "the object is larger than expected");
     if (transfer->error != ERROR_NONE || code == CURLE_OUT_OF_MEMORY) {
@@ -221,8 +247,8 @@ static enum error explain(const struct transfer *transfer, CURLcode code, const 
         return failure_because(failure, error, "%s", error_text(error));
     }
     if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
-        return failure_because(failure, ERROR_NOT_PERMITTED,
-                               "%s: %.100s (see topicfs.backup.s3.ca.file)", host, reason);
+        return failure_because(failure, ERROR_NOT_PERMITTED, "%s: %.100s (see %s)", host, reason,
+                               tls != NULL ? tls->hint : "topicfs.backup.s3.ca.file");
     /* libcurl's text quotes a malformed proxy's URL, with the password in it. */
     if (code == CURLE_COULDNT_RESOLVE_PROXY || code == CURLE_NOT_BUILT_IN)
         return failure_because(failure, ERROR_NETWORK,
@@ -242,6 +268,9 @@ enum error exchange_run(const struct channel *channel, struct exchange *exchange
     exchange->body = NULL;
     exchange->status = 0;
     CURLcode code = perform(&transfer, reason);
+    long sent = 0;
+    (void)channel->libraries->easy_getinfo(channel->handle, CURLINFO_REQUEST_SIZE, &sent);
+    exchange->is_sent = sent > 0;
     if (code == CURLE_OK && exchange->body == NULL)
         transfer.error = body_begin(&transfer);
     if (transfer.error == ERROR_NONE && (code == CURLE_OK || transfer.is_cut_short))

@@ -8,12 +8,25 @@
 #include "s3/signature.h"
 #include "s3/workers.h"
 
-/* A thread's means to talk to servers, for one job. */
+#include <stdatomic.h>
+
+/* Certificates and a key in PEM. An empty text is not set. */
+struct channel_tls {
+    struct text authorities; /* In place of the system's. */
+    struct text certificates, key;
+    bool skips_name;
+    const char *hint; /* Names the setting that mends a refused certificate. */
+};
+
+/* A thread's means to talk to servers, for one job. A bucket sets `settings` and `job`. Other users
+ * leave them NULL, and set `tls`. */
 struct channel {
     const struct libraries *libraries;
     const struct s3_settings *settings;
     CURL *handle; /* Keeps the thread's connections. */
     struct job *job;
+    const struct channel_tls *tls;
+    const atomic_bool *is_stopped; /* Ends a request within a second. May be NULL. */
 };
 
 struct exchange {
@@ -29,8 +42,10 @@ struct exchange {
     bool is_range;
     uint64_t position;
     int64_t stall_ms; /* For how long no byte may move. */
+    int64_t limit_ms; /* For the whole request. 0: none. */
 
     long status;
+    bool is_sent;        /* After a failure too: the server may have carried it out. */
     struct buffer *body; /* The caller's, and never NULL after a success. */
 };
 

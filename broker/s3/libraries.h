@@ -35,5 +35,8 @@ struct libraries {
 
 /* They stay loaded. INVALID_CONFIG: the failure names the package to install. */
 enum error libraries_load(struct libraries *ret_libraries, struct failure *failure);
+/* Only libcurl. `user` begins the failure: "a schema registry" needs libcurl. */
+enum error libraries_load_curl(const char *user, struct libraries *ret_libraries,
+                               struct failure *failure);
 
 #endif

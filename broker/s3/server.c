@@ -335,7 +335,10 @@ static enum error server_perform(struct store *store, void **session, struct job
     if (*session == NULL)
         return ERROR_OUT_OF_MEMORY;
     struct call call = {.server = server,
-                        .channel = {&server->libraries, &server->settings, *session, job},
+                        .channel = {.libraries = &server->libraries,
+                                    .settings = &server->settings,
+                                    .handle = *session,
+                                    .job = job},
                         .request = &job->request};
     enum error error = call_run(&call);
     text_done(&call.path);

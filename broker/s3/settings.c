@@ -93,8 +93,7 @@ static bool is_loopback(struct slice host)
             strspn((const char *)host.data, "0123456789.") == host.size);
 }
 
-/* Leaves the path as it is. */
-static struct s3_address address_of(struct reading *reading, const char *name, const char *url)
+enum error s3_address_parse(const char *url, struct arena *arena, struct s3_address *ret_address)
 {
     struct s3_address address = {
         .is_tls = strncmp(url, "https://", 8) == 0, .host = "", .path = ""};
@@ -112,14 +111,27 @@ static struct s3_address address_of(struct reading *reading, const char *name, c
         path += 1 + digits;
     }
     if (size == 0 || size > NAME_BYTES_MAX || port < 1 || port > UINT16_MAX ||
-        (path[0] != '\0' && path[0] != '/') || !has_only(path, ALPHANUMERIC "-._~/?&=%+:")) {
-        refuse(reading, name, "must be https://HOST[:PORT] or http://HOST[:PORT]");
-        return address;
-    }
+        (path[0] != '\0' && path[0] != '/') || !has_only(path, ALPHANUMERIC "-._~/?&=%+:"))
+        return ERROR_INVALID_CONFIG;
+    struct slice name = port == own_port ? arena_format(arena, "%.*s", (int)size, host)
+                                         : arena_format(arena, "%.*s:%ld", (int)size, host, port);
+    if (slice_is_null(name))
+        return ERROR_OUT_OF_MEMORY;
     address.is_direct = is_loopback(slice_from(host, size));
-    address.host = port == own_port ? FORMAT(reading, "%.*s", (int)size, host)
-                                    : FORMAT(reading, "%.*s:%ld", (int)size, host, port);
+    address.host = (const char *)name.data;
     address.path = path;
+    *ret_address = address;
+    return ERROR_NONE;
+}
+
+static struct s3_address address_of(struct reading *reading, const char *name, const char *url)
+{
+    struct s3_address address = {.host = "", .path = ""};
+    enum error error = s3_address_parse(url, &reading->settings->arena, &address);
+    if (error == ERROR_OUT_OF_MEMORY)
+        (void)keep(reading, SLICE_NULL);
+    else if (error != ERROR_NONE)
+        refuse(reading, name, "must be https://HOST[:PORT] or http://HOST[:PORT]");
     return address;
 }
 

@@ -13,6 +13,9 @@ struct s3_address {
     const char *path; /* Empty, or begins with '/'. */
 };
 
+/* The path points into `url`, as it is. INVALID_CONFIG, OUT_OF_MEMORY. */
+enum error s3_address_parse(const char *url, struct arena *arena, struct s3_address *ret_address);
+
 enum credentials_source {
     CREDENTIALS_FILE,
     CREDENTIALS_VARIABLES,
