@@ -7,6 +7,7 @@ record_sources = files(
     'codec_snappy.c',
     'codec_zstd.c',
     'filter.c',
+    'old_messages.c',
     'partitioner.c',
     'record.c',
     'validate.c',

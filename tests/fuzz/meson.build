@@ -17,6 +17,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'line_parser_fuzz': fs_dep,
         'manifest_fuzz': backup_dep,
         'node_request_fuzz': [handle_fixture_dep, cmocka],
+        'old_messages_fuzz': record_dep,
         'pattern_fuzz': base_dep,
         'peer_door_fuzz': [handle_dep, peer_dep],
         'peer_stream_fuzz': peer_dep,

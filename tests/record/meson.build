@@ -6,6 +6,7 @@ foreach name : [
     'filter_test',
     'foreign_test',
     'hostile_test',
+    'old_messages_test',
     'partitioner_test',
     'record_test',
     'validate_test',
