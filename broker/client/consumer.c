@@ -3,6 +3,7 @@
 #include "client/consumer.h"
 
 #include "base/memory.h"
+#include "client/aborted.h"
 #include "handle/broker.h"
 #include "record/codec.h"
 #include "record/walk.h"
@@ -21,7 +22,6 @@ enum {
 };
 
 typedef struct fetch_response_partition_data fetched_partition;
-typedef struct fetch_response_aborted_transaction aborted_transaction;
 
 void client_consumer_init(struct client_consumer *consumer, struct broker *broker,
                           struct slice user)
@@ -50,36 +50,13 @@ struct decoder {
     struct client_consumer *consumer;
     const fetched_partition *data;
     struct codec_context codecs;
-    uint32_t aborted_next; /* The first aborted transaction of `data` that has not begun. */
-    int64_t *aborting;     /* The producers of those that have begun and not ended. */
-    uint32_t aborting_count;
+    struct client_aborted aborted;
     uint32_t count;
     size_t size;
     client_line_writer write_line; /* That of the batch at hand. */
     struct record_place at;
     struct text line;
 };
-
-/* Whether an aborted transaction wrote the batch; a marker ends it. Our leaders list these
- * transactions by first offset, so a batch is compared only with those that are open there. */
-static bool is_aborted(struct decoder *decoder, const struct batch_header *header)
-{
-    const fetched_partition *data = decoder->data;
-    for (; decoder->aborted_next < data->aborted_transactions_count; decoder->aborted_next++) {
-        const aborted_transaction *aborted = &data->aborted_transactions[decoder->aborted_next];
-        if (aborted->first_offset > batch_last_offset(header))
-            break;
-        decoder->aborting[decoder->aborting_count++] = aborted->producer_id;
-    }
-    for (uint32_t i = 0; i < decoder->aborting_count; i++) {
-        if (decoder->aborting[i] != header->producer_id)
-            continue;
-        if (batch_is_control(header))
-            decoder->aborting[i] = decoder->aborting[--decoder->aborting_count];
-        return true;
-    }
-    return false;
-}
 
 static struct client_record *record_copy(const struct record *record, struct slice line,
                                          bool is_value)
@@ -171,7 +148,7 @@ static enum error batches_decode(struct decoder *decoder, struct slice bytes)
             return ERROR_CORRUPT_MESSAGE;
         if (header.size > bytes.size)
             break; /* Cut off where the answer ends. */
-        bool aborted = batch_is_transactional(&header) && is_aborted(decoder, &header);
+        bool aborted = client_aborted_has(&decoder->aborted, &header);
         decoder->write_line = aborted ? consumer->write_aborted_line : consumer->write_line;
         if (!batch_crc_valid(bytes.data, header.size))
             error = ERROR_CORRUPT_MESSAGE;
@@ -225,17 +202,15 @@ static void decode_run(struct work *work)
     };
     struct buffer *buffer = NULL;
     struct slice bytes;
-    uint32_t aborted = decoder.data->aborted_transactions_count;
     codec_context_init(&decoder.codecs);
-    decoder.aborting = memory_allocate_array(aborted + 1, sizeof *decoder.aborting);
-    enum error error = decoder.aborting == NULL
-                           ? ERROR_OUT_OF_MEMORY
-                           : client_records_gather(&decoder.data->records, &buffer, &bytes);
+    enum error error = client_aborted_init(&decoder.aborted, decoder.data);
+    if (error == ERROR_NONE)
+        error = client_records_gather(&decoder.data->records, &buffer, &bytes);
     if (error == ERROR_NONE)
         error = batches_decode(&decoder, bytes);
     consumer->decode_error = error;
     buffer_unref(buffer);
-    memory_free(decoder.aborting);
+    client_aborted_done(&decoder.aborted);
     codec_context_done(&decoder.codecs);
     text_done(&decoder.line);
 }

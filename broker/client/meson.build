@@ -1,4 +1,5 @@
 client_library = static_library('client', files(
+    'aborted.c',
     'assignor.c',
     'audit_log.c',
     'consumer.c',

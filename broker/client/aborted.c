@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A producer has one transaction at a time, so a batch belongs to the last one that began before
+ * it, unless a marker has ended that one. */
+#include "client/aborted.h"
+
+#include "base/memory.h"
+#include "wire/api_fetch.h"
+
+#include <stdlib.h>
+
+struct aborted_transaction {
+    int64_t producer_id;
+    int64_t first_offset;
+    bool has_ended;
+};
+
+static int transaction_compare(const void *left, const void *right)
+{
+    const struct aborted_transaction *one = left, *other = right;
+    if (one->producer_id != other->producer_id)
+        return one->producer_id < other->producer_id ? -1 : 1;
+    return (one->first_offset > other->first_offset) - (one->first_offset < other->first_offset);
+}
+
+enum error client_aborted_init(struct client_aborted *aborted,
+                               const struct fetch_response_partition_data *data)
+{
+    *aborted = (struct client_aborted){0};
+    if (data->aborted_transactions_count == 0)
+        return ERROR_NONE;
+    aborted->each = memory_allocate_array(data->aborted_transactions_count, sizeof *aborted->each);
+    if (aborted->each == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    aborted->count = data->aborted_transactions_count;
+    for (uint32_t i = 0; i < aborted->count; i++) {
+        aborted->each[i].producer_id = data->aborted_transactions[i].producer_id;
+        aborted->each[i].first_offset = data->aborted_transactions[i].first_offset;
+    }
+    qsort(aborted->each, aborted->count, sizeof *aborted->each, transaction_compare);
+    return ERROR_NONE;
+}
+
+void client_aborted_done(struct client_aborted *aborted)
+{
+    memory_free(aborted->each);
+    *aborted = (struct client_aborted){0};
+}
+
+bool client_aborted_has(struct client_aborted *aborted, const struct batch_header *header)
+{
+    const struct aborted_transaction batch = {.producer_id = header->producer_id,
+                                              .first_offset = batch_last_offset(header)};
+    uint32_t low = 0, high = batch_is_transactional(header) ? aborted->count : 0;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (transaction_compare(&aborted->each[middle], &batch) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    struct aborted_transaction *last = low == 0 ? NULL : &aborted->each[low - 1];
+    if (last == NULL || last->producer_id != header->producer_id || last->has_ended)
+        return false;
+    last->has_ended = batch_is_control(header);
+    return true;
+}
