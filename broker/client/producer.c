@@ -5,16 +5,15 @@
 #include "base/assertion.h"
 #include "base/table.h"
 #include "client/producer_attempt.h"
+#include "client/producer_epochs.h"
 #include "client/request.h"
-#include "handle/records/producer_ids.h"
+
+/* A leader forgets a silent producer, by default after a day. */
+enum { ESTABLISHED_MS = 10000, THROTTLE_MS_MAX = 600000 };
 
 struct client_producer {
     struct broker *broker;
-    int64_t id; /* PRODUCER_ID_NONE: not given yet. */
-    int32_t next_epoch;
-    struct producer_id_wait id_wait;
-    bool is_waiting_for_id;
-    bool is_freed; /* The memory is freed when the id comes. */
+    struct producer_epochs *epochs;
     bool is_stopping;
     struct producer_queue *queues;
     struct list backing_off; /* Queues whose timer runs. */
@@ -37,10 +36,12 @@ struct producer_queue {
     uint64_t next_order;
     int32_t leader_epoch;        /* The epoch of the batches in flight. */
     struct client_sequence next; /* Without a producer id, the next batch begins an epoch. */
-    /* A batch of this epoch is stored. Until then a leader accepts any sequence number, so only one
-     * batch is in flight. */
-    bool is_established;
-    struct list link; /* In producer->backing_off. */
+    /* Until then the leader certainly knows this epoch. A leader that does not accepts any sequence
+     * number, so only one batch is in flight. */
+    int64_t established_until_ms;
+    int64_t throttled_until_ms;
+    uint64_t stored_order; /* The highest order of a numbered batch that is stored. */
+    struct list link;      /* In producer->backing_off. */
     struct timer timer;
     int64_t backoff_ms;
 };
@@ -50,6 +51,11 @@ static void queue_pump(struct producer_queue *queue);
 static struct executor *executor_of(const struct producer_queue *queue)
 {
     return queue->producer->broker->executor;
+}
+
+static int64_t now_of(const struct producer_queue *queue)
+{
+    return executor_monotonic_ms(executor_of(queue));
 }
 
 static struct client_batch *batch_at(struct list *link)
@@ -93,48 +99,7 @@ static void wake_queues(struct client_producer *producer, const struct uuid *top
     }
 }
 
-/* ---- ids, epochs and sequence numbers ---- */
-
-static void id_given(struct producer_id_wait *wait)
-{
-    struct client_producer *producer = container_of(wait, struct client_producer, id_wait);
-    producer->is_waiting_for_id = false;
-    if (producer->is_freed) {
-        memory_free(producer);
-    } else if (wait->error == ERROR_NONE) { /* Otherwise a queue asks again after its back-off. */
-        producer->id = wait->producer_id;
-        producer->next_epoch = 0;
-        wake_queues(producer, NULL);
-    }
-}
-
-static bool has_epochs(const struct client_producer *producer)
-{
-    return producer->id != PRODUCER_ID_NONE && producer->next_epoch <= INT16_MAX;
-}
-
-void client_producer_prepare(struct client_producer *producer)
-{
-    if (has_epochs(producer) || producer->is_waiting_for_id)
-        return;
-    producer->is_waiting_for_id = true;
-    producer->id_wait.done = id_given;
-    producer_ids_take(producer->broker->producer_ids, &producer->id_wait);
-}
-
-/* False: there is no producer id yet. */
-static bool epoch_provide(struct producer_queue *queue)
-{
-    struct client_producer *producer = queue->producer;
-    if (queue->next.producer_id != PRODUCER_ID_NONE)
-        return true;
-    client_producer_prepare(producer);
-    if (!has_epochs(producer))
-        return false;
-    queue->next = (struct client_sequence){.producer_id = producer->id,
-                                           .producer_epoch = (int16_t)producer->next_epoch++};
-    return true;
-}
+/* ---- epochs and sequence numbers ---- */
 
 static bool is_of_current_epoch(const struct client_batch *batch)
 {
@@ -149,7 +114,7 @@ static void epoch_end(const struct client_batch *batch)
     if (!is_of_current_epoch(batch))
         return;
     batch->queue->next.producer_id = PRODUCER_ID_NONE;
-    batch->queue->is_established = false;
+    batch->queue->established_until_ms = INT64_MIN;
 }
 
 static bool stage_set(struct client_batch *batch, enum client_batch_stage stage)
@@ -158,22 +123,13 @@ static bool stage_set(struct client_batch *batch, enum client_batch_stage stage)
     return batch->save == NULL || batch->save(batch);
 }
 
-static void sequence_write(struct client_batch *batch)
-{
-    struct partition_append *append = &batch->append;
-    const struct client_sequence *sequence = &batch->sequence;
-    batch_set_producer(append->batch, append->size, sequence->producer_id, sequence->producer_epoch,
-                       sequence->base_sequence);
-    enum error error = batch_header_read(append->batch, append->size, &append->facts.header);
-    ASSERT(error == ERROR_NONE);
-}
-
 static bool needs_number(const struct client_batch *batch)
 {
     const struct client_producer *producer = batch->queue->producer;
     return batch_has_producer(&batch->append.facts.header) ||
            catalog_node_count(producer->broker->catalog) > 1 ||
-           (batch->save != NULL && (!producer->is_stopping || has_epochs(producer))) ||
+           (batch->save != NULL &&
+            (!producer->is_stopping || producer_epochs_are_left(producer->epochs))) ||
            replica_of(batch->queue) == NULL;
 }
 
@@ -183,8 +139,8 @@ static bool number_take(struct client_batch *batch)
     struct client_sequence *next = &batch->queue->next;
     batch->sequence = *next;
     next->base_sequence =
-        sequence_add(next->base_sequence, batch->append.facts.header.last_offset_delta + 1);
-    sequence_write(batch);
+        sequence_add(next->base_sequence, producer_attempt_header(batch)->last_offset_delta + 1);
+    producer_attempt_number(batch);
     return stage_set(batch, CLIENT_BATCH_NUMBERED);
 }
 
@@ -195,6 +151,7 @@ static void done_due(struct task *task)
     struct client_batch *batch = container_of(task, struct client_batch, task);
     struct producer_queue *queue = batch->queue;
     bool has_failed = batch->error != ERROR_NONE;
+    client_halves_free(&batch->halves);
     batch->done(batch); /* It may free the batch. */
     queue->batch_count--;
     if (has_failed && --queue->failed_count == 0)
@@ -233,25 +190,55 @@ static void batch_shown(struct own_replica_wait *wait)
 
 /* ---- answers ---- */
 
-static void batch_stored(struct client_batch *batch)
-{
-    struct producer_queue *queue = batch->queue;
-    queue->is_established = queue->is_established || is_of_current_epoch(batch);
-    queue->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
-    batch->error = ERROR_NONE;
-    (void)stage_set(batch, CLIENT_BATCH_STORED);
-    struct partition *replica = batch->append.acks == -1 ? replica_of(queue) : NULL;
-    if (replica == NULL || !own_replica_wait_start(&batch->own, executor_of(queue), replica,
-                                                   batch->append.end_offset, batch_shown))
-        batch_finish(batch, ERROR_NONE);
-}
-
 static void batch_put_back(struct client_batch *batch)
 {
     struct list *waiting = &batch->queue->waiting, *before = waiting->next;
     while (before != waiting && batch_at(before)->order < batch->order)
         before = before->next;
     list_push(before, &batch->link);
+}
+
+/* `error` is that of making the batch's next part. */
+static void part_begin(struct client_batch *batch, enum error error)
+{
+    batch->stage = CLIENT_BATCH_NEW;
+    batch->may_be_stored = false;
+    batch->error = ERROR_REQUEST_TIMED_OUT;
+    text_done(&batch->refusal);
+    if (error == ERROR_NONE && !batch->is_withdrawn)
+        batch_put_back(batch);
+    else
+        batch_finish(batch, error != ERROR_NONE ? error : ERROR_INTERRUPTED);
+}
+
+/* False: it was the last part. */
+static bool part_stored(struct client_batch *batch)
+{
+    batch->stored_count += batch->halves->part.record_count;
+    if (batch->part_bytes < batch->halves->part.size)
+        batch->part_bytes = batch->halves->part.size;
+    enum error error = client_halves_next(batch->halves);
+    if (error != ERROR_NOT_FOUND)
+        part_begin(batch, error);
+    return error != ERROR_NOT_FOUND;
+}
+
+static void batch_stored(struct client_batch *batch)
+{
+    struct producer_queue *queue = batch->queue;
+    if (is_of_current_epoch(batch))
+        queue->established_until_ms = now_of(queue) + ESTABLISHED_MS;
+    if (batch->stage != CLIENT_BATCH_NEW && batch->order > queue->stored_order)
+        queue->stored_order = batch->order;
+    queue->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
+    if (batch->halves != NULL && part_stored(batch))
+        return;
+    batch->error = ERROR_NONE;
+    (void)stage_set(batch, CLIENT_BATCH_STORED);
+    struct partition *replica = batch->append.acks == -1 ? replica_of(queue) : NULL;
+    if (replica == NULL || !own_replica_wait_start(&batch->own, executor_of(queue), replica,
+                                                   batch->append.end_offset, batch_shown))
+        batch_finish(batch, ERROR_NONE);
 }
 
 static bool has_predecessor(const struct client_batch *batch)
@@ -265,7 +252,7 @@ static bool has_predecessor(const struct client_batch *batch)
 static bool is_out_of_sequence(enum error error)
 {
     return error == ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER || error == ERROR_UNKNOWN_PRODUCER_ID ||
-           error == ERROR_INVALID_PRODUCER_EPOCH;
+           error == ERROR_INVALID_PRODUCER_EPOCH || error == ERROR_DUPLICATE_SEQUENCE_NUMBER;
 }
 
 /* The leader lacks the batches before this one, or has seen a newer epoch. */
@@ -298,12 +285,20 @@ static void batch_answered(struct client_batch *batch, enum error error, bool le
     }
     batch->may_be_stored = batch->may_be_stored || leaves_doubt;
     bool is_repeatable = batch->stage != CLIENT_BATCH_NEW || !batch->may_be_stored;
-    if (error == ERROR_NONE) {
+    if (batch->throttle_ms > 0)
+        queue->throttled_until_ms =
+            now_of(queue) +
+            (batch->throttle_ms < THROTTLE_MS_MAX ? batch->throttle_ms : THROTTLE_MS_MAX);
+    if (error == ERROR_NONE || (error == ERROR_DUPLICATE_SEQUENCE_NUMBER && batch->may_be_stored)) {
         batch_stored(batch);
+    } else if (batch->broker->foreign != NULL && !batch->may_be_stored &&
+               client_halves_may_help(producer_attempt_header(batch), error)) {
+        epoch_end(batch);
+        part_begin(batch, client_halves_split(&batch->halves, producer_attempt_header(batch)));
     } else if (is_out_of_sequence(error)) {
         batch_out_of_sequence(batch);
     } else if (error_is_retriable(error) && is_repeatable && !batch->is_withdrawn &&
-               executor_monotonic_ms(executor_of(queue)) < batch->deadline_ms) {
+               now_of(queue) < batch->deadline_ms) {
         batch->error = error;
         batch_put_back(batch);
         back_off(queue);
@@ -348,11 +343,11 @@ static bool may_follow(const struct client_batch *batch, int32_t leader_epoch)
     const struct client_batch *oldest = batch_at(queue->in_flight.next);
     const struct client_batch *newest = batch_at(queue->in_flight.previous);
     if (batch->stage != CLIENT_BATCH_NEW || queue->leader_epoch != leader_epoch ||
-        newest->is_refused_at_once || newest->check.job != NULL)
+        newest->is_refused_at_once || newest->check.job != NULL || newest->halves != NULL)
         return false;
     if (!needs_number(batch))
         return oldest->stage == CLIENT_BATCH_NEW;
-    return queue->is_established && is_of_current_epoch(oldest) &&
+    return now_of(queue) < queue->established_until_ms && is_of_current_epoch(oldest) &&
            batch->order - oldest->order < CLIENT_IN_FLIGHT_MAX;
 }
 
@@ -364,15 +359,21 @@ static bool batch_send(struct client_batch *batch, const struct client_route *ro
     struct partition *replica = is_local ? replica_of(queue) : NULL;
     if (is_local && replica == NULL)
         return false; /* It is being created. */
+    if (now_of(queue) < queue->throttled_until_ms) {
+        /* The broker would read it only later, perhaps when the write has failed. */
+        batch->error = ERROR_THROTTLING_QUOTA_EXCEEDED;
+        return false;
+    }
     if (batch->stage == CLIENT_BATCH_NEW && needs_number(batch)) {
-        if (!epoch_provide(queue))
+        if (queue->next.producer_id == PRODUCER_ID_NONE &&
+            !producer_epochs_take(queue->producer->epochs, &queue->next))
             return false;
         if (!number_take(batch)) {
             batch_finish(batch, ERROR_CLOSING);
             return true;
         }
     }
-    int64_t left_ms = batch->deadline_ms - executor_monotonic_ms(executor_of(queue));
+    int64_t left_ms = batch->deadline_ms - now_of(queue);
     int32_t timeout_ms = left_ms < 0 ? 0 : (int32_t)left_ms;
     if (producer_attempt_start(batch, replica, timeout_ms) != ERROR_NONE)
         return false;
@@ -394,6 +395,10 @@ static void queue_pump(struct producer_queue *queue)
             batch->stage = CLIENT_BATCH_NEW;
         if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
             batch_finish(batch, error);
+        else if (!batch->may_be_stored && batch->order < queue->stored_order)
+            batch_finish(batch, ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER); /* The leader took a gap. */
+        else if (now_of(queue) >= batch->deadline_ms)
+            batch_finish(batch, batch->error);
         else if (error == ERROR_NONE && !may_follow(batch, route.leader_epoch))
             return;
         else if (error != ERROR_NONE || !batch_send(batch, &route))
@@ -404,12 +409,11 @@ static void queue_pump(struct producer_queue *queue)
 static void backoff_over(struct timer *timer)
 {
     struct producer_queue *queue = container_of(timer, struct producer_queue, timer);
-    int64_t now_ms = executor_monotonic_ms(executor_of(queue));
     list_remove(&queue->link);
     list_for_each_safe(link, &queue->waiting)
     {
         struct client_batch *batch = batch_at(link);
-        if (now_ms >= batch->deadline_ms)
+        if (now_of(queue) >= batch->deadline_ms)
             batch_finish(batch, batch->error);
     }
     queue_pump(queue);
@@ -431,6 +435,7 @@ static struct producer_queue *queue_get(struct client_producer *producer,
     *queue = (struct producer_queue){.key = key,
                                      .producer = producer,
                                      .next = {.producer_id = PRODUCER_ID_NONE},
+                                     .established_until_ms = INT64_MIN,
                                      .timer = {.fire = backoff_over},
                                      .backoff_ms = CLIENT_BACKOFF_FIRST_MS};
     list_init(&queue->waiting);
@@ -473,15 +478,33 @@ static void topic_deleted(struct catalog_watcher *watcher, const struct catalog_
     wake_queues(producer, &topic->id);
 }
 
+static void id_given(void *context, enum error error, const char *reason)
+{
+    struct client_producer *producer = context;
+    wake_queues(producer, NULL);
+    list_for_each(link, &producer->backing_off)
+    {
+        struct producer_queue *queue = container_of(link, struct producer_queue, link);
+        if (error == ERROR_NONE || queue->next.producer_id != PRODUCER_ID_NONE ||
+            list_empty(&queue->waiting) || batch_at(queue->waiting.next)->may_be_stored)
+            continue;
+        text_add(&batch_at(queue->waiting.next)->refusal, "%s", reason);
+        batch_finish(batch_at(queue->waiting.next), error);
+    }
+}
+
 /* ---- the owner's calls ---- */
 
 struct client_producer *client_producer_new(struct broker *broker)
 {
     struct client_producer *producer = memory_allocate(sizeof *producer);
-    if (producer == NULL)
+    if (producer != NULL)
+        producer->epochs = producer_epochs_new(broker, id_given, producer);
+    if (producer == NULL || producer->epochs == NULL) {
+        memory_free(producer);
         return NULL;
+    }
     producer->broker = broker;
-    producer->id = PRODUCER_ID_NONE;
     list_init(&producer->backing_off);
     producer->watcher.topic_changed = topic_changed;
     producer->watcher.topic_deleted = topic_deleted;
@@ -496,14 +519,19 @@ void client_producer_free(struct client_producer *producer)
     while (producer->queues != NULL)
         queue_free(producer, producer->queues);
     catalog_unwatch(producer->broker->catalog, &producer->watcher);
-    producer->is_freed = true;
-    if (!producer->is_waiting_for_id)
-        memory_free(producer);
+    producer_epochs_free(producer->epochs);
+    memory_free(producer);
+}
+
+void client_producer_prepare(struct client_producer *producer)
+{
+    producer_epochs_prepare(producer->epochs);
 }
 
 void client_producer_stop(struct client_producer *producer)
 {
     producer->is_stopping = true;
+    producer_epochs_stop(producer->epochs);
     wake_queues(producer, NULL);
 }
 
@@ -525,7 +553,7 @@ enum error client_producer_send(struct client_producer *producer, struct client_
     if (batch->stage == CLIENT_BATCH_STORED)
         batch_finish(batch, ERROR_NONE);
     else if (batch->stage != CLIENT_BATCH_NEW)
-        sequence_write(batch);
+        producer_attempt_number(batch);
     queue_pump(queue);
     return ERROR_NONE;
 }

@@ -9,7 +9,8 @@
  * A leader on this node gets a direct append, and another leader a Produce. A batch keeps its
  * sequence number through all retries, so a leader that has it already does not store it again.
  * A direct append waits for the topic's checks of schemas, and the batches behind it wait too.
- * A batch gets a new number only when it is certainly not in the log.
+ * A batch gets a new number only when it is certainly not in the log. One that a foreign broker
+ * finds too large is sent in parts, one at a time (halves.h).
  *
  * The only node of a cluster needs no numbers, unless its batches are handed over to the next
  * program. Inside the monitor. */
@@ -21,6 +22,7 @@
 #include "handle/records/write_checks.h"
 
 struct broker;
+struct client_halves;
 struct client_producer;
 struct client_request;
 
@@ -65,6 +67,9 @@ struct client_batch {
     enum error error;
     bool may_be_stored;  /* With an error. False: the batch is certainly not in the log. */
     struct text refusal; /* The leader's reason for `error`, or empty. The caller frees it. */
+    /* Both are 0 unless it was sent in parts. */
+    int32_t stored_count; /* Its first records are stored, whatever `error` says. */
+    size_t part_bytes;    /* The largest part that was stored. */
 
     /* The producer's own. */
     struct broker *broker;
@@ -73,6 +78,8 @@ struct client_batch {
     void (*checked)(struct client_batch *batch);
     struct write_check check;
     struct client_request *request; /* While it is in flight to another node. */
+    struct client_halves *halves;
+    int32_t throttle_ms; /* From the last answer. */
     struct own_replica_wait own;
     struct list link;
     struct task task;

@@ -2,9 +2,26 @@
 /* Sends a batch once. The producer's queue retries, because it has to keep the order. */
 #include "client/producer_attempt.h"
 
+#include "base/assertion.h"
 #include "base/memory.h"
 #include "client/produce.h"
 #include "wire/api_store_batch.h"
+
+static struct slice bytes_of(const struct client_batch *batch)
+{
+    return batch->halves != NULL ? slice_from(batch->halves->part.bytes, batch->halves->part.size)
+                                 : slice_from(batch->append.batch, batch->append.size);
+}
+
+void producer_attempt_number(struct client_batch *batch)
+{
+    const struct client_sequence *sequence = &batch->sequence;
+    struct slice bytes = bytes_of(batch);
+    batch_set_producer((uint8_t *)bytes.data, bytes.size, sequence->producer_id,
+                       sequence->producer_epoch, sequence->base_sequence);
+    enum error error = batch_header_read(bytes.data, bytes.size, producer_attempt_header(batch));
+    ASSERT(error == ERROR_NONE);
+}
 
 /* ---- a leader on this node ---- */
 
@@ -100,6 +117,8 @@ static void request_answered(struct client_request *request)
             append->is_stored ? stored->base_offset : client_produce_answer(request)->base_offset;
         append->end_offset = append->base_offset + append->facts.header.last_offset_delta + 1;
     }
+    if (request->response != NULL && batch->broker->foreign != NULL && !append->is_stored)
+        batch->throttle_ms = ((const struct produce_response *)request->response)->throttle_time_ms;
     const struct store_batch_response *refused = request->response;
     if (!append->is_stored)
         client_produce_refusal(request, &batch->refusal);
@@ -117,7 +136,7 @@ static enum error request_start(struct client_batch *batch, int32_t timeout_ms)
     const struct partition_append *append = &batch->append;
     const struct client_produce produce = {.topic_id = batch->topic_id,
                                            .partition = batch->partition,
-                                           .batch = slice_from(append->batch, append->size),
+                                           .batch = bytes_of(batch),
                                            .acks = append->acks};
     struct client_request *request = batch->request = memory_allocate(sizeof *request);
     if (request == NULL)
@@ -142,6 +161,7 @@ enum error producer_attempt_start(struct client_batch *batch, struct partition *
                                   int32_t timeout_ms)
 {
     batch->is_refused_at_once = false;
+    batch->throttle_ms = 0;
     text_done(&batch->refusal);
     if (replica == NULL)
         return request_start(batch, timeout_ms);

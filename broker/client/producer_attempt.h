@@ -3,7 +3,17 @@
 #ifndef BROKER_CLIENT_PRODUCER_ATTEMPT_H
 #define BROKER_CLIENT_PRODUCER_ATTEMPT_H
 
+#include "client/halves.h"
 #include "client/producer.h"
+
+/* The batch, or the part of it that is sent next. */
+static inline struct batch_header *producer_attempt_header(struct client_batch *batch)
+{
+    return batch->halves != NULL ? &batch->halves->part : &batch->append.facts.header;
+}
+
+/* Writes batch->sequence into those bytes. */
+void producer_attempt_number(struct client_batch *batch);
 
 /* Appends to `replica`, which leads, or sends a request to the leader if it is NULL. Unless an
  * error is returned, batch->answered comes exactly once, and never from inside. */

@@ -4,8 +4,10 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "client/halves.h"
 #include "client/member.h"
 #include "client/produce.h"
+#include "client/transaction_adds.h"
 #include "handle/broker.h"
 #include "wire/api_end_txn.h"
 #include "wire/api_init_producer_id.h"
@@ -14,7 +16,9 @@
 /* In these versions leaders and coordinators add partitions to the transaction by themselves, and
  * every transaction has an epoch of its own (KIP-890). */
 enum { INIT_PRODUCER_ID_VERSION = 5, TXN_OFFSET_COMMIT_VERSION = 5, END_TXN_VERSION = 5 };
-enum { ATTEMPT_MS = 5000, SEQUENCES_MIN = 8 };
+/* The last versions before that. */
+enum { OLD_PRODUCE_VERSION = 11, OLD_VERSION = 4 };
+enum { ATTEMPT_MS = 5000, SEQUENCES_MIN = 8, TIMEOUT_MS_MIN = 1000 };
 
 static struct client_transaction *transaction_of(struct client_request *request)
 {
@@ -24,6 +28,7 @@ static struct client_transaction *transaction_of(struct client_request *request)
 static void finish(struct client_transaction *transaction, enum error error)
 {
     client_request_done(&transaction->request);
+    client_halves_free(&transaction->halves);
     transaction->is_busy = false;
     if (error != ERROR_NONE)
         transaction->has_epoch = false;
@@ -64,6 +69,15 @@ static void epoch_begin(struct client_transaction *transaction, int64_t producer
     transaction->producer_epoch = producer_epoch;
     transaction->sequence_count = 0;
     transaction->is_open = false;
+    text_done(&transaction->added_group);
+}
+
+static enum error request_make(struct client_transaction *transaction, int16_t key, int16_t version)
+{
+    if (transaction->is_before_kip_890)
+        version = OLD_VERSION;
+    return client_request_init(&transaction->request, transaction->broker, transaction->user, key,
+                               version);
 }
 
 /* ---- InitProducerId ---- */
@@ -76,13 +90,30 @@ static enum error init_error(struct client_request *request)
     return error_from_kafka(response->error_code);
 }
 
+/* True: a foreign cluster has refused the request, and may accept the one that is made now. It does
+ * not tell its transaction.max.timeout.ms. */
+static bool init_adapt(struct client_transaction *transaction, enum error error)
+{
+    if (transaction->broker->foreign == NULL)
+        return false;
+    if (error == ERROR_UNSUPPORTED_VERSION && !transaction->is_before_kip_890)
+        transaction->is_before_kip_890 = true;
+    else if (error == ERROR_INVALID_TRANSACTION_TIMEOUT &&
+             transaction->timeout_ms / 2 >= TIMEOUT_MS_MIN)
+        transaction->timeout_ms /= 2;
+    else
+        return false;
+    return true;
+}
+
 static void init_done(struct client_request *request)
 {
     struct client_transaction *transaction = transaction_of(request);
     const struct init_producer_id_response *response = request->response;
     if (request->error == ERROR_NONE)
         epoch_begin(transaction, response->producer_id, response->producer_epoch);
-    if (request->error != ERROR_NONE || transaction->call == TRANSACTION_ABORT)
+    if (!init_adapt(transaction, request->error) &&
+        (request->error != ERROR_NONE || transaction->call == TRANSACTION_ABORT))
         finish(transaction, request->error);
     else
         request_next(transaction);
@@ -91,18 +122,49 @@ static void init_done(struct client_request *request)
 static enum error init_send(struct client_transaction *transaction)
 {
     struct client_request *request = &transaction->request;
-    enum error error = client_request_init(request, transaction->broker, transaction->user,
-                                           API_INIT_PRODUCER_ID, INIT_PRODUCER_ID_VERSION);
+    enum error error = request_make(transaction, API_INIT_PRODUCER_ID, INIT_PRODUCER_ID_VERSION);
     if (error != ERROR_NONE)
         return error;
     struct init_producer_id_request *body = request->body;
     int64_t most_ms = config_node_number(transaction->broker->config, "transaction.max.timeout.ms");
     body->transactional_id = slice_of(transaction->id);
-    body->transaction_timeout_ms =
-        most_ms < TRANSACTION_TIMEOUT_MS ? (int32_t)most_ms : TRANSACTION_TIMEOUT_MS;
+    if (transaction->timeout_ms == 0 || transaction->broker->foreign == NULL)
+        transaction->timeout_ms =
+            most_ms < TRANSACTION_TIMEOUT_MS ? (int32_t)most_ms : TRANSACTION_TIMEOUT_MS;
+    body->transaction_timeout_ms = transaction->timeout_ms;
     request->target = client_to_transaction(body->transactional_id);
     request->error_of = init_error;
     request_send(transaction, init_done);
+    return ERROR_NONE;
+}
+
+/* ---- AddPartitionsToTxn and AddOffsetsToTxn ---- */
+
+static void add_done(struct client_request *request)
+{
+    struct client_transaction *transaction = transaction_of(request);
+    struct slice group = transaction->offset.group;
+    enum error error = request->error;
+    if (error == ERROR_NONE && transaction->call == TRANSACTION_SEND) {
+        transaction->sequences[transaction->sequence_index].is_added = true;
+    } else if (error == ERROR_NONE) {
+        text_done(&transaction->added_group);
+        text_add_bytes(&transaction->added_group, group.data, group.size);
+        error = transaction->added_group.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    }
+    if (error == ERROR_NONE)
+        request_next(transaction);
+    else
+        finish(transaction, error);
+}
+
+/* `error` is that of making the request. */
+static enum error add_send(struct client_transaction *transaction, enum error error)
+{
+    if (error != ERROR_NONE)
+        return error;
+    transaction->is_open = true;
+    request_send(transaction, add_done);
     return ERROR_NONE;
 }
 
@@ -131,38 +193,72 @@ static enum error sequence_find(struct client_transaction *transaction)
         transaction->sequences = sequences;
         transaction->sequence_capacity = capacity;
     }
-    transaction->sequences[transaction->sequence_count++] =
-        (struct transaction_sequence){batch->topic_id, batch->partition, 0};
+    transaction->sequences[transaction->sequence_count++] = (struct transaction_sequence){
+        batch->topic_id, batch->partition, 0, !transaction->is_before_kip_890};
     return ERROR_NONE;
+}
+
+/* The batch, or the part of it that is sent next. */
+static struct batch_header part_of(const struct client_transaction *transaction)
+{
+    struct batch_header header;
+    const struct buffer *whole = transaction->batch.batch;
+    if (transaction->halves != NULL)
+        return transaction->halves->part;
+    enum error error = batch_header_read(whole->data, whole->size, &header);
+    ASSERT(error == ERROR_NONE);
+    return header;
 }
 
 static void batch_done(struct client_request *request)
 {
     struct client_transaction *transaction = transaction_of(request);
+    const struct batch_header part = part_of(transaction);
     int32_t *next = &transaction->sequences[transaction->sequence_index].next;
-    if (request->error == ERROR_NONE)
-        *next = sequence_add(*next, transaction->batch.record_count);
-    client_produce_refusal(request, &transaction->refusal);
-    finish(transaction, request->error);
+    enum error error = request->error;
+    if (error == ERROR_NONE ||
+        (error == ERROR_DUPLICATE_SEQUENCE_NUMBER && request->maybe_applied)) {
+        *next = sequence_add(*next, part.record_count);
+        error =
+            transaction->halves == NULL ? ERROR_NOT_FOUND : client_halves_next(transaction->halves);
+    } else if (transaction->broker->foreign != NULL && !request->maybe_applied &&
+               client_halves_may_help(&part, error)) {
+        error = client_halves_split(&transaction->halves, &part);
+    } else {
+        client_produce_refusal(request, &transaction->refusal);
+    }
+    if (error == ERROR_NONE &&
+        executor_monotonic_ms(transaction->broker->executor) >= transaction->deadline_ms)
+        error = ERROR_REQUEST_TIMED_OUT;
+    if (error == ERROR_NONE)
+        request_next(transaction);
+    else /* NOT_FOUND: no part is left. */
+        finish(transaction, error == ERROR_NOT_FOUND ? ERROR_NONE : error);
 }
 
 static enum error batch_send(struct client_transaction *transaction)
 {
-    struct buffer *batch = transaction->batch.batch;
+    const struct batch_header part = part_of(transaction);
     const struct client_produce produce = {.topic_id = transaction->batch.topic_id,
                                            .partition = transaction->batch.partition,
-                                           .batch = slice_from(batch->data, batch->size),
+                                           .batch = slice_from(part.bytes, part.size),
                                            .acks = -1,
                                            .transactional_id = slice_of(transaction->id)};
     enum error error = sequence_find(transaction);
-    if (error == ERROR_NONE)
-        error = client_produce_init(&transaction->request, transaction->broker, transaction->user,
-                                    &produce);
     if (error != ERROR_NONE)
         return error;
-    batch_set_producer(batch->data, batch->size, transaction->producer_id,
-                       transaction->producer_epoch,
-                       transaction->sequences[transaction->sequence_index].next);
+    const struct transaction_sequence *sequence =
+        &transaction->sequences[transaction->sequence_index];
+    if (!sequence->is_added)
+        return add_send(transaction, transaction_add_partition_init(transaction));
+    error = client_produce_init(&transaction->request, transaction->broker, transaction->user,
+                                &produce);
+    if (error != ERROR_NONE)
+        return error;
+    if (transaction->is_before_kip_890)
+        transaction->request.version = OLD_PRODUCE_VERSION;
+    batch_set_producer((uint8_t *)part.bytes, part.size, transaction->producer_id,
+                       transaction->producer_epoch, sequence->next);
     transaction->is_open = true;
     request_send(transaction, batch_done);
     return ERROR_NONE;
@@ -205,8 +301,11 @@ static void offset_done(struct client_request *request)
 static enum error offset_send(struct client_transaction *transaction)
 {
     struct client_request *request = &transaction->request;
-    enum error error = client_request_init(request, transaction->broker, transaction->user,
-                                           API_TXN_OFFSET_COMMIT, TXN_OFFSET_COMMIT_VERSION);
+    const struct text *added = &transaction->added_group;
+    if (transaction->is_before_kip_890 &&
+        !slice_equals(slice_from(added->bytes, added->size), transaction->offset.group))
+        return add_send(transaction, transaction_add_group_init(transaction));
+    enum error error = request_make(transaction, API_TXN_OFFSET_COMMIT, TXN_OFFSET_COMMIT_VERSION);
     if (error != ERROR_NONE)
         return error;
     struct txn_offset_commit_request *body = request->body;
@@ -272,6 +371,7 @@ static void replicas_await(struct client_transaction *transaction)
             return;
     }
     epoch_begin(transaction, response->producer_id, response->producer_epoch);
+    transaction->has_epoch = !transaction->is_before_kip_890;
     finish(transaction, ERROR_NONE);
 }
 
@@ -294,8 +394,7 @@ static void commit_done(struct client_request *request)
 static enum error commit_send(struct client_transaction *transaction)
 {
     struct client_request *request = &transaction->request;
-    enum error error = client_request_init(request, transaction->broker, transaction->user,
-                                           API_END_TXN, END_TXN_VERSION);
+    enum error error = request_make(transaction, API_END_TXN, END_TXN_VERSION);
     if (error != ERROR_NONE)
         return error;
     struct end_txn_request *body = request->body;
@@ -396,5 +495,6 @@ void client_transaction_done(struct client_transaction *transaction)
 {
     ASSERT(!transaction->is_busy);
     text_done(&transaction->refusal);
+    text_done(&transaction->added_group);
     memory_free(transaction->sequences);
 }

@@ -5,6 +5,10 @@
  *         ^                         |                       |
  *         '---- abort: a new epoch ends what is open <------' a failure
  *
+ * Where a foreign cluster lacks KIP-890, the producer adds each partition and group itself, and
+ * gets the epoch of every transaction with InitProducerId. So there too a late request of one
+ * transaction cannot take effect in the next.
+ *
  * Each call ends with `done`, never from inside the call. After a failure the owner aborts the
  * transaction if `is_open` is set. Inside the monitor. */
 #ifndef BROKER_CLIENT_TRANSACTION_H
@@ -15,18 +19,18 @@
 #include "client/request.h"
 
 enum {
-    TRANSACTION_ID_BYTES = 48,
+    TRANSACTION_ID_BYTES = 320,
     TRANSACTION_PARTITIONS_MAX = 1000,
-    TRANSACTION_TIMEOUT_MS = 60000, /* Then the coordinator aborts a transaction. */
+    TRANSACTION_TIMEOUT_MS = 60000, /* Or less, if the cluster allows only less. */
 };
 
+struct client_halves;
 struct client_transaction;
 
 struct transaction_batch {
     struct uuid topic_id;
     int32_t partition;
     struct buffer *batch; /* Gets the producer's id, epoch and sequence number. */
-    int32_t record_count;
 };
 
 struct transaction_offset {
@@ -45,6 +49,7 @@ struct transaction_sequence {
     struct uuid topic_id;
     int32_t partition;
     int32_t next;
+    bool is_added;
 };
 
 enum transaction_call {
@@ -69,12 +74,16 @@ struct client_transaction {
     bool has_epoch;   /* The next two are valid. */
     int64_t producer_id;
     int16_t producer_epoch;
+    int32_t timeout_ms; /* Then the coordinator aborts a transaction. 0: not asked for yet. */
     enum transaction_call call; /* The last one. */
     struct text refusal;        /* The leader's reason for refusing that call's batch, or empty. */
 
     /* The implementation's own. */
     struct transaction_batch batch;
+    struct client_halves *halves; /* Of the batch; may be NULL. */
     struct transaction_offset offset;
+    bool is_before_kip_890;
+    struct text added_group; /* The last one that was added to this transaction. */
     struct transaction_sequence *sequences;
     uint32_t sequence_count;
     uint32_t sequence_capacity;

@@ -323,8 +323,7 @@ static void transaction_open(struct registry *registry)
         change_fail(writer->change, error);
         return;
     }
-    const struct transaction_batch batch = {
-        .topic_id = writer->topic_id, .batch = writer->noop, .record_count = 1};
+    const struct transaction_batch batch = {.topic_id = writer->topic_id, .batch = writer->noop};
     writer->fenced_end = registry->next;
     writer->transaction.done = transaction_opened;
     client_transaction_send(&writer->transaction, &batch, time_left_ms(registry));

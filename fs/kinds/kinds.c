@@ -7,6 +7,7 @@
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/directories.h"
 #include "fs/kinds/records/append.h"
+#include "fs/kinds/records/foreign_settings.h"
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/partition_file.h"
@@ -79,7 +80,7 @@ void kinds_settle(struct tree *tree)
 enum error kinds_start(struct tree *tree, struct notifier *notifier)
 {
     monitor_enter(tree->monitor);
-    if (tree->kept != NULL)
+    if (tree->kept != NULL || (tree->broker->foreign != NULL && !tree->options.read_only))
         client_producer_prepare(tree->kinds->producer); /* Before the first write wants it. */
     notifier_start(notifier, tree);
     monitor_leave(tree->monitor);
@@ -114,6 +115,7 @@ void kinds_close(struct tree *tree)
         open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
     inode_table_close(&tree->inodes);
     remotes_release_replicas(tree);
+    foreign_settings_done(tree);
 }
 
 void kinds_done(struct tree *tree)

@@ -26,6 +26,7 @@ struct mount_options {
     bool covers;             /* nonempty: mounted over whatever lies in the directory. */
     bool notifies;           /* inotify=on: watchers hear of records of clients and other nodes. */
     bool counts_sizes; /* sizes: stat(2) reads the records of a cluster that is not topicfs. */
+    int8_t codec;      /* compression.type of a foreign cluster's client: enum codec. */
     int8_t carriage;   /* crlf=strip|keep: enum carriage. */
     int64_t
         write_timeout_ms; /* timeo=SECONDS: how long a write waits for its commit. Default 30. */

@@ -9,11 +9,12 @@
 static bool find(struct step_topics *topics, struct slice name, struct step_topic *ret_topic)
 {
     (void)topics;
-    *ret_topic = (struct step_topic){.partition_count = 4, .batch_bytes_max = 1000};
+    *ret_topic = (struct step_topic){
+        .partition_count = 4, .batch_bytes_max = 1000, .batch_bytes_wanted = 64 << 10};
     return slice_equals_text(name, "orders");
 }
 
-static struct step_topics topics = {find};
+static struct step_topics topics = {.find = find};
 
 struct cutting {
     struct lines lines;
@@ -49,7 +50,9 @@ static void assert_steps(const struct cutting *cutting, const char *expected)
     list_for_each(link, &cutting->steps.list)
     {
         const struct step *step = container_of(link, struct step, link);
-        long long number = step->kind == STEP_BATCH ? step->record_count : step->offset;
+        long long number = step->kind == STEP_BATCH
+                               ? load_be32(step->batch->data + BATCH_RECORD_COUNT_AT)
+                               : step->offset;
         size += (size_t)snprintf(text + size, sizeof text - size, "%c%d:%lld ", "BORCA"[step->kind],
                                  step -> partition, number);
     }

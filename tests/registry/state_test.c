@@ -254,7 +254,7 @@ static void a_transaction_that_was_left_open_is_ended(void **state)
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
     assert_int_equal(add(f, "a", "\"int\""), 1);
-    struct transaction_batch batch = {.topic_id = f->broker.registry->topic_id, .record_count = 1};
+    struct transaction_batch batch = {.topic_id = f->broker.registry->topic_id};
     options.is_transactional = true;
     batch_builder_init(&builder, &options);
     assert_int_equal(batch_builder_append_next(

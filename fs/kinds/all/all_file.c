@@ -223,8 +223,17 @@ static void all_inode_done(struct inode *inode)
     inode_records_done(inode);
 }
 
+/* cat(1) writes blocks of this size, and each write waits for a round trip. */
+static void all_stat(struct tree *tree, struct inode *inode, struct stat *stat)
+{
+    (void)inode;
+    if (tree->broker->foreign != NULL)
+        stat->st_blksize = READ_BYTES_WANTED;
+}
+
 const struct inode_ops all_attributes = {
     .state_size = sizeof(struct all_inode),
+    .stat = all_stat,
     .must_wait = all_must_wait,
     .getattr = all_getattr,
     .found = all_found,

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/records/append.h"
+#include "fs/kinds/records/foreign_settings.h"
 #include "fs/kinds/records/line_record.h"
 
 /* A key costs its length, and the growth of the lengths around it. */
@@ -182,14 +183,40 @@ static void blob_set_key(struct tree *tree, struct fuse_req *request, struct ino
         "the process that opened the file");
 }
 
+/* An open that waits for the limit, which write(2) has to know. */
+struct opening {
+    struct settings_wait wait;
+    struct node_op *op;
+    struct inode *inode;
+};
+
+static void opening_end(struct settings_wait *wait)
+{
+    struct opening *opening = container_of(wait, struct opening, wait);
+    if (appender_open(opening->op, opening->inode) != NULL)
+        node_op_done(opening->op, ERROR_NONE);
+}
+
+static void opening_stop(void *state)
+{
+    foreign_settings_wait_stop(&((struct opening *)state)->wait);
+}
+
 static void blob_open(struct node_op *op, struct inode *inode)
 {
-    if ((op->flags & O_ACCMODE) == O_RDONLY)
+    static const struct op_state_class class = {sizeof(struct opening), opening_stop, NULL};
+    if ((op->flags & O_ACCMODE) == O_RDONLY) {
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "this file is write-only: each open and close stores one record. Read the "
                      "records in .bin");
-    else if (appender_open(op, inode) != NULL)
-        node_op_done(op, ERROR_NONE);
+        return;
+    }
+    struct opening *opening = node_op_state(op, &class);
+    if (opening == NULL)
+        return;
+    *opening = (struct opening){.wait = {.done = opening_end}, .op = op, .inode = inode};
+    if (!foreign_settings_await(op->op.tree, &inode->topic_id, &opening->wait))
+        opening_end(&opening->wait);
 }
 
 /* A file that is open to read and to write has nothing to read. */

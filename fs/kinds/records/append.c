@@ -121,7 +121,7 @@ static bool write_send(struct append_op *op)
     return is_current;
 }
 
-/* ---- a write that has waited for schemas goes on in the pool ---- */
+/* ---- a write that has waited for schemas or settings goes on in the pool ---- */
 
 static void write_rebuild(struct append_op *op);
 
@@ -159,6 +159,53 @@ static void write_rebuild(struct append_op *op)
     op->is_building = true;
     op->work = (struct work){.run = rebuild_run, .done = rebuild_done};
     executor_work(tree_executor(op->op.tree), &op->work);
+}
+
+/* Inside the monitor. */
+static void settings_take(struct append_op *op)
+{
+    struct appender *appender = appender_of(op->file);
+    struct append_settings settings = append_settings_of(op->op.tree, op->op.inode);
+    (void)pthread_mutex_lock(&appender->writing);
+    appender->settings = settings;
+    (void)pthread_mutex_unlock(&appender->writing);
+}
+
+static void settings_awaited(struct settings_wait *wait)
+{
+    struct append_op *op = container_of(wait, struct append_op, settings_wait);
+    settings_take(op);
+    write_rebuild(op);
+}
+
+/* True: the write waits for the settings of a foreign topic, or has failed. */
+static bool settings_await(struct append_op *op, pid_t thread)
+{
+    struct tree *tree = op->op.tree;
+    struct appender *appender = appender_of(op->file);
+    (void)pthread_mutex_lock(&appender->writing);
+    appender->cut_writer = append_may_be_cut(op->bytes.size) ? thread : 0;
+    size_t size = lines_kept(&appender->lines).size + op->bytes.size;
+    (void)pthread_mutex_unlock(&appender->writing);
+    op->settings_wait.done = settings_awaited;
+    monitor_enter(tree->monitor);
+    bool waits = size > SETTINGS_SMALL_WRITE_BYTES &&
+                 foreign_settings_await(tree, &op->topic_id, &op->settings_wait);
+    if (waits) {
+        op->deadline_ms =
+            executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+        text_add_bytes(&op->copy, op->bytes.data, op->bytes.size);
+        op->bytes.data = (const uint8_t *)op->copy.bytes;
+        op_enter(&op->op);
+    } else {
+        settings_take(op);
+    }
+    if (op->copy.failed) {
+        foreign_settings_wait_stop(&op->settings_wait);
+        append_refuse(op, ERROR_OUT_OF_MEMORY);
+    }
+    monitor_leave(tree->monitor);
+    return waits;
 }
 
 /* ---- the request ---- */
@@ -252,5 +299,8 @@ void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
         append_route(op, io->bytes.size, thread);
         monitor_leave(tree->monitor);
     }
-    write_run(op, thread);
+    if (tree->broker->foreign != NULL && settings_await(op, thread))
+        op_settle(&op->op);
+    else
+        write_run(op, thread);
 }

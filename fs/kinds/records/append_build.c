@@ -10,12 +10,6 @@
 
 #include <stdio.h>
 
-enum {
-    /* A batch is read and checked as a whole: one that stays in the processor's cache costs half.
-     */
-    BATCH_BYTES_WANTED = 256 << 10,
-};
-
 /* The batch under way for one partition. */
 struct part {
     struct batch_builder builder;
@@ -138,7 +132,7 @@ static enum error build_line(struct append_build *build, struct slice line, size
         return ERROR_OUT_OF_MEMORY;
     size_t size = batch_builder_size(&part->builder);
     error = ERROR_TOO_LARGE;
-    if (size == 0 || size + line.size <= BATCH_BYTES_WANTED)
+    if (size == 0 || size + line.size <= (size_t)op->settings.batch_bytes_wanted)
         error = build_record(part, &record);
     if (error == ERROR_TOO_LARGE && size > 0) {
         error = build_batch(build, part, taken_before);

@@ -9,6 +9,7 @@
 
 #include "client/producer.h"
 #include "fs/kinds/records/append.h"
+#include "fs/kinds/records/foreign_settings.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/tree/op.h"
 
@@ -49,8 +50,10 @@ struct append_op {
     /* Completes the op. Inside the monitor. */
     void (*finish)(struct append_op *op, const struct append_outcome *outcome);
     struct timer grace; /* Runs after an interrupt. */
-    /* A build that lacks schemas waits for them, with a copy of its bytes. */
+    /* A build that lacks schemas or settings waits for them, with a copy of its bytes. */
     struct text copy;
+    struct settings_wait settings_wait;
+    int64_t deadline_ms; /* Monotonic. 0: timeo begins when the batches are sent. */
     struct schema_fetch fetch;
     void (*build_again)(struct append_op *op);
     struct work work; /* Builds a write again, */

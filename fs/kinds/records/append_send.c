@@ -31,10 +31,11 @@ static struct tally tally_of(struct append_op *op)
         if (!is_stored && tally.failed == NULL)
             tally.failed = sent;
         tally.records += count;
-        tally.stored += is_stored ? count : 0;
-        tally.in_doubt += !is_stored && sent->may_be_stored ? count : 0;
+        uint64_t stored = is_stored ? count : (uint64_t)sent->stored_count;
+        tally.stored += stored;
+        tally.in_doubt += sent->may_be_stored ? count - stored : 0;
         if (sent->partition != op->batches->sent.partition ||
-            (tally.failed != NULL && (is_stored || sent->may_be_stored)))
+            (tally.failed != NULL && (stored > 0 || is_stored || sent->may_be_stored)))
             tally.is_prefix = false;
         if (tally.failed != NULL)
             continue;
@@ -79,6 +80,8 @@ static void failure_describe(struct append_op *op, const struct tally *tally,
         /* Programs repeat a write after EINTR, which would store the records twice. */
         error = ERROR_REQUEST_TIMED_OUT;
         cause = "a signal ended the wait for the acknowledgement";
+    } else if (error == ERROR_THROTTLING_QUOTA_EXCEEDED) {
+        cause = "the broker throttles the mount for longer than timeo, because of a quota";
     } else if (tally->failed->refusal.size > 0) {
         cause = tally->failed->refusal.bytes;
     } else {
@@ -91,6 +94,13 @@ static void failure_describe(struct append_op *op, const struct tally *tally,
                    cause != NULL ? cause : error_text(error), fate);
     outcome->error = error;
     outcome->prefix_bytes = tally->is_prefix ? tally->prefix_bytes : 0;
+}
+
+static void settings_doubt(struct append_op *op, enum error error, size_t fitting_bytes)
+{
+    if (fitting_bytes > 0 || error == ERROR_MESSAGE_TOO_LARGE || error == ERROR_INVALID_RECORD ||
+        error == ERROR_INVALID_TIMESTAMP)
+        foreign_settings_doubt(op->op.tree, &op->topic_id, fitting_bytes);
 }
 
 /* The results of all batches are final. */
@@ -110,6 +120,7 @@ void append_refuse(struct append_op *op, enum error error)
     char found[REASON_BYTES];
     struct append_outcome outcome = {.error = error};
     const char *reason = op->reason;
+    settings_doubt(op, error, 0);
     executor_timer_stop(tree_executor(op->op.tree), &op->grace);
     if (reason[0] == '\0' && error == ERROR_INVALID_RECORD)
         reason = "the topic is compacted: its records need a key, and a line has none";
@@ -144,6 +155,7 @@ static void batch_done(struct client_batch *sent)
     struct append_op *op = batch_of(sent)->owner;
     if (sent->error == ERROR_NONE)
         remote_forget_age(op->op.tree, &sent->topic_id, sent->partition);
+    settings_doubt(op, sent->error, sent->error == ERROR_NONE ? sent->part_bytes : 0);
     /* Nothing is stored behind a gap. */
     for (struct append_batch *later = batch_of(sent)->next;
          later != NULL && sent->error != ERROR_NONE && !sent->is_withdrawn; later = later->next) {
@@ -162,8 +174,9 @@ void append_send(struct append_op *op)
 {
     struct tree *tree = op->op.tree;
     enum error error = ERROR_NONE;
-    int64_t deadline_ms =
-        executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+    int64_t deadline_ms = op->deadline_ms != 0 ? op->deadline_ms
+                                               : executor_monotonic_ms(tree_executor(tree)) +
+                                                     tree->options.write_timeout_ms;
     if (op->route.partition_count > 0 && op->batches != NULL)
         kept_route(tree->kept, op->id, &op->route);
     if (op->bytes.size > 0 && op->batches != NULL) /* A tail is saved as its batch. */
@@ -217,6 +230,11 @@ static void op_cancel(struct op *op)
         schema_fetch_stop(&append->fetch);
         (void)snprintf(append->reason, sizeof append->reason,
                        "the wait for a schema was ended; nothing is stored");
+        append_refuse(append, op->tree->closing ? ERROR_CLOSING : ERROR_INTERRUPTED);
+    } else if (append->settings_wait.is_waiting) {
+        foreign_settings_wait_stop(&append->settings_wait);
+        (void)snprintf(append->reason, sizeof append->reason,
+                       "the wait for the topic's settings was ended; nothing is stored");
         append_refuse(append, op->tree->closing ? ERROR_CLOSING : ERROR_INTERRUPTED);
     } else if (op->tree->closing && append->is_building) {
         executor_timer_stop(tree_executor(op->tree), &append->grace);

@@ -2,8 +2,12 @@
 /* What a topic wants of the batches that are appended to it. */
 #include "fs/kinds/records/append.h"
 
+#include "fs/kinds/records/foreign_settings.h"
 #include "handle/broker.h"
 #include "record/build.h"
+
+/* A batch is read and checked as a whole: one that stays in the processor's cache costs half. */
+enum { BATCH_BYTES_WANTED = 256 << 10 };
 
 /* The longest value that alone makes a batch of at most `batch_bytes_max`. */
 static size_t line_bytes_max(size_t batch_bytes_max)
@@ -29,6 +33,8 @@ size_t append_line_bytes_max(const struct append_settings *settings,
 struct append_settings append_settings_of(struct tree *tree, const struct inode *inode)
 {
     const struct catalog_topic *topic = inode_topic(tree, inode);
+    if (tree->broker->foreign != NULL)
+        return foreign_settings_of(tree, topic);
     struct partition_config here;
     const struct partition_config *config = &here;
     struct partition *replica = partition_table_find_id(tree->broker->partitions, &inode->topic_id,
@@ -39,6 +45,7 @@ struct append_settings append_settings_of(struct tree *tree, const struct inode 
         here = broker_partition_config(tree->broker, topic == NULL ? NULL : topic->config);
     struct append_settings settings = {
         .batch_bytes_max = config->max_message_bytes,
+        .batch_bytes_wanted = BATCH_BYTES_WANTED,
         .codec = config->compression_codec > 0 ? (enum codec)config->compression_codec : CODEC_NONE,
         .level = config->compression_level,
         .append_time = config->log_append_time,
@@ -53,7 +60,8 @@ struct append_settings append_settings_of(struct tree *tree, const struct inode 
 
 bool append_settings_equal(const struct append_settings *a, const struct append_settings *b)
 {
-    return a->batch_bytes_max == b->batch_bytes_max && a->codec == b->codec &&
+    return a->batch_bytes_max == b->batch_bytes_max &&
+           a->batch_bytes_wanted == b->batch_bytes_wanted && a->codec == b->codec &&
            a->level == b->level && a->append_time == b->append_time &&
            a->compacted == b->compacted &&
            a->timestamp_before_max_ms == b->timestamp_before_max_ms &&

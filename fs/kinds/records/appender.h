@@ -15,8 +15,10 @@
 
 /* The topic's rules for a batch, as last seen. */
 struct append_settings {
-    int32_t batch_bytes_max; /* max.message.bytes. */
-    size_t line_bytes_max;   /* The longest value that fits a batch of that size alone. */
+    int32_t batch_bytes_max;    /* max.message.bytes. */
+    int32_t batch_bytes_wanted; /* A batch of several records ends before this size. */
+    bool is_guessed;            /* max.message.bytes is not known, and the broker decides. */
+    size_t line_bytes_max;      /* The longest value that fits a batch of that size alone. */
     enum codec codec;
     int32_t level;
     bool append_time;

@@ -9,6 +9,7 @@
 
 struct kinds_state {
     struct client_producer *producer;
+    struct settings_query *settings_queries; /* See fs/kinds/records/foreign_settings.c. */
     struct remotes remotes;
     struct notifier *notifier; /* NULL: watchers are not notified. */
     struct growth *growth;     /* NULL: the kernel is not notified. */

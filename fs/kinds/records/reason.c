@@ -170,11 +170,17 @@ const char *reason_of_records(struct tree *tree, const struct inode *inode, int3
         return is_partition ? reason_of_partition(tree, inode, index, error, out) : NULL;
     if (error == ERROR_MESSAGE_TOO_LARGE && is_partition) {
         struct append_settings settings = append_settings_of(tree, inode);
-        (void)snprintf(out, REASON_BYTES,
-                       "a record may have %zu bytes here, as max.message.bytes is %d: "
-                       "echo NUMBER > %s/.config/max.message.bytes allows longer ones",
-                       append_line_bytes_max(&settings, NULL), settings.batch_bytes_max,
-                       topic_around(inode)->file_name);
+        if (settings.is_guessed)
+            (void)snprintf(out, REASON_BYTES,
+                           "a record may have %zu bytes here, as the mount cannot read "
+                           "max.message.bytes: that needs DESCRIBE_CONFIGS on the topic",
+                           append_line_bytes_max(&settings, NULL));
+        else
+            (void)snprintf(out, REASON_BYTES,
+                           "a record may have %zu bytes here, as max.message.bytes is %d: "
+                           "echo NUMBER > %s/.config/max.message.bytes allows longer ones",
+                           append_line_bytes_max(&settings, NULL), settings.batch_bytes_max,
+                           topic_around(inode)->file_name);
         return out;
     }
     if (broker->foreign != NULL)

@@ -75,8 +75,11 @@ static struct step *step_add(struct cutter *cutter, enum step_kind kind, struct 
 
 static enum error batch_end(struct step *step)
 {
-    step->record_count = step->builder.record_count;
-    return batch_builder_finish(&step->builder, NULL, &step->batch);
+    struct codec_context codecs;
+    codec_context_init(&codecs);
+    enum error error = batch_builder_finish(&step->builder, &codecs, &step->batch);
+    codec_context_done(&codecs);
+    return error;
 }
 
 /* The batch of that partition that records are added to. */
@@ -102,6 +105,8 @@ static enum error batch_begin(struct cutter *cutter, const struct step_topic *to
     if (step == NULL)
         return error;
     options.is_transactional = true;
+    options.codec = topic->codec;
+    options.level = codec_level_default(topic->codec);
     options.size_bytes_max = (size_t)topic->batch_bytes_max;
     batch_builder_init(&step->builder, &options);
     step->topic_id = topic->id;
@@ -147,7 +152,8 @@ static enum error record_take(struct cutter *cutter, const struct json_place *pl
     if (step != NULL) {
         record.offset = step->builder.record_count;
         error = batch_builder_append(&step->builder, &record);
-        if (error == ERROR_NONE && batch_builder_size(&step->builder) >= STEP_BATCH_BYTES)
+        if (error == ERROR_NONE &&
+            batch_builder_size(&step->builder) >= (size_t)topic.batch_bytes_wanted)
             return batch_end(step);
         if (error != ERROR_TOO_LARGE)
             return error;
@@ -172,6 +178,10 @@ static enum error offset_take(struct cutter *cutter, const struct json_place *pl
     if (place->has_payload)
         return refuse(cutter, ERROR_MALFORMED, "a line is a record or has a group, not both");
     if (place->partition < 0 && place->offset < 0) {
+        struct step_topic topic;
+        if (cutter->topics->may_be_behind &&
+            !cutter->topics->find(cutter->topics, place->topic, &topic))
+            return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
         (void)step_add(cutter, STEP_READ, place->group, place->topic, &error);
         return error;
     }
@@ -281,6 +291,11 @@ void steps_cut(struct steps *ret_steps, struct lines *lines, struct record_input
     lines_done(&previous);
     if (error == ERROR_NONE)
         return;
+    if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION && topics->may_be_behind) {
+        steps_done(ret_steps);
+        ret_steps->error = ERROR_PENDING;
+        return;
+    }
     (void)snprintf(ret_steps->reason, sizeof ret_steps->reason, "line %u of the write: %.160s",
                    count, input->reason[0] != '\0' ? input->reason : error_text(error));
     steps_done(ret_steps);

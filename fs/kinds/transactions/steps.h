@@ -19,7 +19,6 @@
 
 enum {
     STEP_LINE_BYTES_MAX = 16 << 20, /* A topic's own limit holds for the record. */
-    STEP_BATCH_BYTES = 64 << 10,    /* A leader on this node checks them inside the monitor. */
     STEPS_MAX = 1000,               /* Of one write: partitions and offsets. */
 };
 
@@ -32,10 +31,9 @@ struct step {
     int32_t partition;
     struct batch_builder builder;
     struct buffer *batch; /* NULL while records are added. */
-    int32_t record_count;
-    int64_t offset;     /* OFFSET: the next one that the group reads. */
-    bool is_of_reader;  /* OFFSET: the file's reader commits it as a member of the group. */
-    struct slice group; /* These two lie in `names`. */
+    int64_t offset;       /* OFFSET: the next one that the group reads. */
+    bool is_of_reader;    /* OFFSET: the file's reader commits it as a member of the group. */
+    struct slice group;   /* These two lie in `names`. */
     struct slice topic;
     uint8_t names[];
 };
@@ -44,11 +42,15 @@ struct step_topic {
     struct uuid id;
     uint32_t partition_count;
     int32_t batch_bytes_max;
+    int32_t batch_bytes_wanted; /* A batch ends at this size. */
+    enum codec codec;
 };
 
 struct step_topics {
     /* False: there is no such topic, or it is not to be written. */
     bool (*find)(struct step_topics *topics, struct slice name, struct step_topic *ret_topic);
+    /* A topic or partition that is not found gives PENDING, and `lines` stays as it was. */
+    bool may_be_behind;
 };
 
 struct steps {

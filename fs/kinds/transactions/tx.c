@@ -5,11 +5,9 @@
 #include "base/typed_text.h"
 #include "fs/kinds/transactions/tx_state.h"
 #include "fs/kinds/work/worker.h"
-#include "handle/broker.h"
 
 #include <stdio.h>
 
-/* SPDX-License-Identifier: Apache-2.0 */
 /* The state of an open file. The struct outlives the file while it aborts. */
 static struct tx **tx_at(const struct open_file *file)
 {
@@ -18,64 +16,11 @@ static struct tx **tx_at(const struct open_file *file)
 
 /* ---- write(2) ---- */
 
-struct finder {
-    struct step_topics topics;
-    struct tree *tree;
-    const struct principal *caller;
-    char name[TOPIC_NAME_BYTES_MAX + 1]; /* The last topic: most lines name the same. */
-    struct step_topic last;
-};
-
-static bool topic_find(struct step_topics *topics, struct slice name, struct step_topic *ret_topic)
-{
-    struct finder *finder = container_of(topics, struct finder, topics);
-    struct tree *tree = finder->tree;
-    if (name.size == 0 || name.size > TOPIC_NAME_BYTES_MAX)
-        return false;
-    if (!slice_equals_text(name, finder->name)) {
-        monitor_enter(tree->monitor);
-        const struct catalog_topic *topic = catalog_topic_find(tree->broker->catalog, name);
-        bool is_there =
-            topic != NULL && !topic->internal && guard_sees_topic(tree, finder->caller, topic);
-        if (is_there)
-            finder->last = (struct step_topic){
-                .id = topic->id,
-                .partition_count = topic->partition_count,
-                .batch_bytes_max =
-                    broker_partition_config(tree->broker, topic->config).max_message_bytes,
-            };
-        monitor_leave(tree->monitor);
-        if (!is_there)
-            return false;
-        memcpy(finder->name, name.data, name.size);
-        finder->name[name.size] = '\0';
-    }
-    *ret_topic = finder->last;
-    return true;
-}
-
 static bool write_reply(struct op *op)
 {
     if (op->error != ERROR_NONE)
         return reply_error(op->tree, op->fuse, op->error);
     return reply_written(op->tree, op->fuse, container_of(op, struct write_op, op)->steps.accepted);
-}
-
-static void write_cut(struct write_op *write, struct slice bytes)
-{
-    struct tx *tx = write->tx;
-    struct tree *tree = tx->tree;
-    struct finder finder = {.topics = {topic_find}, .tree = tree, .caller = tx->caller};
-    (void)pthread_mutex_lock(&tx->cutting);
-    if (atomic_exchange(&tx->drops_line, false))
-        lines_done(&tx->lines);
-    steps_cut(&write->steps, &tx->lines, &tx->input, bytes, &finder.topics, tx->turn++,
-              executor_wall_clock_ms(tree_executor(tree)));
-    struct slice line = lines_kept(&tx->lines);
-    if (tree->kept != NULL && line.size > 0 && line.size <= TX_KEPT_LINE_BYTES_MAX)
-        text_add_bytes(&write->result.line, line.data, line.size);
-    write->result.is_line_lost = write->result.line.size != line.size;
-    (void)pthread_mutex_unlock(&tx->cutting);
 }
 
 /* Whether the previous program has carried out the request that this thread was given. */
@@ -106,7 +51,7 @@ static void write_start(struct tree *tree, struct fuse_req *request, struct tx *
     }
     write->is_repeated = request != NULL && is_repeated(tx);
     if (!write->is_repeated)
-        write_cut(write, bytes);
+        write_op_cut(write, bytes);
     if (tx->has_old_past && write->op.is_again)
         old_commit_refuse(&write->steps);
     monitor_enter(tree->monitor);

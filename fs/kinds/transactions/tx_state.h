@@ -4,6 +4,7 @@
 #ifndef FS_TX_STATE_H
 #define FS_TX_STATE_H
 
+#include "client/foreign.h"
 #include "client/transaction.h"
 #include "fs/kinds/transactions/steps.h"
 #include "fs/tree/tree.h"
@@ -40,6 +41,7 @@ struct tx {
     enum error broken;         /* Not NONE: lines are refused until `commit` or `abort`. */
     const char *broken_reason; /* Static. */
     bool is_aborting;          /* By itself, for no write. */
+    bool is_cutting_again;     /* The first write's steps are not to be looked at. */
     bool is_closing;
     bool is_used;            /* Something may have been sent with its transactional id. */
     bool has_late_line;      /* The last line is carried out after the last close(2). */
@@ -62,6 +64,9 @@ struct write_op {
     struct steps steps;
     struct tx_result result;
     bool is_repeated; /* The previous program carried it out: its result is tx->last. */
+    struct text copy; /* These three are for cutting it again. */
+    struct foreign_refresh refresh;
+    struct work work;
 };
 
 /* ---- writes.c ---- */
@@ -87,6 +92,23 @@ struct write_op *write_op_new(struct tx *tx, struct fuse_req *request, const cha
 void write_op_queue(struct write_op *write);
 /* The `reply` of a write that answers with a status, or not at all. */
 bool write_op_reply_status(struct op *op);
+/* The write was cut again, or its steps have the error that prevented it. */
+void write_op_continue(struct write_op *write);
+
+/* ---- topics.c ---- */
+
+/* Makes the write's steps. Outside the monitor. */
+void write_op_cut(struct write_op *write, struct slice bytes);
+/* For steps with PENDING. True: write_op_continue follows. False: they have another error now. */
+bool write_op_cut_again(struct write_op *write);
+/* Calls write_op_continue at once if the write waits for the catalog. */
+void write_op_cut_cancel(struct write_op *write);
+
+/* ---- reasons.c ---- */
+
+/* Says why the producer's last call has failed, unless the error's own text has to do. */
+void tx_reason_add(const struct client_transaction *producer, enum error error,
+                   struct text *reason);
 
 /* ---- handover.c ---- */
 

@@ -104,23 +104,12 @@ static void repeat(struct tx *tx)
         write_end(tx, ERROR_REQUEST_TIMED_OUT, TX_DOUBT_REASON);
 }
 
-static const char *reason_of(enum error error)
+static void call_failed(struct tx *tx, enum error error)
 {
-    switch (error) {
-    case ERROR_INVALID_TXN_STATE:
-    case ERROR_PRODUCER_FENCED:
-    case ERROR_INVALID_PRODUCER_EPOCH:
-    case ERROR_INVALID_PRODUCER_ID_MAPPING:
-        return "the transaction took longer than a minute and was aborted";
-    case ERROR_REQUEST_TIMED_OUT:
-    case ERROR_LEADER_NOT_AVAILABLE:
-    case ERROR_COORDINATOR_NOT_AVAILABLE:
-        return "a partition's leader or a coordinator does not answer: see .health";
-    case ERROR_TOO_LARGE:
-        return "a transaction has at most 1000 partitions";
-    default:
-        return NULL;
-    }
+    struct text reason = {0};
+    tx_reason_add(&tx->producer, error, &reason);
+    fail(tx, error, reason.bytes);
+    text_done(&reason);
 }
 
 /* ---- steps ---- */
@@ -205,7 +194,7 @@ static void step_done(struct client_transaction *producer, enum error error)
     else if (is_refused_by_queue(tx, error))
         fail(tx, error, "a queue cannot be used in a transaction");
     else if (error != ERROR_NONE)
-        fail(tx, error, producer->refusal.size > 0 ? producer->refusal.bytes : reason_of(error));
+        call_failed(tx, error);
     else if (!list_empty(&first_write(tx)->steps.list)) /* A repeated commit has no step. */
         step_end(tx);
     go_on(tx);
@@ -228,8 +217,7 @@ static void reader_refused(struct client_transaction *producer)
 
 static void step_send(struct tx *tx, const struct step *step, int64_t timeout_ms)
 {
-    const struct transaction_batch batch = {step->topic_id, step->partition, step->batch,
-                                            step->record_count};
+    const struct transaction_batch batch = {step->topic_id, step->partition, step->batch};
     const struct transaction_offset offset = {.group = step->group,
                                               .topic = step->topic,
                                               .partition = step->partition,
@@ -261,8 +249,11 @@ static void first_step_start(struct tx *tx)
         repeat(tx);
         return;
     }
+    tx->is_cutting_again = steps->error == ERROR_PENDING && write_op_cut_again(write);
+    if (tx->is_cutting_again)
+        return;
     if (steps->error != ERROR_NONE) {
-        fail(tx, steps->error, steps->reason);
+        fail(tx, steps->error, steps->reason[0] != '\0' ? steps->reason : NULL);
         return;
     }
     if (list_empty(&steps->list)) {
@@ -293,14 +284,20 @@ static void first_step_start(struct tx *tx)
 
 static void go_on(struct tx *tx)
 {
-    while (!tx->producer.is_busy && !list_empty(&tx->writes))
+    while (!tx->producer.is_busy && !tx->is_cutting_again && !list_empty(&tx->writes))
         first_step_start(tx);
-    if (tx->producer.is_busy || !tx->is_closing)
+    if (tx->producer.is_busy || tx->is_cutting_again || !tx->is_closing)
         return;
     if (must_abort(tx))
         tx_abort(tx);
     else
         tx_free(tx);
+}
+
+void write_op_continue(struct write_op *write)
+{
+    write->tx->is_cutting_again = false;
+    go_on(write->tx);
 }
 
 /* ---- the queue ---- */
@@ -317,8 +314,10 @@ static void write_cancel(struct op *op)
     struct client_transaction *producer = &tx->producer;
     bool is_first = first_write(tx) == write_op_of(op);
     op_complete(op, ERROR_INTERRUPTED, NULL);
-    if (is_first && !tx->is_aborting && producer->call != TRANSACTION_COMMIT &&
-        producer->call != TRANSACTION_ABORT)
+    if (is_first && tx->is_cutting_again)
+        write_op_cut_cancel(write_op_of(op));
+    else if (is_first && !tx->is_aborting && producer->call != TRANSACTION_COMMIT &&
+             producer->call != TRANSACTION_ABORT)
         client_transaction_cancel(producer);
 }
 
@@ -326,6 +325,7 @@ static void write_release(struct op *op)
 {
     steps_done(&write_op_of(op)->steps);
     text_done(&write_op_of(op)->result.line);
+    text_done(&write_op_of(op)->copy);
     memory_free(write_op_of(op));
 }
 
@@ -363,9 +363,13 @@ void write_op_queue(struct write_op *write)
 
 static void id_of(const struct tree *tree, uint32_t number, char id[TRANSACTION_ID_BYTES])
 {
-    (void)snprintf(id, TRANSACTION_ID_BYTES,
-                   ACCESS_TX_FILE_ID_PREFIX "%d" ACCESS_TX_FILE_ID_MIDDLE "%u",
-                   tree->broker->node_id, number);
+    const struct foreign *foreign = tree->broker->foreign;
+    if (foreign != NULL)
+        (void)snprintf(id, TRANSACTION_ID_BYTES, "%s%u", foreign->transactional_prefix, number);
+    else
+        (void)snprintf(id, TRANSACTION_ID_BYTES,
+                       ACCESS_TX_FILE_ID_PREFIX "%d" ACCESS_TX_FILE_ID_MIDDLE "%u",
+                       tree->broker->node_id, number);
 }
 
 bool tx_number_is_taken(const struct tree *tree, uint64_t number)

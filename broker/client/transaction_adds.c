@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* AddPartitionsToTxn and AddOffsetsToTxn. */
+#include "client/transaction_adds.h"
+
+#include "client/foreign.h"
+#include "handle/broker.h"
+#include "wire/api_add_offsets_to_txn.h"
+#include "wire/api_add_partitions_to_txn.h"
+
+/* Later versions of AddPartitionsToTxn are for brokers. */
+enum { ADD_PARTITIONS_VERSION = 3, ADD_OFFSETS_VERSION = 4 };
+
+/* The coordinator may not know a new topic yet. If the topic is deleted, the catalog learns that
+ * before a later attempt. */
+static enum error partition_error(struct client_request *request)
+{
+    struct client_route route;
+    const struct transaction_batch *batch =
+        &container_of(request, struct client_transaction, request)->batch;
+    const struct add_partitions_to_txn_response *response = request->response;
+    if (response->results_by_topic_v3_and_below_count != 1 ||
+        response->results_by_topic_v3_and_below[0].results_by_partition_count != 1)
+        return ERROR_NETWORK;
+    enum error error = error_from_kafka(
+        response->results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code);
+    const struct client_target leader = client_to_leader(batch->topic_id, batch->partition);
+    struct foreign *foreign = request->broker->foreign;
+    if (error != ERROR_UNKNOWN_TOPIC_OR_PARTITION ||
+        client_target_find(request->broker, &leader, &route) == error)
+        return error;
+    foreign->ops->target_doubt(foreign, &leader, error);
+    foreign->ops->target_provide(foreign, &leader);
+    return ERROR_LEADER_NOT_AVAILABLE;
+}
+
+enum error transaction_add_partition_init(struct client_transaction *transaction)
+{
+    struct client_request *request = &transaction->request;
+    const struct catalog_topic *known =
+        catalog_topic_find_id(transaction->broker->catalog, &transaction->batch.topic_id);
+    if (known == NULL)
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    enum error error = client_request_init(request, transaction->broker, transaction->user,
+                                           API_ADD_PARTITIONS_TO_TXN, ADD_PARTITIONS_VERSION);
+    if (error != ERROR_NONE)
+        return error;
+    struct add_partitions_to_txn_request *body = request->body;
+    body->v3_and_below_topics = arena_allocate(&request->arena, sizeof *body->v3_and_below_topics);
+    struct slice name = arena_copy(&request->arena, slice_of(known->name));
+    if (body->v3_and_below_topics == NULL || slice_is_null(name))
+        return ERROR_OUT_OF_MEMORY;
+    body->v3_and_below_topics->name = name;
+    body->v3_and_below_topics->partitions = &transaction->batch.partition;
+    body->v3_and_below_topics->partitions_count = 1;
+    body->v3_and_below_topics_count = 1;
+    body->v3_and_below_transactional_id = slice_of(transaction->id);
+    body->v3_and_below_producer_id = transaction->producer_id;
+    body->v3_and_below_producer_epoch = transaction->producer_epoch;
+    request->target = client_to_transaction(slice_of(transaction->id));
+    request->error_of = partition_error;
+    return ERROR_NONE;
+}
+
+static enum error group_error(struct client_request *request)
+{
+    const struct add_offsets_to_txn_response *response = request->response;
+    return error_from_kafka(response->error_code);
+}
+
+enum error transaction_add_group_init(struct client_transaction *transaction)
+{
+    struct client_request *request = &transaction->request;
+    enum error error = client_request_init(request, transaction->broker, transaction->user,
+                                           API_ADD_OFFSETS_TO_TXN, ADD_OFFSETS_VERSION);
+    if (error != ERROR_NONE)
+        return error;
+    struct add_offsets_to_txn_request *body = request->body;
+    body->transactional_id = slice_of(transaction->id);
+    body->producer_id = transaction->producer_id;
+    body->producer_epoch = transaction->producer_epoch;
+    body->group_id = transaction->offset.group;
+    request->target = client_to_transaction(body->transactional_id);
+    request->error_of = group_error;
+    return ERROR_NONE;
+}

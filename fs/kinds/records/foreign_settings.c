@@ -1,0 +1,232 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Asks for a topic's settings when they matter, and reads them from the catalog. */
+#include "fs/kinds/records/foreign_settings.h"
+
+#include "base/memory.h"
+#include "base/table.h"
+#include "client/foreign.h"
+#include "fs/kinds/records/kinds_state.h"
+#include "handle/broker.h"
+
+#include <stdlib.h>
+
+enum {
+    FRESH_MS = 10000,
+    RENEW_MS = 5000, /* So that a steady writer never waits. */
+    DOUBT_MS = 500,
+    WAIT_MS_MAX = 5000,
+    REFUSED_PAUSE_MS = 300000, /* The broker logs every refusal. */
+    /* Kafka stores the batches of a connection one after the other, and waits for the replicas each
+     * time. The kernel's largest write makes two of this size. */
+    BATCH_BYTES_WANTED = 640 << 10,
+    BATCH_BYTES_UNCHECKED = 16 << 20, /* The limit while the topic's own is not known. */
+};
+
+/* A request for a topic's settings that is under way, or has failed. */
+struct settings_query {
+    struct uuid topic_id;
+    UT_hash_handle hh;
+    struct tree *tree;
+    struct foreign_refresh refresh;
+    struct list waits;
+    int64_t pause_until_ms;
+    size_t fitting_bytes; /* 0: not known. */
+    char name[TOPIC_NAME_BYTES_MAX + 1];
+};
+
+static int64_t now_of(struct tree *tree)
+{
+    return executor_monotonic_ms(tree_executor(tree));
+}
+
+static bool is_fresh(struct tree *tree, const struct catalog_topic *topic, int64_t age_ms)
+{
+    struct foreign *foreign = tree->broker->foreign;
+    return foreign->ops->is_fresh(foreign, FOREIGN_TOPIC_CONFIG, slice_of(topic->name), age_ms);
+}
+
+/* ---- asking ---- */
+
+static struct settings_query *query_find(struct tree *tree, const struct uuid *topic_id)
+{
+    struct settings_query *query;
+    HASH_FIND(hh, tree->kinds->settings_queries, topic_id, sizeof *topic_id, query);
+    return query;
+}
+
+static void query_free(struct settings_query *query)
+{
+    struct foreign *foreign = query->tree->broker->foreign;
+    foreign->ops->refresh_stop(foreign, &query->refresh);
+    HASH_DEL(query->tree->kinds->settings_queries, query);
+    memory_free(query);
+}
+
+static void query_answered(struct foreign_refresh *refresh, enum error error)
+{
+    struct list waits;
+    struct settings_query *query = container_of(refresh, struct settings_query, refresh);
+    list_move(&query->waits, &waits);
+    query->pause_until_ms =
+        now_of(query->tree) + (error_is_retriable(error) ? FRESH_MS : REFUSED_PAUSE_MS);
+    if (error == ERROR_NONE)
+        query_free(query);
+    for (struct list *link; (link = list_take(&waits)) != NULL;) {
+        struct settings_wait *wait = container_of(link, struct settings_wait, link);
+        wait->is_waiting = false;
+        wait->done(wait);
+    }
+}
+
+static bool query_is_over(const struct settings_query *query)
+{
+    return query->refresh.state == NULL && now_of(query->tree) >= query->pause_until_ms;
+}
+
+/* Starts a request, unless one is under way or has failed lately. NULL: out of memory. */
+static struct settings_query *query_provide(struct tree *tree, const struct catalog_topic *topic)
+{
+    struct kinds_state *kinds = tree->kinds;
+    struct foreign *foreign = tree->broker->foreign;
+    struct settings_query *query = query_find(tree, &topic->id);
+    if (query != NULL && !query_is_over(query))
+        return query;
+    if (query != NULL)
+        query_free(query);
+    while (kinds->settings_queries != NULL && query_is_over(kinds->settings_queries))
+        query_free(kinds->settings_queries); /* The oldest, perhaps of a deleted topic. */
+    query = memory_allocate(sizeof *query);
+    if (query == NULL)
+        return NULL;
+    int64_t wait_ms = tree->options.write_timeout_ms / 4;
+    query->topic_id = topic->id;
+    query->tree = tree;
+    list_init(&query->waits);
+    memcpy(query->name, topic->name, strnlen(topic->name, TOPIC_NAME_BYTES_MAX));
+    query->refresh =
+        (struct foreign_refresh){.subject = FOREIGN_TOPIC_CONFIG,
+                                 .name = slice_of(query->name),
+                                 .timeout_ms = wait_ms < WAIT_MS_MAX ? wait_ms : WAIT_MS_MAX,
+                                 .done = query_answered};
+    HASH_ADD(hh, kinds->settings_queries, topic_id, sizeof query->topic_id, query);
+    if (query->hh.tbl == NULL)
+        memory_free(query);
+    else if (foreign->ops->refresh_start(foreign, &query->refresh) != ERROR_NONE)
+        query_free(query);
+    else
+        return query;
+    return NULL;
+}
+
+/* NULL: this is a node, or the topic is deleted, or its settings are younger than `age_ms`. */
+static struct settings_query *query_unless_fresh(struct tree *tree, const struct uuid *topic_id,
+                                                 int64_t age_ms)
+{
+    if (tree->broker->foreign == NULL || tree->closing)
+        return NULL;
+    const struct catalog_topic *topic = catalog_topic_find_id(tree->broker->catalog, topic_id);
+    return topic == NULL || is_fresh(tree, topic, age_ms) ? NULL : query_provide(tree, topic);
+}
+
+bool foreign_settings_await(struct tree *tree, const struct uuid *topic_id,
+                            struct settings_wait *wait)
+{
+    struct settings_query *query = query_unless_fresh(tree, topic_id, RENEW_MS);
+    if (query == NULL || query->refresh.state == NULL ||
+        is_fresh(tree, catalog_topic_find_id(tree->broker->catalog, topic_id), FRESH_MS))
+        return false;
+    wait->is_waiting = true;
+    list_push(&query->waits, &wait->link);
+    return true;
+}
+
+void foreign_settings_wait_stop(struct settings_wait *wait)
+{
+    if (wait->is_waiting)
+        list_remove(&wait->link);
+    wait->is_waiting = false;
+}
+
+void foreign_settings_doubt(struct tree *tree, const struct uuid *topic_id, size_t fitting_bytes)
+{
+    struct settings_query *query = query_unless_fresh(tree, topic_id, DOUBT_MS);
+    if (query != NULL && fitting_bytes > query->fitting_bytes)
+        query->fitting_bytes = fitting_bytes;
+}
+
+void foreign_settings_done(struct tree *tree)
+{
+    while (tree->kinds->settings_queries != NULL)
+        query_free(tree->kinds->settings_queries);
+}
+
+/* ---- reading ---- */
+
+/* A broker that lacks a key does not apply our default for it. */
+static int64_t number_of(const struct config_set *config, const char *key, int64_t least,
+                         int64_t otherwise)
+{
+    char *end;
+    const char *value = config_set_get(config, key);
+    long long number = value == NULL ? 0 : strtoll(value, &end, 10);
+    return value == NULL || end == value || number < least ? otherwise : number;
+}
+
+static bool has_word(const struct config_set *config, const char *key, const char *word)
+{
+    struct slice element;
+    const char *list = config_set_get(config, key);
+    while (list != NULL && config_list_next(&list, &element)) {
+        if (slice_equals_text(element, word))
+            return true;
+    }
+    return false;
+}
+
+static int64_t smaller(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The broker compresses anew whatever does not have the topic's own codec. */
+static enum codec codec_of(const struct tree *tree, const struct config_set *config)
+{
+    enum codec codec = (enum codec)tree->options.codec;
+    const char *own = config_set_get(config, "compression.type");
+    if (codec == CODEC_NONE && own != NULL && !codec_from_name(own, &codec))
+        return CODEC_NONE;
+    return codec;
+}
+
+struct append_settings foreign_settings_of(struct tree *tree, const struct catalog_topic *topic)
+{
+    const struct config_set *config = topic == NULL ? NULL : topic->config;
+    const struct settings_query *query = topic == NULL ? NULL : query_find(tree, &topic->id);
+    int64_t limit = number_of(config, "max.message.bytes", 0, BATCH_BYTES_UNCHECKED);
+    limit = smaller(smaller(limit, INT32_MAX), number_of(config, "segment.bytes", 1, INT32_MAX));
+    int64_t wanted = smaller(limit, BATCH_BYTES_WANTED);
+    if (query != NULL && query->fitting_bytes > 0)
+        wanted = smaller(wanted, (int64_t)query->fitting_bytes);
+    /* A broker refuses a batch that says LogAppendTime, so append_time stays false. */
+    struct append_settings settings = {
+        .batch_bytes_max = limit > BATCH_BYTES_UNCHECKED ? (int32_t)limit : BATCH_BYTES_UNCHECKED,
+        .batch_bytes_wanted = (int32_t)wanted,
+        .is_guessed = true,
+        .codec = codec_of(tree, config),
+        .timestamp_before_max_ms = INT64_MAX,
+        .timestamp_after_max_ms = INT64_MAX,
+    };
+    settings.level = codec_level_default(settings.codec);
+    if (topic == NULL || !is_fresh(tree, topic, FRESH_MS))
+        return settings;
+    settings.batch_bytes_max = (int32_t)limit;
+    settings.is_guessed = config_set_get(config, "max.message.bytes") == NULL;
+    settings.compacted = has_word(config, "cleanup.policy", "compact");
+    if (has_word(config, "message.timestamp.type", "LogAppendTime"))
+        return settings;
+    settings.timestamp_before_max_ms =
+        number_of(config, "message.timestamp.before.max.ms", 0, INT64_MAX);
+    settings.timestamp_after_max_ms =
+        number_of(config, "message.timestamp.after.max.ms", 0, INT64_MAX);
+    return settings;
+}

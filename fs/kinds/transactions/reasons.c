@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The reason in `.errors` for a request of a transaction that has failed. */
+#include "fs/kinds/transactions/tx_state.h"
+#include "handle/broker.h"
+
+static bool is_aborted(enum error error)
+{
+    return error == ERROR_INVALID_TXN_STATE || error == ERROR_PRODUCER_FENCED ||
+           error == ERROR_INVALID_PRODUCER_EPOCH || error == ERROR_INVALID_PRODUCER_ID_MAPPING;
+}
+
+static void right_add(const struct client_transaction *producer, enum error error,
+                      struct text *reason)
+{
+    const struct catalog_topic *topic =
+        catalog_topic_find_id(producer->broker->catalog, &producer->batch.topic_id);
+    if (error == ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+        text_add(reason,
+                 "the mount's user lacks WRITE on the transactional id %s: allow its prefix, or "
+                 "choose another with -X transactional.id=PREFIX",
+                 producer->id);
+    else if (error == ERROR_GROUP_AUTHORIZATION_FAILED && producer->call == TRANSACTION_OFFSET)
+        text_add(reason, "the mount's user lacks READ on the group %.*s",
+                 SLICE_PRINT(producer->offset.group));
+    else if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && producer->call == TRANSACTION_OFFSET)
+        text_add(reason, "the mount's user lacks READ on the topic %.*s",
+                 SLICE_PRINT(producer->offset.topic));
+    else if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && topic != NULL)
+        text_add(reason, "the mount's user lacks WRITE on the topic %s", topic->name);
+}
+
+static void foreign_reason_add(const struct client_transaction *producer, enum error error,
+                               struct text *reason)
+{
+    struct foreign *foreign = producer->broker->foreign;
+    if (is_aborted(error) || error == ERROR_TRANSACTION_ABORTABLE)
+        text_add(reason,
+                 "the cluster has aborted the transaction: it took longer than %d s, or another "
+                 "producer took the transactional id %s",
+                 producer->timeout_ms / 1000, producer->id);
+    else if (error == ERROR_INVALID_TRANSACTION_TIMEOUT)
+        text_add(reason, "the cluster's transaction.max.timeout.ms is below %d",
+                 producer->timeout_ms);
+    else if (error == ERROR_UNSUPPORTED_VERSION)
+        text_add(reason, producer->is_open ? "reading in a transaction needs Kafka 2.5"
+                                           : "the cluster has no transactions");
+    else if (producer->refusal.size > 0)
+        text_add(reason, "%s", producer->refusal.bytes);
+    else if (error_is_retriable(error))
+        (void)foreign->ops->trouble_add(foreign, &producer->request.target, reason);
+    else
+        right_add(producer, error, reason);
+}
+
+void tx_reason_add(const struct client_transaction *producer, enum error error, struct text *reason)
+{
+    if (producer->broker->foreign != NULL)
+        foreign_reason_add(producer, error, reason);
+    if (reason->size > 0)
+        return;
+    if (producer->refusal.size > 0)
+        text_add(reason, "%s", producer->refusal.bytes);
+    else if (is_aborted(error))
+        text_add(reason, "the transaction took longer than a minute and was aborted");
+    else if (error == ERROR_REQUEST_TIMED_OUT || error == ERROR_LEADER_NOT_AVAILABLE ||
+             error == ERROR_COORDINATOR_NOT_AVAILABLE)
+        text_add(reason, "a partition's leader or a coordinator does not answer: see .health");
+    else if (error == ERROR_TOO_LARGE)
+        text_add(reason, "a transaction has at most 1000 partitions");
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the topics that the lines of a write name. The catalog of a foreign cluster may lack a new
+ * topic or partition: the write is then cut again after a refresh. */
+#include "fs/kinds/records/foreign_settings.h"
+#include "fs/kinds/transactions/tx_state.h"
+#include "handle/broker.h"
+
+/* A leader on this node checks a batch inside the monitor. */
+enum { NODE_BATCH_BYTES = 64 << 10 };
+
+struct finder {
+    struct step_topics topics;
+    struct tree *tree;
+    const struct principal *caller;
+    char name[TOPIC_NAME_BYTES_MAX + 1]; /* The last topic: most lines name the same. */
+    struct step_topic last;
+};
+
+static struct step_topic step_topic_of(struct tree *tree, const struct catalog_topic *topic)
+{
+    struct step_topic found = {.id = topic->id,
+                               .partition_count = topic->partition_count,
+                               .batch_bytes_wanted = NODE_BATCH_BYTES};
+    if (tree->broker->foreign == NULL) {
+        found.batch_bytes_max =
+            broker_partition_config(tree->broker, topic->config).max_message_bytes;
+        return found;
+    }
+    const struct append_settings settings = foreign_settings_of(tree, topic);
+    found.batch_bytes_max = settings.batch_bytes_max;
+    found.batch_bytes_wanted = settings.batch_bytes_wanted;
+    found.codec = settings.codec;
+    return found;
+}
+
+static bool topic_find(struct step_topics *topics, struct slice name, struct step_topic *ret_topic)
+{
+    struct finder *finder = container_of(topics, struct finder, topics);
+    struct tree *tree = finder->tree;
+    if (name.size == 0 || name.size > TOPIC_NAME_BYTES_MAX)
+        return false;
+    if (!slice_equals_text(name, finder->name)) {
+        monitor_enter(tree->monitor);
+        const struct catalog_topic *topic = catalog_topic_find(tree->broker->catalog, name);
+        bool is_there =
+            topic != NULL && !topic->internal && guard_sees_topic(tree, finder->caller, topic);
+        if (is_there)
+            finder->last = step_topic_of(tree, topic);
+        monitor_leave(tree->monitor);
+        if (!is_there)
+            return false;
+        memcpy(finder->name, name.data, name.size);
+        finder->name[name.size] = '\0';
+    }
+    *ret_topic = finder->last;
+    return true;
+}
+
+void write_op_cut(struct write_op *write, struct slice bytes)
+{
+    struct tx *tx = write->tx;
+    struct tree *tree = tx->tree;
+    struct finder finder = {
+        .topics = {.find = topic_find,
+                   .may_be_behind = tree->broker->foreign != NULL && write->copy.size == 0},
+        .tree = tree,
+        .caller = tx->caller};
+    (void)pthread_mutex_lock(&tx->cutting);
+    if (atomic_exchange(&tx->drops_line, false))
+        lines_done(&tx->lines);
+    steps_cut(&write->steps, &tx->lines, &tx->input, bytes, &finder.topics, tx->turn++,
+              executor_wall_clock_ms(tree_executor(tree)));
+    struct slice line = lines_kept(&tx->lines);
+    if (tree->kept != NULL && line.size > 0 && line.size <= TX_KEPT_LINE_BYTES_MAX)
+        text_add_bytes(&write->result.line, line.data, line.size);
+    write->result.is_line_lost = write->result.line.size != line.size;
+    (void)pthread_mutex_unlock(&tx->cutting);
+    if (write->steps.error == ERROR_PENDING)
+        text_add_bytes(&write->copy, bytes.data, bytes.size);
+    if (write->copy.failed)
+        write->steps.error = ERROR_OUT_OF_MEMORY;
+}
+
+/* ---- cutting again ---- */
+
+static void cut_run(struct work *work)
+{
+    struct write_op *write = container_of(work, struct write_op, work);
+    write_op_cut(write, slice_from(write->copy.bytes, write->copy.size));
+}
+
+static void cut_done(struct work *work)
+{
+    write_op_continue(container_of(work, struct write_op, work));
+}
+
+static void topics_refreshed(struct foreign_refresh *refresh, enum error error)
+{
+    struct write_op *write = container_of(refresh, struct write_op, refresh);
+    if (error != ERROR_NONE) {
+        write->steps.error = error;
+        write_op_continue(write);
+        return;
+    }
+    write->work = (struct work){.run = cut_run, .done = cut_done};
+    executor_work(tree_executor(write->tx->tree), &write->work);
+}
+
+bool write_op_cut_again(struct write_op *write)
+{
+    struct tree *tree = write->tx->tree;
+    struct foreign *foreign = tree->broker->foreign;
+    write->refresh = (struct foreign_refresh){.subject = FOREIGN_TOPICS,
+                                              .timeout_ms = tree->options.write_timeout_ms,
+                                              .done = topics_refreshed};
+    write->steps.error = write->op.complete ? ERROR_INTERRUPTED
+                                            : foreign->ops->refresh_start(foreign, &write->refresh);
+    return write->steps.error == ERROR_NONE;
+}
+
+void write_op_cut_cancel(struct write_op *write)
+{
+    struct foreign *foreign = write->tx->tree->broker->foreign;
+    if (write->refresh.state == NULL)
+        return;
+    foreign->ops->refresh_stop(foreign, &write->refresh);
+    topics_refreshed(&write->refresh, ERROR_INTERRUPTED);
+}
