@@ -4,7 +4,7 @@
 #   unit asan tsan        the programs of `meson test`: gcc; clang with address and undefined-behaviour
 #                         sanitizers; clang with the thread sanitizer. After unit, tsan leaves out the programs that started no thread there
 #   tidy fuzz             the house rules, lint of C and shell (tests/lint.sh), lint and types of Python; each fuzz target for a short run with a fixed seed
-#   node mount programs hostile crash backup readme sim clients kafka cluster container package runner   the scripts tests/SUITE/*.sh (see tests/harness.sh)
+#   node mount foreign programs hostile crash backup readme sim clients kafka cluster container package runner   the scripts tests/SUITE/*.sh (see tests/harness.sh)
 # How often the crash tests do it: ROUNDS (kill -9, 25), CUTS (power cuts, 8), STOPS (8); a release does 100 of each.
 # The cluster's: CYCLES (kill -9, 60), PARTITIONS (of the network, 30), PAUSES (8), DELAYS (3), JUMPS (8), CUTS; a release does 300 CYCLES, 50 CUTS.
 # At the end each failed test is printed with its seed and the last lines of its log and of its nodes' logs.
@@ -15,7 +15,7 @@
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 
-script_suites=(package node mount programs hostile crash backup readme sim clients kafka cluster container runner)
+script_suites=(package node mount foreign programs hostile crash backup readme sim clients kafka cluster container runner)
 # These take minutes: begun last, one of them would run alone at the end.
 first_scripts=(container/build package/package sim/planted node/quickstart)
 # These only compute and have no deadline: they run on the processor time that the other scripts leave.
