@@ -45,7 +45,7 @@ MAY_INCLUDE = {
     "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "share", "handle"},
     # The client's back end for a cluster that the process is no node of.
     "foreign": {"base", "record", "wire", "partition", "catalog", "handle", "client"},
-    "login": {"base", "wire", "secure", "s3"},
+    "login": {"base", "wire", "catalog", "secure", "s3"},
     "backup": {"base", "record", "wire", "log", "partition", "catalog", "transaction", "handle",
                "group", "client"},
     # The buckets of the real world.

@@ -234,10 +234,12 @@ enum error config_parse_properties(const char *text, size_t size,
     in.key = memory_allocate_raw(size + 1);
     in.value = memory_allocate_raw(size + 1);
     enum error error = ERROR_OUT_OF_MEMORY;
-    if (in.key != NULL && in.value != NULL)
+    if (in.key != NULL && in.value != NULL) {
         error = read_lines(&in, each, context, ret_line);
-    else
+        explicit_bzero(in.value, size + 1); /* Values may be passwords. */
+    } else {
         *ret_line = 0;
+    }
     memory_free(in.key);
     memory_free(in.value);
     return error;

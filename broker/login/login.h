@@ -22,14 +22,21 @@ enum error login_read(struct login *login, const char *file, struct failure *fai
 /* "KEY=VALUE". */
 enum error login_set(struct login *login, const char *pair, struct failure *failure);
 
+/* One property of a Java client. NOT_FOUND: the key is unknown. NOT_PERMITTED: it asks for
+ * something that only Java can do. */
+enum error login_put(struct login *login, const char *key, const char *value,
+                     struct failure *failure);
+
 /* Checks the properties together, and reads the stores that they name. It starts no thread, and the
  * process may fork and leave its directory afterwards. */
 enum error login_finish(struct login *login, struct failure *failure);
 
-/* By librdkafka's main name of the key, or Java's if librdkafka has none. NULL: it is not set. */
+/* By any name of the key. NULL: it is not set, or empty. A choice is in lower case, a flag is
+ * "true" or "false", a path is absolute, and auto.offset.reset is "earliest", "latest" or "error".
+ */
 const char *login_value(const struct login *login, const char *key);
 
-/* Returns the code of greeting->failure. */
+/* Returns the code of greeting->failure. The process must ignore SIGPIPE. */
 enum error login_greet(struct login *login, struct greeting *greeting);
 
 #endif

@@ -27,9 +27,11 @@ struct token {
 struct parser {
     const char *at;
     bool is_loose;
-    bool is_file;             /* Braces are tokens. */
-    const char *wanted;       /* The name of an option, or NULL. */
-    struct token value;       /* Its last value; TOKEN_END while there is none. */
+    bool is_file;       /* Braces are tokens. */
+    const char *wanted; /* The name of an option, or NULL. */
+    struct token value; /* Its last value; TOKEN_END while there is none. */
+    void (*each)(void *context, const char *name); /* May be NULL. */
+    void *context;
     uint32_t options;         /* How many were complete. */
     const char *open_comment; /* A comment that runs to the end of the text. */
     const char *why;          /* The first fault. */
@@ -206,6 +208,8 @@ static bool parse_option(struct parser *parser, const struct token *name)
     if (parser->wanted != NULL && word_copy(name, text, sizeof text) &&
         strcmp(text, parser->wanted) == 0)
         parser->value = value;
+    if (parser->each != NULL && word_copy(name, text, sizeof text))
+        parser->each(parser->context, text);
     parser->options++;
     return true;
 }
@@ -257,6 +261,15 @@ enum error jaas_option(const char *jaas, const char *name, char *ret_value, size
     if (parser.value.kind != TOKEN_WORD)
         return ERROR_NOT_FOUND;
     return word_copy(&parser.value, ret_value, size) ? ERROR_NONE : ERROR_TOO_LARGE;
+}
+
+void jaas_names_each(const char *jaas, void (*each)(void *context, const char *name), void *context)
+{
+    enum jaas_form form = jaas_check(jaas, NULL);
+    struct parser parser = {
+        .at = jaas, .is_loose = form == JAAS_LOOSE, .each = each, .context = context};
+    if (form != JAAS_INVALID)
+        (void)parse(&parser);
 }
 
 /* ---- a file of sections ---- */

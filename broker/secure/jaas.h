@@ -30,6 +30,10 @@ enum jaas_form jaas_check(const char *jaas, struct failure *failure);
  * INVALID_CONFIG: the text is JAAS_INVALID, and so has no options at all. */
 enum error jaas_option(const char *jaas, const char *name, char *ret_value, size_t size);
 
+/* Calls `each` with the name of every option. */
+void jaas_names_each(const char *jaas, void (*each)(void *context, const char *name),
+                     void *context);
+
 /* Calls `each` for every login module of a JAAS file, `Section { module required a="b"; };`.
  * `entry` reaches from the module's name to its semicolon, and is not checked. False: the file has
  * another form, which shows in line `*ret_line`. */

@@ -22,7 +22,7 @@ struct token_proof {
 };
 
 struct tls_session {
-    struct tls_context *context; /* NULL: between nodes with the cluster's certificates. */
+    struct tls_context *context; /* NULL: a client, or nodes with the cluster's certificates. */
     struct tls_node_keys keys;   /* Of two nodes. */
     struct token_proof proof;
     SSL *ssl;
@@ -32,6 +32,7 @@ struct tls_session {
     bool ended;   /* No more comes; told once everything before is received. */
     bool drained; /* Of what was read from the socket no record is whole. */
     bool failed;
+    unsigned long fault;   /* OpenSSL's code for the last failure. */
     uint32_t records_sent; /* With the present key. */
     uint32_t key_records_max;
     struct tls_gather gather;
@@ -95,6 +96,28 @@ struct tls_session *tls_session_new_for_node(enum peer_side side, const struct p
     else
         SSL_set_accept_state(session->ssl);
     return session;
+}
+
+struct tls_session *tls_session_new_for_client(SSL *ssl, int descriptor)
+{
+    struct tls_session *session = memory_allocate(sizeof *session);
+    if (session == NULL || SSL_set_fd(ssl, descriptor) != 1) {
+        ERR_clear_error();
+        SSL_free(ssl);
+        memory_free(session);
+        return NULL;
+    }
+    session->ssl = ssl;
+    session->descriptor = descriptor;
+    session->key_records_max = TLS_KEY_RECORDS_MAX;
+    session->began = true;
+    SSL_set_connect_state(ssl);
+    return session;
+}
+
+unsigned long tls_session_fault(const struct tls_session *session)
+{
+    return session->fault;
 }
 
 void tls_session_free(struct tls_session *session)
@@ -208,6 +231,7 @@ enum tls_handshake tls_session_handshake(struct tls_session *session, const char
     }
     ERR_clear_error();
     int result = SSL_do_handshake(session->ssl);
+    session->fault = ERR_peek_last_error();
     if (result != 1)
         return wait_or_refuse(session, result, ret_reason);
     /* As a pre-shared key the secret has proved the token already. */
@@ -226,6 +250,8 @@ static ssize_t explain(struct tls_session *session, int result)
 {
     int saved = errno;
     int kind = SSL_get_error(session->ssl, result);
+    if (ERR_GET_LIB(session->fault) != ERR_LIB_SSL)
+        session->fault = ERR_peek_last_error();
     ERR_clear_error();
     if (kind == SSL_ERROR_WANT_READ || kind == SSL_ERROR_WANT_WRITE) {
         errno = EAGAIN;

@@ -29,6 +29,12 @@ struct tls_session *tls_session_new_for_node(enum peer_side side, const struct p
                                              const uint8_t secret[PEER_SECRET_BYTES],
                                              struct tls_context *certificates, int descriptor);
 
+/* For a client of a broker. Takes `ssl`, also when it fails. NULL: out of memory. */
+struct tls_session *tls_session_new_for_client(SSL *ssl, int descriptor);
+
+/* OpenSSL's code for the failure of the handshake or of the session. 0: TLS is not the cause. */
+unsigned long tls_session_fault(const struct tls_session *session);
+
 /* Tells the other side that no more comes, when it can be told at once. Accepts NULL. */
 void tls_session_free(struct tls_session *session);
 

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks the properties together, and greets a broker:
+ *
+ *   TLS handshake -> ApiVersions -> SaslHandshake -> SaslAuthenticate ... */
+#include "base/memory.h"
+#include "login/sasl.h"
+#include "login/tls_client.h"
+#include "secure/tls_session.h"
+#include "wire/api_metadata.h"
+
+#include <limits.h>
+#include <strings.h>
+#include <unistd.h>
+
+enum { ANSWER_BYTES_MAX = 1 << 20, ARENA_BYTES_MAX = 16 << 20 };
+
+struct login *login_new(void)
+{
+    char directory[PATH_MAX];
+    struct login *login = memory_allocate(sizeof *login);
+    if (login == NULL)
+        return NULL;
+    (void)pthread_mutex_init(&login->mutex, NULL);
+    if (getcwd(directory, sizeof directory) == NULL)
+        return login;
+    login->directory = memory_copy_text(directory, strlen(directory));
+    if (login->directory != NULL)
+        return login;
+    login_free(login);
+    return NULL;
+}
+
+void login_free(struct login *login)
+{
+    if (login == NULL)
+        return;
+    tls_client_free(login->tls);
+    login_properties_free(login);
+    memory_free(login->directory);
+    (void)pthread_mutex_destroy(&login->mutex);
+    secret_wipe(login, sizeof *login);
+    memory_free(login);
+}
+
+/* ---- the properties together ---- */
+
+static enum error mechanism_choose(struct login *login, struct failure *failure)
+{
+    static const struct {
+        const char *name;
+        enum login_mechanism mechanism;
+    } known[] = {
+        {"PLAIN", LOGIN_PLAIN},
+        {"SCRAM-SHA-256", LOGIN_SCRAM},
+        {"SCRAM-SHA-512", LOGIN_SCRAM},
+    };
+    const char *name = login_value(login, "sasl.mechanism");
+    name = name == NULL ? "GSSAPI" : name;
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
+        if (strcasecmp(name, known[i].name) != 0)
+            continue;
+        login->mechanism = known[i].mechanism;
+        login->mechanism_name = known[i].name;
+        return login_store(login, slice_of("sasl.mechanism"), slice_of(known[i].name), failure);
+    }
+    return failure_because(failure, ERROR_INVALID_CONFIG,
+                           "sasl.mechanism=%.40s is not supported: use PLAIN, SCRAM-SHA-256 or "
+                           "SCRAM-SHA-512",
+                           name);
+}
+
+static enum error password_check(const struct login *login, struct failure *failure)
+{
+    bool has_user = login_value(login, "sasl.username") != NULL;
+    if (has_user && login_value(login, "sasl.password") != NULL)
+        return ERROR_NONE;
+    if (login_value(login, "sasl.jaas.config") != NULL)
+        return failure_because(failure, ERROR_INVALID_CONFIG, "sasl.jaas.config has no %s",
+                               has_user ? "password" : "username");
+    return failure_because(failure, ERROR_INVALID_CONFIG,
+                           "%s needs sasl.jaas.config, or sasl.username and sasl.password",
+                           login->mechanism_name);
+}
+
+static enum error sasl_prepare(struct login *login, struct failure *failure)
+{
+    enum error error = mechanism_choose(login, failure);
+    if (error == ERROR_NONE)
+        error = jaas_login_apply(login, failure);
+    if (error != ERROR_NONE)
+        return error;
+    return password_check(login, failure);
+}
+
+/* Java would replace ${provider:...}. Sent as it is, it would be a wrong password. */
+static enum error variables_refuse(const struct login *login, struct failure *failure)
+{
+    if (login_value(login, "config.providers") == NULL)
+        return ERROR_NONE;
+    for (const struct login_property *each = login->properties; each != NULL; each = each->next) {
+        if (strstr(each->value, "${") != NULL)
+            return failure_because(failure, ERROR_INVALID_CONFIG,
+                                   "config.providers is not supported: give the value of %s itself",
+                                   each->key);
+    }
+    return ERROR_NONE;
+}
+
+enum error login_finish(struct login *login, struct failure *failure)
+{
+    struct failure unread = {0};
+    const char *protocol = login_value(login, "security.protocol");
+    failure = failure == NULL ? &unread : failure;
+    protocol = protocol == NULL ? "plaintext" : protocol;
+    enum error error = variables_refuse(login, failure);
+    if (error == ERROR_NONE && strstr(protocol, "ssl") != NULL)
+        error = tls_client_new(login, &login->tls, failure);
+    if (error == ERROR_NONE && strstr(protocol, "sasl") != NULL)
+        error = sasl_prepare(login, failure);
+    return error;
+}
+
+/* ---- a greeting ---- */
+
+/* A listener with SASL answers ApiVersions too, and closes at any other request. */
+static enum error admission_check(const struct login *login, struct conversation *conversation,
+                                  const struct api_versions_response *versions)
+{
+    const struct metadata_request request = {.topics = WIRE_EMPTY};
+    struct metadata_response response;
+    int16_t version = conversation_version(versions, API_METADATA, INT16_MAX);
+    if (version < 1) /* An empty list means all topics in version 0. */
+        return ERROR_NONE;
+    conversation->close_advice =
+        login->tls != NULL
+            ? "it seems to want a login: set security.protocol=SASL_SSL and sasl.mechanism"
+            : "it seems to want a login: set security.protocol=SASL_PLAINTEXT and sasl.mechanism";
+    return conversation_call(conversation, API_METADATA, version, &request, &response);
+}
+
+static enum error greet(struct login *login, struct conversation *conversation,
+                        struct greeting *greeting)
+{
+    struct api_versions_response versions;
+    struct sasl sasl = {.login = login, .conversation = conversation, .host = greeting->host};
+    bool has_sasl = login->mechanism != LOGIN_NONE;
+    enum error error = ERROR_NONE;
+    if (login->tls != NULL) {
+        conversation->close_advice =
+            "it is starting, or has no TLS: then set security.protocol to PLAINTEXT or "
+            "SASL_PLAINTEXT";
+        error = tls_client_handshake(login->tls, conversation, greeting->host);
+        conversation->close_advice = "it is stopping, or does not accept the client certificate";
+    } else if (!has_sasl && login->has_greeted) {
+        return ERROR_NONE;
+    }
+    /* With TLS 1.3 only this first read shows that the client's certificate is refused. */
+    if (error == ERROR_NONE)
+        error = conversation_versions(conversation, &versions);
+    if (error == ERROR_SASL_AUTHENTICATION_FAILED)
+        tls_client_explain(login->tls, conversation->failure);
+    if (error == ERROR_NONE && has_sasl)
+        error = sasl_log_in(&sasl, &versions);
+    else if (error == ERROR_NONE && !login->has_greeted)
+        error = admission_check(login, conversation, &versions);
+    greeting->lifetime_ms = sasl.lifetime_ms;
+    return error;
+}
+
+enum error login_greet(struct login *login, struct greeting *greeting)
+{
+    const char *client_id = login_value(login, "client.id");
+    struct arena arena;
+    struct conversation conversation = {
+        .descriptor = greeting->descriptor,
+        .client_id = client_id == NULL ? "topicfs-mount" : client_id,
+        .deadline_ms = conversation_now_ms() + greeting->timeout_ms,
+        .answer_bytes_max = ANSWER_BYTES_MAX,
+        .arena = &arena,
+        .failure = &greeting->failure,
+        .close_advice = "it is starting, or wants TLS: then set security.protocol to SSL or "
+                        "SASL_SSL",
+    };
+    greeting->failure = (struct failure){0};
+    greeting->lifetime_ms = 0;
+    arena_init(&arena, ARENA_BYTES_MAX);
+    enum error error = greet(login, &conversation, greeting);
+    arena_done(&arena);
+    greeting->tls = error == ERROR_NONE ? conversation.tls : NULL;
+    if (error == ERROR_NONE)
+        login->has_greeted = true;
+    else
+        tls_session_free(conversation.tls);
+    /* Another service may have the port only until the broker is back. */
+    if (error == ERROR_MALFORMED)
+        greeting->failure.code = ERROR_NETWORK;
+    return greeting->failure.code;
+}
