@@ -244,6 +244,8 @@ TESTED_ELSEWHERE = {
     "broker/daemon/recover_command.c": RECOVERY,
     "replicate/core/bootstrap_answer.c": "the other side of tests/replicate/bootstrap_test.c",
     "replicate/core/regrowth.c": RECOVERY,
+    "replicate/peer/greeter.c": "through a client's calls: tests/replicate/client_test.c",
+    "replicate/peer/node.c": "through calls: tests/replicate/link_test.c and client_test.c",
     "replicate/engine/stored_metadata.c": RECOVERY_STEPS,
     "replicate/recovery/changeover.c": RECOVERY_STEPS,
     "replicate/recovery/description.c": RECOVERY_STEPS,

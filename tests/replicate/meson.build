@@ -45,6 +45,7 @@ endforeach
 peer_fixture = static_library('peer-fixture', 'peer_fixture.c', dependencies: [peer_dep, net_dep, cmocka, threads])
 peer_fixture_dep = declare_dependency(link_with: peer_fixture, dependencies: [peer_dep, net_dep, cmocka, threads])
 foreach name : [
+    'client_test',
     'dial_test',
     'retiring_token_test',
     'hello_test',

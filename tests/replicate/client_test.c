@@ -1,0 +1,531 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Peers as a Kafka client. The test's own thread is the broker: it accepts, reads and answers, so
+ * every step is in a known order. A request is a Heartbeat, and its generation is its number. */
+#include "peer_fixture.h"
+
+#include "base/byteorder.h"
+#include "base/memory.h"
+#include "replicate/peer/state.h"
+#include "wire/api_api_versions.h"
+#include "wire/api_heartbeat.h"
+#include "wire/frame.h"
+
+#include <arpa/inet.h>
+#include <cmocka.h>
+#include <poll.h>
+#include <stdio.h>
+#include <unistd.h>
+
+enum { WAIT_MS = 20000, BROKER_ID = 7 };
+
+struct world {
+    struct asker asker; /* Only its monitor, peers and port are used. */
+    int listener;
+    atomic_int greetings;
+    atomic_int greeting_error;
+    atomic_bool greeting_waits; /* For a byte from the broker. */
+    atomic_long lifetime_ms;
+    int troubles; /* These two inside the monitor. */
+    char reason[PEER_REASON_BYTES];
+};
+
+struct beat {
+    struct asked asked;
+    struct heartbeat_request body;
+};
+
+/* ---- the client ---- */
+
+static enum error greet(void *context, struct greeting *greeting)
+{
+    struct world *world = context;
+    uint8_t byte;
+    (void)atomic_fetch_add(&world->greetings, 1);
+    if (world->greeting_waits &&
+        (poll(&(struct pollfd){greeting->descriptor, POLLIN, 0}, 1, WAIT_MS) != 1 ||
+         read(greeting->descriptor, &byte, 1) != 1))
+        return failure_because(&greeting->failure, ERROR_NETWORK, "it hung up");
+    greeting->lifetime_ms = world->lifetime_ms;
+    enum error error = (enum error)atomic_load(&world->greeting_error);
+    return error == ERROR_NONE ? error : failure_because(&greeting->failure, error, "bad password");
+}
+
+static bool address(void *context, int32_t node_id, char ret_host[PEER_HOST_BYTES],
+                    uint16_t *ret_port)
+{
+    (void)snprintf(ret_host, PEER_HOST_BYTES, "127.0.0.1");
+    *ret_port = (uint16_t)atomic_load(&((struct world *)context)->asker.port);
+    return node_id == BROKER_ID;
+}
+
+static void reported(void *context, int32_t node_id, const char *host, uint16_t port,
+                     const char *reason)
+{
+    struct world *world = context;
+    (void)port;
+    assert_int_equal(node_id, BROKER_ID);
+    assert_string_equal(host, "127.0.0.1");
+    world->troubles += reason != NULL;
+    (void)snprintf(world->reason, sizeof world->reason, "%s", reason == NULL ? "" : reason);
+}
+
+static void listen_anew(struct world *world)
+{
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof at;
+    int small = 4096; /* So that a large request arrives only as fast as it is read. */
+    world->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_int_equal(setsockopt(world->listener, SOL_SOCKET, SO_RCVBUF, &small, sizeof small), 0);
+    assert_int_equal(bind(world->listener, (struct sockaddr *)&at, size), 0);
+    assert_int_equal(listen(world->listener, 512), 0);
+    assert_int_equal(getsockname(world->listener, (struct sockaddr *)&at, &size), 0);
+    world->asker.port = ntohs(at.sin_port);
+}
+
+static void world_start(struct world *world, int64_t silence_ms, int64_t lane_idle_ms)
+{
+    *world = (struct world){0};
+    listen_anew(world);
+    assert_int_equal(monitor_new(1, NULL, NULL, &world->asker.monitor), ERROR_NONE);
+    struct peers_options options = {
+        .monitor = world->asker.monitor,
+        .address = address,
+        .context = world,
+        .attempt_timeout_ms = silence_ms,
+        .client = {.greet = greet,
+                   .reported = reported,
+                   .id = "laptop",
+                   .lane_idle_ms = lane_idle_ms},
+    };
+    assert_int_equal(peers_open(&options, &world->asker.peers, NULL), ERROR_NONE);
+}
+
+static void world_stop(struct world *world)
+{
+    asker_stop(&world->asker);
+    (void)close(world->listener);
+}
+
+static void beat_init(struct world *world, struct beat *beat, int32_t number, uint32_t lane)
+{
+    *beat = (struct beat){0};
+    call_init(&beat->asked.call, peers_caller(world->asker.peers), api_find(API_HEARTBEAT),
+              BROKER_ID, CALL_CONTROL, WAIT_MS);
+    heartbeat_request_init(&beat->body);
+    beat->body.generation_id = number;
+    beat->asked.call.body = &beat->body;
+    beat->asked.call.lane = lane;
+    beat->asked.call.user = slice_of("User:ann");
+}
+
+static void beat_start(struct world *world, struct beat *beat, int32_t number, uint32_t lane)
+{
+    beat_init(world, beat, number, lane);
+    asked_begin(&world->asker, &beat->asked);
+}
+
+static void reason_check(struct world *world, const char *part)
+{
+    monitor_enter(world->asker.monitor);
+    if (strstr(world->reason, part) == NULL)
+        assert_string_equal(world->reason, part);
+    monitor_leave(world->asker.monitor);
+}
+
+/* ---- the broker ---- */
+
+static bool is_readable(int descriptor, int wait_ms)
+{
+    return poll(&(struct pollfd){descriptor, POLLIN, 0}, 1, wait_ms) == 1;
+}
+
+static int connection_accept(struct world *world)
+{
+    assert_true(is_readable(world->listener, WAIT_MS));
+    return accept(world->listener, NULL, NULL);
+}
+
+static void bytes_read(int descriptor, uint8_t *bytes, size_t size)
+{
+    assert_true(is_readable(descriptor, WAIT_MS));
+    assert_int_equal(recv(descriptor, bytes, size, MSG_WAITALL), size);
+}
+
+/* Gives the correlation id. A negative `number`: any request. */
+static uint32_t request_read(int descriptor, int32_t number)
+{
+    uint8_t bytes[256];
+    struct reader reader;
+    struct frame_request header;
+    struct heartbeat_request body;
+    bytes_read(descriptor, bytes, 4);
+    uint32_t size = load_be32(bytes);
+    assert_in_range(size, 1, sizeof bytes);
+    bytes_read(descriptor, bytes, size);
+    reader_init(&reader, slice_from(bytes, size));
+    assert_int_equal(frame_request_decode(&reader, &header), ERROR_NONE);
+    assert_true(slice_equals(header.client_id, slice_of("laptop")));
+    assert_int_equal(header.user.size, 0);
+    if (number >= 0) {
+        assert_int_equal(header.api->request.decode(&reader, header.version, NULL, &body), 0);
+        assert_int_equal(body.generation_id, number);
+    }
+    return (uint32_t)header.correlation_id;
+}
+
+static void response_write(int descriptor, uint32_t correlation_id)
+{
+    uint8_t bytes[16] = {0, 0, 0, 12};
+    store_be32(bytes + 4, correlation_id);
+    assert_int_equal(send(descriptor, bytes, sizeof bytes, MSG_NOSIGNAL), sizeof bytes);
+}
+
+static void serve(int descriptor, struct beat *beat)
+{
+    response_write(descriptor, request_read(descriptor, beat->body.generation_id));
+    assert_int_equal(asked_wait(&beat->asked), ERROR_NONE);
+}
+
+static void end_await(int descriptor)
+{
+    uint8_t byte;
+    assert_true(is_readable(descriptor, WAIT_MS));
+    assert_true(read(descriptor, &byte, 1) <= 0);
+    (void)close(descriptor);
+}
+
+/* A connection that has served a call. */
+static int connection_make(struct world *world)
+{
+    struct beat beat;
+    beat_start(world, &beat, 0, 0);
+    int descriptor = connection_accept(world);
+    serve(descriptor, &beat);
+    return descriptor;
+}
+
+/* ---- tests ---- */
+
+static void a_lane_holds_up_no_other_call_and_ends_with_its_own(void **state)
+{
+    (void)state;
+    struct world world;
+    struct beat waiting, other;
+    world_start(&world, 0, 0);
+    int shared = connection_make(&world);
+    beat_start(&world, &waiting, 1, 5);
+    int lane = connection_accept(&world);
+    (void)request_read(lane, 1);
+    beat_start(&world, &other, 2, 0);
+    serve(shared, &other);
+    asked_cancel(&waiting.asked);
+    assert_int_equal(asked_wait(&waiting.asked), ERROR_INTERRUPTED);
+    end_await(lane);
+
+    beat_start(&world, &waiting, 3, 5);
+    lane = connection_accept(&world);
+    serve(lane, &waiting);
+    beat_init(&world, &waiting, 4, 5);
+    waiting.asked.call.timeout_ms = 20;
+    asked_begin(&world.asker, &waiting.asked);
+    (void)request_read(lane, 4);
+    assert_int_equal(asked_wait(&waiting.asked), ERROR_REQUEST_TIMED_OUT);
+    end_await(lane);
+    assert_int_equal(world.troubles, 0);
+    world_stop(&world);
+    end_await(shared);
+}
+
+static void an_idle_lane_is_closed(void **state)
+{
+    (void)state;
+    struct world world;
+    struct beat beat;
+    world_start(&world, 0, 20);
+    beat_start(&world, &beat, 1, 9);
+    int lane = connection_accept(&world);
+    serve(lane, &beat);
+    end_await(lane);
+    world_stop(&world);
+}
+
+/* The greetings all wait, so this also sees their bound, and that closing cancels them. */
+static void lanes_and_greetings_are_bounded(void **state)
+{
+    (void)state;
+    static struct beat beats[PEER_LANES_MAX + 1];
+    struct world world;
+    world_start(&world, 0, 0);
+    world.greeting_waits = true;
+    for (uint32_t i = 0; i <= PEER_LANES_MAX; i++)
+        beat_start(&world, &beats[i], 1, i + 1);
+    assert_int_equal(asked_wait(&beats[PEER_LANES_MAX].asked), ERROR_TOO_MANY_OPEN_FILES);
+    reason_check(&world, "which is the limit");
+    wait_for(&world.greetings, PEER_GREETINGS_MAX);
+    asker_stop(&world.asker);
+    assert_int_equal(world.greetings, PEER_GREETINGS_MAX);
+    for (uint32_t i = 0; i < PEER_LANES_MAX; i++)
+        assert_int_equal(asked_wait(&beats[i].asked), ERROR_CLOSING);
+    (void)close(world.listener);
+}
+
+static void an_unused_lane_makes_room(void **state)
+{
+    (void)state;
+    int lanes[PEER_LANES_MAX + 1];
+    struct world world;
+    struct beat beat;
+    world_start(&world, 0, 0);
+    for (uint32_t i = 0; i <= PEER_LANES_MAX; i++) {
+        beat_start(&world, &beat, 1, i + 1);
+        lanes[i] = connection_accept(&world);
+        serve(lanes[i], &beat);
+    }
+    end_await(lanes[0]);
+    assert_false(is_readable(lanes[1], 0));
+    world_stop(&world);
+    for (uint32_t i = 1; i <= PEER_LANES_MAX; i++)
+        end_await(lanes[i]);
+}
+
+static void a_refused_login_ends_calls_and_is_tried_again_later(void **state)
+{
+    (void)state;
+    struct world world;
+    struct beat beat;
+    world_start(&world, 0, 0);
+    world.greeting_error = ERROR_SASL_AUTHENTICATION_FAILED;
+    int calls = 0;
+    for (; world.greetings < 2; calls++) {
+        beat_start(&world, &beat, 1, (uint32_t)calls % 2);
+        assert_int_equal(asked_wait(&beat.asked), ERROR_SASL_AUTHENTICATION_FAILED);
+    }
+    assert_true(calls > 2);
+    reason_check(&world, "bad password");
+    end_await(connection_accept(&world));
+    end_await(connection_accept(&world));
+    world.greeting_error = ERROR_NONE;
+    for (beat_start(&world, &beat, 2, 0); !is_readable(world.listener, 1);) {
+        if (!beat.asked.over)
+            continue;
+        assert_int_equal(asked_wait(&beat.asked), ERROR_SASL_AUTHENTICATION_FAILED);
+        beat_start(&world, &beat, 2, 0);
+    }
+    int descriptor = connection_accept(&world);
+    serve(descriptor, &beat);
+    assert_string_equal(world.reason, "");
+    world_stop(&world);
+    end_await(descriptor);
+}
+
+static void an_old_login_is_replaced_without_failing_or_reordering_calls(void **state)
+{
+    (void)state;
+    struct world world;
+    struct beat beats[3];
+    world_start(&world, 0, 0);
+    world.lifetime_ms = 50;
+    beat_start(&world, &beats[0], 0, 0);
+    int old = connection_accept(&world);
+    uint32_t pending = request_read(old, 0);
+    world.lifetime_ms = 0;
+    /* A later timer of the same thread shows that the lifetime is over. */
+    beat_init(&world, &beats[1], 1, 0);
+    beats[1].asked.call.channel = CALL_READ;
+    beats[1].asked.call.timeout_ms = 50;
+    asked_begin(&world.asker, &beats[1].asked);
+    int other = connection_accept(&world);
+    assert_int_not_equal(asked_wait(&beats[1].asked), ERROR_NONE);
+    beat_start(&world, &beats[1], 1, 0);
+    beat_start(&world, &beats[2], 2, 0);
+    response_write(old, pending);
+    assert_int_equal(asked_wait(&beats[0].asked), ERROR_NONE);
+    end_await(old);
+    int fresh = connection_accept(&world);
+    serve(fresh, &beats[1]);
+    serve(fresh, &beats[2]);
+    world_stop(&world);
+    end_await(fresh);
+    (void)close(other);
+}
+
+static void a_connection_closed_when_idle_costs_no_error(void **state)
+{
+    (void)state;
+    struct world world;
+    world_start(&world, 0, 0);
+    int descriptor = connection_make(&world);
+    assert_int_equal(shutdown(descriptor, SHUT_WR), 0);
+    end_await(descriptor);
+    descriptor = connection_make(&world);
+    assert_int_equal(world.troubles, 0);
+    world_stop(&world);
+    end_await(descriptor);
+}
+
+static void a_silent_broker_is_noticed(void **state)
+{
+    (void)state;
+    struct world world;
+    struct beat beat;
+    world_start(&world, 200, 0);
+    int descriptor = connection_make(&world);
+    beat_init(&world, &beat, 1, 0);
+    beat.asked.call.timeout_ms = 10;
+    asked_begin(&world.asker, &beat.asked);
+    (void)request_read(descriptor, 1);
+    assert_int_equal(asked_wait(&beat.asked), ERROR_REQUEST_TIMED_OUT);
+    end_await(descriptor);
+    world_stop(&world);
+    assert_string_equal(world.reason, "it does not answer");
+}
+
+/* The request and then the response each take longer than the silence that is allowed. */
+static void a_slow_link_is_kept(void **state)
+{
+    (void)state;
+    enum { STEPS = 16, STEP_BYTES = 2000, STEP_MS = 40 };
+    static uint8_t name[STEPS * STEP_BYTES], bytes[sizeof name + 256];
+    struct world world;
+    struct beat beat;
+    world_start(&world, 500, 0);
+    int descriptor = connection_make(&world);
+    beat_init(&world, &beat, 1, 0);
+    beat.body.group_id = slice_from(name, sizeof name);
+    beat.asked.call.timeout_ms = 10;
+    asked_begin(&world.asker, &beat.asked);
+    assert_int_equal(asked_wait(&beat.asked), ERROR_REQUEST_TIMED_OUT);
+    for (size_t i = 0; i < STEPS; i++) {
+        assert_false(is_readable(world.listener, STEP_MS));
+        bytes_read(descriptor, bytes + i * STEP_BYTES, STEP_BYTES);
+    }
+    bytes_read(descriptor, bytes + sizeof name, load_be32(bytes) + 4 - sizeof name);
+    uint8_t response[STEPS] = {0, 0, 0, 12};
+    memcpy(response + 4, bytes + 8, 4);
+    for (size_t i = 0; i < STEPS; i++) {
+        assert_false(is_readable(descriptor, STEP_MS));
+        assert_int_equal(send(descriptor, response + i, 1, MSG_NOSIGNAL), 1);
+    }
+    beat_start(&world, &beat, 2, 0);
+    serve(descriptor, &beat);
+    assert_int_equal(world.troubles, 0);
+    world_stop(&world);
+    end_await(descriptor);
+}
+
+static void a_broker_that_moves_is_followed(void **state)
+{
+    (void)state;
+    struct world world;
+    struct beat beat;
+    world_start(&world, 0, 0);
+    int old = connection_make(&world);
+    (void)close(world.listener);
+    listen_anew(&world);
+    uint8_t byte;
+    for (beat_start(&world, &beat, 1, 0); recv(old, &byte, 1, MSG_PEEK) == 1;) {
+        serve(old, &beat);
+        assert_false(is_readable(world.listener, 20));
+        beat_start(&world, &beat, 1, 0);
+    }
+    end_await(old);
+    int fresh = connection_accept(&world);
+    serve(fresh, &beat);
+    world_stop(&world);
+    end_await(fresh);
+}
+
+static void another_protocol_is_named(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *bytes;
+        size_t size;
+        const char *words;
+    } cases[] = {
+        {"\x15\x03\x03\x00\x02\x02\x50", 7, "it speaks TLS"},
+        {"HTTP/1.1 400 Bad Request\r\n", 26, "it speaks HTTP"},
+        {"SSH-2.0-OpenSSH\r\n", 17, "no Kafka broker"},
+        {"\0\0\0\4pong", 8, "no Kafka broker"},
+        {"", 0, "it wants TLS or a SASL login"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct world world;
+        struct beat beat;
+        world_start(&world, 0, 0);
+        beat_start(&world, &beat, 1, 0);
+        int descriptor = connection_accept(&world);
+        (void)request_read(descriptor, 1);
+        assert_int_equal(write(descriptor, cases[i].bytes, cases[i].size), cases[i].size);
+        (void)close(descriptor);
+        assert_int_equal(asked_wait(&beat.asked), ERROR_NETWORK);
+        reason_check(&world, cases[i].words);
+        world_stop(&world);
+    }
+}
+
+static void an_old_brokers_refusal_of_api_versions_is_read(void **state)
+{
+    (void)state;
+    struct world world;
+    struct asked asked = {0};
+    struct api_versions_request body;
+    world_start(&world, 0, 0);
+    api_versions_request_init(&body);
+    call_init(&asked.call, peers_caller(world.asker.peers), api_find(API_API_VERSIONS), BROKER_ID,
+              CALL_CONTROL, WAIT_MS);
+    asked.call.body = &body;
+    asked_begin(&world.asker, &asked);
+    int descriptor = connection_accept(&world);
+    uint8_t bytes[] = {0, 0, 0, 16, 0, 0, 0, 0, 0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 2};
+    store_be32(bytes + 4, request_read(descriptor, -1));
+    assert_int_equal(write(descriptor, bytes, sizeof bytes), sizeof bytes);
+    wait_flag(&asked.over);
+    assert_int_equal(asked.call.error, ERROR_NONE);
+    const struct api_versions_response *response = asked.call.response;
+    assert_int_equal(response->error_code, 35);
+    assert_int_equal(response->api_keys[0].max_version, 2);
+    call_done(&asked.call);
+    world_stop(&world);
+    end_await(descriptor);
+}
+
+/* The broker never answers: the call ends for lack of memory, or by its time. */
+static void refused_memory_ends_a_call_and_nothing_else(void **state)
+{
+    (void)state;
+    for (long countdown = 0, fired = 1; fired; countdown++) {
+        struct world world;
+        struct beat beat;
+        world_start(&world, 0, 0);
+        memory_fault_arm(countdown);
+        beat_init(&world, &beat, 1, 3);
+        beat.asked.call.timeout_ms = 100;
+        asked_begin(&world.asker, &beat.asked);
+        assert_int_not_equal(asked_wait(&beat.asked), ERROR_NONE);
+        fired = memory_fault_fired();
+        memory_fault_arm(-1);
+        world_stop(&world);
+        assert_true(countdown < 100);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_lane_holds_up_no_other_call_and_ends_with_its_own),
+        cmocka_unit_test(an_idle_lane_is_closed),
+        cmocka_unit_test(lanes_and_greetings_are_bounded),
+        cmocka_unit_test(an_unused_lane_makes_room),
+        cmocka_unit_test(a_refused_login_ends_calls_and_is_tried_again_later),
+        cmocka_unit_test(an_old_login_is_replaced_without_failing_or_reordering_calls),
+        cmocka_unit_test(a_connection_closed_when_idle_costs_no_error),
+        cmocka_unit_test(a_silent_broker_is_noticed),
+        cmocka_unit_test(a_slow_link_is_kept),
+        cmocka_unit_test(a_broker_that_moves_is_followed),
+        cmocka_unit_test(another_protocol_is_named),
+        cmocka_unit_test(an_old_brokers_refusal_of_api_versions_is_read),
+        cmocka_unit_test(refused_memory_ends_a_call_and_nothing_else),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
