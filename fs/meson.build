@@ -56,6 +56,8 @@ fs_sources = files(
     'kinds/records/appender.c',
     'kinds/records/decoded_inode.c',
     'kinds/records/foreign_settings.c',
+    'kinds/records/file_count.c',
+    'kinds/records/foreign_file.c',
     'kinds/records/growth.c',
     'kinds/records/leader_stats.c',
     'kinds/records/line_record.c',

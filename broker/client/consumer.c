@@ -26,8 +26,12 @@ typedef struct fetch_response_partition_data fetched_partition;
 void client_consumer_init(struct client_consumer *consumer, struct broker *broker,
                           struct slice user)
 {
-    *consumer = (struct client_consumer){
-        .broker = broker, .user = user, .next = -1, .end = INT64_MAX, .fetch_bytes = FETCH_BYTES};
+    *consumer = (struct client_consumer){.broker = broker,
+                                         .user = user,
+                                         .next = -1,
+                                         .lost = -1,
+                                         .end = INT64_MAX,
+                                         .fetch_bytes = FETCH_BYTES};
     list_init(&consumer->records);
     list_init(&consumer->decoded);
 }
@@ -365,16 +369,27 @@ static void decode_done(struct work *work)
     go_on(consumer);
 }
 
+static void start_found(struct client_consumer *consumer, int64_t start)
+{
+    if (consumer->lost >= start && consumer->fails_behind_end)
+        consumer->error = ERROR_STALE;
+    else if (consumer->lost > 0 && consumer->fails_below_start)
+        consumer->error = ERROR_STORAGE;
+    else
+        consumer->next = start;
+}
+
 static void answered(struct client_request *request)
 {
     struct client_consumer *consumer = container_of(request, struct client_consumer, request);
     if (request->error == ERROR_OFFSET_OUT_OF_RANGE) {
+        consumer->lost = consumer->next;
         consumer->next = -1; /* Retention was faster: go on at the log's start. */
     } else if (request->error != ERROR_NONE) {
         consumer->error =
             request->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : request->error;
     } else if (request->api->key == API_LIST_OFFSETS) {
-        consumer->next = client_offset_found(request);
+        start_found(consumer, client_offset_found(request));
     } else if (!consumer->is_ending) {
         consumer->is_decoding = true;
         consumer->decoded_to = consumer->next;

@@ -45,9 +45,12 @@ struct client_consumer {
     struct slice topic; /* Borrowed, with a NUL behind it. */
     int32_t partition;
     bool read_uncommitted;
-    int64_t next;        /* The offset to fetch from; -1: the log's start. */
-    int64_t end;         /* Records from this offset on are not wanted; INT64_MAX: all are. */
-    int32_t fetch_bytes; /* The size of one Fetch. */
+    /* Without these it goes on at the log's start when `next` is out of range. */
+    bool fails_below_start; /* With STORAGE: the next record was deleted. */
+    bool fails_behind_end;  /* With STALE: the log was cut, and its records would come again. */
+    int64_t next;           /* The offset to fetch from; -1: the log's start. */
+    int64_t end;            /* Records from this offset on are not wanted; INT64_MAX: all are. */
+    int32_t fetch_bytes;    /* The size of one Fetch. */
     client_line_writer write_line;         /* Runs on a thread of the pool. */
     client_line_writer write_aborted_line; /* For aborted records. NULL: they are left out. */
     /* Optional, in place of write_line. PENDING: the owner has to fetch something first. It is then
@@ -73,6 +76,7 @@ struct client_consumer {
     bool is_ending;
     struct list decoded;
     int64_t decoded_to;
+    int64_t lost; /* The offset that was out of range; -1: none was. */
     enum error decode_error;
 };
 

@@ -95,3 +95,19 @@ struct escape_count escapes_count(struct slice bytes, uint8_t quote,
         escapes_add(bytes.data + at, bytes.size - at, quote, letters, &count);
     return count;
 }
+
+static void value_write(const struct record_place *place, const struct record *record,
+                        struct text *line)
+{
+    (void)place;
+    text_add_bytes(line, record->value.data, record->value.size);
+    text_add_bytes(line, "\n", 1);
+}
+
+static uint64_t value_size(const struct record_place *place, const struct record *record)
+{
+    (void)place;
+    return record->value.size + 1;
+}
+
+const struct record_format values_format = {.write = value_write, .written_size = value_size};

@@ -63,6 +63,8 @@ enum { RECORD_HEAD_BYTES = 64 };
 RECORD_FORMATS(DECLARE)
 #undef DECLARE
 extern const struct record_format raw_format; /* Batches, not records: fs/formats/raw.h. */
+/* The plain file, where it has to be counted like a view. It only writes. */
+extern const struct record_format values_format;
 
 /* An empty record, and `size` bytes of room. */
 enum error record_input_begin(struct record_input *input, size_t size);

@@ -2,6 +2,10 @@
 /* Extended attributes. They are computed by a file's kind, and only a record's key can be set. */
 #include "fs/kernel/ops.h"
 
+#include "handle/broker.h"
+
+#include <stdio.h>
+
 #define USER_PREFIX "user."
 #define KAFKA_PREFIX USER_PREFIX "kafka."
 
@@ -36,6 +40,29 @@ static void reply_sized(fuse_req_t request, const char *bytes, size_t size, size
         (void)fuse_reply_buf(request, bytes, size);
 }
 
+static void reply_value(fuse_req_t request, const struct text *pairs, const char *name, size_t room)
+{
+    const char *value = NULL;
+    for (size_t at = 0; !pairs->failed && at < pairs->size;) {
+        const char *pair = pairs->bytes + at;
+        if (strcmp(pair, name) == 0)
+            value = behind(pair);
+        at = (size_t)(behind(behind(pair)) - pairs->bytes);
+    }
+    if (value == NULL)
+        (void)fuse_reply_err(request, pairs->failed ? ENOMEM : ENODATA);
+    else
+        reply_sized(request, value, strlen(value), room);
+}
+
+static bool reply_asked(struct op *op)
+{
+    const struct node_op *node = node_op_of(op);
+    if (!ops_reply_failed(op))
+        reply_value(op->fuse, &node->text, node->name, (size_t)node->number);
+    return true;
+}
+
 static void ops_getxattr(fuse_req_t request, fuse_ino_t number, const char *name, size_t room)
 {
     if (ops_forbidden(request, number, NULL, NEED_SEE))
@@ -46,18 +73,19 @@ static void ops_getxattr(fuse_req_t request, fuse_ino_t number, const char *name
         (void)fuse_reply_err(request, is_users ? ENODATA : ENOTSUP);
         return;
     }
-    struct text pairs = pairs_of(request, number);
-    const char *value = NULL;
-    for (size_t at = 0; !pairs.failed && at < pairs.size;) {
-        const char *pair = pairs.bytes + at;
-        if (strcmp(pair, name) == 0)
-            value = behind(pair);
-        at = (size_t)(behind(behind(pair)) - pairs.bytes);
+    struct tree *tree = tree_of(request);
+    struct inode *inode = inode_of(tree, number);
+    if (tree->broker->foreign != NULL && inode_ops_of(inode)->getxattr != NULL) {
+        struct node_op *op = node_op_new(tree, request, inode, NULL, reply_asked);
+        if (op == NULL)
+            return;
+        (void)snprintf(op->name, sizeof op->name, "%s", name);
+        op->number = room;
+        node_op_run(op, NEED_SEE, inode_ops_of(inode)->getxattr);
+        return;
     }
-    if (value == NULL)
-        (void)fuse_reply_err(request, pairs.failed ? ENOMEM : ENODATA);
-    else
-        reply_sized(request, value, strlen(value), room);
+    struct text pairs = pairs_of(request, number);
+    reply_value(request, &pairs, name, room);
     text_done(&pairs);
 }
 

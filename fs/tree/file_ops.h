@@ -125,6 +125,8 @@ struct inode_ops {
      * monitor to wait for the disk. */
     void (*xattrs)(struct tree *tree, struct inode *inode, const struct principal *caller,
                    struct text *pairs);
+    /* Adds them to op->text, after asking a foreign cluster for their values. */
+    void (*getxattr)(struct node_op *op);
 
     /* As in file_ops. */
     void (*save)(struct tree *tree, const struct inode *inode, struct kept_inode *saved);

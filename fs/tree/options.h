@@ -26,8 +26,10 @@ struct mount_options {
     bool covers;             /* nonempty: mounted over whatever lies in the directory. */
     bool notifies;           /* inotify=on: watchers hear of records of clients and other nodes. */
     bool counts_sizes; /* sizes: stat(2) reads the records of a cluster that is not topicfs. */
-    int8_t codec;      /* compression.type of a foreign cluster's client: enum codec. */
-    int8_t carriage;   /* crlf=strip|keep: enum carriage. */
+    /* auto.offset.reset=error: a reader whose next record was deleted fails, and skips nothing. */
+    bool fails_below_start;
+    int8_t codec;    /* compression.type of a foreign cluster's client: enum codec. */
+    int8_t carriage; /* crlf=strip|keep: enum carriage. */
     int64_t
         write_timeout_ms; /* timeo=SECONDS: how long a write waits for its commit. Default 30. */
     int64_t answer_timeout_ms; /* Also timeo: for names and offsets. It has a default of its own. */

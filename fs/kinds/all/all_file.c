@@ -6,6 +6,7 @@
 #include "fs/kinds/all/all_reader.h"
 #include "fs/kinds/all/all_stream.h"
 #include "fs/kinds/records/append.h"
+#include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/schema_fetch.h"
 
@@ -17,6 +18,7 @@ struct all_inode {
     uint64_t reached;            /* These three: see all_inode_reached. */
     struct range *read_range;    /* May be NULL. */
     uint64_t read_size;
+    bool is_read_through; /* `reached` was the end. */
 };
 
 static struct all_inode *all_inode_of(const struct inode *inode)
@@ -79,6 +81,7 @@ void all_inode_reached(struct inode *inode, uint64_t position, const struct rang
     struct all_inode *all = all_inode_of(inode);
     if (all->reached < position)
         all->reached = position;
+    all->is_read_through = all->is_read_through || whole != NULL;
     if (whole == NULL || whole->has_end)
         return;
     memory_free(all->read_range);
@@ -100,6 +103,8 @@ static void stat_end(struct node_op *op, uint64_t size, int64_t newest_ms)
         size = all_inode_of(inode)->reached;
     guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
     op->found_stat.st_size = (off_t)size;
+    if (op->op.tree->broker->foreign != NULL)
+        stat_set_size(&op->found_stat, size);
     if (newest_ms >= 0)
         stat_set_time(&op->found_stat, newest_ms);
     node_op_done(op, ERROR_NONE);
@@ -166,13 +171,14 @@ static void stat_ranged(struct node_op *op)
     enum error error;
     struct inode *inode = op->op.inode;
     struct range *range = range_new(op, inode, &error);
-    if (range == NULL && error == ERROR_REQUEST_TIMED_OUT) {
+    bool is_promised = op->op.tree->options.counts_sizes && inode->open_files == 0;
+    if (range == NULL && error == ERROR_REQUEST_TIMED_OUT && !is_promised) {
         op->reason[0] = '\0';
         stat_end(op, all_inode_of(inode)->read_range != NULL ? 0 : records_of(inode)->counted_size,
                  -1);
     } else if (range == NULL) {
         node_op_done(op, error);
-    } else if (inode->class->format != NULL || range->skip > 0 ||
+    } else if (inode_is_counted(op->op.tree, inode) || range->skip > 0 ||
                all_inode_of(inode)->read_range != NULL) {
         count_begin(op, range);
     } else {
@@ -188,9 +194,15 @@ static void stat_ranged(struct node_op *op)
 static void all_getattr(struct node_op *op)
 {
     struct inode *inode = op->op.inode;
-    if (is_appender(op->op.tree, inode, op->thread)) {
+    const struct all_inode *all = all_inode_of(inode);
+    bool is_hidden = inode_hides_size(op->op.tree, inode) && all->read_range == NULL;
+    if (is_hidden && all->is_read_through) {
+        stat_end(op, 0, -1);
+    } else if (is_hidden || is_appender(op->op.tree, inode, op->thread)) {
         guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
         node_op_done(op, ERROR_NONE);
+    } else if (all->read_range != NULL) {
+        range_ask_end(op, inode, PARTITION_STAT_WAIT_MS, stat_ranged);
     } else {
         range_ask(op, inode, PARTITION_STAT_WAIT_MS, stat_ranged);
     }
@@ -316,6 +328,7 @@ static void all_close(struct tree *tree, struct open_file *file)
         memory_free(all->read_range);
         all->read_range = NULL;
         all->reached = 0;
+        all->is_read_through = false;
     }
     all_reader_close(all_file_of(file)->all_reader);
     all_file_of(file)->all_reader = NULL;

@@ -323,6 +323,8 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
     consumer->next = edge->from;
     consumer->end = edge->to;
     consumer->read_uncommitted = stream->tree->options.read_uncommitted;
+    consumer->fails_below_start = stream->tree->options.fails_below_start;
+    consumer->fails_behind_end = stream->tree->broker->foreign != NULL;
     consumer->write_line = format == NULL ? NULL : format->write;
     consumer->try_line = format_is_decoded(format) ? line_decode : NULL;
     consumer->fetch_bytes = FETCH_BYTES_MOST;

@@ -51,8 +51,8 @@ bool range_name_check(struct node_op *op, const char *text)
     return false;
 }
 
-void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
-               void (*done)(struct node_op *op))
+static void places_ask(struct node_op *op, struct inode *inode, bool wants_start,
+                       int64_t timeout_ms, void (*done)(struct node_op *op))
 {
     struct selector from, to;
     struct tree *tree = op->op.tree;
@@ -64,9 +64,21 @@ void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
     if (leader_stats_of_topic(op, topic) == NULL)
         return;
     selectors_of(tree, inode, &from, &to);
-    leader_stats_add_place(leader_stats_of(op), place_elsewhere(&from));
+    leader_stats_add_place(leader_stats_of(op), place_elsewhere(wants_start ? &from : &to));
     leader_stats_add_place(leader_stats_of(op), place_elsewhere(&to));
     leader_stats_gather(op, timeout_ms, done);
+}
+
+void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
+               void (*done)(struct node_op *op))
+{
+    places_ask(op, inode, true, timeout_ms, done);
+}
+
+void range_ask_end(struct node_op *op, struct inode *inode, int64_t timeout_ms,
+                   void (*done)(struct node_op *op))
+{
+    places_ask(op, inode, false, timeout_ms, done);
 }
 
 static enum error answer_error(struct node_op *op, const struct client_stat *stat)

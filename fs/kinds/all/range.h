@@ -17,11 +17,12 @@ struct edge {
 };
 
 struct range {
-    uint64_t text_bytes; /* Of values with a '\n' each; too many with `skip`. */
-    uint64_t skip;       /* Records to pass over first. */
-    int64_t newest_ms;   /* Of the newest record; -1: there is none. */
-    bool has_end;        /* It was named, and is not where the partitions end now. */
-    bool skips_offsets;  /* Offsets instead: a leader of an older release did not count records. */
+    uint64_t
+        text_bytes; /* Of values with a '\n' each; too many with `skip`. Not for counted files. */
+    uint64_t skip;  /* Records to pass over first. */
+    int64_t newest_ms;  /* Of the newest record; -1: there is none. */
+    bool has_end;       /* It was named, and is not where the partitions end now. */
+    bool skips_offsets; /* Offsets instead: a leader of an older release did not count records. */
     uint32_t count;
     struct edge each[];
 };
@@ -49,6 +50,11 @@ bool range_name_check(struct node_op *op, const char *selector);
  * comes once, perhaps from inside; not when the op has completed for want of memory. */
 void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
                void (*done)(struct node_op *op));
+
+/* The same for a reader that goes on (range_continue): the start, which may take a search, is left
+ * out. */
+void range_ask_end(struct node_op *op, struct inode *inode, int64_t timeout_ms,
+                   void (*done)(struct node_op *op));
 
 /* What they answered; the caller frees it. NULL: *ret_error says why, op->reason of which
  * partition. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How large a file with a format is (fs/formats/format.h). Nobody knows before its records have
+/* How large a counted file is (fs/kinds/records/counted.h). Nobody knows before its records have
  * been gone through, wherever they are: that is a read of what lies behind the end. Marks make the
- * next count begin near the last one's end. Part of fs/kinds/records/remote_read.c. */
+ * next count begin near the last one's end. */
 #ifndef FS_FILE_COUNT_H
 #define FS_FILE_COUNT_H
 
@@ -15,6 +15,7 @@ struct tree;
 
 struct file_count {
     struct read_op *read; /* Under way; NULL otherwise. */
+    uint64_t size_max;    /* Set before. The count ends with TOO_LARGE beyond it; 0: no limit. */
     enum error error;     /* Results. */
     uint64_t size;
     void (*done)(struct file_count *count);

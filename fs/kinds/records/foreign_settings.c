@@ -183,6 +183,14 @@ static bool has_word(const struct config_set *config, const char *key, const cha
     return false;
 }
 
+bool foreign_settings_may_compact(struct tree *tree, const struct uuid *topic_id)
+{
+    const struct catalog_topic *topic = catalog_topic_find_id(tree->broker->catalog, topic_id);
+    return topic == NULL || !is_fresh(tree, topic, FRESH_MS) ||
+           !has_word(topic->config, "cleanup.policy", "delete") ||
+           has_word(topic->config, "cleanup.policy", "compact");
+}
+
 static int64_t smaller(int64_t a, int64_t b)
 {
     return a < b ? a : b;

@@ -37,6 +37,9 @@ void foreign_settings_wait_stop(struct settings_wait *wait);
  * the broker took in place of larger ones, or 0. Does nothing on a node. */
 void foreign_settings_doubt(struct tree *tree, const struct uuid *topic_id, size_t fitting_bytes);
 
+/* False only if the cluster has said lately that the topic is not compacted. */
+bool foreign_settings_may_compact(struct tree *tree, const struct uuid *topic_id);
+
 void foreign_settings_done(struct tree *tree);
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 
+#include <stddef.h>
 #include <string.h>
 
 struct marks *marks_new(void)
@@ -40,6 +41,7 @@ static void clear(struct marks *marks)
     marks->count = 0;
     marks->reach = 0;
     marks->origin = 0;
+    marks->end_state = MARKS_END_UNKNOWN;
     marks->start_offset = -1;
     marks->last_is_near = false;
     marks->apart = MARKS_APART_MIN;
@@ -174,6 +176,54 @@ void marks_find(struct marks *marks, uint64_t base, uint64_t position, struct ma
     }
     if (low > 0)
         *ret_mark = marks->each[low - 1];
+    (void)pthread_mutex_unlock(&marks->lock);
+}
+
+void marks_finish(struct marks *marks, uint64_t base, uint64_t text)
+{
+    if (marks == NULL)
+        return;
+    (void)pthread_mutex_lock(&marks->lock);
+    begin_at(marks, base);
+    marks->end_state = MARKS_END_REACHED;
+    marks->end_text = text;
+    (void)pthread_mutex_unlock(&marks->lock);
+}
+
+void marks_leave(struct marks *marks)
+{
+    if (marks == NULL)
+        return;
+    (void)pthread_mutex_lock(&marks->lock);
+    if (marks->end_state == MARKS_END_REACHED)
+        marks->end_state = MARKS_END_LEFT;
+    (void)pthread_mutex_unlock(&marks->lock);
+}
+
+struct marks_end marks_end_of(struct marks *marks, uint64_t base)
+{
+    struct marks_end end = {MARKS_END_UNKNOWN, 0, 0};
+    if (marks == NULL)
+        return end;
+    (void)pthread_mutex_lock(&marks->lock);
+    if (marks->base == base)
+        end = (struct marks_end){marks->end_state, marks->end_text, marks->reach};
+    (void)pthread_mutex_unlock(&marks->lock);
+    return end;
+}
+
+void marks_copy(struct marks *marks, struct marks *from)
+{
+    if (marks == NULL || from == NULL)
+        return;
+    ASSERT(marks != from);
+    /* By address, so that two copies never take the locks in opposite orders. */
+    (void)pthread_mutex_lock(marks < from ? &marks->lock : &from->lock);
+    (void)pthread_mutex_lock(marks < from ? &from->lock : &marks->lock);
+    size_t begin = offsetof(struct marks, base);
+    size_t end = offsetof(struct marks, each) + from->count * sizeof(struct mark);
+    memcpy((char *)marks + begin, (const char *)from + begin, end - begin);
+    (void)pthread_mutex_unlock(&from->lock);
     (void)pthread_mutex_unlock(&marks->lock);
 }
 

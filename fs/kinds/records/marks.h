@@ -24,6 +24,18 @@ struct mark {
 
 enum { MARKS_MAX = 1024, MARKS_APART_MIN = 1 << 20 };
 
+enum marks_end_state {
+    MARKS_END_UNKNOWN,
+    MARKS_END_LEFT,    /* An earlier reader has been at the end of the file. */
+    MARKS_END_REACHED, /* A present one has. */
+};
+
+struct marks_end {
+    enum marks_end_state state;
+    uint64_t text; /* Where the text of values ended then. */
+    uint64_t size; /* As far as any reader has gone. */
+};
+
 struct marks {
     pthread_mutex_t lock;
     uint64_t base;  /* Where in the text of values the file begins: they are for that file only. */
@@ -34,6 +46,8 @@ struct marks {
     uint64_t origin;      /* See marks_set_origin. 0: not set. */
     bool wants_load;      /* The marks file was not looked at yet. */
     uint64_t saved_text;  /* How much text of values that file covers. */
+    enum marks_end_state end_state;
+    uint64_t end_text;
     uint32_t count;
     struct mark each[MARKS_MAX]; /* By position. */
 };
@@ -65,6 +79,15 @@ void marks_restart(struct marks *marks, uint64_t base, const struct mark *mark);
 
 /* The last one not behind `position`; *ret_mark stays as it is when there is none. */
 void marks_find(struct marks *marks, uint64_t base, uint64_t position, struct mark *ret_mark);
+
+/* A reader has come to the end of the file, at `text`. */
+void marks_finish(struct marks *marks, uint64_t base, uint64_t text);
+/* No reader of now has been at the end. */
+void marks_leave(struct marks *marks);
+struct marks_end marks_end_of(struct marks *marks, uint64_t base);
+
+/* Makes `marks` the same as `from`. */
+void marks_copy(struct marks *marks, struct marks *from);
 
 /* ---- for fs/kinds/records/marks_file.c ---- */
 

@@ -139,7 +139,7 @@ static void look_attempt(struct node_op *op)
         error = places_find(op, inode_replica(tree, inode));
         if (!waits_for_disk(op, look_attempt))
             look_end(op, error);
-    } else if (!inode->class->is_selection && !format_is_stored(inode->class->format) &&
+    } else if (look->remote.place_count == 0 && !format_is_stored(inode->class->format) &&
                remote_is_fresh(tree, &inode->topic_id, inode->index, look->age_ms)) {
         look_end(op, ERROR_NONE);
     } else {

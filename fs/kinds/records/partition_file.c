@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/marks_file.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/text_position.h"
@@ -108,8 +109,28 @@ static void fix_positions(struct tree *tree, struct inode *inode, uint64_t text_
     records_of(inode)->text_base = text_start;
     records_of(inode)->has_base_offset = true;
     records_of(inode)->base_offset = start_offset;
-    if (!records_of(inode)->keeps_number)
+    /* cp compares the numbers before and after open(2), and a hidden size is stated unasked. */
+    if (!records_of(inode)->keeps_number && !inode_hides_size(tree, inode))
         inode->number = number_of(tree, inode, text_start, start_offset);
+}
+
+/* Where retention removed the anchor, a new source of the text may start at the old position. */
+static bool start_has_moved(const struct inode *inode, uint64_t text_start, int64_t start_offset)
+{
+    return text_start != records_of(inode)->text_base ||
+           (records_of(inode)->has_base_offset && start_offset != records_of(inode)->base_offset);
+}
+
+void partition_file_rebase(struct tree *tree, struct inode *inode)
+{
+    uint64_t text_start;
+    int64_t start_offset;
+    if (!partition_file_start(tree, inode, &text_start, &start_offset) ||
+        (records_of(inode)->based && !start_has_moved(inode, text_start, start_offset)))
+        return;
+    marks_clear(records_of(inode)->marks);
+    records_of(inode)->counted_size = 0;
+    fix_positions(tree, inode, text_start, start_offset);
 }
 
 struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
@@ -118,11 +139,7 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
     int64_t start_offset;
     if (!records_of(inode)->based || !partition_file_start(tree, inode, &text_start, &start_offset))
         return inode;
-    /* Where retention removed the anchor, a new source of the text may start at the old position.
-     */
-    bool has_moved =
-        text_start != records_of(inode)->text_base ||
-        (records_of(inode)->has_base_offset && start_offset != records_of(inode)->base_offset);
+    bool has_moved = start_has_moved(inode, text_start, start_offset);
     if (!has_moved && !records_of(inode)->has_base_offset) {
         records_of(inode)->base_offset = start_offset;
         records_of(inode)->has_base_offset = true;
@@ -223,8 +240,10 @@ enum error partition_file_open(struct tree *tree, struct open_file *file)
     struct inode *inode = file->inode;
     struct partition *replica = inode_replica(tree, inode);
     uint64_t size;
-    if (inode->class->format != NULL && records_of(inode)->marks == NULL)
+    if (inode_is_counted(tree, inode) && records_of(inode)->marks == NULL)
         records_of(inode)->marks = marks_new();
+    if (records_of(inode)->marks == NULL && inode_hides_size(tree, inode))
+        return ERROR_OUT_OF_MEMORY; /* `tail -f` would take a size of 0 for a truncation. */
     if (replica == NULL && remote_find(tree, &inode->topic_id, inode->index) == NULL)
         return ERROR_REQUEST_TIMED_OUT;
     enum error error = partition_file_extent(tree, inode, &size);
@@ -406,6 +425,7 @@ void partition_source_init(struct partition_source *from, struct tree *tree, str
                    .first_offset = partition_file_of(file)->first_offset,
                    .limit_offset = partition_file_of(file)->limit_offset,
                    .start_offset = records_of(file->inode)->base_offset,
+                   .text_is_offsets = tree_text_is_offsets(tree),
                    .format = file->inode->class->format,
                    .marks = records_of(file->inode)->marks,
                    .schemas = {.set = &records_of(file->inode)->schemas,
@@ -417,6 +437,8 @@ void partition_source_init(struct partition_source *from, struct tree *tree, str
     if (file->inode->class->format != NULL)
         from->source.place = (struct record_place){.topic = topic_around(file->inode)->name,
                                                    .partition = file->inode->index};
+    else if (from->source.text_is_offsets)
+        from->source.format = &values_format;
 }
 
 void partition_source_fill(struct partition_source *from, struct open_file *file, uint64_t position,

@@ -17,8 +17,10 @@ struct partition_file {
     /* An ftruncate(2) was refused. The next write is the whole file again, from an editor
      * that does not look (vim). */
     atomic_bool rewrites;
+    bool pins;             /* See foreign_file.h. */
     struct polled *polled; /* See poll.h. NULL: it was not polled. */
     int32_t ask_bytes;     /* The fetch size for a remote leader; grows while reading goes on. */
+    int64_t round_trip_ms; /* Of the last fetch. */
 
     /* Around the reader; the monitor may be entered while it is held. */
     pthread_mutex_t reading;
@@ -67,6 +69,7 @@ bool is_appender(struct tree *tree, const struct inode *inode, pid_t thread);
 /* inode_ops.xattrs of partitions and topics (xattr.c). */
 void records_xattrs(struct tree *tree, struct inode *inode, const struct principal *caller,
                     struct text *pairs);
+void partition_getxattr(struct node_op *op);
 
 /* A directory with a topic's partitions (partition_names.c): the look-up of N or N@SEL, as an inode
  * of one of the classes, and the list of all N. Without `whole` N is N@end. The topic is there. */
@@ -92,6 +95,12 @@ bool partition_file_start(struct tree *tree, struct inode *inode, uint64_t *ret_
  * it his positions. The number is then another one, unless somebody reads the file: `tail -F` would
  * begin again. Inside the monitor. */
 struct inode *partition_file_renew(struct tree *tree, struct inode *inode);
+
+/* Makes position 0 the start of now. No reader may have begun. Inside the monitor. */
+void partition_file_rebase(struct tree *tree, struct inode *inode);
+
+/* Sets st_size, and st_blocks for a file without holes. */
+void stat_set_size(struct stat *stat, uint64_t size);
 
 /* Whether somebody reads the file, or counts it. Inside the monitor. */
 bool partition_file_is_read(struct tree *tree, const struct inode *inode);

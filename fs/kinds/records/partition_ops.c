@@ -2,6 +2,8 @@
 /* The kind "partition": an open file of one partition, in any format. */
 #include "base/report.h"
 #include "fs/kinds/records/append.h"
+#include "fs/kinds/records/counted.h"
+#include "fs/kinds/records/foreign_file.h"
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/op_look.h"
@@ -61,7 +63,7 @@ static void truncate_looked(struct node_op *op)
     uint64_t extent = 0;
     (void)partition_file_extent(op->op.tree, inode, &extent); /* Offline counts as empty. */
     uint64_t size = extent;
-    if (inode->class->format != NULL)
+    if (inode_is_counted(op->op.tree, inode))
         size = file != NULL ? atomic_load(&appender_of(file)->written_to)
                             : records_of(inode)->counted_size;
     if (op->number > 0 && op->number == size) {
@@ -112,7 +114,9 @@ static void open_looked(struct node_op *op)
         error = partition_file_extent(tree, inode, &end);
     if (error == ERROR_NONE && file->keeps_positions && end == 0)
         growth_watch(tree, inode); /* sendfile(2) asks nothing about an empty file. */
-    if (inode->class->format != NULL && end > 0)
+    if (error == ERROR_NONE)
+        foreign_file_pin(tree, file);
+    if (inode_is_counted(tree, inode) && end > 0)
         end = UINT64_MAX; /* The size has not been counted. */
     atomic_store(&file->end_told, end);
     atomic_store(&appender_of(file)->written_to, end);
@@ -130,7 +134,10 @@ static void open_start(struct node_op *op, struct inode *inode, bool is_empty)
         return;
     appender_of(file)->restored_to = is_empty ? 0 : -1;
     look->makes_log = true;
-    if (file->keeps_positions)
+    records_of(inode)->looked_up_by = 0;
+    if (file->keeps_positions && op->op.tree->broker->foreign != NULL)
+        foreign_file_renew(op, open_looked);
+    else if (file->keeps_positions)
         node_op_look(op, inode, 0, op->op.tree->options.answer_timeout_ms, open_looked);
     else /* An appender waits for the leader in write(2), not here. */
         node_op_await_log(op, inode, open_looked);
@@ -224,7 +231,7 @@ static void file_read(struct tree *tree, struct fuse_req *request, struct open_f
     enum error error = partition_source_read(&from, file, position, block, size, &got);
     bool waits = got == 0 && open_file_follows(file);
     if (error == ERROR_NONE && (from.starved || from.source.paused || waits)) {
-        remote_read(tree, request, file, position, block, got, size, &from, io->waits);
+        remote_read(tree, request, file, position, block, got, size, &from, io);
         return;
     }
     read_took(tree, started_ns);
@@ -321,7 +328,7 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
 
 static void file_close(struct tree *tree, struct open_file *file)
 {
-    (void)tree;
+    foreign_file_close(tree, file);
     polled_free(partition_file_of(file)->polled);
     partition_file_of(file)->polled = NULL;
 }

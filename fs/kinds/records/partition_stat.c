@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The attributes of partition files, and their inodes in the hand-over store. */
+#include "fs/kinds/records/counted.h"
+#include "fs/kinds/records/foreign_file.h"
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/op_look.h"
@@ -10,6 +12,12 @@
 
 enum { STAT_BLOCK_BYTES = 512 };
 
+void stat_set_size(struct stat *stat, uint64_t size)
+{
+    stat->st_size = (off_t)size;
+    stat->st_blocks = (blkcnt_t)((size + STAT_BLOCK_BYTES - 1) / STAT_BLOCK_BYTES);
+}
+
 static void partition_stat(struct tree *tree, struct inode *inode, struct stat *stat)
 {
     uint64_t size = 0;
@@ -19,11 +27,15 @@ static void partition_stat(struct tree *tree, struct inode *inode, struct stat *
     /* A followed file has nothing yet. An offline partition has its name; open(2) says the rest. */
     if (inode->class->follows || partition_file_extent(tree, inode, &size) != ERROR_NONE)
         return;
-    stat->st_size = (off_t)(inode->class->format == NULL ? size : records->counted_size);
+    if (inode_is_counted(tree, inode))
+        size = inode_hides_size(tree, inode) ? 0 : records->counted_size;
+    stat->st_size = (off_t)size;
     struct partition *replica = inode_replica(tree, inode);
     const struct remote_partition *known =
         replica == NULL ? remote_find(tree, &inode->topic_id, inode->index) : NULL;
     uint64_t bytes = known == NULL ? 0 : (uint64_t)known->log_size_bytes;
+    if (known != NULL && known->log_size_bytes < 0)
+        bytes = size; /* tar --sparse takes a file without blocks for one hole. */
     if (replica != NULL && partition_has_log(replica) && partition_log(replica, &log) == ERROR_NONE)
         bytes = log_local_bytes(log);
     stat->st_blocks = (blkcnt_t)((bytes + STAT_BLOCK_BYTES - 1) / STAT_BLOCK_BYTES);
@@ -41,10 +53,11 @@ static bool partition_must_wait(struct tree *tree, struct inode *inode)
             !partition_file_is_settled(tree, inode));
 }
 
-/* A file with a format is counted only for a stat(2) that asks again. */
+/* A file is counted only for a stat(2) that asks again. */
 static void partition_describe(const struct inode *inode, struct inode_entry *entry)
 {
-    if (inode->class->format == NULL || inode->class->follows)
+    if ((inode->class->format == NULL && entry->stat.st_size != VIEW_SIZE_UNKNOWN) ||
+        inode->class->follows)
         entry->stat_seconds = STAT_ONCE_SECONDS;
 }
 
@@ -94,7 +107,10 @@ static void stat_looked(struct node_op *op)
 static void partition_getattr(struct node_op *op)
 {
     records_of(op->op.inode)->size_is_wanted = true;
-    node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, stat_looked);
+    if (op->op.tree->broker->foreign != NULL)
+        foreign_file_getattr(op);
+    else
+        node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, stat_looked);
 }
 
 /* ---- look-ups ---- */
@@ -156,7 +172,8 @@ static void found_look(struct node_op *op)
 static void partition_found(struct node_op *op)
 {
     if (!selection_is_refused(op))
-        decoded_inode_check(op, found_look);
+        decoded_inode_check(op,
+                            op->op.tree->broker->foreign != NULL ? foreign_file_found : found_look);
 }
 
 /* ---- the hand-over ---- */
@@ -245,6 +262,7 @@ const struct inode_ops partition_attributes = {
     .describe = partition_describe,
     .defers_answer = growth_defers,
     .xattrs = records_xattrs,
+    .getxattr = partition_getxattr,
     .save = partition_save,
     .resume = partition_resume,
     .close = inode_records_close,

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "client/request.h"
+#include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/replica.h"
 #include "fs/kinds/records/text_position.h"
 #include "handle/broker.h"
@@ -204,7 +205,7 @@ static void partition_heard(struct tree *tree, struct remote_partition *known,
     known->anchor_offset =
         tree_end_offset(tree, answer->high_watermark, answer->last_stable_offset);
     known->anchor_text = to_ours(known, answer->text_end);
-    if (text_is_before(known->text_end, known->anchor_text))
+    if (text_is_before(known->text_end, known->anchor_text) || tree_text_is_offsets(tree))
         known->text_end = known->anchor_text;
     known->log_start_offset = answer->log_start_offset;
     known->high_watermark = answer->high_watermark;

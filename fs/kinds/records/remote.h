@@ -30,13 +30,13 @@ struct remote_partition {
      * longer, because it may need replicas that are down. 0: the end is known. */
     int64_t settling_until_ms;
     uint64_t text_start; /* In the tree's text. */
-    uint64_t text_end;   /* Never goes back. */
+    uint64_t text_end;   /* Never goes back, unless it is an offset. */
     int64_t log_start_offset;
     int64_t high_watermark;
     int64_t last_stable_offset;
     int64_t log_end_offset;
-    int64_t log_size_bytes;
-    int64_t max_timestamp; /* -1: no record. */
+    int64_t log_size_bytes; /* -1: not known. */
+    int64_t max_timestamp;  /* -1: no record. */
     /* A replica that came to this node, counted, and its text positions less ours. They are
      * measured once: retention may remove the anchor afterwards. */
     struct partition *replica;

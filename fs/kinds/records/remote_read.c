@@ -11,8 +11,9 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "client/request.h"
-#include "fs/kinds/records/file_count.h"
+#include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/marks_file.h"
+#include "fs/kinds/records/read_op.h"
 #include "fs/kinds/records/rewrite.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/kinds/records/text_position.h"
@@ -27,49 +28,17 @@ enum {
     ASK_BYTES_MOST = 4 << 20,
     BATCH_BYTES_MAX = 128 << 20,
     CALL_TIMEOUT_MS = 5000,
+    END_AGE_ROUND_TRIPS = 3,
+    END_AGE_MS_MAX = 1000,
     FOLLOW_MS = 5,       /* How often a leader elsewhere is asked for the next record: at first, */
     FOLLOW_MOST_MS = 50, /* and of a quiet partition. */
 };
 
-struct read_op {
-    struct op op;
-    struct open_file *file; /* Held (open_file_hold) while the pool thread walks. */
-    uint64_t position;
-    uint8_t *block;
-    size_t used;
-    size_t size;
-    int64_t deadline_ms;
-    int32_t ask_bytes; /* At least: the first batch is that large, or there is no text in less. */
-    enum error error;
-    struct partition_source from;
-    struct remote_look look;
-    struct timer poll; /* Polls a remote partition that is being followed. */
-    struct client_request request;
-    int64_t shift;     /* In the epoch that was asked. */
-    uint64_t asked;    /* The text position that was. */
-    int32_t max_bytes; /* The limit in that request. */
-    struct work work;
-    struct log_lookup lookup; /* For the log of a replica here. */
-    struct rewrite *rewrite;  /* Owned: compared with what was read. NULL: read(2). */
-    bool waits;               /* At the end of a file that is followed. */
-    struct partition_wait wait;
-    struct partition *waited; /* Counted, while it is waited for. */
-    int64_t follow_ms;        /* Until a leader elsewhere is asked next. */
-    struct file_count *count; /* Who wants to know where the file ends; NULL: nobody. */
-    struct schema_fetch fetch;
-    struct failure miss; /* The piece that the last attempt lacked, here or at the leader. */
-};
-
 static void read_ask(struct read_op *read);
-
-static struct read_op *read_of(struct op *op)
-{
-    return container_of(op, struct read_op, op);
-}
 
 static void read_end(struct read_op *read, enum error error)
 {
-    const struct rewrite *rewrite = read->rewrite;
+    struct rewrite *rewrite = read->rewrite;
     /* Also with some bytes in hand: the page cache takes a short read for the end of the file. */
     if (error != ERROR_NONE && error != ERROR_STALE && read->miss.code != ERROR_NONE) {
         if (read->count != NULL)
@@ -77,12 +46,20 @@ static void read_end(struct read_op *read, enum error error)
         op_complete(&read->op, ERROR_STORAGE, read->miss.where);
         return;
     }
-    if (read->used > 0)
+    if (read->used > 0 && !read->needs_all)
         error = ERROR_NONE;
     if (error == ERROR_NONE && rewrite != NULL)
         error = rewrite_compare(read->file, rewrite, rewrite->bytes,
                                 slice_from(read->block, read->used));
     op_complete(&read->op, error, error == ERROR_NOT_PERMITTED ? REWRITE_REASON : NULL);
+}
+
+/* The bytes before the failure are given out first. The next read meets it again. */
+static void read_fail(struct read_op *read, enum error error, const char *reason)
+{
+    if (read->count != NULL)
+        read->op.verb = "stat"; /* So that .errors has the reason. */
+    op_complete(&read->op, read->used > 0 && !read->needs_all ? ERROR_NONE : error, reason);
 }
 
 /* ---- walking ---- */
@@ -114,8 +91,6 @@ static bool read_widen(struct read_op *read)
     read->ask_bytes = read->max_bytes * 2;
     return true;
 }
-
-static void read_walk(struct read_op *read);
 
 static void wait_end(struct read_op *read)
 {
@@ -159,12 +134,10 @@ static void schemas_fetched(struct schema_fetch *fetch, enum error error, const 
 {
     struct read_op *read = container_of(fetch, struct read_op, fetch);
     read->asked = UINT64_MAX; /* It is no sign of damage if the same place is wanted again. */
-    if (error != ERROR_NONE && read->count != NULL)
-        read->op.verb = "stat"; /* So that .errors has the reason. */
     if (error == ERROR_NONE)
         read_walk(read);
     else
-        op_complete(&read->op, read->used > 0 ? ERROR_NONE : error, reason);
+        read_fail(read, error, reason);
 }
 
 static void schemas_fetch(struct read_op *read)
@@ -175,6 +148,13 @@ static void schemas_fetch(struct read_op *read)
                             source->end_offset);
 }
 
+static bool is_overgrown(const struct read_op *read)
+{
+    return read->count != NULL && read->count->size_max != 0 &&
+           (read->from.starved || read->from.source.paused) &&
+           partition_file_of(read->file)->reader.output_position > read->count->size_max;
+}
+
 static void walk_done(struct work *work)
 {
     struct read_op *read = container_of(work, struct read_op, work);
@@ -182,7 +162,9 @@ static void walk_done(struct work *work)
     if (!read->op.complete) {
         bool more = read->error == ERROR_NONE && read->used < read->size;
         bool is_at_end = more && read->used == 0 && !read->from.starved;
-        if (more && read->from.source.schemas.wanted_count > 0)
+        if (more && is_overgrown(read))
+            read_end(read, ERROR_TOO_LARGE);
+        else if (more && read->from.source.schemas.wanted_count > 0)
             schemas_fetch(read);
         else if (more && read->from.source.paused)
             read_walk(read);
@@ -198,7 +180,7 @@ static void walk_done(struct work *work)
     op_unref(&read->op);
 }
 
-static void read_walk(struct read_op *read)
+void read_walk(struct read_op *read)
 {
     struct tree *tree = read->op.tree;
     /* A count, or a read that waits, may take long: the time is for each step. */
@@ -260,6 +242,8 @@ static enum error answer_take(struct read_op *read, bool *ret_again)
     *ret_again = needed > 0;
     if (needed > 0)
         read->ask_bytes = (int32_t)needed;
+    partition_file_of(read->file)->round_trip_ms =
+        executor_monotonic_ms(tree_executor(read->op.tree)) - read->asked_ms;
     from->given = true;
     from->found = from->wanted;
     if (response->position >= 0)
@@ -298,6 +282,7 @@ static enum error request_prepare(struct client_request *request, int32_t wait_m
         return ERROR_PENDING;
     if (file->ask_bytes == 0)
         file->ask_bytes = ASK_BYTES_FIRST;
+    read->asked_ms = executor_monotonic_ms(tree_executor(tree));
     read->shift = known->shift;
     read->from.source.end_offset =
         tree_end_offset(tree, known->high_watermark, known->last_stable_offset);
@@ -332,6 +317,22 @@ static bool request_should_retry(struct client_request *request, enum error erro
            !leader_is_needless(read);
 }
 
+/* Completes the op if the reader's next record no longer exists and must not be skipped. */
+static void refusal_check(struct read_op *read, enum error error)
+{
+    const struct partition_source *from = &read->from;
+    if (error == ERROR_OFFSET_OUT_OF_RANGE && from->source.text_is_offsets)
+        read_fail(read, ERROR_STALE,
+                  "the partition now ends before the reader's place: its log was cut or made "
+                  "anew; open the file again");
+    else if (error == ERROR_NONE && read->op.tree->options.fails_below_start &&
+             read->count == NULL && read->position + read->used > 0 &&
+             text_is_before(from->found, from->text_start))
+        read_fail(read, ERROR_STORAGE,
+                  "the next record was deleted before it was read, and auto.offset.reset=error "
+                  "forbids going on at the partition's start; open the file again");
+}
+
 static void request_ended(struct client_request *request)
 {
     struct read_op *read = container_of(request, struct read_op, request);
@@ -340,6 +341,8 @@ static void request_ended(struct client_request *request)
     if (error == ERROR_NONE && !read->op.complete)
         error = answer_take(read, &again);
     client_request_done(request);
+    if (!read->op.complete)
+        refusal_check(read, error);
     if (!read->op.complete) {
         if (error == ERROR_NONE ? again : leader_is_needless(read))
             read_ask(read);
@@ -375,6 +378,32 @@ static void read_elsewhere(struct read_op *read)
     request->done = request_ended;
     atomic_fetch_add_explicit(&read->op.references, 1, memory_order_relaxed);
     client_request_start(request, time_left_ms(read));
+}
+
+/* Over a slow link, `cat` would wait two more round trips only to learn that the file ends where
+ * the leader has just said. That answer counts while a new one would hardly be younger. A count
+ * follows such an answer at once, and so does not chase a writer. */
+static bool end_is_known(struct read_op *read)
+{
+    struct tree *tree = read->op.tree;
+    const struct inode *inode = read->op.inode;
+    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    int64_t age_ms = END_AGE_ROUND_TRIPS * partition_file_of(read->file)->round_trip_ms;
+    if (tree->broker->foreign == NULL || known == NULL || open_file_follows(read->file) ||
+        text_is_before(read->from.wanted, known->text_end))
+        return false;
+    if (read->count != NULL)
+        return read->asked_ms != 0 || read->from.wanted == known->text_end;
+    return remote_is_fresh(tree, &inode->topic_id, inode->index,
+                           age_ms < END_AGE_MS_MAX ? age_ms : END_AGE_MS_MAX);
+}
+
+static void end_give(struct read_op *read)
+{
+    read->from.given = true;
+    read->from.found = read->from.text_start = read->from.wanted;
+    read->asked = UINT64_MAX;
+    read_walk(read);
 }
 
 static void log_awaited(struct log_lookup *lookup)
@@ -414,13 +443,15 @@ static void read_ask(struct read_op *read)
     read->from.is_elsewhere = inode_replica(tree, inode) == NULL;
     if (!read->from.is_elsewhere) /* It has come meanwhile. */
         read_here(read);
+    else if (end_is_known(read))
+        end_give(read);
     else
         read_elsewhere(read);
 }
 
 /* ---- the operation, on behalf of a program ---- */
 
-static void read_cancel(struct op *op)
+void read_cancel(struct op *op)
 {
     struct read_op *read = read_of(op);
     wait_end(read);
@@ -445,7 +476,7 @@ static bool read_reply(struct op *op)
     return reply_data(op->tree, op->fuse, read->block, read->used);
 }
 
-static void read_release(struct op *op)
+void read_release(struct op *op)
 {
     struct read_op *read = read_of(op);
     block_pool_give(&op->tree->blocks, read->block);
@@ -495,11 +526,13 @@ static void read_start(struct read_op *read, struct tree *tree, struct fuse_req 
 
 void remote_read(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                  uint64_t position, uint8_t *block, size_t used, size_t size,
-                 const struct partition_source *starved, bool waits)
+                 const struct partition_source *starved, const struct file_io *io)
 {
     struct read_op *read = memory_allocate(sizeof *read);
-    if (read != NULL)
-        read->waits = waits;
+    if (read != NULL) {
+        read->waits = io->waits;
+        read->needs_all = io->for_page_cache && !open_file_follows(file);
+    }
     read_start(read, tree, fuse, file, position, block, used, size, starved);
 }
 
@@ -516,76 +549,8 @@ void remote_rewrite(struct tree *tree, struct fuse_req *fuse, struct open_file *
         *copy = *rewrite;
         memcpy(copy->bytes, bytes, rewrite->size);
         read->rewrite = copy;
+        read->needs_all = true;
     }
-    read_start(read, tree, fuse, file, rewrite->position, block, used, rewrite->size, starved);
-}
-
-/* ---- counting ---- */
-
-static bool count_reply(struct op *op)
-{
-    struct read_op *read = read_of(op);
-    struct file_count *count = read->count;
-    uint64_t size =
-        op->error == ERROR_NONE ? partition_file_of(read->file)->reader.output_position : 0;
-    /* Removed records still count, or `tail -f` would see a truncation. */
-    if (!op->inode->class->is_selection)
-        size = marks_reach(records_of(op->inode)->marks, partition_file_of(read->file)->text_base,
-                           size);
-    open_file_free(op->tree, read->file);
-    if (count == NULL)
-        return true;
-    count->read = NULL;
-    count->error = op->error;
-    count->size = size;
-    count->done(count);
-    return true;
-}
-
-void file_count_start(struct tree *tree, struct inode *inode, struct file_count *count)
-{
-    struct open_file *file = NULL;
-    struct read_op *read = memory_allocate(sizeof *read);
-    uint8_t *block = block_pool_take(&tree->blocks); /* Nothing is put there. */
-    enum error error = ERROR_OUT_OF_MEMORY;
-    if (read != NULL && block != NULL)
-        error = open_file_new(tree, inode, 0, &file);
-    if (error == ERROR_NONE)
-        error = partition_file_open(tree, file);
-    if (error != ERROR_NONE) {
-        open_file_free(tree, file);
-        block_pool_give(&tree->blocks, block);
-        memory_free(read);
-        *count = (struct file_count){.error = error, .done = count->done};
-        count->done(count);
-        return;
-    }
-    file->keeps_positions = true;
-
-    op_begin(&read->op, tree, NULL, inode, NULL);
-    read->op.reply = count_reply;
-    read->op.cancel = read_cancel;
-    read->op.release = read_release;
-    read->file = file;
-    read->position = TEXT_POSITION_MAX; /* All that is there is counted, and dropped. */
-    read->block = block;
-    read->size = 1;
-    read->poll.fire = poll_due;
-    read->count = count;
-    count->read = read;
-    partition_source_init(&read->from, tree, file);
-
-    op_enter(&read->op);
-    read_walk(read);
-    op_settle(&read->op);
-}
-
-void file_count_stop(struct file_count *count)
-{
-    struct read_op *read = count->read;
-    if (read == NULL)
-        return;
-    count->read = NULL;
-    read->count = NULL;
-    read_cancel(&read->op);
+    read_start(read, tree, fuse, file, rewrite->position, block, used, rewrite_read_size(rewrite),
+               starved);
 }

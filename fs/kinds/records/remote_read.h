@@ -10,10 +10,10 @@ struct rewrite;
 
 /* Goes on with a read that starved, or has met the end of a file that is followed: `block` (of
  * tree->blocks, taken over) holds `used` of `size` bytes from `position` on, `starved` says where
- * it stopped. Answers later; where a follower may not wait (`waits`), with EAGAIN at the end. */
+ * it stopped. Answers later; where a follower may not wait (io->waits), with EAGAIN at the end. */
 void remote_read(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                  uint64_t position, uint8_t *block, size_t used, size_t size,
-                 const struct partition_source *starved, bool waits);
+                 const struct partition_source *starved, const struct file_io *io);
 
 /* The same for a write below the end (fs/kinds/records/rewrite.h): what is read is compared with
  * `bytes`, which are copied. */

@@ -39,11 +39,15 @@ struct inode_records {
     uint64_t text_end_seen;
     int64_t modified_ms; /* When the text was seen to grow; 0: not looked at yet. */
 
-    /* Files with a format: the size when it was last counted, and from where. */
+    /* Counted files (counted.h): the size when it was last counted, and from where. */
     uint64_t counted_size;
     uint64_t counted_base;
     bool size_is_wanted; /* A reader may rely on the size that the kernel holds. */
     struct marks *marks; /* NULL: none, or no memory for them. */
+    /* See foreign_file.h. */
+    uint32_t pins;      /* The readers that have it open. */
+    pid_t looked_up_by; /* The thread of the last look-up, until its stat(2) or open(2). */
+    int64_t counted_ms; /* Monotonic: when stat(2) counted all of the file; 0: it has not. */
     /* Files of `.decoded`: see schema_fetch.h. Any thread may use the set. */
     struct schema_set schemas;
 

@@ -3,6 +3,7 @@
 #include "fs/kinds/records/rewrite.h"
 
 #include "base/memory.h"
+#include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/remote_read.h"
 
 bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t position,
@@ -18,15 +19,21 @@ bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t pos
                  partition_file_extent(tree, file->inode, ret_end) == ERROR_NONE;
     bool is_counted = position > 0 && position == records_of(file->inode)->counted_size;
     monitor_leave(tree->monitor);
-    if (file->inode->class->format != NULL) /* The extent is that of values. */
-        return known && *ret_end > 0 && !is_counted;
-    return known && position < *ret_end;
+    if (!inode_is_counted(tree, file->inode))
+        return known && position < *ret_end;
+    bool has_records = *ret_end > 0; /* The extent is that of values, or of offsets. */
+    *ret_end = REWRITE_END_UNKNOWN;
+    return known && has_records && !is_counted;
 }
 
-enum error rewrite_compare(struct open_file *file, const struct rewrite *rewrite,
-                           const uint8_t *bytes, struct slice there)
+enum error rewrite_compare(struct open_file *file, struct rewrite *rewrite, const uint8_t *bytes,
+                           struct slice there)
 {
-    if (there.size != rewrite->size || memcmp(there.data, bytes, there.size) != 0)
+    if (rewrite->end == REWRITE_END_UNKNOWN && there.size > 0 && there.size <= rewrite->size) {
+        rewrite->size = there.size;
+        rewrite->end = rewrite->position + there.size;
+    }
+    if (there.size < rewrite->size || memcmp(there.data, bytes, rewrite->size) != 0)
         return ERROR_NOT_PERMITTED;
     if (rewrite->position + rewrite->size == rewrite->end)
         atomic_store(&file->end_told, rewrite->end);
@@ -46,16 +53,17 @@ void rewrite_write(struct tree *tree, struct fuse_req *fuse, struct open_file *f
     struct rewrite rewrite = {.position = position, .end = end, .size = bytes.size};
     if (rewrite.size > end - position)
         rewrite.size = (size_t)(end - position);
-    if (rewrite.size > tree->blocks.block_size)
-        rewrite.size = tree->blocks.block_size;
+    if (rewrite_read_size(&rewrite) > tree->blocks.block_size)
+        rewrite.size -= rewrite_read_size(&rewrite) - tree->blocks.block_size;
     uint8_t *block = block_pool_take(&tree->blocks);
     if (block == NULL) {
         (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return;
     }
     partition_source_init(&from, tree, file);
-    enum error error = partition_source_read(&from, file, position, block, rewrite.size, &got);
-    if (error == ERROR_NONE && from.starved) {
+    enum error error =
+        partition_source_read(&from, file, position, block, rewrite_read_size(&rewrite), &got);
+    if (error == ERROR_NONE && (from.starved || from.source.paused)) {
         remote_rewrite(tree, fuse, file, &rewrite, bytes.data, block, got, &from);
         return;
     }

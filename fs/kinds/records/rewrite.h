@@ -25,6 +25,14 @@ struct rewrite {
     uint8_t bytes[]; /* A copy, where the records come from another node. */
 };
 
+/* For a counted file. One more byte is read then, to see whether the file ends with the write. */
+#define REWRITE_END_UNKNOWN UINT64_MAX
+
+static inline size_t rewrite_read_size(const struct rewrite *rewrite)
+{
+    return rewrite->size + (rewrite->end == REWRITE_END_UNKNOWN);
+}
+
 /* Whether a write without O_APPEND at `position` falls on records; *ret_end is the file's end then.
  * Outside the monitor. */
 bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t position,
@@ -35,9 +43,10 @@ bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t pos
 void rewrite_write(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                    struct slice bytes, uint64_t position, uint64_t end);
 
-/* Compares with what stands there: NONE or NOT_PERMITTED. Any thread. */
-enum error rewrite_compare(struct open_file *file, const struct rewrite *rewrite,
-                           const uint8_t *bytes, struct slice there);
+/* Compares with what stands there: NONE or NOT_PERMITTED. An end that was unknown may shorten the
+ * write. Any thread. */
+enum error rewrite_compare(struct open_file *file, struct rewrite *rewrite, const uint8_t *bytes,
+                           struct slice there);
 
 #define REWRITE_REASON                                                                             \
     "append only: this write would change stored records; write with >> (O_APPEND) "               \

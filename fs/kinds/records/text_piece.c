@@ -24,7 +24,8 @@ static enum error piece_read(struct storage_file *file, uint64_t at, void *bytes
 static const struct storage_ops piece_ops = {.read = piece_read};
 
 /* How many bytes at the front are whole batches, and what the next one needs. */
-static enum error batches_measure(struct slice bytes, size_t *ret_size, size_t *ret_needed)
+static enum error batches_measure(struct slice bytes, size_t *ret_size, size_t *ret_needed,
+                                  int64_t *end_offset)
 {
     size_t used = 0;
     *ret_needed = 0;
@@ -38,6 +39,9 @@ static enum error batches_measure(struct slice bytes, size_t *ret_size, size_t *
             break;
         }
         used += header.size;
+        /* The offsets come from outside, so the sum may wrap. */
+        *end_offset =
+            (int64_t)((uint64_t)header.base_offset + (uint64_t)header.last_offset_delta + 1);
     }
     if (*ret_needed == 0 && used < bytes.size)
         *ret_needed = BATCH_HEADER_BYTES;
@@ -49,8 +53,9 @@ enum error text_piece_new(struct buffer *frame, struct slice bytes, struct text_
                           size_t *ret_needed)
 {
     size_t size, needed;
+    int64_t end_offset = 0;
     struct text_piece *piece = NULL;
-    enum error error = batches_measure(bytes, &size, &needed);
+    enum error error = batches_measure(bytes, &size, &needed, &end_offset);
     if (error != ERROR_NONE)
         return error;
     if (size > 0) {
@@ -59,6 +64,7 @@ enum error text_piece_new(struct buffer *frame, struct slice bytes, struct text_
             return ERROR_OUT_OF_MEMORY;
         piece->storage.ops = &piece_ops;
         piece->file.storage = &piece->storage;
+        piece->end_offset = end_offset;
         piece->frame = buffer_ref(frame);
         piece->bytes = slice_from(bytes.data, size);
     }

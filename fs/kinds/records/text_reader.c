@@ -84,6 +84,20 @@ static int64_t limit_of(const struct text_reader *reader, const struct text_sour
     return reader->measures && !reader->restarts ? reader->first_left.offset : source->limit_offset;
 }
 
+/* Whether the record lies before the offset that was fetched. */
+static bool is_passed(const struct text_reader *reader, const struct text_source *source,
+                      const struct record *record)
+{
+    return source->text_is_offsets && record->offset < (int64_t)reader->text_position;
+}
+
+/* Where the text is offsets: there is no record to be read before `offset`. */
+static void offset_reach(struct text_reader *reader, int64_t offset)
+{
+    if (offset > (int64_t)reader->text_position)
+        reader->text_position = (uint64_t)offset;
+}
+
 /* Makes a copy of `bytes` what is given out next. */
 static enum error stored_copy(struct text_reader *reader, const uint8_t *bytes, size_t size)
 {
@@ -120,9 +134,12 @@ static enum error stored_begin(struct text_reader *reader, struct text_source *s
     struct record record;
     uint64_t text_bytes = 0;
     int64_t first_offset = -1;
+    bool is_part = false;
     while (record_walk_next(&reader->walk, &record)) {
-        if (first_offset < 0 && text_bytes >= reader->skip_bytes)
+        bool is_skipped = text_bytes < reader->skip_bytes || is_passed(reader, source, &record);
+        if (first_offset < 0 && !is_skipped)
             first_offset = record.offset;
+        is_part = is_part || is_skipped;
         text_bytes += record.value.size + 1;
     }
     enum error error = reader->walk.error;
@@ -134,7 +151,7 @@ static enum error stored_begin(struct text_reader *reader, struct text_source *s
         return error;
     if (first_offset < 0) {
         reader->skip_bytes -= text_bytes < reader->skip_bytes ? text_bytes : reader->skip_bytes;
-    } else if (reader->skip_bytes > 0 || header->base_offset < reader->shown_offset ||
+    } else if (is_part || header->base_offset < reader->shown_offset ||
                reader->batch_end > source->limit_offset) {
         error = part_begin(reader, source, header, first_offset);
     } else {
@@ -148,7 +165,9 @@ static enum error stored_begin(struct text_reader *reader, struct text_source *s
     if (error != ERROR_NONE)
         return error;
     reader->next_offset = reader->batch_end;
-    if (first_offset >= 0) {
+    if (source->text_is_offsets) {
+        offset_reach(reader, reader->batch_end);
+    } else if (first_offset >= 0) {
         reader->text_position += text_bytes - reader->skip_bytes;
         reader->skip_bytes = 0;
     }
@@ -193,6 +212,8 @@ static enum error batch_start(struct text_reader *reader, struct text_source *so
     struct batch_header header;
     enum error error = batch_window_next(&reader->window, source->pool, &header);
     if (error == ERROR_NOT_FOUND) {
+        if (source->text_is_offsets) /* Over markers, aborted batches and emptied ones. */
+            offset_reach(reader, reader->window.piece->end_offset);
         batch_window_close(&reader->window);
         reader->located = false;
         /* A look-up that lands behind what there is would never end. */
@@ -281,7 +302,11 @@ static enum error line_write(struct text_reader *reader, struct text_source *sou
 static enum error line_begin(struct text_reader *reader, struct text_source *source,
                              const struct record *record)
 {
-    uint64_t text_bytes = record->value.size + 1;
+    uint64_t text_bytes = source->text_is_offsets ? 1 : record->value.size + 1;
+    if (is_passed(reader, source, record))
+        return ERROR_NONE;
+    if (source->text_is_offsets)
+        offset_reach(reader, record->offset);
     if (reader->skip_bytes >= text_bytes) {
         reader->skip_bytes -= text_bytes;
         return ERROR_NONE;
@@ -370,12 +395,19 @@ static enum error text_reader_locate(struct text_reader *reader, struct text_sou
 {
     struct log_text_location location = {0};
     uint64_t text_position;
+    if (source->text_is_offsets && (int64_t)reader->text_position >= source->limit_offset)
+        return ERROR_NOT_FOUND;
     source->anchor = &reader->anchor;
     enum error error = source->locate(source, reader->text_position, &location, &text_position);
     if (error != ERROR_NONE)
         return error;
     if (location.slice.size == 0) {
         log_slice_release(&location.slice);
+        if (source->text_is_offsets && source->below_start) { /* No wait begins below the start. */
+            reader->text_position = text_position;
+            reader->marked_position = UINT64_MAX;
+            reader->restarts = true;
+        }
         return ERROR_NOT_FOUND;
     }
     ASSERT(!text_is_before(text_position, location.text_position));
@@ -460,6 +492,19 @@ static void measure_end(struct text_reader *reader, const struct text_source *so
     text_reader_place(reader, source, reader->next_position);
 }
 
+/* A mark behind the last record saves the next count from fetching that record again, which
+ * compaction may have removed by then. */
+static void marks_update(struct text_reader *reader, const struct text_source *source,
+                         bool is_at_end)
+{
+    if (is_at_end && source->text_is_offsets && reader->marked_position != UINT64_MAX)
+        reader->latest = (struct mark){reader->output_position, reader->text_position,
+                                       (int64_t)reader->text_position};
+    mark_share(reader, source);
+    if (is_at_end)
+        marks_finish(source->marks, source->base, reader->text_position);
+}
+
 static enum error records_read(struct text_reader *reader, struct text_source *source,
                                uint64_t position, uint8_t *out, size_t size, size_t *ret_size)
 {
@@ -485,12 +530,14 @@ static enum error records_read(struct text_reader *reader, struct text_source *s
         if (source->format == NULL)
             reader->text_position += added;
         source->paused = used == 0 && reader->output_position > pause_position;
-        if (reader->located)
+        if (source->text_is_offsets)
+            reader->anchor.offset = (int64_t)reader->text_position;
+        else if (reader->located)
             anchor_note(reader);
     }
     reader->next_position = position + used;
     if (source->format != NULL && !reader->measures)
-        mark_share(reader, source);
+        marks_update(reader, source, error == ERROR_NOT_FOUND);
     if (error != ERROR_NONE)
         text_reader_unlocate(reader,
                              source->pool); /* The end too: an idle reader holds no block. */

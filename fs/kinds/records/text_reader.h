@@ -14,7 +14,10 @@
  *
  * Partitions are searched by the text of values. A format's records are longer there than here, and
  * nobody knows by how much: marks (fs/kinds/records/marks.h) say which record a position is near,
- * and what lies between is counted and dropped. */
+ * and what lies between is counted and dropped.
+ *
+ * Another Kafka is searched by offsets. A text position is an offset then, and values are a format
+ * like the others (fs/kinds/records/counted.h). */
 #ifndef FS_TEXT_READER_H
 #define FS_TEXT_READER_H
 
@@ -75,6 +78,7 @@ struct text_source {
     int64_t limit_offset; /* Where it ends; INT64_MAX: with the partition. */
     int64_t start_offset; /* The log start when positions were fixed; 0: not known. */
     int64_t end_offset;   /* Of the partition, as seen by `locate`. */
+    bool text_is_offsets; /* Needs a format. The first batch may begin before the position. */
     const struct record_format *format; /* NULL: values. */
     struct record_place place;          /* For the format. */
     struct marks *marks;                /* For the format; may be NULL. */

@@ -97,6 +97,8 @@ void view_places(struct tree *tree, const struct inode *inode, struct remote_loo
 {
     struct selector from, to;
     bool has_end;
+    if (records_of(inode)->pins > 0)
+        return; /* `tail -f 0@-10` needs a start that stays. */
     if (!view_range(tree, inode, &from, &to, &has_end))
         return; /* The name was checked when it was looked up. */
     look->places[look->place_count++] = place_elsewhere(&from);
@@ -106,7 +108,7 @@ void view_places(struct tree *tree, const struct inode *inode, struct remote_loo
 
 void view_looked(struct inode *inode, const struct remote_look *look)
 {
-    if (look->error != ERROR_NONE || look->place_count == 0)
+    if (look->error != ERROR_NONE || look->place_count == 0 || records_of(inode)->pins > 0)
         return;
     records_of(inode)->view_from = (struct view_edge){look->places[0].text, look->places[0].offset};
     records_of(inode)->view_to = VIEW_OPEN;

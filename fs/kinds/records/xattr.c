@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Extended attributes user.kafka.* of topics and partitions: computed, and read only. */
+#include "fs/kinds/records/op_look.h"
 #include "fs/kinds/records/partition_file.h"
 #include "handle/broker.h"
 
@@ -89,11 +90,12 @@ static bool value_error(const struct xattr_subject *subject, char out[VALUE_BYTE
 static const struct {
     const char *name;
     xattr_value *value;
+    bool is_offset; /* The leader knows it, not the catalog. */
 } rows[] = {
-    {"user.kafka.topic.id", value_topic_id},  {"user.kafka.leader", value_leader},
-    {"user.kafka.replicas", value_replicas},  {"user.kafka.isr", value_isr},
-    {"user.kafka.hwm", value_high_watermark}, {"user.kafka.start", value_start},
-    {"user.kafka.lso", value_stable},         {"user.kafka.error", value_error},
+    {"user.kafka.topic.id", value_topic_id, false}, {"user.kafka.leader", value_leader, false},
+    {"user.kafka.replicas", value_replicas, false}, {"user.kafka.isr", value_isr, false},
+    {"user.kafka.hwm", value_high_watermark, true}, {"user.kafka.start", value_start, true},
+    {"user.kafka.lso", value_stable, true},         {"user.kafka.error", value_error, false},
 };
 
 /* From this node's replica, or as its leader said when the file was looked at last. */
@@ -117,6 +119,8 @@ static void subject_measure(struct tree *tree, struct inode *inode, struct xattr
             .leader_epoch = known->epoch,
         };
     }
+    /* A list of the names asks no broker. Their values come from partition_getxattr. */
+    subject->has_offsets = subject->has_offsets || tree->broker->foreign != NULL;
 }
 
 /* Inside the monitor. False for inodes that have none. */
@@ -149,4 +153,25 @@ void records_xattrs(struct tree *tree, struct inode *inode, const struct princip
         text_add_bytes(pairs, rows[i].name, strlen(rows[i].name) + 1);
         text_add_bytes(pairs, value, strlen(value) + 1);
     }
+}
+
+static void xattrs_looked(struct node_op *op)
+{
+    enum error error = op_look_of(op)->remote.error;
+    if (error == ERROR_NONE)
+        records_xattrs(op->op.tree, op->op.inode, op->op.caller, &op->text);
+    node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
+}
+
+void partition_getxattr(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    bool is_offset = false;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        is_offset = is_offset || (rows[i].is_offset && strcmp(rows[i].name, op->name) == 0);
+    if (is_offset)
+        node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, tree->options.write_timeout_ms,
+                     xattrs_looked);
+    else if (op_look_of(op) != NULL)
+        xattrs_looked(op);
 }

@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which files have to be counted: only reading their records tells their positions and their size.
+ * Any thread. */
+#ifndef FS_COUNTED_H
+#define FS_COUNTED_H
+
+#include "client/foreign.h"
+#include "fs/tree/tree.h"
+#include "handle/broker.h"
+
+/* A Kafka broker does not know how long the text of its records is. */
+static inline bool tree_text_is_offsets(const struct tree *tree)
+{
+    return tree->broker->foreign != NULL && !tree->broker->foreign->has_text;
+}
+
+static inline bool inode_is_counted(const struct tree *tree, const struct inode *inode)
+{
+    return inode->class->format != NULL || tree_text_is_offsets(tree);
+}
+
+/* Counting would download the file. So its size is 0 until a reader has been at its end. */
+static inline bool inode_hides_size(const struct tree *tree, const struct inode *inode)
+{
+    return tree->broker->foreign != NULL && inode_is_counted(tree, inode) &&
+           !tree->options.counts_sizes && (tree_text_is_offsets(tree) || tree->options.read_only);
+}
+
+#endif

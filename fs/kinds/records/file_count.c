@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A count is a read behind the end, through an open file of its own. */
+#include "fs/kinds/records/file_count.h"
+
+#include "base/memory.h"
+#include "fs/kinds/records/read_op.h"
+#include "fs/kinds/records/text_position.h"
+
+static bool count_reply(struct op *op)
+{
+    struct read_op *read = read_of(op);
+    struct file_count *count = read->count;
+    uint64_t size =
+        op->error == ERROR_NONE ? partition_file_of(read->file)->reader.output_position : 0;
+    /* Removed records still count, or `tail -f` would see a truncation. */
+    if (!op->inode->class->is_selection)
+        size = marks_reach(records_of(op->inode)->marks, partition_file_of(read->file)->text_base,
+                           size);
+    open_file_free(op->tree, read->file);
+    if (count == NULL)
+        return true;
+    count->read = NULL;
+    count->error = op->error;
+    count->size = size;
+    count->done(count);
+    return true;
+}
+
+void file_count_start(struct tree *tree, struct inode *inode, struct file_count *count)
+{
+    struct open_file *file = NULL;
+    struct read_op *read = memory_allocate(sizeof *read);
+    uint8_t *block = block_pool_take(&tree->blocks); /* Nothing is put there. */
+    enum error error = ERROR_OUT_OF_MEMORY;
+    if (read != NULL && block != NULL)
+        error = open_file_new(tree, inode, 0, &file);
+    if (error == ERROR_NONE)
+        error = partition_file_open(tree, file);
+    if (error != ERROR_NONE) {
+        open_file_free(tree, file);
+        block_pool_give(&tree->blocks, block);
+        memory_free(read);
+        *count = (struct file_count){.error = error, .done = count->done};
+        count->done(count);
+        return;
+    }
+    file->keeps_positions = true;
+
+    op_begin(&read->op, tree, NULL, inode, NULL);
+    read->op.reply = count_reply;
+    read->op.cancel = read_cancel;
+    read->op.release = read_release;
+    read->file = file;
+    read->position = TEXT_POSITION_MAX; /* All that is there is counted, and dropped. */
+    read->block = block;
+    read->size = 1;
+    read->count = count;
+    count->read = read;
+    partition_source_init(&read->from, tree, file);
+
+    op_enter(&read->op);
+    read_walk(read);
+    op_settle(&read->op);
+}
+
+void file_count_stop(struct file_count *count)
+{
+    struct read_op *read = count->read;
+    if (read == NULL)
+        return;
+    count->read = NULL;
+    read->count = NULL;
+    read_cancel(&read->op);
+}

@@ -1,0 +1,354 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Gives readers inodes of their own, decides which marks outlast a reader, and states sizes. */
+#include "fs/kinds/records/foreign_file.h"
+
+#include "fs/kinds/records/counted.h"
+#include "fs/kinds/records/foreign_settings.h"
+#include "fs/kinds/records/op_look.h"
+#include "fs/kinds/records/text_position.h"
+
+enum {
+    /* A smaller file is read again in fewer round trips than seeking in it takes. */
+    KEPT_BYTES_MIN = 1 << 20,
+    /* A stat(2) that has to count more than this states 0, unless its caller follows the file. */
+    CATCH_UP_BYTES_MAX = 4 << 20,
+    /* tar and rsync ask for a size several times. Compaction may change it after that in any case.
+     */
+    COUNT_HOLDS_MS = 10000,
+};
+
+static int64_t now_of(struct tree *tree)
+{
+    return executor_monotonic_ms(tree_executor(tree));
+}
+
+static struct marks_end end_of(const struct inode *inode)
+{
+    const struct inode_records *records = records_of(inode);
+    return marks_end_of(records->marks,
+                        inode->class->is_selection ? records->view_from.text : records->text_base);
+}
+
+/* An open file of the same name whose reader has been at the end. NULL: there is none. */
+static struct open_file *follower_find(struct tree *tree, const struct inode *inode)
+{
+    if (inode->class->is_selection)
+        return NULL; /* Each reader has its own places. */
+    list_for_each(link, &tree->open_files)
+    {
+        struct open_file *file = container_of(link, struct open_file, link);
+        const struct inode *other = file->inode;
+        if (other->class == inode->class && other->identity == inode->identity &&
+            uuid_equals(&other->topic_id, &inode->topic_id) && partition_file_of(file)->pins &&
+            end_of(other).state == MARKS_END_REACHED)
+            return file;
+    }
+    return NULL;
+}
+
+/* The positions of `.decoded` hold for the schemas of one inode only. */
+static void marks_inherit(struct inode *inode, const struct inode *from)
+{
+    struct inode_records *records = records_of(inode);
+    if (format_is_decoded(inode->class->format) || end_of(from).state == MARKS_END_UNKNOWN ||
+        !records->based || records->text_base != records_of(from)->text_base)
+        return;
+    if (records->marks == NULL)
+        records->marks = marks_new();
+    marks_copy(records->marks, records_of(from)->marks);
+}
+
+/* ---- look-ups ---- */
+
+/* Takes over the reference, unless it gives NULL: out of memory. */
+static struct inode *successor_of(struct tree *tree, struct inode *inode)
+{
+    struct inode *fresh = inode_renew(&tree->inodes, inode);
+    if (fresh == NULL)
+        return NULL;
+    const struct inode_records *old = records_of(inode);
+    struct inode_records *records = records_of(fresh);
+    records->based = old->based;
+    records->text_base = old->text_base;
+    records->has_base_offset = old->has_base_offset;
+    records->base_offset = old->base_offset;
+    records->keeps_number = old->keeps_number;
+    records->modified_ms = old->modified_ms;
+    records->text_end_seen = old->text_end_seen;
+    inode_unref(&tree->inodes, inode, 1);
+    return fresh;
+}
+
+void foreign_file_found(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    struct inode *inode = op->found;
+    if (!inode->class->follows && partition_file_is_read(tree, inode))
+        inode = successor_of(tree, inode);
+    if (inode == NULL) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    op->found = inode->class->is_selection ? inode : partition_file_renew(tree, inode);
+    records_of(op->found)->looked_up_by =
+        op->op.fuse == NULL ? 0 : request_thread(tree, op->op.fuse);
+    guard_stat(tree, op->op.caller, op->found, &op->found_stat);
+    if (!op->found->class->follows)
+        op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
+    node_op_found_end(op);
+}
+
+/* ---- the positions of now ---- */
+
+struct renewal {
+    struct settings_wait wait;
+    struct node_op *op;
+    struct inode *inode;
+    void (*renewed)(struct node_op *op);
+};
+
+static void renewal_cancel(void *state)
+{
+    foreign_settings_wait_stop(&((struct renewal *)state)->wait);
+}
+
+static struct renewal *renewal_of(struct node_op *op)
+{
+    static const struct op_state_class class = {sizeof(struct renewal), renewal_cancel, NULL};
+    return node_op_state(op, &class);
+}
+
+enum verdict { MARKS_DROPPED, MARKS_KEPT, MARKS_KEPT_UNLESS_COMPACTED };
+
+/* Compaction moves the start of topicfs's text. A Kafka broker gives no sign of it. */
+static enum verdict marks_judge(struct tree *tree, const struct inode *inode)
+{
+    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    struct marks_end end = end_of(inode);
+    bool is_hidden = inode_hides_size(tree, inode);
+    int64_t counted_ms = records_of(inode)->counted_ms;
+    if (inode->class->is_selection || end.state == MARKS_END_UNKNOWN || known == NULL ||
+        text_is_before(known->text_end, end.text) || (is_hidden && end.size < KEPT_BYTES_MIN))
+        return MARKS_DROPPED;
+    if (!tree_text_is_offsets(tree) ||
+        (counted_ms != 0 && now_of(tree) - counted_ms < COUNT_HOLDS_MS))
+        return MARKS_KEPT;
+    return MARKS_KEPT_UNLESS_COMPACTED;
+}
+
+static void renewal_end(struct settings_wait *wait)
+{
+    struct renewal *renewal = container_of(wait, struct renewal, wait);
+    struct tree *tree = renewal->op->op.tree;
+    struct inode_records *records = records_of(renewal->inode);
+    if (records->pins == 0) {
+        enum verdict verdict = marks_judge(tree, renewal->inode);
+        marks_leave(records->marks);
+        if (verdict == MARKS_DROPPED ||
+            (verdict != MARKS_KEPT &&
+             foreign_settings_may_compact(tree, &renewal->inode->topic_id))) {
+            marks_clear(records->marks);
+            records->counted_size = 0;
+            records->counted_ms = 0;
+        }
+    }
+    renewal->renewed(renewal->op);
+}
+
+static void renewal_looked(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    struct renewal *renewal = renewal_of(op);
+    struct inode *inode = renewal->inode;
+    if (op_look_of(op)->remote.error != ERROR_NONE || records_of(inode)->pins > 0 ||
+        inode->class->follows) {
+        renewal->renewed(op);
+        return;
+    }
+    if (inode->class->is_selection)
+        view_looked(inode, &op_look_of(op)->remote);
+    else
+        partition_file_rebase(tree, inode);
+    const struct open_file *follower = follower_find(tree, inode);
+    if (follower != NULL && end_of(inode).state == MARKS_END_UNKNOWN)
+        marks_inherit(inode, follower->inode);
+    renewal->wait.done = renewal_end;
+    if (marks_judge(tree, inode) != MARKS_KEPT_UNLESS_COMPACTED ||
+        !foreign_settings_await(tree, &inode->topic_id, &renewal->wait))
+        renewal_end(&renewal->wait);
+}
+
+/* As node_op_look. Unless they are pinned, the positions and the marks are then those of now. */
+static void renewal_start(struct node_op *op, struct inode *inode, int64_t age_ms,
+                          int64_t timeout_ms, void (*renewed)(struct node_op *op))
+{
+    struct renewal *renewal = renewal_of(op);
+    if (renewal == NULL)
+        return;
+    *renewal = (struct renewal){.op = op, .inode = inode, .renewed = renewed};
+    node_op_look(op, inode, age_ms, timeout_ms, renewal_looked);
+}
+
+void foreign_file_renew(struct node_op *op, void (*looked)(struct node_op *op))
+{
+    renewal_start(op, op->file->inode, 0, op->op.tree->options.write_timeout_ms, looked);
+}
+
+void foreign_file_pin(struct tree *tree, struct open_file *file)
+{
+    partition_file_of(file)->pins =
+        tree->broker->foreign != NULL && file->keeps_positions && !file->inode->class->follows;
+    records_of(file->inode)->pins += partition_file_of(file)->pins;
+}
+
+void foreign_file_close(struct tree *tree, struct open_file *file)
+{
+    struct inode *inode = file->inode;
+    if (!partition_file_of(file)->pins)
+        return;
+    partition_file_of(file)->pins = false;
+    records_of(inode)->pins--;
+    if (!inode->replaced || inode->class->is_selection || tree->closing)
+        return;
+    struct inode_key key = {inode->class, inode->parent,     &inode->topic_id,
+                            inode->index, inode_name(inode), NULL};
+    struct inode *named = inode_get(&tree->inodes, &key);
+    if (named != NULL && !partition_file_is_read(tree, named))
+        marks_inherit(named, inode);
+    inode_unref(&tree->inodes, named, 1);
+}
+
+/* ---- stat(2) ---- */
+
+static void stat_end(struct node_op *op, enum error error)
+{
+    guard_stat(op->op.tree, op->op.caller, op->op.inode, &op->found_stat);
+    node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
+}
+
+/* `tail -f` ends at a failed fstat(2), and has to outlast a broker that is away. */
+static enum error unless_passing(enum error error)
+{
+    return error_is_retriable(error) ? ERROR_NONE : error;
+}
+
+static void shown_end(struct node_op *op, enum error error)
+{
+    bool is_promised = op->op.tree->options.counts_sizes && records_of(op->op.inode)->pins == 0;
+    stat_end(op, is_promised ? error : unless_passing(error));
+}
+
+static void shown_counted(struct file_count *count)
+{
+    struct node_op *op = container_of(count, struct op_look, count)->op;
+    struct inode_records *records = records_of(op->op.inode);
+    if (count->error == ERROR_NONE && records->counted_ms == 0)
+        records->counted_ms = now_of(op->op.tree);
+    /* A reader must not find the file smaller than what it has read. */
+    partition_file_counted(op->op.inode,
+                           count->error == ERROR_NONE ? count->size : end_of(op->op.inode).size);
+    if (records->pins > 0)
+        shown_end(op, count->error);
+    else
+        stat_end(op, count->error);
+}
+
+static void shown_looked(struct node_op *op)
+{
+    struct op_look *look = op_look_of(op);
+    struct inode *inode = op->op.inode;
+    look->count.done = shown_counted;
+    look->count.error = look->remote.error;
+    if (!inode_is_counted(op->op.tree, inode))
+        shown_end(op, look->remote.error);
+    else if (look->remote.error == ERROR_NONE)
+        file_count_start(op->op.tree, inode, &look->count);
+    else
+        shown_counted(&look->count);
+}
+
+/* The inode whose marks give a hidden size: the reader's own, or for a stat(2) by name that of a
+ * program that follows the file. NULL: the size is 0. */
+static struct inode *sizing_inode(struct node_op *op, bool *ret_is_followed)
+{
+    struct tree *tree = op->op.tree;
+    struct inode *inode = op->op.inode;
+    if (records_of(inode)->pins > 0) {
+        *ret_is_followed = end_of(inode).state == MARKS_END_REACHED;
+        return end_of(inode).state == MARKS_END_UNKNOWN ? NULL : inode;
+    }
+    const struct open_file *follower = follower_find(tree, inode);
+    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    if (follower == NULL || known == NULL)
+        return NULL;
+    *ret_is_followed = follower->opener == op->thread;
+    bool has_moved = records_of(follower->inode)->text_base != known->text_start;
+    return has_moved && !*ret_is_followed ? NULL : follower->inode;
+}
+
+static void hidden_counted(struct file_count *count)
+{
+    struct node_op *op = container_of(count, struct op_look, count)->op;
+    bool is_followed = false;
+    const struct inode *sizing = sizing_inode(op, &is_followed);
+    enum error error =
+        count->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : count->error;
+    guard_stat(op->op.tree, op->op.caller, op->op.inode, &op->found_stat);
+    if (sizing != NULL && (error == ERROR_NONE || is_followed)) {
+        stat_set_size(&op->found_stat, end_of(sizing).size);
+        records_of(op->op.inode)->counted_size = end_of(sizing).size;
+    }
+    node_op_done(op, is_followed ? unless_passing(error) : ERROR_NONE);
+}
+
+static void hidden_looked(struct node_op *op)
+{
+    struct op_look *look = op_look_of(op);
+    struct tree *tree = op->op.tree;
+    bool is_followed = false;
+    struct inode *sizing = sizing_inode(op, &is_followed);
+    look->count = (struct file_count){.error = look->remote.error, .done = hidden_counted};
+    if (sizing == NULL || look->remote.error != ERROR_NONE) {
+        hidden_counted(&look->count);
+        return;
+    }
+    struct marks_end end = end_of(sizing);
+    const struct remote_partition *known = remote_find(tree, &sizing->topic_id, sizing->index);
+    if (end.state == MARKS_END_REACHED && known != NULL && end.text == known->text_end) {
+        hidden_counted(&look->count);
+        return;
+    }
+    look->count.size_max = is_followed ? 0 : end.size + CATCH_UP_BYTES_MAX;
+    file_count_start(tree, sizing, &look->count);
+}
+
+/* stdio asks for the size of a file that it only appends to, and has no use for it. */
+static bool is_for_appender(struct node_op *op)
+{
+    struct inode_records *records = records_of(op->op.inode);
+    bool is_by_name = op->thread != 0 && records->looked_up_by == op->thread;
+    if (is_by_name)
+        records->looked_up_by = 0;
+    if (op->file != NULL)
+        return !op->file->keeps_positions;
+    return !is_by_name && is_appender(op->op.tree, op->op.inode, op->thread);
+}
+
+void foreign_file_getattr(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    struct inode *inode = op->op.inode;
+    bool is_followed;
+    int64_t wait_ms =
+        tree->options.counts_sizes ? tree->options.write_timeout_ms : PARTITION_STAT_WAIT_MS;
+    if (wait_ms > tree->options.write_timeout_ms)
+        wait_ms = tree->options.write_timeout_ms;
+    if (is_for_appender(op) || inode->class->follows)
+        stat_end(op, ERROR_NONE);
+    else if (!inode_hides_size(tree, inode))
+        renewal_start(op, inode, PARTITION_STAT_AGE_MS, wait_ms, shown_looked);
+    else if (sizing_inode(op, &is_followed) != NULL)
+        node_op_look(op, inode, PARTITION_STAT_AGE_MS, wait_ms, hidden_looked);
+    else
+        stat_end(op, ERROR_NONE);
+}

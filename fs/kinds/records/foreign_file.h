@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Partition files of a cluster that this process is no node of: look-up, stat(2) and open(2).
+ *
+ * A look-up waits for no broker, because it may be that of `echo >>`. It states VIEW_SIZE_UNKNOWN.
+ * The kernel has one size for an inode, at which sendfile(2) stops and which lseek(2) returns. So a
+ * reader has its inode to itself: the next look-up gives the name another one, with the same
+ * number.
+ *
+ *   look-up --> stat(2), open(2): the leader is asked, and position 0 is the start of now
+ *                        '-- a reader has it open: the positions are pinned until it is closed
+ *
+ * Inside the monitor. */
+#ifndef FS_FOREIGN_FILE_H
+#define FS_FOREIGN_FILE_H
+
+#include "fs/kinds/records/partition_file.h"
+
+/* In place of inode_ops.found and inode_ops.getattr. */
+void foreign_file_found(struct node_op *op);
+void foreign_file_getattr(struct node_op *op);
+
+/* In place of node_op_look, for open(2) of a reader. */
+void foreign_file_renew(struct node_op *op, void (*looked)(struct node_op *op));
+
+/* The file is open. This and the next do nothing on a node. */
+void foreign_file_pin(struct tree *tree, struct open_file *file);
+
+/* Unpins the inode, and gives its marks to the inode that has the name by now. */
+void foreign_file_close(struct tree *tree, struct open_file *file);
+
+#endif

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A read that is an op: shared by remote_read.c and file_count.c. Inside the monitor. */
+#ifndef FS_READ_OP_H
+#define FS_READ_OP_H
+
+#include "client/request.h"
+#include "fs/kinds/records/file_count.h"
+#include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/schema_fetch.h"
+#include "fs/tree/op.h"
+
+struct read_op {
+    struct op op;
+    struct open_file *file; /* Held (open_file_hold) while the pool thread walks. */
+    uint64_t position;
+    uint8_t *block;
+    size_t used;
+    size_t size;
+    int64_t deadline_ms;
+    int32_t ask_bytes; /* At least: the first batch is that large, or there is no text in less. */
+    enum error error;
+    struct partition_source from;
+    struct remote_look look;
+    struct timer poll; /* Polls a remote partition that is being followed. */
+    struct client_request request;
+    int64_t shift;     /* In the epoch that was asked. */
+    uint64_t asked;    /* The text position that was. */
+    int32_t max_bytes; /* The limit in that request. */
+    struct work work;
+    struct log_lookup lookup; /* For the log of a replica here. */
+    struct rewrite *rewrite;  /* Owned: compared with what was read. NULL: read(2). */
+    bool waits;               /* At the end of a file that is followed. */
+    bool needs_all;           /* Its caller takes fewer bytes for the end of the file. */
+    int64_t asked_ms;         /* Monotonic: when the last request was sent. */
+    struct partition_wait wait;
+    struct partition *waited; /* Counted, while it is waited for. */
+    int64_t follow_ms;        /* Until a leader elsewhere is asked next. */
+    struct file_count *count; /* Who wants to know where the file ends; NULL: nobody. */
+    struct schema_fetch fetch;
+    struct failure miss; /* The piece that the last attempt lacked, here or at the leader. */
+};
+
+static inline struct read_op *read_of(struct op *op)
+{
+    return container_of(op, struct read_op, op);
+}
+
+/* Has a pool thread read on, and goes on from there until the op is complete. */
+void read_walk(struct read_op *read);
+
+/* op.cancel and op.release. */
+void read_cancel(struct op *op);
+void read_release(struct op *op);
+
+#endif
