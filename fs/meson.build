@@ -139,6 +139,7 @@ fs_sources = files(
     'tree/options.c',
     'tree/pool.c',
     'tree/principals.c',
+    'tree/refresh.c',
     'tree/restore.c',
     'tree/resume.c',
     'tree/tree.c',

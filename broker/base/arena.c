@@ -2,6 +2,7 @@
 /* A chain of blocks, bump-allocated. */
 #include "base/arena.h"
 
+#include "base/arena_join.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 
@@ -35,6 +36,16 @@ void arena_done(struct arena *arena)
     free_blocks(arena->blocks);
     arena->blocks = NULL;
     arena->used_bytes = 0;
+}
+
+void arena_join(struct arena *to, struct arena *from)
+{
+    struct arena_block **end = &to->blocks;
+    while (*end != NULL)
+        end = &(*end)->next;
+    *end = from->blocks;
+    from->blocks = NULL;
+    from->used_bytes = 0;
 }
 
 void arena_reset(struct arena *arena)

@@ -25,6 +25,7 @@ catalog_sources = files(
     'image_topic.c',
     'image_trash.c',
     'lost_nodes.c',
+    'mirror.c',
     'notes.c',
     'partition_changes.c',
     'placement.c',

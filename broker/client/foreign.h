@@ -49,13 +49,14 @@ struct foreign_watch {
 struct foreign;
 
 struct foreign_ops {
-    /* The broker for a target that is not a node or a leader; -1: not known now. Changes nothing.
-     */
-    int32_t (*node_find)(struct foreign *, const struct client_target *);
+    /* The broker for a target that is not a node or a leader. -1: it is not known now, or the
+     * cluster has refused to tell, and `ret_refusal` is not NONE. Changes nothing. */
+    int32_t (*node_find)(struct foreign *, const struct client_target *, enum error *ret_refusal);
     /* Before each attempt: asks for the leader or coordinator, if it is not known or is doubted.
      * The catalog's watchers get `applied` when the answer is there. */
     void (*target_provide)(struct foreign *, const struct client_target *);
-    /* An attempt has failed with a retriable error, so the route may be out of date. */
+    /* An attempt has failed with a retriable error, so the route may be out of date. PENDING: the
+     * attempt is still under way, and takes long. */
     void (*target_doubt)(struct foreign *, const struct client_target *, enum error);
 
     /* Whether the cluster was asked for it, with success, less than `age_ms` ago. */
@@ -63,6 +64,10 @@ struct foreign_ops {
     /* The answer is to a request that is sent after this call. Callers share requests.
      * OUT_OF_MEMORY: `done` does not come. */
     enum error (*refresh_start)(struct foreign *, struct foreign_refresh *);
+    /* The same in the background: nobody waits, and a failure is not told. */
+    void (*refresh_soon)(struct foreign *, enum foreign_subject, struct slice name);
+    /* Whether the cluster no longer lets this user describe a topic of the catalog. */
+    bool (*topic_is_denied)(struct foreign *, struct slice name);
     /* OUT_OF_MEMORY: `woken` does not come. */
     enum error (*watch_start)(struct foreign *, struct foreign_watch *);
     /* After these two no callback comes. They accept one that is not under way. */

@@ -3,11 +3,13 @@
 #include "client/request.h"
 
 #include "base/assertion.h"
+#include "client/foreign.h"
 #include "handle/security/access.h"
 
 enum {
     BACKOFF_MAX_MS = 200,
     ATTEMPT_MIN_MS = 50, /* An attempt close to the deadline still gets a chance. */
+    SLOW_CALL_MS = 2000,
 };
 
 static struct executor *executor_of(const struct client_request *request)
@@ -122,7 +124,8 @@ static void catalog_changed(struct catalog_watcher *watcher, int64_t index)
     if (attempt->state != CLIENT_REMOTE && attempt->state != CLIENT_BACKING_OFF)
         return;
     enum error error = client_target_find(request->broker, &request->target, &route);
-    if (route.node_id == request->route.node_id && error != ERROR_UNKNOWN_TOPIC_OR_PARTITION)
+    if (route.node_id == request->route.node_id &&
+        (error == ERROR_NONE || error_is_retriable(error)))
         return;
     attempt->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
     if (attempt->state == CLIENT_BACKING_OFF) {
@@ -165,6 +168,13 @@ static enum error response_error(struct client_request *request)
     return error;
 }
 
+/* A foreign cluster refuses the login or lacks the request. Another attempt would not help. */
+static bool is_refused_unsent(const struct client_request *request, enum error error)
+{
+    return request->broker->foreign != NULL &&
+           (error == ERROR_SASL_AUTHENTICATION_FAILED || error == ERROR_UNSUPPORTED_VERSION);
+}
+
 static enum error call_error(struct client_request *request)
 {
     enum error error = request->attempt.call.error;
@@ -177,13 +187,20 @@ static enum error call_error(struct client_request *request)
     if (error == ERROR_LEADER_NOT_AVAILABLE || error == ERROR_REQUEST_TIMED_OUT ||
         error == ERROR_INTERRUPTED || error == ERROR_CLOSING || error == ERROR_OUT_OF_MEMORY)
         return error;
-    return ERROR_NETWORK;
+    return is_refused_unsent(request, error) ? error : ERROR_NETWORK;
+}
+
+static void route_doubt(struct client_request *request, enum error error)
+{
+    struct foreign *foreign = request->broker->foreign;
+    if (foreign != NULL && error_is_retriable(error))
+        foreign->ops->target_doubt(foreign, &request->target, error);
 }
 
 /* `error` applies when there is no response. */
 static void attempt_end(struct client_request *request, enum error error)
 {
-    bool is_unsure = error != ERROR_LEADER_NOT_AVAILABLE;
+    bool is_unsure = error != ERROR_LEADER_NOT_AVAILABLE && !is_refused_unsent(request, error);
     executor_timer_stop(executor_of(request), &request->attempt.timer);
     request->attempt.state = CLIENT_FINISHING;
     request->attempt.is_switched = false;
@@ -196,6 +213,8 @@ static void attempt_end(struct client_request *request, enum error error)
         return;
     }
     request->maybe_applied = request->maybe_applied || is_unsure;
+    if (!request->attempt.is_abandoned)
+        route_doubt(request, error);
     if (!retry(request, error))
         finish(request);
 }
@@ -247,10 +266,38 @@ static void local_init(struct client_request *request)
     local->done = handler_answered;
 }
 
+static void call_send(struct client_request *request, int64_t limit_ms)
+{
+    struct client_attempt *attempt = &request->attempt;
+    struct broker *broker = request->broker;
+    attempt->state = CLIENT_REMOTE;
+    call_init(&attempt->call, broker->caller, request->api, request->route.node_id,
+              request->channel, limit_ms);
+    attempt->call.version = request->version;
+    attempt->call.user = request->user;
+    attempt->call.body = request->body;
+    attempt->call.done = call_answered;
+    call_start(broker->executor, &attempt->call);
+}
+
+/* Nobody tells a client that a broker which hangs has lost its role, so the client has to ask. */
+static void call_is_slow(struct timer *timer)
+{
+    struct client_request *request = container_of(timer, struct client_request, attempt.timer);
+    executor_timer_start(executor_of(request), timer, SLOW_CALL_MS);
+    route_doubt(request, ERROR_PENDING);
+}
+
 static void attempt_send(struct client_request *request, int64_t limit_ms)
 {
     struct client_attempt *attempt = &request->attempt;
     struct broker *broker = request->broker;
+    if (broker->foreign != NULL) {
+        attempt->timer.fire = call_is_slow;
+        executor_timer_start(broker->executor, &attempt->timer, SLOW_CALL_MS);
+        call_send(request, limit_ms);
+        return;
+    }
     local_init(request);
     attempt->state = CLIENT_LOCAL;
     if (request->route.node_id == broker->node_id) {
@@ -262,16 +309,8 @@ static void attempt_send(struct client_request *request, int64_t limit_ms)
     }
     /* Rights to a whole request are checked here: nodes of older releases do not check them, and
      * some requests have no field for a user. */
-    if (!access_gate(&attempt->local))
-        return;
-    attempt->state = CLIENT_REMOTE;
-    call_init(&attempt->call, broker->caller, request->api, request->route.node_id,
-              request->channel, limit_ms);
-    attempt->call.version = request->version;
-    attempt->call.user = request->user;
-    attempt->call.body = request->body;
-    attempt->call.done = call_answered;
-    call_start(broker->executor, &attempt->call);
+    if (access_gate(&attempt->local))
+        call_send(request, limit_ms);
 }
 
 static int32_t attempt_wait_ms(const struct client_request *request)

@@ -2,6 +2,7 @@
 /* Finds leaders and coordinators in the catalog. */
 #include "client/target.h"
 
+#include "client/foreign.h"
 #include "handle/broker.h"
 #include "handle/groups/group_moves.h"
 #include "handle/share/share_state.h"
@@ -15,7 +16,7 @@ static const struct catalog_topic *offsets_topic(const struct broker *broker)
 
 bool client_groups_exist(const struct broker *broker)
 {
-    return offsets_topic(broker) != NULL;
+    return broker->foreign != NULL || offsets_topic(broker) != NULL;
 }
 
 static int32_t group_coordinator(const struct broker *broker, struct slice group_id)
@@ -50,10 +51,24 @@ static enum error leader_find(const struct broker *broker, const struct client_t
     return partition.leader < 0 ? ERROR_LEADER_NOT_AVAILABLE : ERROR_NONE;
 }
 
+static enum error foreign_find(struct foreign *foreign, const struct client_target *target,
+                               struct client_route *ret_route)
+{
+    enum error refusal;
+    ret_route->node_id = foreign->ops->node_find(foreign, target, &refusal);
+    if (ret_route->node_id >= 0 || refusal != ERROR_NONE)
+        return refusal;
+    return target->kind == CLIENT_TO_ANY_NODE ? ERROR_LEADER_NOT_AVAILABLE
+                                              : ERROR_COORDINATOR_NOT_AVAILABLE;
+}
+
 enum error client_target_find(struct broker *broker, const struct client_target *target,
                               struct client_route *ret_route)
 {
     *ret_route = (struct client_route){.node_id = -1, .leader_epoch = -1};
+    if (broker->foreign != NULL && target->kind != CLIENT_TO_NODE &&
+        target->kind != CLIENT_TO_LEADER)
+        return foreign_find(broker->foreign, target, ret_route);
     switch (target->kind) {
     case CLIENT_TO_ANY_NODE:
         ret_route->node_id = broker->node_id;
@@ -79,7 +94,9 @@ enum error client_target_find(struct broker *broker, const struct client_target 
 
 void client_target_provide(struct broker *broker, const struct client_target *target)
 {
-    if (target->kind == CLIENT_TO_GROUP)
+    if (broker->foreign != NULL)
+        broker->foreign->ops->target_provide(broker->foreign, target);
+    else if (target->kind == CLIENT_TO_GROUP)
         (void)offsets_topic_partitions(broker, true);
     else if (target->kind == CLIENT_TO_TRANSACTION)
         (void)transactions_topic_partitions(broker, true);

@@ -31,6 +31,7 @@ struct translation {
     /* Once for each started exchange, however it ends: stops the translation's own waits. May be
      * NULL. */
     void (*ended)(struct exchange *exchange);
+    bool goes_to_controller; /* In place of the broker that the client chose. */
 };
 
 /* Each table ends with TRANSLATIONS_END. A call without a row ends with UNSUPPORTED_VERSION. */
@@ -65,7 +66,8 @@ void exchange_pass(struct exchange *exchange, struct call *sent);
 void *exchange_answer(struct exchange *exchange, struct call *sent);
 
 /* With NONE after exchange_answer; otherwise an error of struct call. Requests that are under way
- * are cancelled. The exchange must not be used afterwards. */
+ * are cancelled. The exchange lives until `ended`, which comes as a task. Until then further
+ * calls that would send or end do nothing. */
 void exchange_end(struct exchange *exchange, enum error error);
 
 /* Brokers before Kafka 2.8 have no topic ids, so the catalog's may be made up. */

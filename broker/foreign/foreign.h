@@ -26,6 +26,10 @@ struct foreign_options {
     const char *transactional_id; /* Begins the transactional ids; NULL: "topicfs-mount". */
     /* Whether the user wants the topic left out. May be NULL. */
     bool (*hides_topic)(void *context, struct slice name);
+    bool ignores_text; /* The mount option `compat`: topicfs is treated as any Kafka. */
+    /* A line for `.errors` that belongs to no operation. `topic` may be null, and holds any bytes.
+     * May be NULL. */
+    void (*warn)(void *context, struct slice topic, enum error error, const char *line);
     int64_t start_timeout_ms;
     /* Once, as a task: the brokers are known, or `reason` says why not. Not after foreign_stop. */
     void (*started)(void *context, enum error error, const char *reason);

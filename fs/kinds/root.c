@@ -9,6 +9,7 @@
 #include "fs/kinds/schemas/schemas.h"
 #include "fs/kinds/status/status.h"
 #include "fs/kinds/transactions/tx.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 #include "wire/api_create_topics.h"
 #include "wire/api_delete_topics.h"
@@ -18,6 +19,7 @@ enum {
     CREATE_TOPICS_VERSION = 7,
     DELETE_TOPICS_VERSION = 5, /* By name, with a message. */
     ADMIN_TIMEOUT_MS = 30000,
+    TOPIC_AGE_MS = 10000, /* A look-up of an older topic has a foreign cluster asked again. */
 };
 
 static const struct fixed_entry entries[] = {
@@ -39,10 +41,17 @@ static struct inode *topic_inode(struct tree *tree, struct inode *root,
     return inode_get(&tree->inodes, &key);
 }
 
+/* It stays in the catalog for the files that are open, but has no name any more. */
+static bool is_denied(const struct tree *tree, const char *name)
+{
+    struct foreign *foreign = tree->broker->foreign;
+    return foreign != NULL && foreign->ops->topic_is_denied(foreign, slice_of(name));
+}
+
 static const struct catalog_topic *topic_named(const struct tree *tree, const char *file_name)
 {
     char name[FILE_NAME_BYTES_MAX + 1];
-    if (!name_to_topic(file_name, name))
+    if (!name_to_topic(file_name, name) || is_denied(tree, name))
         return NULL;
     return catalog_topic_find(tree->broker->catalog, slice_of(name));
 }
@@ -66,6 +75,17 @@ static struct inode *own_errors(struct node_op *op)
     return inode_get(&op->op.tree->inodes, &key);
 }
 
+static void topic_lookup(struct node_op *op)
+{
+    const struct catalog_topic *topic = topic_named(op->op.tree, op->name);
+    if (topic == NULL) {
+        node_op_done(op, ERROR_NOT_FOUND);
+        return;
+    }
+    tree_refresh_soon(op->op.tree, FOREIGN_TOPIC, slice_of(topic->name), TOPIC_AGE_MS);
+    node_op_found(op, topic_inode(op->op.tree, op->op.inode, topic));
+}
+
 static void root_lookup(struct node_op *op)
 {
     if (op->op.caller != NULL && strcmp(op->name, ".errors") == 0) {
@@ -80,27 +100,38 @@ static void root_lookup(struct node_op *op)
         node_op_found(op, inode_ref(replaced));
         return;
     }
-    const struct catalog_topic *topic = topic_named(op->op.tree, op->name);
-    if (topic == NULL)
-        node_op_done(op, ERROR_NOT_FOUND);
+    char name[FILE_NAME_BYTES_MAX + 1];
+    if (topic_named(op->op.tree, op->name) == NULL && name_to_topic(op->name, name))
+        node_op_refresh(op, FOREIGN_TOPIC, slice_of(name), REFRESH_ALWAYS, topic_lookup);
     else
-        node_op_found(op, topic_inode(op->op.tree, op->op.inode, topic));
+        topic_lookup(op);
 }
 
-static void root_list(struct node_op *op)
+static void topics_list(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     const struct catalog *catalog = tree->broker->catalog;
     const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL);
     for (; topic != NULL; topic = catalog_topic_next(catalog, slice_of(topic->name))) {
         char file_name[FILE_NAME_BYTES_MAX + 1];
-        if (topic->internal && !tree->options.internal_shown)
+        if ((topic->internal && !tree->options.internal_shown) || is_denied(tree, topic->name))
             continue;
         name_of_topic(topic->name, file_name);
         listing_add(&op->listing, true, file_name);
     }
     fixed_list(op, entries);
     node_op_done(op, ERROR_NONE);
+}
+
+static void root_list(struct node_op *op)
+{
+    node_op_refresh(op, FOREIGN_TOPICS, SLICE_NULL, REFRESH_LISTING_MS, topics_list);
+}
+
+/* An earlier attempt, whose answer was lost, may be the cause of this refusal. */
+static bool is_own_doing(const struct node_op *op, int16_t error_code, enum error refusal)
+{
+    return op->request.maybe_applied && error_from_kafka(error_code) == refusal;
 }
 
 /* False when the op was refused: no topic can be made under that name. */
@@ -130,7 +161,8 @@ static void topic_created(struct node_op *op)
         node_op_done(op, ERROR_UNKNOWN_SERVER);
         return;
     }
-    if (node_op_creation_refused(op, response->topics[0].error_code,
+    if (!is_own_doing(op, response->topics[0].error_code, ERROR_TOPIC_ALREADY_EXISTS) &&
+        node_op_creation_refused(op, response->topics[0].error_code,
                                  response->topics[0].error_message))
         return;
     const struct catalog_topic *topic =
@@ -185,7 +217,9 @@ static void topic_removed(struct node_op *op)
     const struct delete_topics_response *response = op->request.response;
     if (response->responses_count != 1)
         node_op_done(op, ERROR_UNKNOWN_SERVER);
-    else if (!node_op_refused(op, response->responses[0].error_code,
+    else if (is_own_doing(op, response->responses[0].error_code,
+                          ERROR_UNKNOWN_TOPIC_OR_PARTITION) ||
+             !node_op_refused(op, response->responses[0].error_code,
                               response->responses[0].error_message))
         node_op_done(op, ERROR_NONE);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests that an op sends to handlers and to other nodes, and their refusals. */
-#include "fs/tree/tree.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 
 struct slice node_op_user(const struct node_op *op)
@@ -54,7 +54,10 @@ void node_op_send(struct node_op *op, int64_t timeout_ms, void (*answered)(struc
 static void request_ended_here(struct client_request *request)
 {
     struct node_op *op = container_of(request, struct node_op, request);
-    if (!op->op.complete && request->error != ERROR_NONE)
+    bool has_failed = !op->op.complete && request->error != ERROR_NONE;
+    if (has_failed && request->broker->foreign != NULL)
+        node_op_fail_foreign(op, &request->target, request->error, request->maybe_applied);
+    else if (has_failed)
         node_op_done(op, request->error);
     node_op_wake(op);
 }
@@ -63,7 +66,9 @@ void node_op_start(struct node_op *op, void (*answered)(struct node_op *op))
 {
     node_op_wait(op, answered);
     op->request.done = request_ended_here;
-    client_request_start(&op->request, 0);
+    /* A node's own handler is asked once, and has its own limit. */
+    bool is_here = op->request.broker->foreign == NULL;
+    client_request_start(&op->request, is_here ? 0 : op->op.tree->options.write_timeout_ms);
 }
 
 /* Kafka has one code for a damaged disk and for one that is only full. The message tells them

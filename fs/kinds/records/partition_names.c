@@ -2,6 +2,7 @@
 /* The partitions in a directory: looking them up, listing them, and adding one. */
 #include "fs/formats/name.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 #include "wire/api_create_partitions.h"
 
@@ -16,6 +17,14 @@ static void partition_found(struct node_op *op, const struct inode_class *class,
     struct inode *directory = op->op.inode;
     struct inode_key key = {class, directory, NULL, index, slice_of(op->name), NULL};
     node_op_found(op, inode_get(&tree->inodes, &key));
+}
+
+static void partition_lookup_end(struct node_op *op)
+{
+    if (op->number < inode_topic(op->op.tree, op->op.inode)->partition_count)
+        partition_found(op, op->makes, (int32_t)op->number);
+    else
+        node_op_done(op, ERROR_NOT_FOUND);
 }
 
 void partition_lookup(struct node_op *op, const struct inode_class *whole,
@@ -42,13 +51,19 @@ void partition_lookup(struct node_op *op, const struct inode_class *whole,
                      digits);
         return;
     }
-    if (!name_to_partition(digits, &index) || (uint32_t)index >= topic->partition_count)
+    if (!name_to_partition(digits, &index)) {
         node_op_done(op, ERROR_NOT_FOUND);
-    else
+    } else if ((uint32_t)index < topic->partition_count) {
         partition_found(op, is_selection ? selection : whole, index);
+    } else {
+        op->number = (uint64_t)index;
+        op->makes = is_selection ? selection : whole;
+        node_op_refresh(op, FOREIGN_TOPIC, slice_of(topic->name), REFRESH_ALWAYS,
+                        partition_lookup_end);
+    }
 }
 
-void partitions_list(struct node_op *op)
+static void partitions_list_end(struct node_op *op)
 {
     const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
     for (uint32_t i = 0; i < topic->partition_count; i++) {
@@ -57,6 +72,13 @@ void partitions_list(struct node_op *op)
         listing_add(&op->listing, false, name);
     }
     node_op_done(op, ERROR_NONE);
+}
+
+void partitions_list(struct node_op *op)
+{
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    node_op_refresh(op, FOREIGN_TOPIC, slice_of(topic->name), REFRESH_LISTING_MS,
+                    partitions_list_end);
 }
 
 static void partition_added(struct node_op *op)

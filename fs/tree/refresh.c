@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The wait of an op for a refresh. */
+#include "fs/tree/refresh.h"
+
+#include "handle/broker.h"
+
+struct op_refresh {
+    struct foreign_refresh refresh;
+    struct node_op *op;
+    void (*then)(struct node_op *op);
+    struct text name;
+};
+
+static void refresh_cancel(void *state)
+{
+    struct op_refresh *wait = state;
+    struct foreign *foreign = wait->op->op.tree->broker->foreign;
+    foreign->ops->refresh_stop(foreign, &wait->refresh);
+}
+
+static void refresh_done(void *state)
+{
+    text_done(&((struct op_refresh *)state)->name);
+}
+
+static const struct op_state_class refresh_class = {sizeof(struct op_refresh), refresh_cancel,
+                                                    refresh_done};
+
+void node_op_fail_foreign(struct node_op *op, const struct client_target *target, enum error error,
+                          bool maybe_applied)
+{
+    struct foreign *foreign = op->op.tree->broker->foreign;
+    struct text reason = {0};
+    bool is_unreached = error_is_retriable(error) || error == ERROR_SASL_AUTHENTICATION_FAILED;
+    if (error == ERROR_UNSUPPORTED_VERSION)
+        text_add(&reason, "the cluster's brokers are too old for this, or do not offer it");
+    else if (!is_unreached || !foreign->ops->trouble_add(foreign, target, &reason))
+        text_add(&reason, "%s",
+                 error_is_retriable(error) ? "the cluster has given no usable answer within timeo"
+                                           : error_text(error));
+    node_op_fail(op, error, "%s%s", maybe_applied ? "it may have been carried out: " : "",
+                 reason.failed ? error_text(error) : reason.bytes);
+    text_done(&reason);
+}
+
+static void refresh_failed(struct op_refresh *wait, enum error error)
+{
+    struct node_op *op = wait->op;
+    bool is_lookup = op->op.verb == NULL;
+    bool is_topic = wait->refresh.subject == FOREIGN_TOPIC;
+    if (is_lookup) /* A look-up without a verb leaves no line. */
+        op->op.verb = "lookup";
+    if (error != ERROR_TOPIC_AUTHORIZATION_FAILED && error != ERROR_GROUP_AUTHORIZATION_FAILED) {
+        node_op_fail_foreign(op, &(struct client_target){.kind = CLIENT_TO_ANY_NODE}, error, false);
+        return;
+    }
+    /* Kafka refuses alike whether the topic exists or not. With EACCES no mkdir would follow, to
+     * which the user may have the right. */
+    node_op_fail(op, is_lookup && is_topic ? ERROR_NOT_FOUND : error,
+                 "the mount's user lacks the right %s on the %s %.*s",
+                 is_topic ? "Describe" : "DescribeConfigs",
+                 error == ERROR_TOPIC_AUTHORIZATION_FAILED ? "topic" : "group",
+                 SLICE_PRINT(wait->refresh.name));
+}
+
+static void refreshed(struct foreign_refresh *refresh, enum error error)
+{
+    struct op_refresh *wait = container_of(refresh, struct op_refresh, refresh);
+    struct node_op *op = wait->op;
+    if (!inode_alive(op->op.tree, op->op.inode))
+        node_op_done(op, ERROR_STALE);
+    else if (error != ERROR_NONE)
+        refresh_failed(wait, error);
+    else
+        wait->then(op);
+}
+
+void node_op_refresh(struct node_op *op, enum foreign_subject subject, struct slice name,
+                     int64_t age_ms, void (*then)(struct node_op *op))
+{
+    struct tree *tree = op->op.tree;
+    struct foreign *foreign = tree->broker->foreign;
+    if (foreign == NULL || foreign->ops->is_fresh(foreign, subject, name, age_ms)) {
+        then(op);
+        return;
+    }
+    struct op_refresh *wait = node_op_state(op, &refresh_class);
+    if (wait == NULL)
+        return;
+    text_done(&wait->name);
+    text_add(&wait->name, "%.*s", SLICE_PRINT(name));
+    wait->op = op;
+    wait->then = then;
+    wait->refresh = (struct foreign_refresh){.subject = subject,
+                                             .name = slice_from(wait->name.bytes, wait->name.size),
+                                             .timeout_ms = tree->options.write_timeout_ms,
+                                             .done = refreshed};
+    if (wait->name.failed || foreign->ops->refresh_start(foreign, &wait->refresh) != ERROR_NONE)
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+}
+
+void tree_refresh_soon(struct tree *tree, enum foreign_subject subject, struct slice name,
+                       int64_t age_ms)
+{
+    struct foreign *foreign = tree->broker->foreign;
+    if (foreign != NULL && !foreign->ops->is_fresh(foreign, subject, name, age_ms))
+        foreign->ops->refresh_soon(foreign, subject, name);
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lets an op wait until the catalog of a foreign cluster is up to date. A node's own catalog always
+ * is, so there nothing waits. Inside the monitor. */
+#ifndef FS_REFRESH_H
+#define FS_REFRESH_H
+
+#include "client/foreign.h"
+#include "fs/tree/tree.h"
+
+enum {
+    REFRESH_ALWAYS = 0,
+    REFRESH_LISTING_MS = 1000, /* A listing or a small file may be so old. */
+};
+
+/* Runs `then` when the subject is younger than `age_ms`: at once if it is. `name` is copied. After
+ * a wait the op fails with ESTALE if its inode is gone. It also fails if the cluster refuses, or
+ * does not answer within `timeo`; `.errors` then says why. */
+void node_op_refresh(struct node_op *op, enum foreign_subject subject, struct slice name,
+                     int64_t age_ms, void (*then)(struct node_op *op));
+
+/* Has the subject refreshed in the background if it is older than `age_ms`. */
+void tree_refresh_soon(struct tree *tree, enum foreign_subject subject, struct slice name,
+                       int64_t age_ms);
+
+/* Fails the op for a request to a foreign cluster. The reason names the brokers that do not answer.
+ */
+void node_op_fail_foreign(struct node_op *op, const struct client_target *target, enum error error,
+                          bool maybe_applied);
+
+#endif
