@@ -3,6 +3,7 @@
 #include "base/arena_join.h"
 #include "base/assertion.h"
 #include "foreign/cluster.h"
+#include "foreign/fetched.h"
 
 enum {
     EXCHANGE_ARENA_BYTES_MAX = 256 << 20,
@@ -193,6 +194,7 @@ void exchange_send(struct exchange *exchange, enum api_key key, int16_t version,
     sent->call.lane = exchange->lane;
     sent->call.body = body;
     sent->call.done = sent_ended;
+    sent->call.arrived = key == API_FETCH ? fetched_convert : NULL;
     sent->running = running;
     sent->answered = answered;
     sent->is_under_way = true;

@@ -1,10 +1,51 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The translations of requests about sizes and text. */
-#include "foreign/exchange.h"
+/* The translations of requests about sizes and text. A topicfs cluster answers them itself. */
+#include "foreign/text.h"
+
+#include "handle/broker.h"
+#include "wire/api_text_read.h"
+
+enum { LIST_OFFSETS_WITH_ISOLATION = 2 };
+
+static void error_translate(int16_t *code)
+{
+    if (fetched_error(*code) == ERROR_NOT_LEADER_OR_FOLLOWER)
+        *code = error_to_kafka(ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
+static void stat_answered(struct exchange *exchange, struct call *sent)
+{
+    struct text_stat_response *response = sent->response;
+    for (uint32_t i = 0; i < response->topics_count; i++) {
+        for (uint32_t k = 0; k < response->topics[i].partitions_count; k++)
+            error_translate(&response->topics[i].partitions[k].error_code);
+    }
+    error_translate(&response->error_code);
+    exchange_pass(exchange, sent);
+}
+
+static void read_answered(struct exchange *exchange, struct call *sent)
+{
+    error_translate(&((struct text_read_response *)sent->response)->error_code);
+    exchange_pass(exchange, sent);
+}
+
+static void text_start(struct exchange *exchange)
+{
+    const struct call *asked = exchange->asked;
+    enum api_key key = asked->api->key;
+    if (exchange->broker->foreign->has_text)
+        exchange_send(exchange, key, exchange_version(exchange, key, asked->version), asked->body,
+                      key == API_TEXT_STAT ? stat_answered : read_answered);
+    else if (key == API_TEXT_STAT)
+        text_stat_translate(exchange);
+    else
+        text_read_translate(exchange);
+}
 
 const struct translation text_translations[] = {
-    {.key = API_TEXT_STAT, .version_min = 0},
-    {.key = API_TEXT_READ, .version_min = 0},
-    {.key = API_LIST_OFFSETS, .version_min = 2},
+    {.key = API_TEXT_STAT, .start = text_start},
+    {.key = API_TEXT_READ, .start = text_start},
+    {.key = API_LIST_OFFSETS, .version_min = LIST_OFFSETS_WITH_ISOLATION},
     TRANSLATIONS_END,
 };

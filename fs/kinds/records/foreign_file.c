@@ -191,7 +191,7 @@ static void renewal_start(struct node_op *op, struct inode *inode, int64_t age_m
 
 void foreign_file_renew(struct node_op *op, void (*looked)(struct node_op *op))
 {
-    renewal_start(op, op->file->inode, 0, op->op.tree->options.write_timeout_ms, looked);
+    renewal_start(op, op->file->inode, 0, op->op.tree->options.answer_timeout_ms, looked);
 }
 
 void foreign_file_pin(struct tree *tree, struct open_file *file)
@@ -339,10 +339,9 @@ void foreign_file_getattr(struct node_op *op)
     struct tree *tree = op->op.tree;
     struct inode *inode = op->op.inode;
     bool is_followed;
-    int64_t wait_ms =
-        tree->options.counts_sizes ? tree->options.write_timeout_ms : PARTITION_STAT_WAIT_MS;
-    if (wait_ms > tree->options.write_timeout_ms)
-        wait_ms = tree->options.write_timeout_ms;
+    int64_t wait_ms = tree->options.answer_timeout_ms;
+    if (!tree->options.counts_sizes && wait_ms > PARTITION_STAT_WAIT_MS)
+        wait_ms = PARTITION_STAT_WAIT_MS;
     if (is_for_appender(op) || inode->class->follows)
         stat_end(op, ERROR_NONE);
     else if (!inode_hides_size(tree, inode))

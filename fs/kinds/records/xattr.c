@@ -170,7 +170,7 @@ void partition_getxattr(struct node_op *op)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         is_offset = is_offset || (rows[i].is_offset && strcmp(rows[i].name, op->name) == 0);
     if (is_offset)
-        node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, tree->options.write_timeout_ms,
+        node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, tree->options.answer_timeout_ms,
                      xattrs_looked);
     else if (op_look_of(op) != NULL)
         xattrs_looked(op);

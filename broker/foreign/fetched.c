@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sends a Fetch by the topic's id or name, and checks the shape of what comes back. */
+#include "foreign/fetched.h"
+
+#include "base/memory.h"
+#include "record/old_messages.h"
+
+enum {
+    FETCH_BY_NAME = 12,
+    FETCH_BY_ID = 13,
+    /* Converted records are not compressed. The reader fetches those behind this much again. */
+    CONVERTED_BYTES = 16 << 20,
+};
+
+typedef struct fetch_response_partition_data partition_data;
+
+/* ---- old messages ---- */
+
+static bool has_old_messages(const struct fetch_response *response)
+{
+    for (uint32_t i = 0; i < response->responses_count; i++) {
+        for (uint32_t k = 0; k < response->responses[i].partitions_count; k++) {
+            if (old_messages_found(response->responses[i].partitions[k].records.data))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Adds each partition's batches to `out`. Their slices keep only the size. */
+static void partitions_convert(struct fetch_response *response, struct text *out)
+{
+    struct codec_context codecs;
+    codec_context_init(&codecs);
+    for (uint32_t i = 0; i < response->responses_count; i++) {
+        for (uint32_t k = 0; k < response->responses[i].partitions_count; k++) {
+            partition_data *data = &response->responses[i].partitions[k];
+            size_t begin = out->size, room = begin < CONVERTED_BYTES ? CONVERTED_BYTES - begin : 0;
+            enum error error = old_messages_convert(data->records.data, room, &codecs, out);
+            if (error != ERROR_NONE)
+                data->error_code = error_to_kafka(error);
+            data->records = (struct records){.data = {.size = out->size - begin}};
+        }
+    }
+    codec_context_done(&codecs);
+}
+
+/* Readers hold the call's frame while they use its records, so the batches become the frame. */
+static bool frame_replace(struct call *call, struct slice batches)
+{
+    struct fetch_response *response = call->response;
+    struct buffer *frame = buffer_new(batches.size);
+    if (frame == NULL)
+        return false;
+    if (batches.size > 0)
+        memcpy(frame->data, batches.data, batches.size);
+    for (uint32_t i = 0; i < response->responses_count; i++) {
+        struct fetch_response_fetchable_topic_response *topic = &response->responses[i];
+        topic->topic =
+            topic->topic.size == 0 ? SLICE_EMPTY : arena_copy(&call->arena, topic->topic);
+        if (slice_is_null(topic->topic)) {
+            buffer_unref(frame);
+            return false;
+        }
+        for (uint32_t k = 0; k < topic->partitions_count; k++) {
+            topic->partitions[k].records.data.data = frame->data + frame->size;
+            frame->size += topic->partitions[k].records.data.size;
+        }
+    }
+    response->node_endpoints_count = 0; /* They point into the old frame. */
+    buffer_unref(call->frame);
+    call->frame = frame;
+    return true;
+}
+
+void fetched_convert(struct call *call)
+{
+    struct fetch_response *response = call->response;
+    struct text out = {0};
+    if (!has_old_messages(response))
+        return;
+    partitions_convert(response, &out);
+    if (out.failed || !frame_replace(call, slice_from(out.bytes, out.size))) {
+        response->error_code = error_to_kafka(ERROR_OUT_OF_MEMORY);
+        response->responses_count = 0;
+    }
+    text_done(&out);
+}
+
+/* ---- one partition ---- */
+
+void fetch_one_init(struct fetch_one *fetch, struct uuid topic_id, struct slice name,
+                    int32_t partition, int32_t max_bytes, bool read_uncommitted)
+{
+    fetch_request_init(&fetch->body);
+    fetch_request_fetch_topic_init(&fetch->topic);
+    fetch_request_fetch_partition_init(&fetch->partition);
+    fetch->partition.partition = partition;
+    fetch->partition.partition_max_bytes = max_bytes;
+    fetch->topic.topic = name;
+    fetch->topic.topic_id = topic_id;
+    fetch->topic.partitions = &fetch->partition;
+    fetch->topic.partitions_count = 1;
+    fetch->body.min_bytes = 1;
+    fetch->body.max_bytes = max_bytes;
+    fetch->body.isolation_level = !read_uncommitted;
+    fetch->body.topics = &fetch->topic;
+    fetch->body.topics_count = 1;
+}
+
+void fetch_one_send(struct exchange *exchange, struct fetch_one *fetch, int64_t offset,
+                    void (*answered)(struct exchange *exchange, struct call *sent))
+{
+    int16_t most = exchange_has_topic_ids(exchange) ? FETCH_BY_ID : FETCH_BY_NAME;
+    fetch->partition.fetch_offset = offset;
+    exchange_send(exchange, API_FETCH, exchange_version(exchange, API_FETCH, most), &fetch->body,
+                  answered);
+}
+
+enum error fetched_error(int16_t code)
+{
+    enum error error = error_from_kafka(code);
+    bool is_unknown = error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ||
+                      error == ERROR_UNKNOWN_TOPIC_ID || error == ERROR_INCONSISTENT_TOPIC_ID;
+    return is_unknown ? ERROR_NOT_LEADER_OR_FOLLOWER : error;
+}
+
+enum error fetch_one_data(const struct call *sent, const partition_data **ret_data)
+{
+    const struct fetch_request *body = sent->body;
+    const struct fetch_response *response = sent->response;
+    *ret_data = NULL;
+    if (response->error_code != 0)
+        return fetched_error(response->error_code);
+    if (response->responses_count == 0) /* A broker answers so while a quota is exceeded. */
+        return ERROR_REQUEST_TIMED_OUT;
+    if (response->responses_count != 1 || response->responses[0].partitions_count != 1)
+        return ERROR_NETWORK;
+    const partition_data *data = &response->responses[0].partitions[0];
+    if (data->partition_index != body->topics[0].partitions[0].partition)
+        return ERROR_NETWORK;
+    if (data->error_code != 0)
+        return fetched_error(data->error_code);
+    *ret_data = data;
+    return ERROR_NONE;
+}
+
+enum error fetched_batch_take(struct slice *bytes, struct batch_header *ret_header)
+{
+    if (bytes->size < BATCH_HEADER_BYTES)
+        return ERROR_NOT_FOUND;
+    if (batch_header_peek(bytes->data, bytes->size, ret_header) != ERROR_NONE ||
+        ret_header->base_offset < 0 || ret_header->base_offset > INT64_MAX / 2 ||
+        ret_header->last_offset_delta < 0 || ret_header->record_count < 0)
+        return ERROR_CORRUPT_MESSAGE;
+    if (ret_header->size > bytes->size)
+        return ERROR_NOT_FOUND;
+    *bytes = slice_from(bytes->data + ret_header->size, bytes->size - ret_header->size);
+    return ERROR_NONE;
+}

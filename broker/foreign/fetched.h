@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A Fetch of one partition for the text translations, and the batches of its response. Inside the
+ * monitor, except where said. */
+#ifndef BROKER_FOREIGN_FETCHED_H
+#define BROKER_FOREIGN_FETCHED_H
+
+#include "foreign/exchange.h"
+#include "record/batch.h"
+#include "wire/api_fetch.h"
+
+/* For call.arrived of every Fetch: its response then holds batches only, also where the broker sent
+ * messages of magic 0 or 1. A partition whose first message is damaged gets CORRUPT_MESSAGE.
+ * Outside the monitor. */
+void fetched_convert(struct call *call);
+
+/* It must not move after fetch_one_init, which sets it to ask without a wait. */
+struct fetch_one {
+    struct fetch_request body;
+    struct fetch_request_fetch_topic topic;
+    struct fetch_request_fetch_partition partition;
+};
+
+void fetch_one_init(struct fetch_one *fetch, struct uuid topic_id, struct slice name,
+                    int32_t partition, int32_t max_bytes, bool read_uncommitted);
+
+void fetch_one_send(struct exchange *exchange, struct fetch_one *fetch, int64_t offset,
+                    void (*answered)(struct exchange *exchange, struct call *sent));
+
+/* The partition's part of the response; NULL with an error. */
+enum error fetch_one_data(const struct call *sent,
+                          const struct fetch_response_partition_data **ret_data);
+
+/* A broker's code for a partition. A topic that it does not know may only have moved, so that is
+ * NOT_LEADER_OR_FOLLOWER: the catalog's next refresh tells. */
+enum error fetched_error(int16_t code);
+
+/* Takes the first batch off `bytes`. NOT_FOUND: there is no whole one. CORRUPT_MESSAGE, also for
+ * offsets that no log can have. The CRC is not checked. */
+enum error fetched_batch_take(struct slice *bytes, struct batch_header *ret_header);
+
+#endif

@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* TextStat and TextRead of a cluster that is not topicfs. A text position is an offset there.
+ *
+ *   TextStat -> ListOffsets, all at once [-> Fetch, to count records before the end]
+ *   TextRead -> Fetch [-> ListOffsets, if the offset is out of range -> Fetch at the start]
+ *
+ * Inside the monitor. */
+#ifndef BROKER_FOREIGN_TEXT_H
+#define BROKER_FOREIGN_TEXT_H
+
+#include "foreign/fetched.h"
+#include "wire/api_text_stat.h"
+
+/* As in text_stat.schema. */
+enum { PLACE_OFFSET, PLACE_BEFORE_END, PLACE_TIME, PLACE_COMMITTED };
+
+/* Values of a ListOffsets' timestamp, and its first version that has them all. */
+enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, OFFSET_NEWEST = -3, LIST_OFFSETS_NEWEST = 7 };
+
+/* As many as a node sends, and a reader takes. */
+enum { TEXT_HOLES_MAX = 4096 };
+
+/* Both are the `start` of a translation. */
+void text_stat_translate(struct exchange *exchange);
+void text_read_translate(struct exchange *exchange);
+
+/* Moves a place before the end back over markers, aborted records and compacted offsets, as far as
+ * one Fetch of LAST_BYTES_MAX reaches. Where it does not reach, the place stays and its `records`
+ * is -1. */
+struct last_records {
+    struct fetch_one fetch; /* The caller initialises it, and sets the next five. */
+    int64_t wanted;         /* Records. */
+    int64_t start;
+    int64_t end;
+    struct text_stat_response_place_answer *place;
+    void (*done)(struct exchange *exchange); /* Never from inside last_records_start. */
+    int32_t rounds;
+};
+
+enum { LAST_BYTES_MAX = 1 << 20, LAST_RECORDS_MAX = 10000 };
+
+void last_records_start(struct exchange *exchange, struct last_records *last);
+
+#endif
