@@ -72,6 +72,7 @@ static struct partition *replica_of(const struct producer_queue *queue)
 static enum error leader_find(const struct producer_queue *queue, struct client_route *ret_route)
 {
     const struct client_target target = client_to_leader(queue->key.topic_id, queue->key.partition);
+    client_target_provide(queue->producer->broker, &target);
     return client_target_find(queue->producer->broker, &target, ret_route);
 }
 
