@@ -97,7 +97,7 @@ static void connection_free(struct connection *connection)
     bool is_watched = connection->login != NULL && connection->login->is_watched;
     if (is_watched)
         monitor_enter(loop->net->monitor);
-    login_free(connection->login);
+    login_release(connection->login);
     if (is_watched)
         monitor_leave(loop->net->monitor);
     memory_free(connection);
@@ -509,7 +509,7 @@ void connection_open(struct io_loop *loop, struct accepted *accepted)
         uv_poll_init(&loop->uv, &connection->poll, accepted->descriptor) != 0) {
         if (connection != NULL) {
             tls_session_free(connection->tls);
-            login_free(connection->login);
+            login_release(connection->login);
         }
         memory_free(connection);
         accepted_refuse(accepted);

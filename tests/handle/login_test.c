@@ -33,7 +33,7 @@ static void visit_begin(struct visit *visit, struct broker_fixture *f)
 
 static void visit_end(struct visit *visit)
 {
-    login_free(visit->login);
+    login_release(visit->login);
 }
 
 static bool is_answered(void *context)

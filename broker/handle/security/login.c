@@ -25,7 +25,7 @@ bool login_admits(const struct login *login, int16_t api_key, int64_t now_ms)
     return login->state == LOGIN_NEEDED && needs_no_login(api_key);
 }
 
-void login_free(struct login *login)
+void login_release(struct login *login)
 {
     if (login == NULL)
         return;
@@ -163,7 +163,7 @@ enum error login_credential(struct request *request, enum sasl_mechanism mechani
     return error;
 }
 
-enum error login_finish(struct request *request, struct slice user, int64_t lasts_ms)
+enum error login_accept(struct request *request, struct slice user, int64_t lasts_ms)
 {
     struct login *login = request->login;
     struct broker *broker = request->broker;

@@ -61,7 +61,7 @@ bool login_admits(const struct login *login, int16_t api_key, int64_t now_ms);
 void logins_check(struct broker *broker, struct slice user);
 
 /* Accepts NULL. Inside the monitor if the login is_watched. */
-void login_free(struct login *login);
+void login_release(struct login *login);
 
 /* Whether the listener's configuration has the mechanism. */
 bool login_enabled(const struct config_set *config, const char *listener,
@@ -77,6 +77,6 @@ enum error login_credential(struct request *request, enum sasl_mechanism mechani
 
 /* The user has proved who he is, and the proof counts for `lasts_ms` at most: DONE, or
  * SASL_AUTHENTICATION_FAILED when another was before. */
-enum error login_finish(struct request *request, struct slice user, int64_t lasts_ms);
+enum error login_accept(struct request *request, struct slice user, int64_t lasts_ms);
 
 #endif

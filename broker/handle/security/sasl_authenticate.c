@@ -101,7 +101,7 @@ static void succeed(struct attempt *attempt, struct slice user, int64_t lasts_ms
 {
     struct request *request = attempt->request;
     struct sasl_authenticate_response *response = request->response;
-    if (login_finish(request, user, lasts_ms) != ERROR_NONE) {
+    if (login_accept(request, user, lasts_ms) != ERROR_NONE) {
         response->auth_bytes = SLICE_EMPTY;
         refuse(attempt, ERROR_SASL_AUTHENTICATION_FAILED, user);
         return;
