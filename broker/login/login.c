@@ -35,6 +35,8 @@ void login_free(struct login *login)
     if (login == NULL)
         return;
     tls_client_free(login->tls);
+    oauthbearer_free(login->oauthbearer);
+    kerberos_free(login->kerberos);
     login_properties_free(login);
     memory_free(login->directory);
     (void)pthread_mutex_destroy(&login->mutex);
@@ -44,15 +46,24 @@ void login_free(struct login *login)
 
 /* ---- the properties together ---- */
 
+enum error login_refuse_aws(struct failure *failure)
+{
+    return failure_because(
+        failure, ERROR_INVALID_CONFIG,
+        "AWS_MSK_IAM is a plugin of Java. Write sasl.mechanism=OAUTHBEARER and "
+        "sasl.oauthbearer.token.command=COMMAND, where COMMAND prints a token of "
+        "AWS's MSK IAM SASL signer: see LOGINS in topicfs-mount(1)");
+}
+
 static enum error mechanism_choose(struct login *login, struct failure *failure)
 {
     static const struct {
         const char *name;
         enum login_mechanism mechanism;
     } known[] = {
-        {"PLAIN", LOGIN_PLAIN},
-        {"SCRAM-SHA-256", LOGIN_SCRAM},
-        {"SCRAM-SHA-512", LOGIN_SCRAM},
+        {"PLAIN", LOGIN_PLAIN},         {"SCRAM-SHA-256", LOGIN_SCRAM},
+        {"SCRAM-SHA-512", LOGIN_SCRAM}, {"OAUTHBEARER", LOGIN_OAUTHBEARER},
+        {"GSSAPI", LOGIN_GSSAPI},
     };
     const char *name = login_value(login, "sasl.mechanism");
     name = name == NULL ? "GSSAPI" : name;
@@ -63,9 +74,11 @@ static enum error mechanism_choose(struct login *login, struct failure *failure)
         login->mechanism_name = known[i].name;
         return login_store(login, slice_of("sasl.mechanism"), slice_of(known[i].name), failure);
     }
+    if (strcasecmp(name, "AWS_MSK_IAM") == 0)
+        return login_refuse_aws(failure);
     return failure_because(failure, ERROR_INVALID_CONFIG,
-                           "sasl.mechanism=%.40s is not supported: use PLAIN, SCRAM-SHA-256 or "
-                           "SCRAM-SHA-512",
+                           "sasl.mechanism=%.40s is not supported: use PLAIN, SCRAM-SHA-256, "
+                           "SCRAM-SHA-512, OAUTHBEARER or GSSAPI",
                            name);
 }
 
@@ -89,7 +102,10 @@ static enum error sasl_prepare(struct login *login, struct failure *failure)
         error = jaas_login_apply(login, failure);
     if (error != ERROR_NONE)
         return error;
-    return password_check(login, failure);
+    if (login->mechanism == LOGIN_OAUTHBEARER)
+        return oauthbearer_prepare(login, failure);
+    return login->mechanism == LOGIN_GSSAPI ? kerberos_prepare(login, failure)
+                                            : password_check(login, failure);
 }
 
 /* Java would replace ${provider:...}. Sent as it is, it would be a wrong password. */

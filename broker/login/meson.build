@@ -1,13 +1,18 @@
 login_needs = [secure_dep, wire_dep, s3_dep, pcre2]
 login_library = static_library('login', files(
+    'command.c',
     'conversation.c',
     'jaas_login.c',
+    'kerberos.c',
     'keys.c',
     'login.c',
+    'oauthbearer.c',
     'properties.c',
     'sasl.c',
     'scram_client.c',
     'tls_client.c',
+    'token.c',
+    'token_endpoint.c',
 ),
     include_directories: root_include, dependencies: login_needs)
 login_dep = declare_dependency(link_with: login_library, include_directories: root_include, dependencies: login_needs)

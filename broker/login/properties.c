@@ -82,18 +82,12 @@ void login_properties_free(struct login *login)
     }
 }
 
-const char *login_raw_value(const struct login *login, const char *key)
+const char *login_value(const struct login *login, const char *key)
 {
     const struct login_property *property = property_find(login, slice_of(key));
     if (property == NULL)
         property = property_find(login, key_find(slice_of(key)).name);
-    return property == NULL ? NULL : property->value;
-}
-
-const char *login_value(const struct login *login, const char *key)
-{
-    const char *value = login_raw_value(login, key);
-    return value == NULL || value[0] == '\0' ? NULL : value;
+    return property == NULL || property->value[0] == '\0' ? NULL : property->value;
 }
 
 bool login_value_is(const struct login *login, const char *key, const char *value)

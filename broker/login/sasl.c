@@ -110,5 +110,14 @@ enum error sasl_log_in(struct sasl *sasl, const struct api_versions_response *ve
     if (response.error_code != 0)
         return handshake_refuse(sasl, &response);
     sasl->conversation->close_advice = "the login was not finished";
-    return sasl->login->mechanism == LOGIN_PLAIN ? plain_log_in(sasl) : scram_client_log_in(sasl);
+    switch (sasl->login->mechanism) {
+    case LOGIN_SCRAM:
+        return scram_client_log_in(sasl);
+    case LOGIN_OAUTHBEARER:
+        return oauthbearer_log_in(sasl);
+    case LOGIN_GSSAPI:
+        return kerberos_log_in(sasl);
+    default:
+        return plain_log_in(sasl);
+    }
 }

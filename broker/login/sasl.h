@@ -29,4 +29,12 @@ const char *sasl_quote(struct slice words, char *out, size_t size);
 
 enum error scram_client_log_in(struct sasl *sasl);
 
+/* These two set their member of the login, also when they fail. The next two accept NULL. */
+enum error oauthbearer_prepare(struct login *login, struct failure *failure);
+enum error kerberos_prepare(struct login *login, struct failure *failure);
+void oauthbearer_free(struct oauthbearer *oauth);
+void kerberos_free(struct kerberos *kerberos);
+enum error oauthbearer_log_in(struct sasl *sasl);
+enum error kerberos_log_in(struct sasl *sasl);
+
 #endif

@@ -27,6 +27,8 @@ struct login {
     struct tls_client *tls; /* NULL: no TLS. */
     enum login_mechanism mechanism;
     const char *mechanism_name;
+    struct oauthbearer *oauthbearer; /* These two are NULL with another mechanism. */
+    struct kerberos *kerberos;
     atomic_bool has_greeted; /* A broker has taken a request of this client. */
 
     pthread_mutex_t mutex; /* Guards the salted password. */
@@ -37,8 +39,6 @@ struct login {
 /* Replaces the value of a key that has its main name. Nothing is checked. */
 enum error login_store(struct login *login, struct slice key, struct slice value,
                        struct failure *failure);
-/* Also an empty value. */
-const char *login_raw_value(const struct login *login, const char *key);
 bool login_value_is(const struct login *login, const char *key, const char *value);
 void login_properties_free(struct login *login);
 
@@ -50,5 +50,8 @@ void secret_text_done(struct text *text);
 
 /* Copies the options of sasl.jaas.config to the properties that mean the same and are not set. */
 enum error jaas_login_apply(struct login *login, struct failure *failure);
+
+/* Says which lines replace Java's plugin for the IAM of AWS. Returns INVALID_CONFIG. */
+enum error login_refuse_aws(struct failure *failure);
 
 #endif

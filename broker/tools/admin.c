@@ -13,12 +13,12 @@ void admin_open(struct admin *admin, struct tool *tool)
     struct properties properties = properties_load(tool, "command-config", NULL);
     *admin = (struct admin){.tool = tool};
     admin->brokers = properties_brokers(&properties, &admin->broker_count);
-    admin->security = security_read(&properties);
+    admin->login = properties_login(&properties);
     admin->timeout_ms = properties_take_ms(&properties, "default.api.timeout.ms", 60000);
     admin->request_timeout_ms = properties_take_ms(&properties, "request.timeout.ms", 30000);
     admin->bootstrap = admin->other = (struct connection){
         .tool = tool,
-        .security = &admin->security,
+        .login = admin->login,
         .client_id = properties_take(&properties, "client.id", tool->name),
     };
 }
@@ -27,7 +27,7 @@ void admin_close(struct admin *admin)
 {
     connection_disconnect(&admin->bootstrap);
     connection_disconnect(&admin->other);
-    security_done(&admin->security);
+    login_free(admin->login);
 }
 
 void admin_pause(void)

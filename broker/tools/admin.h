@@ -19,7 +19,7 @@ enum {
 
 struct admin {
     struct tool *tool;
-    struct security security;
+    struct login *login;
     char **brokers;
     uint32_t broker_count, attempt;
     int64_t timeout_ms, request_timeout_ms;

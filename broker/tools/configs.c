@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* kafka-configs: the settings of topics, brokers and groups, and the SCRAM passwords of users. */
+#include "secure/credential.h"
 #include "tools/commands.h"
 
 #include "base/typed_text.h"

@@ -3,24 +3,19 @@
 #ifndef BROKER_TOOLS_CONNECTION_H
 #define BROKER_TOOLS_CONNECTION_H
 
+#include "login/conversation.h"
 #include "tools/properties.h"
-#include "wire/api.h"
-#include "wire/api_api_versions.h"
-
-#include <openssl/ssl.h>
 
 struct connection {
     /* Set by the caller. */
     struct tool *tool;
-    const struct security *security;
+    struct login *login;
     const char *client_id;
     const char *address; /* HOST:PORT. */
     int64_t deadline_ms; /* For every wait, by tool_now_ms. */
 
     bool is_open;
-    int descriptor;
-    SSL *tls;
-    int32_t correlation_id;
+    struct conversation conversation;
     const struct api_versions_response *versions;
     const char *problem; /* The reason of the last failure. */
 };
@@ -34,8 +29,5 @@ int16_t connection_version(const struct connection *connection, enum api_key key
 
 /* The decoded response, in the tool's arena. NULL: the connection has failed and is closed. */
 void *connection_call(struct connection *connection, enum api_key key, const void *request);
-
-/* For connection_connect: the SASL exchange. False as there. */
-bool connection_login(struct connection *connection);
 
 #endif

@@ -2,6 +2,8 @@
 /* Most keys have the same name in Java and in librdkafka. Stores and logins are translated. */
 #include "tools/console.h"
 
+#include "login/tls_client.h"
+
 #include <errno.h>
 #include <openssl/pem.h>
 #include <sys/mman.h>
@@ -41,26 +43,50 @@ static void put(const struct tool *tool, rd_kafka_conf_t *configuration, const c
 
 /* librdkafka 2.0 reads a whole chain only from a file. This one is in memory, and has no name.
  * The caller closes it once the client is made. */
-static FILE *store_put(struct tool *tool, rd_kafka_conf_t *configuration,
-                       const struct tls_store *store)
+static FILE *store_put(struct tool *tool, rd_kafka_conf_t *configuration, const struct login *login,
+                       bool wants_key)
 {
-    if (store->certificates == NULL)
+    const struct tls_store_settings settings = tls_client_store(login, wants_key);
+    struct tls_store store;
+    struct failure failure = {0};
+    if (!tls_store_is_set(&settings))
         return NULL;
+    enum error error = tls_store_read(&settings, wants_key, &store, &failure);
+    if (error != ERROR_NONE)
+        tool_fail(tool, "%s", failure.code != ERROR_NONE ? failure.where : error_text(error));
     FILE *file = fdopen(memfd_create("store", MFD_CLOEXEC), "w");
     bool is_written = file != NULL;
-    if (is_written && store->key != NULL)
-        is_written = PEM_write_PrivateKey(file, store->key, NULL, NULL, 0, NULL, NULL) == 1 &&
-                     PEM_write_X509(file, store->certificate) == 1;
-    for (int i = 0; is_written && i < sk_X509_num(store->certificates); i++)
-        is_written = PEM_write_X509(file, sk_X509_value(store->certificates, i)) == 1;
+    if (is_written && wants_key)
+        is_written = PEM_write_PrivateKey(file, store.key, NULL, NULL, 0, NULL, NULL) == 1 &&
+                     PEM_write_X509(file, store.certificate) == 1;
+    for (int i = 0; is_written && i < sk_X509_num(store.certificates); i++)
+        is_written = PEM_write_X509(file, sk_X509_value(store.certificates, i)) == 1;
     if (!is_written || fflush(file) != 0)
         tool_fail(tool, "a store cannot be copied: %s", strerror(errno));
+    tls_store_done(&store);
     const char *path = tool_format(tool, "/proc/self/fd/%d", fileno(file));
-    put(tool, configuration, store->key == NULL ? "ssl.ca.location" : "ssl.certificate.location",
-        path);
-    if (store->key != NULL)
+    put(tool, configuration, wants_key ? "ssl.certificate.location" : "ssl.ca.location", path);
+    if (wants_key)
         put(tool, configuration, "ssl.key.location", path);
     return file;
+}
+
+static void login_pass(struct tool *tool, rd_kafka_conf_t *configuration, const struct login *login)
+{
+    static const char *const keys[] = {"security.protocol", "ssl.endpoint.identification.algorithm",
+                                       "ssl.ca.location",   "ssl.ca.pem",
+                                       "ssl.crl.location",  "sasl.mechanism",
+                                       "sasl.username",     "sasl.password"};
+    const char *mechanism = login_value(login, "sasl.mechanism");
+    if (mechanism != NULL && strcmp(mechanism, "PLAIN") != 0 && strncmp(mechanism, "SCRAM", 5) != 0)
+        tool_fail(tool,
+                  "sasl.mechanism=%s is not supported for records: use PLAIN, SCRAM-SHA-256 or "
+                  "SCRAM-SHA-512",
+                  mechanism);
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        if (login_value(login, keys[i]) != NULL)
+            put(tool, configuration, keys[i], login_value(login, keys[i]));
+    }
 }
 
 static void others_put(struct properties *properties, rd_kafka_conf_t *configuration)
@@ -123,18 +149,11 @@ rd_kafka_t *console_open(struct properties *properties, rd_kafka_type_t type,
     for (uint32_t i = 1; i < count; i++)
         list = tool_format(tool, "%s,%s", list, brokers[i]);
     put(tool, configuration, "bootstrap.servers", list);
-    struct security security = security_read(properties);
-    put(tool, configuration, "security.protocol", security.protocol);
-    put(tool, configuration, "ssl.endpoint.identification.algorithm",
-        security.checks_name ? "https" : "none");
-    if (security.has_sasl) {
-        put(tool, configuration, "sasl.mechanism", sasl_mechanism_name(security.mechanism));
-        put(tool, configuration, "sasl.username", security.user);
-        put(tool, configuration, "sasl.password", security.password);
-    }
-    FILE *files[] = {store_put(tool, configuration, &security.keystore),
-                     store_put(tool, configuration, &security.truststore)};
-    security_done(&security);
+    struct login *login = properties_login(properties);
+    login_pass(tool, configuration, login);
+    FILE *files[] = {store_put(tool, configuration, login, true),
+                     store_put(tool, configuration, login, false)};
+    login_free(login);
     console_default(properties, "reconnect.backoff.max.ms", "1000");
     others_put(properties, configuration);
     rd_kafka_conf_set_opaque(configuration, tool);

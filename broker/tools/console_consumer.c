@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* kafka-console-consumer: prints records until a count, a timeout or a signal. */
+#include "secure/credential.h"
 #include "tools/commands.h"
 
 #include "tools/console.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The node's own readers do the work: of properties files, of JAAS texts and of stores. */
+/* The node's own reader of properties files does the work, and broker/login that of the login. */
 #include "tools/properties.h"
 
 #include "base/typed_text.h"
-#include "secure/jaas.h"
+#include "catalog/config.h"
 
 #include <errno.h>
 #include <strings.h>
@@ -147,111 +147,40 @@ char **properties_brokers(struct properties *properties, uint32_t *ret_count)
     return brokers;
 }
 
-/* ---- security ---- */
-
-static void store_read(struct properties *properties, bool wants_key, struct tls_store *ret_store)
+static void login_keys_put(struct properties *properties, const char *prefix, struct login *login)
 {
-    struct tool *tool = properties->tool;
-    const char *prefix = wants_key ? "ssl.keystore" : "ssl.truststore";
-    struct failure failure = {0};
-    struct tls_store_settings settings = {
-        .location =
-            properties_take_trimmed(properties, tool_format(tool, "%s.location", prefix), NULL),
-        .password =
-            properties_take_trimmed(properties, tool_format(tool, "%s.password", prefix), NULL),
-        .certificates = properties_take_trimmed(
-            properties,
-            wants_key ? "ssl.keystore.certificate.chain" : "ssl.truststore.certificates", NULL),
-        .key = wants_key ? properties_take_trimmed(properties, "ssl.keystore.key", NULL) : NULL,
-        .key_password = properties_take_trimmed(properties, "ssl.key.password", NULL),
-    };
-    (void)properties_take(properties, tool_format(tool, "%s.type", prefix), NULL); /* Bytes tell. */
-    if (!tls_store_is_set(&settings))
-        return;
-    enum error error = tls_store_read(&settings, wants_key, ret_store, &failure);
-    if (error != ERROR_NONE)
-        tool_fail(tool, "%s", failure.code != ERROR_NONE ? failure.where : error_text(error));
-}
-
-/* The section KafkaClient of the file that KAFKA_OPTS names to Java. NULL: there is none. */
-static const char *jaas_from_file(struct tool *tool)
-{
-    static const char flag[] = "-Djava.security.auth.login.config=";
-    const char *options = getenv("KAFKA_OPTS");
-    const char *path = options == NULL ? NULL : strstr(options, flag);
-    size_t size;
-    if (path == NULL)
-        return NULL;
-    path += strlen(flag);
-    path = tool_format(tool, "%.*s", (int)strcspn(path, " \t\n"), path);
-    const char *section = strstr(file_read(tool, path, &size), "KafkaClient");
-    section = section == NULL ? NULL : strchr(section, '{');
-    if (section == NULL)
-        return NULL;
-    const char *end = ++section;
-    for (bool is_quoted = false; *end != '\0' && (is_quoted || *end != '}'); end++) {
-        is_quoted ^= *end == '"';
-        end += *end == '\\' && end[1] != '\0';
+    for (struct property *each = properties->first; each != NULL; each = each->next) {
+        struct failure failure = {0};
+        if (strncmp(each->key, prefix, strlen(prefix)) != 0)
+            continue;
+        enum error error = login_put(login, each->key, each->value, &failure);
+        each->is_used = error == ERROR_NONE;
+        if (error != ERROR_NONE && error != ERROR_NOT_FOUND && error != ERROR_NOT_PERMITTED)
+            tool_fail(properties->tool, "%s", failure.where);
     }
-    return tool_format(tool, "%.*s", (int)(end - section), section);
+    properties_warn_unused(properties, prefix);
 }
 
-static const char *jaas_required(struct tool *tool, const char *jaas, const char *name)
-{
-    size_t size = strlen(jaas) + 1;
-    char *value = tool_allocate(tool, size, 1);
-    if (jaas_option(jaas, name, value, size) != ERROR_NONE)
-        tool_fail(tool, "sasl.jaas.config has no %s", name);
-    return value;
-}
-
-static void sasl_read(struct properties *properties, struct security *security)
+struct login *properties_login(struct properties *properties)
 {
     struct tool *tool = properties->tool;
     struct failure failure = {0};
-    const char *mechanism = properties_take_trimmed(properties, "sasl.mechanism", "GSSAPI");
-    if (!sasl_mechanism_find(slice_of(mechanism), &security->mechanism) ||
-        security->mechanism == SASL_OAUTHBEARER)
-        tool_fail(tool,
-                  "sasl.mechanism=%s is not supported: use PLAIN, SCRAM-SHA-256 or "
-                  "SCRAM-SHA-512",
-                  mechanism);
-    const char *jaas = properties_take_trimmed(properties, "sasl.jaas.config", NULL);
-    if (jaas == NULL && (jaas = jaas_from_file(tool)) == NULL)
-        tool_fail(tool, "security.protocol=%s needs sasl.jaas.config", security->protocol);
-    if (jaas_check(jaas, &failure) == JAAS_INVALID)
-        tool_fail(tool, "sasl.jaas.config: %s", failure.where);
-    security->user = jaas_required(tool, jaas, "username");
-    security->password = jaas_required(tool, jaas, "password");
-    properties_warn_unused(properties, "sasl.");
-}
-
-struct security security_read(struct properties *properties)
-{
     const char *protocol = properties_take_trimmed(properties, "security.protocol", "PLAINTEXT");
-    struct security security = {.protocol = protocol,
-                                .has_sasl = strncasecmp(protocol, "SASL_", 5) == 0};
-    const char *transport = protocol + (security.has_sasl ? 5 : 0);
-    security.has_tls = strcasecmp(transport, "SSL") == 0;
-    if (!security.has_tls && strcasecmp(transport, "PLAINTEXT") != 0)
-        tool_fail(properties->tool,
-                  "security.protocol=%s is none of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL",
-                  protocol);
-    if (security.has_sasl)
-        sasl_read(properties, &security);
-    if (security.has_tls) {
-        security.checks_name =
-            properties_take_trimmed(properties, "ssl.endpoint.identification.algorithm",
-                                    "https")[0] != '\0';
-        store_read(properties, true, &security.keystore);
-        store_read(properties, false, &security.truststore);
-        properties_warn_unused(properties, "ssl.");
+    const char *client_id = properties_has(properties, "client.id")
+                                ? property_find(properties, "client.id")->value
+                                : tool->name;
+    struct login *login = login_new();
+    if (login == NULL)
+        tool_fail(tool, "out of memory");
+    if (strcasestr(protocol, "SSL") != NULL)
+        login_keys_put(properties, "ssl.", login);
+    if (strcasestr(protocol, "SASL") != NULL) {
+        login_keys_put(properties, "sasl.", login);
+        login_keys_put(properties, "https.", login);
     }
-    return security;
-}
-
-void security_done(struct security *security)
-{
-    tls_store_done(&security->keystore);
-    tls_store_done(&security->truststore);
+    if (login_put(login, "security.protocol", protocol, &failure) != ERROR_NONE ||
+        login_put(login, "client.id", client_id, &failure) != ERROR_NONE ||
+        login_finish(login, &failure) != ERROR_NONE)
+        tool_fail(tool, "%s", failure.where);
+    return login;
 }

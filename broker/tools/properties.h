@@ -3,8 +3,7 @@
 #ifndef BROKER_TOOLS_PROPERTIES_H
 #define BROKER_TOOLS_PROPERTIES_H
 
-#include "secure/credential.h"
-#include "secure/tls_store.h"
+#include "login/login.h"
 #include "tools/tool.h"
 
 struct property {
@@ -35,17 +34,8 @@ int64_t properties_take_ms(struct properties *properties, const char *key, int64
  * they do not know, so files that several programs share have such keys. */
 void properties_warn_unused(struct properties *properties, const char *prefix);
 
-struct security {
-    const char *protocol;
-    bool has_tls, checks_name, has_sasl;
-    struct tls_store keystore, truststore; /* Zero-filled: none. */
-    enum sasl_mechanism mechanism;
-    const char *user, *password;
-};
-
-/* Reads security.protocol, the ssl. and sasl. keys, and the stores that they name. */
-struct security security_read(struct properties *properties);
-void security_done(struct security *security);
+/* The finished login of security.protocol and of the keys that it needs. The caller frees it. */
+struct login *properties_login(struct properties *properties);
 
 /* --bootstrap-server, else bootstrap.servers, as a list of HOST:PORT without listener names. */
 char **properties_brokers(struct properties *properties, uint32_t *ret_count);

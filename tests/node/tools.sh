@@ -141,7 +141,8 @@ echo "KafkaClient { $login };" > jaas.conf
 with security.protocol=SASL_SSL sasl.mechanism=PLAIN
 check_equal "a JAAS file in KAFKA_OPTS" early "$(KAFKA_OPTS="-Xmx1G -Djava.security.auth.login.config=jaas.conf" lists "$users")"
 with security.protocol=SASL_SSL
-check_error 'Kerberos' 'sasl.mechanism=GSSAPI is not supported' lists "$users"
+check_error 'a mechanism that the node lacks' 'does not take GSSAPI' lists "$users"
+check_error 'Kerberos for records' 'sasl.mechanism=GSSAPI is not supported' sends "$users" lost
 
 shows_renewed() {
     openssl s_client -connect "$users" -CAfile root.crt -verify_return_error -verify_hostname renewed < /dev/null > /dev/null 2>&1

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Asks an identity provider for a token, with the client's id and secret. */
+#include "base/base64.h"
+#include "base/json_document.h"
+#include "base/memory.h"
+#include "login/sasl.h"
+#include "login/token.h"
+#include "s3/exchange.h"
+#include "secure/tls_store.h"
+
+#include <ctype.h>
+#include <openssl/pem.h>
+#include <sys/stat.h>
+
+#define URL_KEY "sasl.oauthbearer.token.endpoint.url"
+
+enum { ANSWER_BYTES_MAX = 1 << 20, ADDRESS_BYTES_MAX = 64 << 10 };
+
+struct token_endpoint {
+    const struct login *login;
+    struct libraries libraries;
+    struct arena arena;
+    struct s3_address address;
+    struct text authorization, form;
+};
+
+static void encoded_add(struct text *text, const char *value, const char *kept)
+{
+    for (; *value != '\0'; value++) {
+        if (kept == NULL || isalnum((unsigned char)*value) || strchr(kept, *value) != NULL)
+            text_add_bytes(text, value, 1);
+        else
+            text_add(text, "%%%02X", (unsigned char)*value);
+    }
+}
+
+static bool request_make(struct token_endpoint *endpoint, const char *id, const char *secret)
+{
+    const struct login *login = endpoint->login;
+    const char *scope = login_value(login, "sasl.oauthbearer.scope");
+    const char *kept =
+        login_value_is(login, "sasl.oauthbearer.header.urlencode", "true") ? "-._*" : NULL;
+    struct text pair = {0};
+    (void)text_reserve(&pair, 3 * (strlen(id) + strlen(secret)) + 1);
+    encoded_add(&pair, id, kept);
+    text_add(&pair, ":");
+    encoded_add(&pair, secret, kept);
+    text_add(&endpoint->authorization, "Basic ");
+    char *room = text_room(&endpoint->authorization, BASE64_TEXT_BYTES(pair.size));
+    bool is_made = room != NULL && !pair.failed;
+    if (is_made)
+        endpoint->authorization.size += strlen(base64_encode(slice_of(pair.bytes), room));
+    secret_text_done(&pair);
+    text_add(&endpoint->form, "grant_type=client_credentials%s", scope == NULL ? "" : "&scope=");
+    /* librdkafka sends the scope as it is, so its users encode it, and append other fields. */
+    if (scope != NULL)
+        encoded_add(&endpoint->form, scope, login->has_java_properties ? "-._*" : "-._*%+&=:/");
+    return is_made && !endpoint->form.failed;
+}
+
+static enum error endpoint_prepare(struct token_endpoint *endpoint, struct failure *failure)
+{
+    const struct login *login = endpoint->login;
+    const char *id = login_value(login, "sasl.oauthbearer.client.id");
+    const char *secret = login_value(login, "sasl.oauthbearer.client.secret");
+    const char *grant = login_value(login, "sasl.oauthbearer.grant.type");
+    if (id == NULL || secret == NULL || (grant != NULL && strcmp(grant, "client_credentials") != 0))
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               URL_KEY
+                               " needs sasl.oauthbearer.client.id and "
+                               "sasl.oauthbearer.client.secret; for other grants than client "
+                               "credentials use sasl.oauthbearer.token.command");
+    enum error error =
+        s3_address_parse(login_value(login, URL_KEY), &endpoint->arena, &endpoint->address);
+    if (error == ERROR_INVALID_CONFIG)
+        return failure_because(failure, error, URL_KEY " must be https://HOST[:PORT]/PATH");
+    if (error != ERROR_NONE || !request_make(endpoint, id, secret))
+        return failure_at(failure, ERROR_OUT_OF_MEMORY, URL_KEY);
+    return libraries_load_curl("a token endpoint", &endpoint->libraries, failure);
+}
+
+enum error token_endpoint_new(const struct login *login, struct token_endpoint **ret_endpoint,
+                              struct failure *failure)
+{
+    struct token_endpoint *endpoint = memory_allocate(sizeof *endpoint);
+    if (endpoint == NULL)
+        return failure_at(failure, ERROR_OUT_OF_MEMORY, URL_KEY);
+    endpoint->login = login;
+    arena_init(&endpoint->arena, ADDRESS_BYTES_MAX);
+    enum error error = endpoint_prepare(endpoint, failure);
+    if (error == ERROR_NONE)
+        *ret_endpoint = endpoint;
+    else
+        token_endpoint_free(endpoint);
+    return error;
+}
+
+void token_endpoint_free(struct token_endpoint *endpoint)
+{
+    if (endpoint == NULL)
+        return;
+    secret_text_done(&endpoint->authorization);
+    text_done(&endpoint->form);
+    arena_done(&endpoint->arena);
+    memory_free(endpoint);
+}
+
+/* libcurl takes PEM, and Java's files name stores of any kind. */
+static enum error authorities_read(const struct tls_store_settings *settings, struct text *ret_pem,
+                                   struct failure *failure)
+{
+    struct tls_store store;
+    enum error error = tls_store_read(settings, false, &store, failure);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "https.ca.location");
+    BIO *pem = BIO_new(BIO_s_mem());
+    bool is_written = pem != NULL;
+    for (int i = 0; is_written && i < sk_X509_num(store.certificates); i++)
+        is_written = PEM_write_bio_X509(pem, sk_X509_value(store.certificates, i)) == 1;
+    if (is_written) {
+        char *bytes = NULL;
+        size_t size = (size_t)BIO_get_mem_data(pem, &bytes);
+        text_add_bytes(ret_pem, bytes, size);
+    }
+    BIO_free(pem);
+    tls_store_done(&store);
+    return is_written && !ret_pem->failed ? ERROR_NONE
+                                          : failure_at(failure, ERROR_OUT_OF_MEMORY, "TLS");
+}
+
+/* Only the code of RFC 6749, 5.2 is quoted: a description may repeat the secret. */
+static enum error status_refuse(const struct exchange *exchange, struct failure *failure)
+{
+    char code[48] = "", quoted[sizeof code];
+    struct arena arena;
+    struct json_document document;
+    arena_init(&arena, JOSE_ARENA_BYTES_MAX);
+    if (json_document_parse(exchange_body(exchange), JOSE_FLAGS, JOSE_DEPTH_MAX, &arena,
+                            &document) != ERROR_NONE ||
+        !json_text(json_object_get(document.root, "error"), code, sizeof code))
+        code[0] = '\0';
+    arena_done(&arena);
+    bool may_pass = exchange->status >= 500 || exchange->status == 408 || exchange->status == 429;
+    return failure_because(failure, may_pass ? ERROR_NETWORK : ERROR_SASL_AUTHENTICATION_FAILED,
+                           "%s answers with status %ld%s%s", exchange->address->host,
+                           exchange->status, code[0] == '\0' ? "" : ": ",
+                           sasl_quote(slice_of(code), quoted, sizeof quoted));
+}
+
+static enum error post(const struct token_endpoint *endpoint, struct channel *channel,
+                       struct conversation *conversation, struct text *ret_answer)
+{
+    int64_t ms = conversation->deadline_ms - conversation_now_ms();
+    struct exchange exchange = {
+        .method = "POST",
+        .address = &endpoint->address,
+        .target = endpoint->address.path,
+        .upload = slice_of(endpoint->form.bytes),
+        .bytes_max = ANSWER_BYTES_MAX,
+        .stall_ms = ms < 1 ? 1 : ms,
+        .limit_ms = ms < 1 ? 1 : ms,
+    };
+    exchange_add_header(&exchange, "Authorization", endpoint->authorization.bytes);
+    exchange_add_header(&exchange, "Content-Type", "application/x-www-form-urlencoded");
+    exchange_add_header(&exchange, "Accept", "application/json");
+    channel->handle = endpoint->libraries.easy_init();
+    if (channel->handle == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    enum error error = exchange_run(channel, &exchange, conversation->failure);
+    endpoint->libraries.easy_cleanup(channel->handle);
+    if (error != ERROR_NONE)
+        return error;
+    if (exchange.status / 100 == 2)
+        text_add_bytes(ret_answer, exchange.body->data, exchange.body->size);
+    else
+        error = status_refuse(&exchange, conversation->failure);
+    secret_wipe(exchange.body->data, exchange.body->size);
+    buffer_unref(exchange.body);
+    return ret_answer->failed ? ERROR_OUT_OF_MEMORY : error;
+}
+
+enum error token_endpoint_ask(struct token_endpoint *endpoint, struct conversation *conversation,
+                              struct text *ret_answer)
+{
+    const struct login *login = endpoint->login;
+    struct tls_store_settings store = {
+        .location = login_value_is(login, "https.ca.location", "probe")
+                        ? NULL
+                        : login_value(login, "https.ca.location"),
+        .password = login_value(login, "https.ca.password"),
+        .certificates = login_value(login, "https.ca.pem"),
+    };
+    const struct s3_settings directory = {.ca_directory = store.location};
+    struct channel_tls tls = {.hint = "https.ca.location"};
+    struct channel channel = {.libraries = &endpoint->libraries, .tls = &tls};
+    struct stat status;
+    enum error error = ERROR_NONE;
+    if (store.location != NULL && stat(store.location, &status) == 0 && S_ISDIR(status.st_mode))
+        channel = (struct channel){.libraries = &endpoint->libraries, .settings = &directory};
+    else if (tls_store_is_set(&store))
+        error = authorities_read(&store, &tls.authorities, conversation->failure);
+    if (error == ERROR_NONE)
+        error = post(endpoint, &channel, conversation, ret_answer);
+    text_done(&tls.authorities);
+    if (error != ERROR_NOT_PERMITTED || channel.tls != NULL)
+        return error;
+    *conversation->failure = (struct failure){0}; /* Its words name a key of the backup. */
+    return failure_because(conversation->failure, error,
+                           "no authority in https.ca.location vouches for %s",
+                           endpoint->address.host);
+}
