@@ -86,6 +86,7 @@ struct foreign {
     bool has_text;
     /* Transactional ids are this and a number. No other mount has the same. */
     const char *transactional_prefix;
+    struct client_lane *lanes; /* Those that are taken, by number: client/afar.h. */
 };
 
 #endif

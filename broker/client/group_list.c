@@ -115,6 +115,13 @@ static enum error listing_error(struct client_request *request)
     return error_from_kafka(response->error_code);
 }
 
+/* Kafka drops a broker that is away from its metadata, and gives its groups to others. */
+static bool broker_should_retry(struct client_request *request, enum error error)
+{
+    return error_is_retriable(error) &&
+           catalog_node_find(request->broker->catalog, request->target.node_id) != NULL;
+}
+
 static void node_request(struct client_group_list *list, int32_t node_id)
 {
     list_for_each(link, &list->gather.requests)
@@ -131,13 +138,51 @@ static void node_request(struct client_group_list *list, int32_t node_id)
     request->target = client_to_node(node_id);
     request->channel = CALL_READ;
     request->error_of = listing_error;
+    if (request->broker->foreign != NULL)
+        request->should_retry = broker_should_retry;
     client_gather_send(request, list->timeout_ms);
+}
+
+struct brokers_visit {
+    struct client_group_list *list;
+    bool sends;
+    int64_t sum;
+};
+
+static void broker_visit(void *context, const struct catalog_node *node)
+{
+    struct brokers_visit *visit = context;
+    visit->sum += (int64_t)node->id + 1;
+    if (visit->sends)
+        node_request(visit->list, node->id);
+}
+
+/* A client may lack the right to describe __consumer_offsets, so it asks every broker. */
+static int64_t brokers_visit(struct client_group_list *list, bool sends)
+{
+    struct brokers_visit visit = {list, sends, 0};
+    catalog_node_each(list->gather.broker->catalog, broker_visit, &visit);
+    return visit.sum;
+}
+
+/* NONE if a broker has answered. */
+static enum error brokers_error(const struct client_group_list *list)
+{
+    enum error error = ERROR_COORDINATOR_NOT_AVAILABLE;
+    list_for_each(link, &list->gather.requests)
+    {
+        if (error != ERROR_NONE)
+            error = container_of(link, struct client_request, link)->error;
+    }
+    return error;
 }
 
 /* Sends a request to each coordinator if `sends`. The result changes with every election. */
 static int64_t coordinators_visit(struct client_group_list *list, bool sends)
 {
     const struct broker *broker = list->gather.broker;
+    if (broker->foreign != NULL)
+        return brokers_visit(list, sends);
     const struct catalog_topic *topic =
         catalog_topic_find(broker->catalog, slice_of("__consumer_offsets"));
     int64_t epochs = 0;
@@ -168,6 +213,8 @@ static void all_ended(struct client_gather *gather)
         client_gather_wait(gather, all_ended);
         return;
     }
+    if (list->error == ERROR_NONE && gather->broker->foreign != NULL)
+        list->error = brokers_error(list);
     if (list->error == ERROR_NONE)
         list->error = answers_merge(list);
     list->done(list->context);
@@ -181,6 +228,13 @@ void client_group_list_start(struct client_group_list *list, struct broker *brok
     list->timeout_ms = timeout_ms;
     list->epochs = coordinators_visit(list, true);
     client_gather_wait(&list->gather, all_ended);
+}
+
+bool client_group_list_has(const struct client_group_list *list, struct slice id)
+{
+    struct client_group wanted = {.id = id};
+    return list->count > 0 &&
+           bsearch(&wanted, list->groups, list->count, sizeof wanted, compare_groups) != NULL;
 }
 
 void client_group_list_cancel(struct client_group_list *list)

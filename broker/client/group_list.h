@@ -23,7 +23,9 @@ struct client_group_list {
     void *context;
 
     /* Results, valid until client_group_list_done. */
-    enum error error;            /* OUT_OF_MEMORY, INTERRUPTED. Missing nodes are no error. */
+    /* OUT_OF_MEMORY, INTERRUPTED. Missing nodes are no error, unless no broker of a foreign cluster
+     * has answered. */
+    enum error error;
     struct client_group *groups; /* Sorted by id, each once. */
     uint32_t count;
     uint32_t leaderless; /* Partitions of __consumer_offsets whose groups nobody coordinates. */
@@ -39,6 +41,8 @@ struct client_group_list {
  * a node, and once more if coordinators move meanwhile. */
 void client_group_list_start(struct client_group_list *list, struct broker *broker,
                              struct slice user, int64_t timeout_ms);
+
+bool client_group_list_has(const struct client_group_list *list, struct slice id);
 
 /* These two accept a zeroed struct. */
 void client_group_list_cancel(struct client_group_list *list);

@@ -42,7 +42,8 @@ static enum error describe_error(struct client_request *request)
     if (error != ERROR_GROUP_ID_NOT_FOUND)
         return error;
     while (++type < GROUP_TYPE_COUNT) {
-        if (broker_serves_groups(request->broker, type) &&
+        /* A foreign coordinator says by itself which types it serves. */
+        if ((request->broker->foreign != NULL || broker_serves_groups(request->broker, type)) &&
             handle_supports(client_describe_apis[type].key))
             return describe_as(request, type);
     }
@@ -125,8 +126,9 @@ bool client_group_offsets_fill(struct client_request *request, struct slice grou
 
 bool client_share_state_exists(const struct broker *broker)
 {
-    return broker_serves_groups(broker, GROUP_SHARE) &&
-           catalog_topic_find(broker->catalog, slice_of("__share_group_state")) != NULL;
+    return broker->foreign != NULL ||
+           (broker_serves_groups(broker, GROUP_SHARE) &&
+            catalog_topic_find(broker->catalog, slice_of("__share_group_state")) != NULL);
 }
 
 const int64_t *client_group_share_lags(const struct client_request *request)

@@ -20,7 +20,6 @@ enum {
     REBALANCE_TIMEOUT_MS = 60000,
     JOIN_WAIT_MS = 360000, /* Members in Java may take 5 minutes to join. */
     SYNC_WAIT_MS = 60000,
-    ANSWER_WAIT_MS = 3000,
     ASSIGNMENT_VERSION_MAX = 3,
 };
 
@@ -65,7 +64,10 @@ static void *request_make(struct client_member *member, struct client_request *r
         return NULL;
     request->context = member;
     request->target = client_to_group(member->group);
-    request->channel = CALL_READ; /* Some wait for other members. */
+    /* Some wait for other members. From afar those have a lane, and the others must not queue up
+     * behind records. */
+    request->channel = member->broker->foreign == NULL ? CALL_READ : CALL_CONTROL;
+    request->lane = member->lane.number;
     request->program = slice_of("a file of the mount");
     request->error_of = response_error;
     request->should_retry = client_retry_patiently;
@@ -101,12 +103,60 @@ static void go_on_after_error(struct client_member *member, enum error error)
         member->assigned_generation = -1;
         member->has_former_id = false;
     }
+    client_lane_give(member->broker, &member->lane);
     if (member->is_ending)
         leave(member);
     else if (client_member_is_outdated(error) || error == ERROR_MEMBER_ID_REQUIRED)
         join(member);
     else
         member->failed(member, error);
+}
+
+/* ---- topics ---- */
+
+static uint32_t partitions_known(const struct client_member *member, struct slice topic)
+{
+    const struct catalog_topic *known = catalog_topic_find(member->broker->catalog, topic);
+    return known == NULL ? 0 : known->partition_count;
+}
+
+static uint32_t partitions_lead(void *context, struct slice topic)
+{
+    struct client_member *member = context;
+    text_add_bytes(&member->led_topics, topic.data, topic.size);
+    text_add_bytes(&member->led_topics, "", 1);
+    member->led_partitions += partitions_known(member, topic);
+    return partitions_known(member, topic);
+}
+
+/* In the classic protocol only the leader starts a rebalance for new partitions. A mirrored catalog
+ * may also have lacked a topic of another member. */
+static bool led_topics_have_grown(const struct client_member *member)
+{
+    const struct text *topics = &member->led_topics;
+    uint64_t count = 0;
+    for (size_t at = 0; at < topics->size; at += strlen(topics->bytes + at) + 1)
+        count += partitions_known(member, slice_of(topics->bytes + at));
+    return count > member->led_partitions;
+}
+
+static void topics_refresh(struct client_member *member)
+{
+    bool leads_others = member->led_topics.size > member->topic.size + 1;
+    client_upkeep(member->broker, &member->upkeep_ms, leads_others ? FOREIGN_TOPICS : FOREIGN_TOPIC,
+                  leads_others ? SLICE_NULL : member->topic);
+}
+
+/* The leader has seen new partitions that the mirrored catalog lacks. */
+static bool is_ahead_of_mirror(const struct client_member *member, const int32_t *partitions,
+                               uint32_t count)
+{
+    uint32_t known = member->broker->foreign == NULL ? 0 : partitions_known(member, member->topic);
+    for (uint32_t i = 0; known > 0 && i < count; i++) {
+        if (partitions[i] >= (int64_t)known)
+            return true;
+    }
+    return false;
 }
 
 /* ---- SyncGroup ---- */
@@ -130,6 +180,10 @@ static void assignment_take(struct client_member *member, struct slice bytes, st
         partitions = assignment.assigned_partitions[i].partitions;
         count = assignment.assigned_partitions[i].partitions_count;
     }
+    if (is_ahead_of_mirror(member, partitions, count)) {
+        member->generation = -1; /* It joins again after the refresh. */
+        return;
+    }
     int32_t before = member->assigned_generation;
     /* In a consumer group the generation is an epoch, which may rise by more than one. There a
      * partition goes to another member only through a JoinGroup of this one. */
@@ -148,19 +202,17 @@ static void synced(struct client_request *request)
     const struct sync_group_response *response = request->response;
     enum error error = request->error;
     bool is_assigned = error == ERROR_NONE && !member->is_ending;
-    if (is_assigned)
+    if (is_assigned) {
+        client_lane_give(member->broker, &member->lane);
+        member->upkeep_ms = 0;
+        topics_refresh(member);
         assignment_take(member, response->assignment, &request->arena);
+    }
     client_request_done(request);
     if (is_assigned)
         go_on_after(member, HEARTBEAT_MS);
     else
         go_on_after_error(member, error);
-}
-
-static uint32_t partitions_of(void *context, struct slice topic)
-{
-    const struct catalog_topic *known = catalog_topic_find(context, topic);
-    return known == NULL ? 0 : known->partition_count;
 }
 
 /* The group's leader assigns the partitions of all members. False: out of memory. */
@@ -181,7 +233,8 @@ static bool assign(struct client_member *member, const struct join_group_respons
         if (slice_is_null(members[i].id))
             return false;
     }
-    if (assign_range(members, count, partitions_of, member->broker->catalog, arena) != ERROR_NONE)
+    if (assign_range(members, count, partitions_lead, member, arena) != ERROR_NONE ||
+        member->led_topics.failed)
         return false;
     for (uint32_t i = 0; i < count; i++) {
         body->assignments[i].member_id = members[i].id;
@@ -243,10 +296,28 @@ static void joined(struct client_request *request)
         go_on_after_error(member, error);
 }
 
+/* A member without an id is not counted: a share group refuses any number of those at once. */
+static bool lane_take(struct client_member *member)
+{
+    client_lane_give(member->broker, &member->lane);
+    bool has_id = member->member_id.size > 0;
+    if (has_id && client_lanes_count(member->broker, member->group) >= MEMBERS_AFAR_MAX)
+        return false;
+    client_lane_take(member->broker, &member->lane);
+    member->lane.group = has_id ? member->group : SLICE_NULL;
+    return true;
+}
+
 static void join(struct client_member *member)
 {
     struct client_request *request = &member->join;
     member->generation = -1;
+    text_done(&member->led_topics);
+    member->led_partitions = 0;
+    if (!lane_take(member)) {
+        member->failed(member, ERROR_TOO_MANY_OPEN_FILES);
+        return;
+    }
     struct join_group_request *body =
         request_make(member, request, API_JOIN_GROUP, JOIN_GROUP_VERSION);
     struct join_group_request_protocol *protocol =
@@ -283,10 +354,14 @@ static void heartbeat_answered(struct client_request *request)
     struct client_member *member = request->context;
     enum error error = request->error;
     client_request_done(request);
-    if (error == ERROR_NONE && !member->is_ending)
-        go_on_after(member, HEARTBEAT_MS);
-    else
+    if (error != ERROR_NONE || member->is_ending) {
         go_on_after_error(member, error);
+    } else if (led_topics_have_grown(member)) {
+        join(member);
+    } else {
+        topics_refresh(member);
+        go_on_after(member, HEARTBEAT_MS);
+    }
 }
 
 static void heartbeat(struct client_member *member)
@@ -300,7 +375,7 @@ static void heartbeat(struct client_member *member)
     body->group_id = member->group;
     body->generation_id = member->generation;
     body->member_id = member->member_id;
-    request_send(&member->request, ANSWER_WAIT_MS, heartbeat_answered);
+    request_send(&member->request, client_answer_wait_ms(member->broker), heartbeat_answered);
 }
 
 void client_member_doubt(struct client_member *member)
@@ -324,6 +399,8 @@ static void leave(struct client_member *member)
 {
     struct client_request *request = &member->request;
     struct leave_group_request *body = NULL;
+    client_lane_give(member->broker, &member->lane);
+    text_done(&member->led_topics);
     if (member->leaves && member->member_id.size > 0)
         body = request_make(member, request, API_LEAVE_GROUP, LEAVE_GROUP_VERSION);
     struct leave_group_request_member_identity *self =
@@ -339,7 +416,7 @@ static void leave(struct client_member *member)
     body->members = self;
     body->members_count = 1;
     request->should_retry = client_never_retry;
-    request_send(request, ANSWER_WAIT_MS, left);
+    request_send(request, client_answer_wait_ms(member->broker), left);
 }
 
 void client_member_end(struct client_member *member, bool leaves)

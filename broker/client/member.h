@@ -10,9 +10,15 @@
 #ifndef BROKER_CLIENT_MEMBER_H
 #define BROKER_CLIENT_MEMBER_H
 
+#include "client/afar.h"
 #include "client/request.h"
 
-enum { MEMBER_ID_BYTES_MAX = 512 };
+enum {
+    MEMBER_ID_BYTES_MAX = 512,
+    /* Of one group of a foreign cluster. A rebalance needs a connection for each at the same time,
+     * so a further one fails with TOO_MANY_OPEN_FILES. */
+    MEMBERS_AFAR_MAX = 100,
+};
 
 struct client_member {
     /* Set before client_member_start; the rest is zeroed. The slices are borrowed. */
@@ -44,6 +50,11 @@ struct client_member {
     struct client_request join;    /* SyncGroup is made from its response. */
     struct client_request request; /* SyncGroup, Heartbeat or LeaveGroup. */
     struct timer timer;            /* The next heartbeat. */
+    struct client_lane lane;       /* From JoinGroup to the answer to SyncGroup. */
+    /* If it has assigned this generation: the topics, each with a NUL, and their partitions. */
+    struct text led_topics;
+    uint64_t led_partitions;
+    int64_t upkeep_ms; /* See client_upkeep. */
 };
 
 /* It knows its partitions in the current generation. */

@@ -1,5 +1,6 @@
 client_library = static_library('client', files(
     'aborted.c',
+    'afar.c',
     'assignor.c',
     'audit_log.c',
     'consumer.c',

@@ -274,6 +274,7 @@ static void call_send(struct client_request *request, int64_t limit_ms)
     call_init(&attempt->call, broker->caller, request->api, request->route.node_id,
               request->channel, limit_ms);
     attempt->call.version = request->version;
+    attempt->call.lane = request->lane;
     attempt->call.user = request->user;
     attempt->call.body = request->body;
     attempt->call.done = call_answered;

@@ -12,6 +12,7 @@ enum {
     ONE_LEADER_WAIT_MS = 500,
     ROUND_WAIT_MS = 150, /* With several leaders: for a round of all. */
     WAIT_MIN_MS = 10,
+    HOLDING_WAIT_MS = 100,
     MISSES_MAX = 8,
 };
 
@@ -115,6 +116,8 @@ static void fetched(struct client_request *request)
         fetch_end(share, error);
         return;
     }
+    if (share->broker->foreign != NULL)
+        share->state->told_lock_ms = response->acquisition_lock_timeout_ms;
     const struct share_fetch_request *body = request->body;
     uint32_t count = response->responses_count == 1 ? response->responses->partitions_count : 0;
     bool must_decode = false;
@@ -257,6 +260,10 @@ static void fetch_in_turn(struct client_share *share, uint32_t count)
     int32_t wait_ms = leaders == 1 ? ONE_LEADER_WAIT_MS : ROUND_WAIT_MS / (int32_t)leaders;
     if (wait_ms < WAIT_MIN_MS)
         wait_ms = WAIT_MIN_MS;
+    /* A lane is answered in order, so the next acknowledgement waits as long as this fetch. */
+    if (share->state->lane.number != 0 && !list_empty(&share->state->deliveries) &&
+        wait_ms > HOLDING_WAIT_MS)
+        wait_ms = HOLDING_WAIT_MS;
     next->last_turn = ++fetching->turns;
     (void)fetch_send(next, -1, count,
                      leaders == 1 || fetching->empty_runs >= leaders ? wait_ms : 0);

@@ -57,6 +57,10 @@ static void heartbeat_send(struct client_share *share, int32_t epoch)
         membership->may_be_one = true;
     }
     membership->was_asked = share->state->wanted > 0;
+    if (request->lane != 0) { /* It must not wait behind a fetch. */
+        request->lane = 0;
+        request->channel = CALL_CONTROL;
+    }
     request->target = client_to_group(share->group);
     request->error_of = heartbeat_error;
     request->done = heartbeat_answered;

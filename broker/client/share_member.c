@@ -60,8 +60,9 @@ void *share_request_make(struct client_share *share, struct client_request *requ
     }
     request->context = share;
     request->channel = CALL_READ;
+    request->lane = share->state->lane.number;
     request->program = slice_of("a file of the mount");
-    request->attempt_ms = SHARE_ANSWER_WAIT_MS;
+    request->attempt_ms = client_answer_wait_ms(share->broker);
     request->should_retry = client_never_retry;
     return request->body;
 }
@@ -216,12 +217,26 @@ static void finish(struct client_share *share)
     list_remove(&state->task.link);
     executor_timer_stop(share->broker->executor, &state->timer);
     catalog_unwatch(share->broker->catalog, &state->watcher);
+    client_lane_give(share->broker, &state->lane);
     for (size_t i = 0; i < SHARE_RUNS; i++)
         share_run_clear(&state->fetching.runs[i]);
     memory_free(state);
     share->state = NULL;
     share->member_id = SLICE_EMPTY;
     share->ended(share);
+}
+
+/* The user may lack the right to read the group's settings, so a leader's word on locks counts. */
+static void settings_update(struct client_share *share)
+{
+    struct share_member_state *state = share->state;
+    struct broker *broker = share->broker;
+    client_upkeep(broker, &state->topic_upkeep_ms, FOREIGN_TOPIC, share->topic);
+    client_upkeep(broker, &state->settings_upkeep_ms, FOREIGN_GROUP_CONFIG, share->group);
+    (void)share_is_due(share, state->topic_upkeep_ms);
+    broker_share_settings(broker, share->group, &state->settings);
+    if (state->told_lock_ms > 0)
+        state->settings.lock_duration_ms = state->told_lock_ms;
 }
 
 static void turn(struct task *task)
@@ -231,7 +246,7 @@ static void turn(struct task *task)
     list_init(&task->link);
     state->now_ms = share_now_ms(share);
     state->next_ms = INT64_MAX;
-    broker_share_settings(share->broker, share->group, &state->settings);
+    settings_update(share);
     if (catalog_topic_find_id(share->broker->catalog, &share->topic_id) == NULL &&
         share->error == ERROR_NONE)
         share->error = ERROR_STALE;
@@ -242,6 +257,8 @@ static void turn(struct task *task)
     if (state->spare_count > 0 && !state->is_ending && share->error == ERROR_NONE)
         share->arrived(share);
     deliveries_check(share);
+    if (state->lane.number != 0) /* Acknowledgements would wait behind the fetch there. */
+        share_peers_go_on(share);
     share_fetch_go_on(share);
     share_peers_go_on(share);
     bool is_over = state->is_ending && list_empty(&state->deliveries);
@@ -279,6 +296,7 @@ enum error client_share_start(struct client_share *share, struct slice former_id
     }
     share->member_id = slice_of(state->id_bytes);
     state->share = share;
+    client_lane_take(share->broker, &state->lane);
     list_init(&state->deliveries);
     list_init(&state->peers);
     list_init(&state->task.link);

@@ -6,6 +6,7 @@
 #ifndef BROKER_CLIENT_SHARE_STATE_H
 #define BROKER_CLIENT_SHARE_STATE_H
 
+#include "client/afar.h"
 #include "client/share_member.h"
 #include "handle/broker.h"
 #include "share/settings.h"
@@ -14,7 +15,6 @@
 enum {
     SHARE_VERSION =
         2, /* The version of ShareFetch and ShareAcknowledge: the first with renewals. */
-    SHARE_ANSWER_WAIT_MS = 3000,
     SHARE_ID_BYTES_MAX = 36,
     SHARE_RUNS = 8,
 };
@@ -84,6 +84,9 @@ struct share_member_state {
     uint32_t wanted;
     uint32_t spare_count;           /* Deliveries that wait for client_share_take. */
     struct share_settings settings; /* The group's, as of this turn. */
+    int32_t told_lock_ms; /* The duration of locks, as a foreign leader has last told it; or 0. */
+    struct client_lane lane; /* Kafka ends a session when its connection is closed. */
+    int64_t topic_upkeep_ms, settings_upkeep_ms; /* See client_upkeep. */
     struct share_membership membership;
     struct share_fetching fetching;
     struct task task;

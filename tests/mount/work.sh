@@ -71,9 +71,14 @@ wait "${workers[@]}" $consumer 2> /dev/null
 check 'they have left' wait_for 20 members 1
 check_equal 'none is missing' '' "$( (done_jobs; for p in 0 1 2 3; do seq -f "$p-%g" 500; done) | sort | uniq -u)"
 
-cat $next > /dev/null 2> "$TEST_DIR/stale" &
+cat $next > "$TEST_DIR/last" 2> "$TEST_DIR/stale" &
 reader=$!
 check 'somebody waits for more' wait_for 20 members 2
+has_partitions() { ! cut -f 6 .groups/w/.lag | grep -qx -- -; }
+wait_for 20 has_partitions
+touch many/4
+echo late >> many/4
+check 'and reads a partition that is added' wait_for 20 grep -qx late "$TEST_DIR/last"
 check 'a topic that is deleted' rmdir many
 wait $reader
 check 'ends its readers' grep -q 'Stale file handle' "$TEST_DIR/stale"

@@ -11,6 +11,7 @@ void worker_release(struct worker *worker)
     struct tree *tree = worker->tree;
     if (--worker->holds > 0)
         return;
+    executor_timer_stop(tree_executor(tree), &worker->waits_timer);
     text_done(&worker->notes);
     memory_free(worker->names);
     inode_unref(&tree->inodes, worker->inode, 1);

@@ -3,9 +3,10 @@
  * request runs at a time, and the next commit carries all that was confirmed meanwhile. */
 #include "client/groups.h"
 #include "fs/kinds/work/worker_state.h"
+#include "handle/broker.h"
 #include "wire/api_offset_commit.h"
 
-enum { OFFSET_COMMIT_VERSION = 9, ANSWER_WAIT_MS = 3000 };
+enum { OFFSET_COMMIT_VERSION = 9 };
 
 static struct worker *worker_of(struct client_request *request)
 {
@@ -39,8 +40,33 @@ void worker_waits_check(struct worker *worker, const struct assigned *lost)
     }
 }
 
+/* The worker goes on trying to store the outcome. */
+static void waits_expire(struct timer *timer)
+{
+    struct worker *worker = container_of(timer, struct worker, waits_timer);
+    struct executor *executor = tree_executor(worker->tree);
+    int64_t now_ms = executor_monotonic_ms(executor);
+    while (!list_empty(&worker->commit_waits)) {
+        struct commit_wait *wait =
+            container_of(worker->commit_waits.next, struct commit_wait, link);
+        if (wait->until_ms > now_ms) {
+            executor_timer_start(executor, timer, wait->until_ms - now_ms);
+            return;
+        }
+        list_remove(&wait->link);
+        wait->done(wait, ERROR_REQUEST_TIMED_OUT);
+    }
+}
+
 void worker_await_commit(struct worker *worker, struct commit_wait *wait)
 {
+    struct tree *tree = worker->tree;
+    wait->until_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+    if (tree->broker->foreign != NULL && !timer_running(&worker->waits_timer)) {
+        worker->waits_timer.fire = waits_expire;
+        executor_timer_start(tree_executor(tree), &worker->waits_timer,
+                             tree->options.write_timeout_ms);
+    }
     list_push(&worker->commit_waits, &wait->link);
     if (wait->delivery == NULL) /* One write can add a wait for a delivery with each line. */
         worker_waits_check(worker, NULL);
@@ -235,7 +261,7 @@ void worker_offsets_go_on(struct worker *worker)
     if (is_due && (seeks ? seek_make(worker) : commit_make(worker))) {
         worker->must_seek = false;
         request->target = client_to_group(worker->member.group);
-        request->attempt_ms = ANSWER_WAIT_MS;
+        request->attempt_ms = client_answer_wait_ms(request->broker);
         request->should_retry = should_retry;
         client_request_start(request, CLIENT_NO_DEADLINE);
         return;

@@ -236,8 +236,11 @@ static void failed(struct client_share *share)
     struct queue *queue = queue_of(share);
     enum error error = share->error;
     /* It is no share group either, so the refusal of the classic protocol stands. */
-    if (error == ERROR_GROUP_ID_NOT_FOUND || error == ERROR_UNSUPPORTED_VERSION)
-        error = share->has_joined ? ERROR_STALE : ERROR_INCONSISTENT_GROUP_PROTOCOL;
+    if (!share->has_joined &&
+        (error == ERROR_GROUP_ID_NOT_FOUND || error == ERROR_UNSUPPORTED_VERSION))
+        error = ERROR_INCONSISTENT_GROUP_PROTOCOL;
+    else if (error == ERROR_GROUP_ID_NOT_FOUND)
+        error = ERROR_STALE;
     list_remove(&queue->link);
     list_for_each(link, &queue->workers)
     {

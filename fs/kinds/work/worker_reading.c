@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "base/typed_text.h"
 #include "fs/kinds/work/worker_state.h"
+#include "handle/broker.h"
 
 #include <errno.h>
 
@@ -253,6 +254,26 @@ static void line_apply(struct worker *worker, struct worker_op *line)
     worker_await_commit(worker, &line->wait);
 }
 
+/* NULL: the error's own text says it. */
+static const char *failure_reason(const struct worker *worker)
+{
+    bool is_refused = worker->error == ERROR_INCONSISTENT_GROUP_PROTOCOL;
+    _Static_assert(MEMBERS_AFAR_MAX == 100, "the reason names it");
+    if (is_refused && worker->mode == WORKER_TX)
+        return "a queue cannot be used in a transaction, nor can another group that is not one of "
+               "consumers";
+    if (worker->tree->broker->foreign == NULL)
+        return NULL;
+    if (is_refused)
+        return "the group's members do not offer the assignor range, or it is no group of "
+               "consumers";
+    if (worker->error == ERROR_UNSUPPORTED_VERSION && worker->shared.queue != NULL)
+        return "reading a queue needs topicfs, or Kafka 4.2 or newer";
+    if (worker->error == ERROR_TOO_MANY_OPEN_FILES)
+        return "one mount has at most 100 readers in a consumer group: a queue takes any number";
+    return NULL;
+}
+
 void worker_serve(struct worker *worker)
 {
     if (worker->is_closing || (!current_is_back(worker) && worker->error == ERROR_NONE))
@@ -266,12 +287,8 @@ void worker_serve(struct worker *worker)
         if (!is_prepared && worker->error == ERROR_NONE)
             break;
         list_remove(&read->wait.link);
-        if (worker->error == ERROR_INCONSISTENT_GROUP_PROTOCOL && worker->mode == WORKER_TX)
-            op_complete(&read->op, worker->error,
-                        "a queue cannot be used in a transaction, nor can another group that is "
-                        "not one of consumers");
-        else if (worker->error != ERROR_NONE)
-            op_complete(&read->op, worker->error, NULL);
+        if (worker->error != ERROR_NONE)
+            op_complete(&read->op, worker->error, failure_reason(worker));
         else
             give(worker, read);
     }

@@ -72,7 +72,8 @@ struct worker {
     uint32_t claim_count;
     struct list reads;        /* struct worker_op, in their order. */
     struct list acks;         /* struct worker_op: they wait for current.fetching. */
-    struct list commit_waits; /* struct commit_wait. */
+    struct list commit_waits; /* struct commit_wait, oldest first. */
+    struct timer waits_timer; /* From afar they end after timeo. */
     struct open_file *polled; /* NULL: poll(2) was never called. */
     enum error error;         /* Final. */
     bool has_lost;            /* See worker_has_all. */
@@ -94,6 +95,7 @@ struct commit_wait {
     /* NULL: it waits until nothing is left to commit. */
     const struct assigned *partition;
     int64_t offset;
+    int64_t until_ms;                       /* Set by worker_await_commit. */
     const struct client_delivery *delivery; /* Set in a share group, in place of those two. */
     /* STALE: the partition or the record is another member's now. */
     void (*done)(struct commit_wait *wait, enum error error);
