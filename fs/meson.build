@@ -40,6 +40,7 @@ fs_sources = files(
     'kinds/groups/group_config.c',
     'kinds/groups/group_lag.c',
     'kinds/groups/group_list.c',
+    'kinds/groups/group_made.c',
     'kinds/groups/group_offsets.c',
     'kinds/groups/group_request.c',
     'kinds/groups/group_share.c',

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/directories.h"
+#include "fs/kinds/groups/groups.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/foreign_settings.h"
 #include "fs/kinds/records/growth.h"
@@ -49,6 +50,7 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
     }
     list_init(&state->transactions);
     list_init(&state->queues);
+    list_init(&state->made_groups);
     remotes_init(tree);
     return ERROR_NONE;
 }
@@ -123,5 +125,6 @@ void kinds_done(struct tree *tree)
     ASSERT(list_empty(&tree->kinds->transactions));
     tree_done(tree);
     remotes_done(tree);
+    made_groups_free(tree);
     state_free(tree->kinds);
 }

@@ -50,6 +50,8 @@ static void refresh_failed(struct op_refresh *wait, enum error error)
     bool is_topic = wait->refresh.subject == FOREIGN_TOPIC;
     if (is_lookup) /* A look-up without a verb leaves no line. */
         op->op.verb = "lookup";
+    if (error == ERROR_INVALID_REQUEST && wait->refresh.subject == FOREIGN_GROUP_CONFIG)
+        error = ERROR_UNSUPPORTED_VERSION; /* Kafka before 4.0 has no such type of resource. */
     if (error != ERROR_TOPIC_AUTHORIZATION_FAILED && error != ERROR_GROUP_AUTHORIZATION_FAILED) {
         node_op_fail_foreign(op, &(struct client_target){.kind = CLIENT_TO_ANY_NODE}, error, false);
         return;

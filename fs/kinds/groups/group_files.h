@@ -5,9 +5,10 @@
 #define FS_GROUP_FILES_H
 
 #include "base/report.h"
-#include "client/groups.h"
+#include "client/group_list.h"
 #include "fs/kinds/groups/groups.h"
 #include "fs/kinds/values/small_file.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 
 extern const struct inode_class group_class;
@@ -21,6 +22,12 @@ struct slice group_id_of(const struct inode *inode);
 
 /* The rest of the mount's timeo, which counts from the op's first request. */
 int64_t group_time_left_ms(struct node_op *op);
+
+/* How long a reader waits for brokers whose answers it can do without. */
+int64_t group_read_wait_ms(const struct tree *tree);
+
+/* Adds why the request has failed; from afar with the address that does not answer. */
+void group_trouble_add(const struct client_request *request, struct text *reason);
 
 /* Sends the op's request, whose target is a group. Retriable errors never reach `answered`: when
  * the time is over the op fails. A reader's time is over after 2 s without a controller. */
@@ -38,6 +45,9 @@ void group_fetch(struct node_op *op, struct slice id, struct slice topic, int32_
 /* The result, without topics if nothing is committed. NULL: it failed, and the op is complete. */
 const group_offsets *group_fetched(struct node_op *op);
 
+/* Runs `then` when the catalog has the topics of the offsets that were fetched. */
+void group_topics_refresh(struct node_op *op, void (*then)(struct node_op *op));
+
 /* Fails the op, because a group's offsets cannot be set while it has members. */
 void group_refuse_members(struct node_op *op);
 
@@ -52,5 +62,17 @@ void group_delete(struct node_op *op, struct slice name, void (*answered)(struct
 
 /* `ls .groups` (fs/kinds/groups/group_list.c). */
 void groups_list(struct node_op *op);
+void groups_list_add(struct node_op *op, struct slice id);
+
+/* ---- empty groups that only this mount knows (fs/kinds/groups/group_made.c) ---- */
+
+/* False: the op has failed. */
+bool made_group_add(struct node_op *op, struct slice id);
+
+/* Gives a request that has ended the result that it has for an empty group on a node. */
+void made_group_answer(struct tree *tree, struct client_request *request);
+
+/* Lists those that the cluster has not listed. */
+void made_groups_list(struct node_op *op, const struct client_group_list *listed);
 
 #endif

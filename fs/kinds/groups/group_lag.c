@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-enum { ENDS_WAIT_MS = 2000, ASSIGNMENT_VERSION_MAX = 3, ASSIGNMENT_BYTES_MAX = 16 << 20 };
+enum { ASSIGNMENT_VERSION_MAX = 3, ASSIGNMENT_BYTES_MAX = 16 << 20 };
 
 /* Who reads what, sorted. */
 struct assigned {
@@ -184,7 +184,12 @@ static void offsets_known(struct node_op *op)
         }
     }
     stats->place_count = 1;
-    leader_stats_gather(op, ENDS_WAIT_MS, ends_known);
+    leader_stats_gather(op, group_read_wait_ms(op->op.tree), ends_known);
+}
+
+static void offsets_fetched(struct node_op *op)
+{
+    group_topics_refresh(op, offsets_known);
 }
 
 static void members_known(struct node_op *op)
@@ -197,7 +202,7 @@ static void members_known(struct node_op *op)
     if (all == NULL)
         return;
     if (assignments_read(all, client_group_description(&op->request)))
-        group_fetch(op, group_id_of(op->op.inode), SLICE_NULL, -1, offsets_known);
+        group_fetch(op, group_id_of(op->op.inode), SLICE_NULL, -1, offsets_fetched);
     else
         node_op_done(op, ERROR_OUT_OF_MEMORY);
 }

@@ -6,7 +6,7 @@
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
 
-enum { LIST_WAIT_MS = 2000, REASON_TEXT_BYTES = 160 };
+enum { REASON_TEXT_BYTES = 512 };
 
 static void list_cancel(void *state)
 {
@@ -31,11 +31,14 @@ static bool note_missing(struct tree *tree, const struct client_group_list *list
         const struct client_request *request = container_of(link, struct client_request, link);
         if (request->error == ERROR_NONE)
             continue;
-        if (broker_controller_id(tree->broker) < 0)
+        if (tree->broker->foreign == NULL && broker_controller_id(tree->broker) < 0)
             return false;
-        (void)snprintf(reason, sizeof reason,
-                       "the groups that node %d coordinates are left out: %s",
-                       request->target.node_id, error_text(request->error));
+        struct text why = {0};
+        group_trouble_add(request, &why);
+        (void)snprintf(
+            reason, sizeof reason, "the groups that node %d coordinates are left out: %s",
+            request->target.node_id, why.failed ? error_text(request->error) : why.bytes);
+        text_done(&why);
         errors_add(&tree->errors, now_ms, "readdir", ".groups", request->error, reason);
     }
     if (list->leaderless == 0)
@@ -48,23 +51,28 @@ static bool note_missing(struct tree *tree, const struct client_group_list *list
     return true;
 }
 
-static void groups_listed(struct node_op *op)
+void groups_list_add(struct node_op *op, struct slice id)
 {
     char name[FILE_NAME_BYTES_MAX + 1];
+    if (name_of_group(id, name))
+        listing_add(&op->listing, true, name);
+}
+
+static void groups_listed(struct node_op *op)
+{
     const struct client_group_list *list = node_op_state(op, &list_class);
     if (list->error == ERROR_NONE && !note_missing(op->op.tree, list)) {
         node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
                      "this node is cut off from the controller and from the group coordinators");
         return;
     }
-    for (uint32_t i = 0; i < list->count; i++) {
-        if (name_of_group(list->groups[i].id, name))
-            listing_add(&op->listing, true, name);
-    }
+    for (uint32_t i = 0; i < list->count; i++)
+        groups_list_add(op, list->groups[i].id);
+    made_groups_list(op, list);
     node_op_done(op, list->error);
 }
 
-void groups_list(struct node_op *op)
+static void nodes_known(struct node_op *op)
 {
     struct client_group_list *list = node_op_state(op, &list_class);
     if (list == NULL)
@@ -72,5 +80,11 @@ void groups_list(struct node_op *op)
     list->done = node_op_wake;
     list->context = op;
     node_op_wait(op, groups_listed);
-    client_group_list_start(list, op->op.tree->broker, node_op_user(op), LIST_WAIT_MS);
+    client_group_list_start(list, op->op.tree->broker, node_op_user(op),
+                            group_read_wait_ms(op->op.tree));
+}
+
+void groups_list(struct node_op *op)
+{
+    node_op_refresh(op, FOREIGN_BROKERS, SLICE_EMPTY, REFRESH_LISTING_MS, nodes_known);
 }

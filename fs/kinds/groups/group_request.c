@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests to a group's coordinator on behalf of an op. */
+#include "client/afar.h"
 #include "fs/kinds/groups/group_files.h"
 
-enum { ATTEMPT_MS = 3000, ATTEMPT_MIN_MS = 50, CUT_OFF_WAIT_MS = 2000 };
+enum { ATTEMPT_MIN_MS = 50, CUT_OFF_WAIT_MS = 2000 };
 
 struct coordinator_wait {
     void (*answered)(struct node_op *op);
@@ -19,12 +20,25 @@ struct slice group_id_of(const struct inode *inode)
     return inode_name(inode);
 }
 
+static bool only_reads(const struct node_op *op)
+{
+    const char *verb = op->op.verb;
+    return verb == NULL || strcmp(verb, "open") == 0 || strcmp(verb, "readdir") == 0;
+}
+
+int64_t group_read_wait_ms(const struct tree *tree)
+{
+    return tree->broker->foreign == NULL ? CUT_OFF_WAIT_MS : tree->options.answer_timeout_ms;
+}
+
 int64_t group_time_left_ms(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     int64_t now_ms = executor_monotonic_ms(tree_executor(tree));
+    bool reads_afar = tree->broker->foreign != NULL && only_reads(op);
     if (op->retry_until_ms == 0)
-        op->retry_until_ms = now_ms + tree->options.write_timeout_ms;
+        op->retry_until_ms =
+            now_ms + (reads_afar ? group_read_wait_ms(tree) : tree->options.write_timeout_ms);
     return op->retry_until_ms - now_ms;
 }
 
@@ -34,10 +48,9 @@ static int64_t cut_off_left_ms(struct client_request *request)
 {
     struct node_op *op = container_of(request, struct node_op, request);
     struct coordinator_wait *wait = request->context;
-    const char *verb = op->op.verb;
-    bool only_reads = verb == NULL || strcmp(verb, "open") == 0 || strcmp(verb, "readdir") == 0;
     int64_t now_ms = executor_monotonic_ms(request->broker->executor);
-    if (!only_reads || broker_controller_id(request->broker) >= 0) {
+    if (!only_reads(op) || request->broker->foreign != NULL ||
+        broker_controller_id(request->broker) >= 0) {
         wait->cut_off_ms = 0;
         return INT64_MAX;
     }
@@ -50,7 +63,8 @@ static enum error attempt_limit(struct client_request *request, int32_t wait_ms)
 {
     int64_t left_ms = cut_off_left_ms(request);
     (void)wait_ms;
-    request->attempt_ms = left_ms < ATTEMPT_MS ? left_ms : ATTEMPT_MS;
+    int64_t most_ms = client_answer_wait_ms(request->broker);
+    request->attempt_ms = left_ms < most_ms ? left_ms : most_ms;
     if (request->attempt_ms < ATTEMPT_MIN_MS)
         request->attempt_ms = ATTEMPT_MIN_MS;
     return ERROR_NONE;
@@ -70,13 +84,33 @@ void group_timed_out(struct node_op *op, const char *why)
     node_op_fail(op, ERROR_REQUEST_TIMED_OUT, "the group's coordinator does not answer: %s", why);
 }
 
+void group_trouble_add(const struct client_request *request, struct text *reason)
+{
+    struct foreign *foreign = request->broker->foreign;
+    if (foreign == NULL || !foreign->ops->trouble_add(foreign, &request->target, reason))
+        text_add(reason, "%s", error_text(request->error));
+}
+
+static void request_timed_out(struct node_op *op)
+{
+    struct text why = {0};
+    group_trouble_add(&op->request, &why);
+    group_timed_out(op, why.failed ? error_text(op->request.error) : why.bytes);
+    text_done(&why);
+}
+
 static void request_ended(struct node_op *op)
 {
     const struct coordinator_wait *wait = op->request.context;
+    made_group_answer(op->op.tree, &op->request);
     if (wait->is_cut_off)
         group_timed_out(op, "this node is cut off from the controller");
     else if (op->request.timed_out)
-        group_timed_out(op, error_text(op->request.error));
+        request_timed_out(op);
+    else if (op->request.error == ERROR_UNSUPPORTED_VERSION && op->request.response == NULL)
+        node_op_fail(op, ERROR_UNSUPPORTED_VERSION,
+                     "the group's coordinator is too old: it has no request %s",
+                     op->request.api->name);
     else
         wait->answered(op);
 }
@@ -134,4 +168,29 @@ const group_offsets *group_fetched(struct node_op *op)
         return &nothing;
     node_op_done(op, op->request.error);
     return NULL;
+}
+
+void group_topics_refresh(struct node_op *op, void (*then)(struct node_op *op))
+{
+    const group_offsets *offsets = group_fetched(op);
+    struct slice name = SLICE_NULL;
+    uint32_t lacking = 0;
+    if (offsets == NULL)
+        return;
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
+        const struct offset_fetch_response_topics *topic = &offsets->topics[i];
+        const struct catalog_topic *known =
+            catalog_topic_find(op->op.tree->broker->catalog, topic->name);
+        bool is_known = known != NULL;
+        for (uint32_t k = 0; is_known && k < topic->partitions_count; k++)
+            is_known = topic->partitions[k].partition_index < (int64_t)known->partition_count;
+        name = is_known ? name : topic->name;
+        lacking += !is_known;
+    }
+    if (lacking == 0)
+        then(op);
+    else if (lacking == 1 && topic_name_valid(name))
+        node_op_refresh(op, FOREIGN_TOPIC, name, REFRESH_ALWAYS, then);
+    else
+        node_op_refresh(op, FOREIGN_TOPICS, SLICE_EMPTY, REFRESH_ALWAYS, then);
 }

@@ -140,6 +140,16 @@ static void offsets_fetched(struct node_op *op)
         configure(op);
 }
 
+static void refuse_unserved(struct node_op *op)
+{
+    node_op_fail(op, ERROR_UNSUPPORTED_VERSION, "%s",
+                 op->op.tree->broker->foreign != NULL
+                     ? "this cluster has no share groups: they need topicfs, or Kafka 4.2 or newer "
+                       "with the feature share.version"
+                     : "share groups are off: see share.version in .cluster/features, and "
+                       "group.coordinator.rebalance.protocols");
+}
+
 static void store_looked(struct node_op *op)
 {
     bool is_missing = op->request.error == ERROR_GROUP_ID_NOT_FOUND;
@@ -152,10 +162,9 @@ static void store_looked(struct node_op *op)
         node_op_fail(op, ERROR_INVALID_REQUEST,
                      "only share can be written here. A group gets another type from its first "
                      "member; a share group keeps its type until rmdir");
-    else if (!broker_serves_groups(op->op.tree->broker, GROUP_SHARE))
-        node_op_fail(op, ERROR_UNSUPPORTED_VERSION,
-                     "share groups are off: see share.version in .cluster/features, and "
-                     "group.coordinator.rebalance.protocols");
+    else if (op->op.tree->broker->foreign == NULL &&
+             !broker_serves_groups(op->op.tree->broker, GROUP_SHARE))
+        refuse_unserved(op);
     else if (is_missing)
         configure(op);
     else if (op->request.error != ERROR_NONE ||
@@ -163,6 +172,42 @@ static void store_looked(struct node_op *op)
         refuse_used(op, "members");
     else
         group_fetch(op, group_id_of(op->op.inode), SLICE_NULL, -1, offsets_fetched);
+}
+
+static void store_look(struct node_op *op)
+{
+    group_look(op, group_id_of(op->op.inode), store_looked);
+}
+
+static enum error probe_error(struct client_request *request)
+{
+    group_description group;
+    enum error error = client_described_at(request, 0, &group);
+    return error != ERROR_NONE ? error : error_from_kafka(group.error_code);
+}
+
+static void probed(struct node_op *op)
+{
+    if (op->request.error == ERROR_UNSUPPORTED_VERSION)
+        refuse_unserved(op);
+    else /* Under access rules a share group is made with the help of some topic. */
+        node_op_refresh(op, FOREIGN_TOPICS, SLICE_EMPTY, REFRESH_LISTING_MS, store_look);
+}
+
+/* Asks a foreign coordinator whether it has share groups, before the group is deleted. */
+static void probe(struct node_op *op)
+{
+    const struct client_describe_api *api = &client_describe_apis[GROUP_SHARE];
+    if (!node_op_request(op, api->key, api->version))
+        return;
+    struct client_request *request = &op->request;
+    request->target = client_to_group(arena_copy(&request->arena, group_id_of(op->op.inode)));
+    request->error_of = probe_error;
+    client_describe_name(request, &request->target.key, 1);
+    if (slice_is_null(request->target.key))
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    else
+        group_send(op, probed);
 }
 
 /* The file's row asks for the rights to delete and to configure. Making the group needs READ, as
@@ -174,8 +219,11 @@ static void type_store(struct node_op *op)
         guard_check(op->op.tree, op->op.caller, op->op.inode->parent, NEED_WRITE, reason);
     if (error != ERROR_NONE)
         op_complete(&op->op, error, reason);
+    else if (op->op.tree->broker->foreign != NULL &&
+             slice_equals_text(op->input, group_type_name(GROUP_SHARE)))
+        probe(op);
     else
-        group_look(op, group_id_of(op->op.inode), store_looked);
+        store_look(op);
 }
 
 const struct inode_class group_type_class = {

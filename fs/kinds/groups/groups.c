@@ -84,13 +84,22 @@ static void protocol_render(struct node_op *op)
     group_look(op, group_id_of(op->op.inode), protocol_looked);
 }
 
-static void coordinator_render(struct node_op *op)
+static void coordinator_known(struct node_op *op)
 {
     struct client_route route; /* -1 without a coordinator. */
     struct client_target target = client_to_group(group_id_of(op->op.inode));
     (void)client_target_find(op->op.tree->broker, &target, &route);
     text_add(&op->text, "%d\n", route.node_id);
     node_op_done(op, ERROR_NONE);
+}
+
+/* A foreign cluster is asked for a coordinator only when a request needs one. */
+static void coordinator_render(struct node_op *op)
+{
+    if (op->op.tree->broker->foreign != NULL)
+        group_look(op, group_id_of(op->op.inode), coordinator_known);
+    else
+        coordinator_known(op);
 }
 
 static const struct inode_class state_class = {
@@ -128,13 +137,24 @@ static const struct fixed_entry group_entries[] = {
     {".type", &group_type_class, true},     {NULL, NULL, false},
 };
 
+/* Runs `then` when the catalog knows whether the op's name is a topic. */
+static void named_topic_refresh(struct node_op *op, void (*then)(struct node_op *op))
+{
+    char name[FILE_NAME_BYTES_MAX + 1];
+    if (!name_to_topic(op->name, name)) {
+        then(op);
+        return;
+    }
+    bool is_known = catalog_topic_find(op->op.tree->broker->catalog, slice_of(name)) != NULL;
+    node_op_refresh(op, FOREIGN_TOPIC, slice_of(name),
+                    is_known ? REFRESH_LISTING_MS : REFRESH_ALWAYS, then);
+}
+
 /* Any topic may be entered: that is how an offset for it is written. */
-static void group_lookup(struct node_op *op)
+static void topic_enter(struct node_op *op)
 {
     char name[FILE_NAME_BYTES_MAX + 1];
     struct tree *tree = op->op.tree;
-    if (fixed_lookup(op, group_entries))
-        return;
     const struct catalog_topic *topic = NULL;
     if (name_to_topic(op->name, name))
         topic = catalog_topic_find(tree->broker->catalog, slice_of(name));
@@ -145,6 +165,12 @@ static void group_lookup(struct node_op *op)
     struct inode_key key = {&group_topic_class,    op->op.inode, &topic->id, -1,
                             slice_of(topic->name), op->name};
     node_op_found(op, inode_get(&tree->inodes, &key));
+}
+
+static void group_lookup(struct node_op *op)
+{
+    if (!fixed_lookup(op, group_entries))
+        named_topic_refresh(op, topic_enter);
 }
 
 static void group_make_directory(struct node_op *op)
@@ -171,7 +197,7 @@ static void list_topic(struct node_op *op, struct slice topic)
         listing_add(&op->listing, true, name);
 }
 
-static void group_list_fetched(struct node_op *op)
+static void group_list_topics(struct node_op *op)
 {
     const group_offsets *offsets = group_fetched(op);
     if (offsets == NULL)
@@ -180,6 +206,11 @@ static void group_list_fetched(struct node_op *op)
         list_topic(op, offsets->topics[i].name);
     fixed_list(op, group_entries);
     node_op_done(op, ERROR_NONE);
+}
+
+static void group_list_fetched(struct node_op *op)
+{
+    group_topics_refresh(op, group_list_topics);
 }
 
 static void group_list(struct node_op *op)
@@ -249,6 +280,12 @@ enum { MAKING = 1, MAKE_AGAIN_MS = 50 }; /* op->number: a commit was sent. */
 
 static void group_make(struct node_op *op);
 
+static void group_make_here(struct node_op *op)
+{
+    if (made_group_add(op, op->request.target.key))
+        group_found(op, op->thread);
+}
+
 static void groups_make_looked(struct node_op *op)
 {
     enum error error = op->request.error;
@@ -261,6 +298,8 @@ static void groups_make_looked(struct node_op *op)
         node_op_done(op, error == ERROR_NONE ? ERROR_EXISTS : error);
     else if (op->number != MAKING)
         group_make(op);
+    else if (op->op.tree->broker->foreign != NULL)
+        group_make_here(op);
     else if (group_time_left_ms(op) > 0) /* The coordinator was loading, or has moved. */
         node_op_again(op, MAKE_AGAIN_MS, group_make);
     else

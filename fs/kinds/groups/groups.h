@@ -7,4 +7,7 @@
 
 extern const struct inode_class groups_class;
 
+/* At the end of the tree. */
+void made_groups_free(struct tree *tree);
+
 #endif

@@ -15,6 +15,7 @@ struct kinds_state {
     struct growth *growth;     /* NULL: the kernel is not notified. */
     struct list transactions;  /* struct tx: open files, and aborts under way. */
     struct list queues;        /* See fs/kinds/work/worker_queue.c. */
+    struct list made_groups;   /* See fs/kinds/groups/group_made.c. */
     bool reads_metrics;        /* See fs/kinds/status/metrics.c. */
 };
 
