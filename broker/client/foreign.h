@@ -43,6 +43,7 @@ struct foreign_watch {
     bool read_uncommitted;
     /* Once, as a task. Also when the leader refuses or changes: the owner looks again. */
     void (*woken)(struct foreign_watch *watch);
+    int64_t end_offset; /* Result: the partition reaches so far. -1: the leader has not said so. */
     struct foreign_watching *state; /* The implementation's own. NULL: it is not under way. */
 };
 

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/crc32c.h"
+#include "foreign/watch.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -162,6 +163,17 @@ static bool topic_is_denied(struct foreign *foreign, struct slice name)
     return topic != NULL && topic->is_denied;
 }
 
+static enum error watch_start(struct foreign *foreign, struct foreign_watch *watch)
+{
+    return watches_add(cluster_of(foreign)->watches, watch);
+}
+
+static void watch_stop(struct foreign *foreign, struct foreign_watch *watch)
+{
+    (void)foreign;
+    watches_remove(watch);
+}
+
 static const struct foreign_ops ops = {
     .node_find = target_node_find,
     .target_provide = target_provide,
@@ -171,6 +183,8 @@ static const struct foreign_ops ops = {
     .refresh_stop = refresh_stop,
     .refresh_soon = refresh_soon,
     .topic_is_denied = topic_is_denied,
+    .watch_start = watch_start,
+    .watch_stop = watch_stop,
     .trouble_add = trouble_add,
 };
 
@@ -290,6 +304,8 @@ enum error foreign_open(const struct foreign_options *options, struct foreign_cl
         error = prefix_make(cluster);
     if (error == ERROR_NONE)
         error = nodes_init(cluster);
+    if (error == ERROR_NONE && (cluster->watches = watches_new(&cluster->broker)) == NULL)
+        error = ERROR_OUT_OF_MEMORY;
     if (error == ERROR_NONE)
         error = refresh_start(&cluster->foreign, &cluster->start);
     if (error != ERROR_NONE) {
@@ -315,6 +331,7 @@ void foreign_stop(struct foreign_cluster *cluster)
     cluster->broker.stopping = true;
     refresh_stop(&cluster->foreign, &cluster->start);
     executor_timer_stop(cluster->broker.executor, &cluster->start_timer);
+    watches_stop(cluster->watches);
     metadata_stop(cluster);
     coordinators_clear(cluster);
     settings_clear(cluster);
@@ -329,7 +346,8 @@ void foreign_stop(struct foreign_cluster *cluster)
 
 bool foreign_is_idle(const struct foreign_cluster *cluster)
 {
-    return cluster == NULL || (cluster->busy == 0 && list_empty(&cluster->exchanges));
+    return cluster == NULL || (cluster->busy == 0 && list_empty(&cluster->exchanges) &&
+                               watches_are_idle(cluster->watches));
 }
 
 void foreign_free(struct foreign_cluster *cluster)
@@ -337,6 +355,7 @@ void foreign_free(struct foreign_cluster *cluster)
     if (cluster == NULL)
         return;
     ASSERT(foreign_is_idle(cluster));
+    watches_free(cluster->watches);
     topics_clear(cluster);
     nodes_done(cluster);
     (void)partition_table_close(cluster->broker.partitions, false);

@@ -142,6 +142,7 @@ struct foreign_cluster {
     } features[FOREIGN_FEATURES_MAX];
 
     struct list exchanges;
+    struct watches *watches;
     struct foreign_metadata metadata;
     struct foreign_topic *topics; /* By name. */
     struct list buried;           /* struct foreign_topic, the oldest first. */

@@ -8,6 +8,7 @@ foreign_library = static_library('foreign', files(
     'groups.c',
     'metadata.c',
     'nodes.c',
+    'poller.c',
     'produce.c',
     'refresh.c',
     'settings.c',
@@ -17,6 +18,7 @@ foreign_library = static_library('foreign', files(
     'text_stat.c',
     'topics.c',
     'versions.c',
+    'watch.c',
 ),
     include_directories: root_include, dependencies: client_dep)
 foreign_dep = declare_dependency(link_with: foreign_library, include_directories: root_include,
