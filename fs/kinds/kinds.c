@@ -52,6 +52,7 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
     list_init(&state->queues);
     list_init(&state->made_groups);
     remotes_init(tree);
+    foreign_readers_init(&state->foreign_readers, tree);
     return ERROR_NONE;
 }
 

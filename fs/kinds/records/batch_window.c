@@ -117,6 +117,24 @@ static enum error holes_skip(struct batch_window *window)
     return ERROR_NONE;
 }
 
+/* A piece lies in memory that only this reader has, so its batches need no copy. */
+static enum error piece_next(struct batch_window *window, struct batch_header *ret_header)
+{
+    const uint8_t *bytes = window->piece->bytes.data + window->slice.position;
+    enum error error = batch_header_peek(bytes, window->slice.size, ret_header);
+    if (error == ERROR_NONE && ret_header->size > window->slice.size)
+        error = ERROR_CORRUPT_MESSAGE;
+    if (error == ERROR_NONE)
+        error = batch_header_read(bytes, ret_header->size, ret_header);
+    if (error == ERROR_NONE && !batch_crc_valid(bytes, ret_header->size))
+        error = ERROR_CORRUPT_MESSAGE;
+    if (error != ERROR_NONE)
+        return error;
+    window->slice.position += ret_header->size;
+    window->slice.size -= ret_header->size;
+    return ERROR_NONE;
+}
+
 enum error batch_window_next(struct batch_window *window, struct block_pool *pool,
                              struct batch_header *ret_header)
 {
@@ -125,6 +143,8 @@ enum error batch_window_next(struct batch_window *window, struct block_pool *poo
         return error;
     if (window->end == window->begin && window->slice.size == 0)
         return ERROR_NOT_FOUND;
+    if (window->piece != NULL)
+        return piece_next(window, ret_header);
     error = window_need(window, pool, BATCH_HEADER_BYTES);
     if (error == ERROR_NONE)
         error = batch_header_peek(window->bytes + window->begin, BATCH_HEADER_BYTES, ret_header);

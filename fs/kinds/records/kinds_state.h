@@ -4,6 +4,7 @@
 #define FS_KINDS_STATE_H
 
 #include "client/producer.h"
+#include "fs/kinds/records/foreign_read.h"
 #include "fs/kinds/records/remote.h"
 #include "fs/tree/tree.h"
 
@@ -11,6 +12,7 @@ struct kinds_state {
     struct client_producer *producer;
     struct settings_query *settings_queries; /* See fs/kinds/records/foreign_settings.c. */
     struct remotes remotes;
+    struct foreign_readers foreign_readers;
     struct notifier *notifier; /* NULL: watchers are not notified. */
     struct growth *growth;     /* NULL: the kernel is not notified. */
     struct list transactions;  /* struct tx: open files, and aborts under way. */

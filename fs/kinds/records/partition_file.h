@@ -4,6 +4,7 @@
 #define FS_PARTITION_FILE_H
 
 #include "fs/kinds/records/appender.h"
+#include "fs/kinds/records/foreign_read.h"
 #include "fs/kinds/records/text_cache.h"
 #include "fs/kinds/records/text_reader.h"
 
@@ -21,6 +22,7 @@ struct partition_file {
     struct polled *polled; /* See poll.h. NULL: it was not polled. */
     int32_t ask_bytes;     /* The fetch size for a remote leader; grows while reading goes on. */
     int64_t round_trip_ms; /* Of the last fetch. */
+    struct foreign_reader foreign;
 
     /* Around the reader; the monitor may be entered while it is held. */
     pthread_mutex_t reading;

@@ -93,6 +93,7 @@ static void file_init(struct open_file *file)
     appender_init(file);
     (void)pthread_mutex_init(&state->reading, NULL); /* Cannot fail with default attributes. */
     codec_context_init(&state->decoders);
+    foreign_reader_init(&state->foreign, file);
     state->first_offset = -1;
     state->limit_offset = INT64_MAX;
 }
@@ -329,6 +330,7 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
 static void file_close(struct tree *tree, struct open_file *file)
 {
     foreign_file_close(tree, file);
+    foreign_reader_close(tree, &partition_file_of(file)->foreign);
     polled_free(partition_file_of(file)->polled);
     partition_file_of(file)->polled = NULL;
 }

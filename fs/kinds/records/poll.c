@@ -3,7 +3,9 @@
 #include "fs/kinds/records/poll.h"
 
 #include "base/memory.h"
+#include "fs/kinds/records/end_wait.h"
 #include "fs/kinds/records/text_position.h"
+#include "handle/broker.h"
 
 enum {
     LOOK_MS = 20, /* How often a leader elsewhere is asked. */
@@ -18,6 +20,10 @@ struct polled {
     struct partition_wait wait;
     struct timer timer;
     struct remote_look look;
+    /* A foreign cluster is watched, and looked at when the watch is woken. */
+    struct end_wait end_wait;
+    bool is_waiting;
+    bool is_refused; /* The file is ready once: reading says why. */
 };
 
 /* Whether the partition goes on behind what was read. Who is reading just now knows by himself. */
@@ -38,8 +44,11 @@ static bool is_ready(struct tree *tree, struct open_file *file)
     const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
     if (is_within_a_record)
         return true;
+    /* Markers and aborted records at the end take up offsets, and are no text. */
+    const struct foreign_reader *foreign = &partition_file_of(file)->foreign;
     if (replica == NULL)
-        return known != NULL && text_is_before(text, known->text_end);
+        return known != NULL && text_is_before(text, known->text_end) &&
+               !(foreign->has_met_end && foreign->read_to_offset >= known->anchor_offset);
     return partition_log(replica, &log) == ERROR_NONE &&
            text_is_before(text, log_view_end(log, tree_view(tree)) -
                                     (uint64_t)records_of(inode)->local_shift);
@@ -53,11 +62,37 @@ static void stop_waiting(struct polled *polled)
     polled->partition = NULL;
     executor_timer_stop(tree_executor(polled->tree), &polled->timer);
     remote_look_stop(&polled->look);
+    end_wait_stop(&polled->end_wait);
+    polled->is_waiting = false;
+}
+
+static void look_due(struct timer *timer);
+
+static void watch_woken(struct end_wait *wait)
+{
+    look_due(&container_of(wait, struct polled, end_wait)->timer);
+}
+
+/* A program may poll more often than the link can answer, so a look under way goes on. */
+static void watch_for_growth(struct polled *polled)
+{
+    const struct inode *inode = polled->file->inode;
+    const struct remote_partition *known =
+        remote_find(polled->tree, &inode->topic_id, inode->index);
+    if (polled->is_waiting)
+        return;
+    polled->is_waiting = true;
+    end_wait_start(&polled->end_wait, polled->tree, inode, known == NULL ? 0 : known->anchor_offset,
+                   watch_woken);
 }
 
 static void wait_for_growth(struct polled *polled)
 {
     struct partition *replica = inode_replica(polled->tree, polled->file->inode);
+    if (polled->tree->broker->foreign != NULL) {
+        watch_for_growth(polled);
+        return;
+    }
     stop_waiting(polled);
     if (replica == NULL) {
         executor_timer_start(tree_executor(polled->tree), &polled->timer, LOOK_MS);
@@ -70,7 +105,7 @@ static void wait_for_growth(struct polled *polled)
 static void tell_or_wait(struct polled *polled)
 {
     stop_waiting(polled);
-    if (is_ready(polled->tree, polled->file))
+    if (polled->is_refused || is_ready(polled->tree, polled->file))
         open_file_wake(polled->tree, polled->file);
     else
         wait_for_growth(polled);
@@ -85,18 +120,24 @@ static void has_grown(struct task *task)
 
 static void was_looked_at(struct remote_look *look)
 {
-    tell_or_wait(container_of(look, struct polled, look));
+    struct polled *polled = container_of(look, struct polled, look);
+    polled->is_refused = polled->tree->broker->foreign != NULL &&
+                         !error_is_retriable(look->error) && look->error != ERROR_NONE;
+    tell_or_wait(polled);
 }
 
 static void look_due(struct timer *timer)
 {
     struct polled *polled = container_of(timer, struct polled, timer);
     const struct inode *inode = polled->file->inode;
+    struct tree *tree = polled->tree;
+    int64_t wait_ms =
+        tree->broker->foreign != NULL ? tree->options.answer_timeout_ms : LOOK_WAIT_MS;
     polled->look = (struct remote_look){.topic_id = inode->topic_id,
                                         .index = inode->index,
-                                        .timeout_ms = LOOK_WAIT_MS,
+                                        .timeout_ms = wait_ms,
                                         .done = was_looked_at};
-    remote_look_start(polled->tree, &polled->look);
+    remote_look_start(tree, &polled->look);
 }
 
 static struct polled *polled_new(struct tree *tree, struct open_file *file)
@@ -124,6 +165,11 @@ void polled_free(struct polled *polled)
 /* Without memory the file is ready: its next read waits instead. */
 bool partition_poll(struct tree *tree, struct open_file *file, bool notifies)
 {
+    struct polled *polled = partition_file_of(file)->polled;
+    if (polled != NULL && polled->is_refused) {
+        polled->is_refused = false;
+        return true;
+    }
     if (!open_file_follows(file) || is_ready(tree, file))
         return true;
     if (partition_file_of(file)->polled == NULL)

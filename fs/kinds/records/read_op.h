@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A read that is an op: shared by remote_read.c and file_count.c. Inside the monitor. */
+/* A read that is an op: shared by remote_read.c and the files that do a part of it. Inside the
+ * monitor. */
 #ifndef FS_READ_OP_H
 #define FS_READ_OP_H
 
 #include "client/request.h"
+#include "fs/kinds/records/end_wait.h"
 #include "fs/kinds/records/file_count.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/tree/op.h"
+
+struct text_read_request;
 
 struct read_op {
     struct op op;
@@ -38,6 +42,16 @@ struct read_op {
     struct file_count *count; /* Who wants to know where the file ends; NULL: nobody. */
     struct schema_fetch fetch;
     struct failure miss; /* The piece that the last attempt lacked, here or at the leader. */
+
+    /* From a foreign cluster: see foreign_read.h. */
+    enum { TURN_NONE, TURN_QUEUED, TURN_TAKEN } turn;
+    struct list turn_link;
+    int32_t node_id;            /* The leader when it began to wait for its turn. */
+    struct next_piece *awaited; /* NULL: it waits for none. */
+    bool is_sequel;             /* Its last piece followed the file's piece before. */
+    struct end_wait end_wait;
+    int32_t epoch;        /* The leader's that was asked last. */
+    int64_t woken_offset; /* The partition reaches so far, as a watch said in that epoch. */
 };
 
 static inline struct read_op *read_of(struct op *op)
@@ -47,6 +61,16 @@ static inline struct read_op *read_of(struct op *op)
 
 /* Has a pool thread read on, and goes on from there until the op is complete. */
 void read_walk(struct read_op *read);
+
+/* Gets the batches behind from.wanted, and walks them. */
+void read_ask(struct read_op *read);
+
+/* Goes on after a TextRead, and frees its response. */
+void read_answered(struct read_op *read, struct client_request *request, enum error error);
+
+void read_body_fill(const struct read_op *read, struct text_read_request *body,
+                    const struct remote_partition *known, uint64_t text_position, int64_t offset,
+                    int32_t max_bytes);
 
 /* op.cancel and op.release. */
 void read_cancel(struct op *op);

@@ -13,6 +13,7 @@
 #include "client/request.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/marks_file.h"
+#include "fs/kinds/records/next_piece.h"
 #include "fs/kinds/records/read_op.h"
 #include "fs/kinds/records/rewrite.h"
 #include "fs/kinds/records/schema_fetch.h"
@@ -28,17 +29,26 @@ enum {
     ASK_BYTES_MOST = 4 << 20,
     BATCH_BYTES_MAX = 128 << 20,
     CALL_TIMEOUT_MS = 5000,
-    END_AGE_ROUND_TRIPS = 3,
-    END_AGE_MS_MAX = 1000,
     FOLLOW_MS = 5,       /* How often a leader elsewhere is asked for the next record: at first, */
     FOLLOW_MOST_MS = 50, /* and of a quiet partition. */
 };
 
-static void read_ask(struct read_op *read);
+static bool is_foreign(const struct read_op *read)
+{
+    return read->op.tree->broker->foreign != NULL;
+}
 
 static void read_end(struct read_op *read, enum error error)
 {
     struct rewrite *rewrite = read->rewrite;
+    foreign_read_end(read);
+    if (foreign_read_is_patient(read, error)) {
+        if (read->waits)
+            foreign_read_wait(read);
+        else
+            op_complete(&read->op, ERROR_NONE, NULL);
+        return;
+    }
     /* Also with some bytes in hand: the page cache takes a short read for the end of the file. */
     if (error != ERROR_NONE && error != ERROR_STALE && read->miss.code != ERROR_NONE) {
         if (read->count != NULL)
@@ -73,7 +83,9 @@ static void walk_run(struct work *work)
     read->from.starved = false;
     if (counts)
         marks_file_load(&read->from);
-    if (read->from.starved)
+    if (read->block == NULL && (read->block = block_pool_take(&read->op.tree->blocks)) == NULL)
+        read->error = ERROR_OUT_OF_MEMORY;
+    if (read->from.starved || read->block == NULL)
         return;
     read->error = partition_source_read(&read->from, read->file, read->position + read->used,
                                         read->block + read->used, read->size - read->used, &got);
@@ -116,7 +128,9 @@ static void read_wait(struct read_op *read)
     struct log *log;
     struct tree *tree = read->op.tree;
     struct partition *replica = inode_replica(tree, read->op.inode);
-    if (replica == NULL) {
+    if (is_foreign(read)) {
+        foreign_read_wait(read);
+    } else if (replica == NULL) {
         read->op.started_ns = executor_monotonic_ns(tree_executor(tree));
         executor_timer_start(tree_executor(tree), &read->poll, read->follow_ms);
         read->follow_ms =
@@ -159,9 +173,12 @@ static void walk_done(struct work *work)
 {
     struct read_op *read = container_of(work, struct read_op, work);
     open_file_release(read->op.tree, read->file);
+    foreign_read_end(read);
     if (!read->op.complete) {
         bool more = read->error == ERROR_NONE && read->used < read->size;
         bool is_at_end = more && read->used == 0 && !read->from.starved;
+        if (is_foreign(read))
+            foreign_read_walked(read, more && !read->from.starved && !read->from.source.paused);
         if (more && is_overgrown(read))
             read_end(read, ERROR_TOO_LARGE);
         else if (more && read->from.source.schemas.wanted_count > 0)
@@ -226,13 +243,14 @@ static void read_look(struct read_op *read)
 }
 
 /* What the leader sent, as what is behind `wanted`. */
-static enum error answer_take(struct read_op *read, bool *ret_again)
+static enum error answer_take(struct read_op *read, const struct client_request *request,
+                              bool *ret_again)
 {
-    const struct text_read_response *response = read->request.response;
+    const struct text_read_response *response = request->response;
     size_t needed = 0;
     struct partition_source *from = &read->from;
     enum error error =
-        text_piece_new(read->request.frame, response->records.data, &from->piece, &needed);
+        text_piece_new(request->frame, response->records.data, &from->piece, &needed);
     if (error == ERROR_NONE && from->piece != NULL)
         error = text_piece_set_holes(from->piece, response);
     if (error != ERROR_NONE)
@@ -250,6 +268,8 @@ static enum error answer_take(struct read_op *read, bool *ret_again)
         from->found = (uint64_t)(response->position - read->shift) + from->wanted_anchor.line_bytes;
     from->batch_text = (uint64_t)(response->batch_position - read->shift);
     from->text_start = (uint64_t)(response->text_start - read->shift);
+    if (is_foreign(read) && from->piece != NULL)
+        foreign_read_arrived(read, partition_file_of(read->file)->round_trip_ms);
     return ERROR_NONE;
 }
 
@@ -261,10 +281,33 @@ static enum error request_error_of(struct client_request *request)
     read->miss = (struct failure){0};
     if (response->bucket_trouble.size > 0)
         (void)failure_because(&read->miss, error, "%.*s", SLICE_PRINT(response->bucket_trouble));
-    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && !read->op.complete &&
+    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && !read->op.complete && !is_foreign(read) &&
         guard_allows(read->op.tree, read->op.caller, read->op.inode, NEED_READ))
         return ERROR_LEADER_NOT_AVAILABLE; /* The leader does not know the rule yet. */
     return error;
+}
+
+void read_body_fill(const struct read_op *read, struct text_read_request *body,
+                    const struct remote_partition *known, uint64_t text_position, int64_t offset,
+                    int32_t max_bytes)
+{
+    int64_t position = (int64_t)text_position + known->shift;
+    body->topic_id = read->op.inode->topic_id;
+    body->partition_index = read->op.inode->index;
+    body->leader_epoch = known->epoch;
+    body->read_uncommitted = read->op.tree->options.read_uncommitted;
+    body->takes_holes = true;
+    body->position = position < 0 ? 0 : position;
+    body->offset = offset;
+    body->max_bytes = max_bytes;
+}
+
+/* Between nodes the pieces of a file double. */
+static int32_t piece_bytes_take(struct partition_file *file)
+{
+    int32_t size = file->ask_bytes == 0 ? ASK_BYTES_FIRST : file->ask_bytes;
+    file->ask_bytes = size < ASK_BYTES_MOST ? 2 * size : size;
+    return size;
 }
 
 /* PENDING: the leader's text positions are not known in this epoch. */
@@ -280,26 +323,18 @@ static enum error request_prepare(struct client_request *request, int32_t wait_m
         return ERROR_LEADER_NOT_AVAILABLE; /* The replica here is not ready yet. */
     if (known == NULL || known->epoch < request->route.leader_epoch)
         return ERROR_PENDING;
-    if (file->ask_bytes == 0)
-        file->ask_bytes = ASK_BYTES_FIRST;
+    if (read->epoch != known->epoch) /* A new leader may not show all that the old one did yet. */
+        read->woken_offset = -1;
+    read->epoch = known->epoch;
     read->asked_ms = executor_monotonic_ms(tree_executor(tree));
     read->shift = known->shift;
     read->from.source.end_offset =
         tree_end_offset(tree, known->high_watermark, known->last_stable_offset);
     read->asked = read->from.wanted;
-    read->max_bytes = read->ask_bytes > file->ask_bytes ? read->ask_bytes : file->ask_bytes;
-    if (file->ask_bytes < ASK_BYTES_MOST)
-        file->ask_bytes *= 2;
-    int64_t position = (int64_t)read->from.wanted + known->shift;
-    struct text_read_request *body = request->body;
-    body->topic_id = inode->topic_id;
-    body->partition_index = inode->index;
-    body->leader_epoch = known->epoch;
-    body->read_uncommitted = tree->options.read_uncommitted;
-    body->takes_holes = true;
-    body->position = position < 0 ? 0 : position;
-    body->offset = read->from.wanted_anchor.offset;
-    body->max_bytes = read->max_bytes;
+    int32_t size = is_foreign(read) ? foreign_read_bytes(read) : piece_bytes_take(file);
+    read->max_bytes = read->ask_bytes > size ? read->ask_bytes : size;
+    read_body_fill(read, request->body, known, read->from.wanted, read->from.wanted_anchor.offset,
+                   read->max_bytes);
     return ERROR_NONE;
 }
 
@@ -333,16 +368,16 @@ static void refusal_check(struct read_op *read, enum error error)
                   "forbids going on at the partition's start; open the file again");
 }
 
-static void request_ended(struct client_request *request)
+void read_answered(struct read_op *read, struct client_request *request, enum error error)
 {
-    struct read_op *read = container_of(request, struct read_op, request);
-    enum error error = request->timed_out ? ERROR_REQUEST_TIMED_OUT : request->error;
     bool again = false;
     if (error == ERROR_NONE && !read->op.complete)
-        error = answer_take(read, &again);
+        error = answer_take(read, request, &again);
     client_request_done(request);
     if (!read->op.complete)
         refusal_check(read, error);
+    if (read->op.complete) /* Otherwise it keeps its turn until the piece is walked. */
+        foreign_read_end(read);
     if (!read->op.complete) {
         if (error == ERROR_NONE ? again : leader_is_needless(read))
             read_ask(read);
@@ -353,6 +388,14 @@ static void request_ended(struct client_request *request)
         else
             read_end(read, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
     }
+}
+
+static void request_ended(struct client_request *request)
+{
+    struct read_op *read = container_of(request, struct read_op, request);
+    if (request->timed_out && is_foreign(read) && !read->op.complete)
+        partition_file_of(read->file)->ask_bytes = 0; /* The link may have become slower. */
+    read_answered(read, request, request->timed_out ? ERROR_REQUEST_TIMED_OUT : request->error);
     op_unref(&read->op);
 }
 
@@ -371,31 +414,15 @@ static void read_elsewhere(struct read_op *read)
     request->target = client_to_leader(read->op.inode->topic_id, read->op.inode->index);
     request->target.includes_trash = true;
     request->channel = CALL_READ;
-    request->attempt_ms = CALL_TIMEOUT_MS;
+    /* A client's link may be slow, and notices a silent broker by itself. */
+    request->attempt_ms =
+        is_foreign(read) ? read->op.tree->options.write_timeout_ms : CALL_TIMEOUT_MS;
     request->prepare = request_prepare;
     request->error_of = request_error_of;
     request->should_retry = request_should_retry;
     request->done = request_ended;
     atomic_fetch_add_explicit(&read->op.references, 1, memory_order_relaxed);
     client_request_start(request, time_left_ms(read));
-}
-
-/* Over a slow link, `cat` would wait two more round trips only to learn that the file ends where
- * the leader has just said. That answer counts while a new one would hardly be younger. A count
- * follows such an answer at once, and so does not chase a writer. */
-static bool end_is_known(struct read_op *read)
-{
-    struct tree *tree = read->op.tree;
-    const struct inode *inode = read->op.inode;
-    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
-    int64_t age_ms = END_AGE_ROUND_TRIPS * partition_file_of(read->file)->round_trip_ms;
-    if (tree->broker->foreign == NULL || known == NULL || open_file_follows(read->file) ||
-        text_is_before(read->from.wanted, known->text_end))
-        return false;
-    if (read->count != NULL)
-        return read->asked_ms != 0 || read->from.wanted == known->text_end;
-    return remote_is_fresh(tree, &inode->topic_id, inode->index,
-                           age_ms < END_AGE_MS_MAX ? age_ms : END_AGE_MS_MAX);
 }
 
 static void end_give(struct read_op *read)
@@ -426,7 +453,7 @@ static void read_here(struct read_op *read)
         read_end(read, error);
 }
 
-static void read_ask(struct read_op *read)
+void read_ask(struct read_op *read)
 {
     struct tree *tree = read->op.tree;
     struct inode *inode = read->op.inode;
@@ -443,9 +470,11 @@ static void read_ask(struct read_op *read)
     read->from.is_elsewhere = inode_replica(tree, inode) == NULL;
     if (!read->from.is_elsewhere) /* It has come meanwhile. */
         read_here(read);
-    else if (end_is_known(read))
+    else if (foreign_end_is_known(read))
         end_give(read);
-    else
+    else if (is_foreign(read) && read->used > 0 && open_file_follows(read->file))
+        read_end(read, ERROR_NONE); /* Its records do not wait for a round trip. */
+    else if (!is_foreign(read) || (!next_piece_take(read) && foreign_read_begin(read)))
         read_elsewhere(read);
 }
 
@@ -455,6 +484,9 @@ void read_cancel(struct op *op)
 {
     struct read_op *read = read_of(op);
     wait_end(read);
+    end_wait_stop(&read->end_wait);
+    next_piece_leave(read);
+    foreign_read_end(read);
     executor_timer_stop(tree_executor(op->tree), &read->poll);
     remote_look_stop(&read->look);
     log_lookup_end(&read->lookup);

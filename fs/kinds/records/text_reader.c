@@ -35,6 +35,28 @@ void text_reader_done(struct text_reader *reader, struct block_pool *pool)
     *reader = (struct text_reader){0};
 }
 
+bool text_reader_rest(struct text_reader *reader, struct block_pool *pool)
+{
+    struct text rest = {0};
+    bool is_within_a_line = reader->newline_due;
+    if (!reader->located && is_within_a_line)
+        return true;
+    if (reader->skip_bytes > 0)
+        return false;
+    /* The record may be gone when the reader goes on, and half a line must not meet another. */
+    if (is_within_a_line)
+        text_add_bytes(&rest, reader->value.data, reader->value.size);
+    if (rest.failed)
+        return false;
+    if (reader->located && reader->next_offset >= 0)
+        reader->anchor = (struct text_anchor){.offset = reader->next_offset, .moves = UINT32_MAX};
+    text_reader_unlocate(reader, pool);
+    reader->line = rest;
+    reader->value = rest.size == 0 ? SLICE_EMPTY : slice_from(rest.bytes, rest.size);
+    reader->newline_due = is_within_a_line;
+    return true;
+}
+
 /* At the log's first record, after the reader's place was removed. A reader that stands before that
  * record's position gets it all the same, and has positions of its own from then on. */
 static void restart(struct text_reader *reader, const struct text_source *source, int64_t offset)
@@ -427,8 +449,9 @@ static enum error text_reader_step(struct text_reader *reader, struct text_sourc
                                    uint8_t *out, size_t size, size_t *ret_size)
 {
     *ret_size = 0;
-    if (format_is_stored(source->format) && reader->newline_due) {
-        *ret_size = line_copy(reader, out, size);
+    if (reader->newline_due && !reader->walking) { /* A stored batch, or the reader has rested. */
+        *ret_size =
+            source->format == NULL ? value_copy(reader, out, size) : line_copy(reader, out, size);
         return ERROR_NONE;
     }
     if (format_is_stored(source->format) && reader->shown_offset < 0 &&
