@@ -1,7 +1,6 @@
 # The headers of 3.17 (Debian 13) are not pedantic.
 fuse = dependency('fuse3', version: '>=3.14', include_type: 'system')
 fs_sources = files(
-    'foreign/path.c',
     'formats/bin.c',
     'formats/blob.c',
     'formats/decoded_read.c',
@@ -96,6 +95,7 @@ fs_sources = files(
     'kinds/schemas/written.c',
     'kinds/status/cluster_files.c',
     'kinds/status/config_files.c',
+    'kinds/status/foreign_health.c',
     'kinds/status/health_filter.c',
     'kinds/status/help.c',
     'kinds/status/info.c',
@@ -152,4 +152,3 @@ fs_library = static_library('topicfs-fs', fs_sources,
     include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, jansson, seccomp, threads])
 fs_dep = declare_dependency(link_with: fs_library, include_directories: root_include,
     dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, jansson, seccomp, threads])
-foreign_sources = files('foreign/cluster.c', 'foreign/main.c', 'foreign/operations.c', 'foreign/stream.c')

@@ -24,7 +24,7 @@ REPLICA = "reached only through a table of partitions: tests/sim, with its fault
 TOKENS = "a provider on the net: tests/clients/oauthbearer.sh"
 AUDIT = "both ends of one topic: tests/client/audit_log_test.c"
 QUOTAS = "through the requests: tests/handle/quotas_test.c"
-FOREIGN = "reads a cluster through a Kafka client: tests/mount/foreign.sh, tests/clients/mirror.sh"
+REMOTE = "a mount without a node: tests/foreign/files.sh, program.sh and silent.sh"
 AVRO = "through records both ways: tests/schema/avro_codec_test.c"
 PROTOBUF = "through whole files and records: tests/schema/protobuf_test.c"
 JSON_SCHEMA = "through whole schemas: tests/schema/json_schema_test.c"
@@ -255,6 +255,14 @@ TESTED_ELSEWHERE = {
     "broker/daemon/node_start.c": PROCESS,
     "broker/daemon/node_stop.c": PROCESS,
     "broker/daemon/notify.c": PROCESS,
+    "broker/daemon/process.c": REMOTE,
+    "broker/daemon/remote/command.c": REMOTE,
+    "broker/daemon/remote/life.c": REMOTE,
+    "broker/daemon/remote/main.c": REMOTE,
+    "broker/daemon/remote/properties.c": REMOTE,
+    "fs/kinds/foreign_rows.c": REMOTE,
+    "fs/kinds/status/foreign_health.c": REMOTE,
+    "fs/tree/foreign.c": REMOTE,
     "broker/daemon/reaper.c": "pid 1: tests/container/first_process.sh",
     "broker/daemon/options.c": PROCESS,
     "broker/daemon/service_status.c": PROCESS,
@@ -327,10 +335,6 @@ TESTED_ELSEWHERE = {
     "broker/net/exchange.c": PORT,
     "broker/net/listener.c": PORT,
     "broker/net/loop.c": PORT,
-    "fs/foreign/cluster.c": FOREIGN,
-    "fs/foreign/main.c": FOREIGN,
-    "fs/foreign/operations.c": FOREIGN,
-    "fs/foreign/stream.c": FOREIGN,
     "broker/base/calendar.c": AVRO,
     "broker/base/escape.c": AVRO,
     "broker/schema/avro/avro_decode.c": AVRO,

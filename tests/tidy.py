@@ -70,7 +70,7 @@ MAY_INCLUDE = {
 }
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.
-FS_LAYERS = ["foreign", "kernel", "kinds", "kinds/groups", "kinds/schemas", "kinds/transactions",
+FS_LAYERS = ["kernel", "kinds", "kinds/groups", "kinds/schemas", "kinds/transactions",
              "kinds/work", "kinds/status", "kinds/all", "kinds/records", "kinds/values", "tree",
              "formats", "process"]
 FS_TABLE_OF_KINDS = "fs/kinds/kinds.h"
@@ -93,7 +93,6 @@ MUTABLE_GLOBALS = {
     "broker/base/shortage.c": "descriptors and memory are the whole process's",
     "broker/base/report.c": "anyone may report, before anything else is set up",
     "broker/base/report_output.c": "a process has one standard error",
-    "fs/foreign/operations.c": "one cluster a process, for libfuse's operations",
     "fs/tree/op.c": "libfuse gives no room for a request's number: the thread that carries it out has it",
 }
 
@@ -279,8 +278,8 @@ def check_fs_layers(tidy: Tidy, path: pathlib.Path, lines: list[str]) -> None:
         tidy.say(path, 0, "its folder is not in FS_LAYERS")
         return
     for number, line in enumerate(lines, 1):
-        if re.match(r"#include <(fuse|linux/fuse)", line) and layer not in ("foreign", "kernel"):
-            tidy.say(path, number, "only fs/kernel/ and fs/foreign/ include libfuse")
+        if re.match(r"#include <(fuse|linux/fuse)", line) and layer != "kernel":
+            tidy.say(path, number, "only fs/kernel/ includes libfuse")
         included = re.match(r'#include "(fs/[^"]+)"', line)
         if included is None:
             continue

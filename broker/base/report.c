@@ -200,8 +200,9 @@ static bool line_print(const struct line *line, enum report_level level)
 {
     char out[REPORT_LINE_BYTES + TIME_BYTES + 8];
     char time[TIME_BYTES];
+    bool has_own_time = report_output_is_syslog() || stderr_is_journal();
     int size = snprintf(out, sizeof out, "%s%.*s\n",
-                        !stderr_is_journal()      ? time_text(time)
+                        !has_own_time             ? time_text(time)
                         : level == REPORT_ERROR   ? "<3>"
                         : level == REPORT_WARNING ? "<4>"
                         : level == REPORT_NOTICE  ? "<5>"

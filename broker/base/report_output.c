@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <string.h>
+#include <syslog.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -18,11 +19,26 @@ static int filling;
 static size_t filled;
 static bool has_thread;
 static bool is_writing;
+static bool uses_syslog;
+
+/* Each line begins with its level, as "<4>". */
+static void lines_log(const char *lines, size_t size)
+{
+    enum { PREFIX_BYTES = 3 };
+    for (const char *end; (end = memchr(lines, '\n', size)) != NULL; lines = end + 1) {
+        syslog(lines[1] - '0', "%.*s", (int)(end - lines - PREFIX_BYTES), lines + PREFIX_BYTES);
+        size -= (size_t)(end + 1 - lines);
+    }
+}
 
 /* Whole lines in one write, so that those of two processes do not mix. A stderr that refuses is
  * nobody's to tell. */
 static void lines_write(const char *lines, size_t size)
 {
+    if (uses_syslog) {
+        lines_log(lines, size);
+        return;
+    }
     for (size_t used = 0; used < size;) {
         ssize_t put = write(STDERR_FILENO, lines + used, size - used);
         if (put < 0 && errno == EINTR)
@@ -66,6 +82,17 @@ bool report_output_put(const char *line, size_t size)
     (void)pthread_mutex_unlock(&lock);
     (void)pthread_cond_broadcast(&changed);
     return fits;
+}
+
+void report_output_use_syslog(const char *name)
+{
+    openlog(name, LOG_PID, LOG_USER);
+    uses_syslog = true;
+}
+
+bool report_output_is_syslog(void)
+{
+    return uses_syslog;
 }
 
 void report_output_start(void)

@@ -12,6 +12,10 @@ enum { REPORT_OUTPUT_WAITING_BYTES = 1 << 20 };
 /* False: too many bytes wait, and the line is left out. */
 bool report_output_put(const char *line, size_t size);
 
+/* From now on the lines go to syslog(3). Before any thread is started. */
+void report_output_use_syslog(const char *name);
+bool report_output_is_syslog(void);
+
 /* From now on no caller waits for the write. Where the system refuses a thread, callers write. */
 void report_output_start(void);
 

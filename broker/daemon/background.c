@@ -61,10 +61,10 @@ static _Noreturn void wait_for_child(pid_t child, int descriptor)
     if (line[0] != '\0')
         (void)fprintf(stderr, "topicfs: %s\n", line);
     else if (waitpid(child, &status, 0) == child && WIFSIGNALED(status))
-        (void)fprintf(stderr, "topicfs: the node was ended by signal %d before it was ready\n",
+        (void)fprintf(stderr, "topicfs: the process was ended by signal %d before it was ready\n",
                       WTERMSIG(status));
     else
-        (void)fprintf(stderr, "topicfs: the node ended before it was ready\n");
+        (void)fprintf(stderr, "topicfs: the process ended before it was ready\n");
     exit(EXIT_FAILURE);
 }
 

@@ -29,12 +29,16 @@ enum { WRITTEN_MAX = 3 };
 static const uint64_t rights_kept = CAPABILITY(CAP_NET_BIND_SERVICE) |
                                     CAPABILITY(CAP_DAC_OVERRIDE) | CAPABILITY(CAP_DAC_READ_SEARCH);
 
-static enum error rights_drop(struct failure *failure)
+enum error confine_rights(struct failure *failure)
 {
     (void)prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
-    if (capabilities_keep(rights_kept) && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0)
-        return ERROR_NONE;
-    return failure_because(failure, ERROR_NOT_PERMITTED, "drop privileges: %s", strerror(errno));
+    if (!capabilities_keep(rights_kept) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
+        return failure_because(failure, ERROR_NOT_PERMITTED, "drop privileges: %s",
+                               strerror(errno));
+    int refusal = call_filter_load();
+    if (refusal != 0)
+        report(REPORT_NOTICE, "no_call_filter", "", "reason=\"seccomp: %s\"", strerror(refusal));
+    return ERROR_NONE;
 }
 
 /* Has the kernel load its own TLS, if it can: later nobody in the node has the right to. Without it
@@ -146,10 +150,5 @@ enum error confine(const struct settings *settings, struct failure *failure)
     if (encrypts(settings))
         kernel_tls_load();
     enum error error = view_make(written, count, failure);
-    if (error == ERROR_NONE)
-        error = rights_drop(failure);
-    int refusal = error == ERROR_NONE ? call_filter_load() : 0;
-    if (refusal != 0)
-        report(REPORT_NOTICE, "no_call_filter", "", "reason=\"seccomp: %s\"", strerror(refusal));
-    return error;
+    return error == ERROR_NONE ? confine_rights(failure) : error;
 }

@@ -17,4 +17,7 @@ struct settings;
 /* Before any thread is started: threads have the rights of whoever started them. */
 enum error confine(const struct settings *settings, struct failure *failure);
 
+/* Only the first part: capabilities and system calls. */
+enum error confine_rights(struct failure *failure);
+
 #endif

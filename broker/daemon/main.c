@@ -22,15 +22,27 @@
 #include <string.h>
 #include <unistd.h>
 
-/* `topicfs mount BROKERS DIRECTORY` is a program of its own, beside this one: it needs a Kafka
- * client that a node does not. A node at a mount point called "mount" has no such two words at the
- * end. */
-static bool is_mount_command(int argc, char **argv)
+static bool are_operands(char **words)
 {
-    return argc >= 4 && strcmp(argv[1], "mount") == 0 && argv[argc - 1][0] != '-' &&
-           argv[argc - 2][0] != '-';
+    return words[0][0] != '-' && words[1][0] != '-';
 }
 
+/* `topicfs mount BROKERS DIRECTORY` is a program of its own, beside this one. A node at a mount
+ * point called "mount" has no such two words, neither first nor last. */
+static bool is_mount_command(int argc, char **argv)
+{
+    return argc >= 4 && strcmp(argv[1], "mount") == 0 &&
+           (are_operands(argv + 2) || are_operands(argv + argc - 2));
+}
+
+/* mount.fuse3(8) runs `topicfs BROKERS DIRECTORY -o OPTIONS` for the type fuse.topicfs. */
+static bool is_fuse_helper_call(int argc, char **argv)
+{
+    return argc == 5 && are_operands(argv + 1) && strchr("/.", argv[1][0]) == NULL &&
+           argv[2][0] == '/' && strcmp(argv[3], "-o") == 0 && strcmp(argv[1], "recover") != 0;
+}
+
+/* argv[0] is replaced. */
 static int run_mount_command(char **argv)
 {
     static const char name[] = "/topicfs-mount";
@@ -40,8 +52,8 @@ static int run_mount_command(char **argv)
     char *slash = size <= 0 ? NULL : memrchr(program, '/', (size_t)size);
     if (slash != NULL) {
         memcpy(slash, name, sizeof name);
-        argv[1] = shown;
-        (void)execv(program, argv + 1);
+        argv[0] = shown;
+        (void)execv(program, argv);
     }
     (void)fprintf(stderr, "topicfs: cannot start topicfs-mount beside this program: %s\n",
                   strerror(errno));
@@ -75,13 +87,19 @@ static enum error run(const struct options *options, const struct settings *sett
 int main(int argc, char **argv)
 {
     struct options options;
+    char foreground[] = "-f";
     bool is_reaped = reaper_start(argc, argv);
     if (backup_command_is_meant(argc, argv))
         return backup_command_run(argc, argv);
     if (backup_files_is_meant(argc, argv))
         return backup_files_run(argc, argv, is_reaped);
-    if (is_mount_command(argc, argv))
-        return run_mount_command(argv);
+    if (is_mount_command(argc, argv)) {
+        argv[1] = foreground; /* A container ends with its first process. */
+        return run_mount_command(is_reaped ? argv : argv + 1);
+    }
+    if (is_fuse_helper_call(argc, argv))
+        return run_mount_command(
+            (char *[]){NULL, (char[]){"--fstab"}, argv[3], argv[4], argv[1], argv[2], NULL});
     if (options_parse(argc, argv, &options) != ERROR_NONE) {
         (void)fprintf(stderr, "topicfs: out of memory\n");
         return EXIT_FAILURE;

@@ -42,6 +42,7 @@ daemon_sources = files(
     'notify.c',
     'options.c',
     'probes.c',
+    'process.c',
     'reaper.c',
     'recover_command.c',
     'registry_port.c',
@@ -65,9 +66,12 @@ if is_variable('engine_dep')
         dependencies: [protobuf_static, daemon_dep, engine_dep, recovery_dep, transport_dep, peer_dep])
 endif
 
-# Beside it, because `topicfs mount` starts it: the mount of a cluster that is not topicfs.
-executable('topicfs-mount', foreign_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
-    dependencies: [protobuf_static, fs_dep, rdkafka])
+# Beside it, because `topicfs mount` starts it: the mount of any Kafka cluster, without a node.
+remote_library = static_library('remote', files('remote/brokers.c', 'remote/command.c', 'remote/life.c', 'remote/properties.c'),
+    include_directories: root_include, dependencies: [daemon_dep, foreign_dep, login_dep, peer_dep])
+remote_dep = declare_dependency(link_with: remote_library, dependencies: [daemon_dep, foreign_dep, login_dep, peer_dep])
+executable('topicfs-mount', 'remote/main.c', install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
+    dependencies: [protobuf_static, remote_dep])
 
 # Only this name is installed. The names of Kafka's commands are links that the container's image adds.
 executable('topicfs-tools', tools_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],

@@ -49,6 +49,8 @@ static const char documentation[] =
     "topicfs.report and writes its process id to topicfs.pid, both in the data directory. SIGTERM "
     "or umount stops it, SIGUSR2 does so for a new program that takes the mount over; SIGHUP opens "
     "the report file anew.\n\n"
+    "topicfs mount BROKERS DIRECTORY mounts any Kafka cluster, without a node: see "
+    "topicfs-mount(1).\n\n"
     "topicfs recover [OPTION...] makes the surviving nodes the cluster when its majority is lost "
     "for "
     "good. It prints a plan, and changes nothing without --confirm: see topicfs-cluster(7).\n\n"

@@ -256,7 +256,7 @@ void exchange_start(struct exchange *exchange)
         connection_mute(exchange->connection, exchange->request.throttle_ms);
 }
 
-enum error exchange_answer(struct exchange *exchange)
+enum error exchange_respond(struct exchange *exchange)
 {
     ASSERT(exchange->state == EXCHANGE_STARTED);
     struct request *request = &exchange->request;

@@ -55,7 +55,7 @@ void exchange_start(struct exchange *exchange);
 
 /* STARTED -> ANSWERED: encodes the answer and lets go of the request. An error means that the
  * connection must be closed after the answers before this one. On the loop, outside the monitor. */
-enum error exchange_answer(struct exchange *exchange);
+enum error exchange_respond(struct exchange *exchange);
 
 /* Drops what was not sent and gives the struct back to its loop. Never while STARTED. */
 void exchange_free(struct exchange *exchange);

@@ -204,7 +204,7 @@ static void start_all(struct io_loop *loop)
 static void exchange_settle(struct exchange *exchange)
 {
     struct connection *connection = exchange->connection;
-    enum error error = exchange_answer(exchange);
+    enum error error = exchange_respond(exchange);
     bool closes = exchange->closes;
     bool knocked = exchange->knocked;
     bool logs_in = exchange->logs_in;

@@ -434,7 +434,10 @@ enum error mount_open(const struct mount_settings *settings, struct mount **ret_
 static bool waits_left(struct tree *tree)
 {
     monitor_enter(tree->monitor);
-    bool left = !list_empty(&tree->parked) || atomic_load(&tree->replies_deferred) > 0;
+    bool left = atomic_load(&tree->replies_deferred) > 0;
+    list_for_each(link, &tree->parked) /* Without a node no next record is worth the wait. */
+        left = left || tree->broker->foreign == NULL ||
+               !container_of(link, struct op, link)->is_interruptible;
     monitor_leave(tree->monitor);
     return left;
 }
@@ -463,8 +466,10 @@ static void mount_end(struct mount *mount, bool leaves)
     workers_join(mount);
     if (!leaves)
         kinds_finish(tree);
-    int most_ms = leaves ? ANSWERS_WAIT_MS : TAILS_WAIT_MS;
-    for (int waited = 0; waited < most_ms && waits_left(tree); waited += WAKE_INTERVAL_MS) {
+    int64_t most_ms = leaves ? ANSWERS_WAIT_MS : TAILS_WAIT_MS;
+    if (tree->broker->foreign != NULL)
+        most_ms = tree->options.answer_timeout_ms;
+    for (int64_t waited = 0; waited < most_ms && waits_left(tree); waited += WAKE_INTERVAL_MS) {
         struct timespec pause = {0, WAKE_INTERVAL_MS * 1000000L};
         (void)nanosleep(&pause, NULL);
     }

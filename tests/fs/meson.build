@@ -19,7 +19,6 @@ foreach name : [
     'name_test',
     'options_test',
     'parcel_test',
-    'path_test',
     'pool_test',
     'principals_test',
     'proc_test',

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .help: the manual on one page. */
+#include "client/foreign.h"
 #include "fs/kinds/status/status.h"
+#include "handle/broker.h"
 
 /* In parts: a C string of more than 4095 bytes is not portable. */
 static const char topics_part[] =
@@ -69,19 +71,61 @@ static const char others_part[] =
     "                                      shows each failure as it happens\n"
     "  getfattr -d -m user.kafka orders/0  offsets, leader and replicas of a file\n";
 
-static const char notes_part[] =
+static const char node_part[] =
     "\n"
     "Every node's mount shows the same, wherever leaders and replicas are. A node without a\n"
-    "majority of the cluster says so in .health; it still reads the committed records it has.\n"
+    "majority of the cluster says so in .health; it still reads the committed records it has.\n";
+
+static const char notes_part[] =
     "A write(2) that returns has been acknowledged as the mount's option acks says (default all).\n"
     "A line that was not ended by a newline becomes a record at close or fsync. Files are append\n"
     "only: write with >>; > is refused. Topics whose names begin with '.' are shown as %2E...\n";
 
+/* A mount without a node leaves out the entries that begin so. */
+static const char *const node_entries[] = {
+    "  mv .trash",    "  cp -r orders", "  cp orders/.raw", "  cat FILE > .users", "  cat .health",
+    "  cat .metrics", "  cat .brokers", "  echo drain",     "  cat .cluster",      NULL};
+
+static const char foreign_part[] =
+    "  cat .health                         ok, or which broker is not reached, and why\n"
+    "  cat .brokers/2/host                 a broker's address; also port\n"
+    "  cat .cluster/id                     the cluster's id; also controller\n"
+    "\n"
+    "This machine is a client of the cluster: see topicfs-mount(1). rmdir deletes a topic with\n"
+    "records only with -o rmdir=any. .decoded and .schemas need -o registry=URL.\n";
+
+static const char read_only_part[] =
+    "This mount is read-only: changes, next, take, claim and .tx need -o write.\n";
+
+static const char sizes_part[] =
+    "tail reads all of a partition here: use orders/0@-100 and orders/.follow/0 in its place.\n";
+
+static void foreign_entries_add(struct text *text, const char *part)
+{
+    bool is_left_out = false;
+    for (size_t size; *part != '\0'; part += size) {
+        size = strcspn(part, "\n") + 1;
+        is_left_out = is_left_out && strspn(part, " ") > 2; /* The entry goes on. */
+        for (const char *const *entry = node_entries; *entry != NULL; entry++)
+            is_left_out = is_left_out || strncmp(part, *entry, strlen(*entry)) == 0;
+        if (!is_left_out)
+            text_add_bytes(text, part, size);
+    }
+}
+
 static void help_render(struct node_op *op)
 {
-    text_add_bytes(&op->text, topics_part, sizeof topics_part - 1);
-    text_add_bytes(&op->text, others_part, sizeof others_part - 1);
-    text_add_bytes(&op->text, notes_part, sizeof notes_part - 1);
+    const struct tree *tree = op->op.tree;
+    const struct foreign *foreign = tree->broker->foreign;
+    if (foreign == NULL) {
+        text_add(&op->text, "%s%s%s", topics_part, others_part, node_part);
+    } else {
+        foreign_entries_add(&op->text, topics_part);
+        foreign_entries_add(&op->text, others_part);
+        text_add(&op->text, "%s%s%s", foreign_part, tree->options.read_only ? read_only_part : "",
+                 foreign->has_text ? "" : sizes_part);
+    }
+    text_add(&op->text, "%s", notes_part);
     node_op_done(op, ERROR_NONE);
 }
 

@@ -84,6 +84,10 @@ static bool caller_sees_topic(void *context, struct slice name)
 static void health_render(struct node_op *op)
 {
     struct text all = {0};
+    if (op->op.tree->broker->foreign != NULL) {
+        foreign_health_render(op);
+        return;
+    }
     bool is_whole = guard_sees_cluster(op->op.tree, op->op.caller);
     health_write(is_whole ? &op->text : &all, op->op.tree->broker, HEALTH_PARTITIONS_MAX);
     if (all.failed)

@@ -16,6 +16,9 @@ extern const struct inode_class errors_class;
 extern const struct inode_class own_errors_class;
 extern const struct inode_class brokers_class;
 
+/* .health of a mount without a node: ok, or a line for each broker that is not reached. */
+void foreign_health_render(struct node_op *op);
+
 struct config_row;
 /* Sets a key of a topic or a group to op->input, or resets it, and completes the op. */
 void config_key_store(struct node_op *op, const struct config_row *row, struct slice owner);

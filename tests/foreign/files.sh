@@ -84,7 +84,9 @@ for key in bootstrap.servers metadata.broker.list; do
 done
 check_error 'a cluster that does not answer is named' 'Connection refused' mount_prod
 rmdir "$PORT_RESERVATION"
-check_error 'it is never mounted to be written' 'read-only' "$TOPICFS" mount -o rw a:9092 "$prod"
+check 'rw is accepted' "$TOPICFS" mount -o rw "$live" "$prod"
+check_error 'and the mount stays read-only' 'Read-only file system' mkdir "$prod/new"
+wait_for 10 umount "$prod"
 check_error 'a wrong property is refused' 'No such configuration property' "$TOPICFS" mount -X nothing=1 a:9092 "$prod"
 printf 'security.protocol=plaintext\n# a comment\n\nsasl.username\n' > "$TEST_DIR/client"
 check_error 'with its line' 'client, line 4: "sasl.username" is not KEY=VALUE' "$TOPICFS" mount -F "$TEST_DIR/client" a:9092 "$prod"

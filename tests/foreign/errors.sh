@@ -6,20 +6,14 @@
 prod=$TEST_DIR/prod
 log=$TEST_DIR/mount.log
 rule='TOPIC LITERAL orders DENY READ * User:ANONYMOUS'
-refusals() { grep -c 'Topic authorization failed' "$log"; }
-is_refused_again() { [ "$(refusals)" -gt "$1" ]; }
-has_fetched() { grep -q "Fetch topic orders \[0\] at offset $1 " "$log"; }
 lines() { timeout 30 sed -u "$1q"; }
 
-# The consumer fetches ahead while nobody reads: an error is queued, and the new records behind it.
+# A refusal comes and goes, and new records follow it.
 append_behind_error() {
-    local before
-    before=$(refusals)
     append_line "$MOUNT/.acls" "$rule"
-    check 'the consumer is refused' wait_for 20 is_refused_again "$before"
+    check_error 'the consumer is refused' 'Permission denied' lines 1 <&5
     append_line "$MOUNT/.acls" "remove $rule"
     seq "$1" "$2" >> "$MOUNT/orders/0"
-    check 'and later fetches again' wait_for 20 has_fetched "$2"
 }
 
 start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
@@ -31,7 +25,6 @@ wait_for 20 test -e "$prod/orders/0"
 
 exec 5< "$prod/orders/.follow/0"
 seq 1 10 >> "$MOUNT/orders/0"
-wait_for 20 has_fetched 10
 append_behind_error 11 20
 check_equal 'a follower misses nothing behind an error that has passed' "$(seq 20)" "$(lines 20 <&5)"
 

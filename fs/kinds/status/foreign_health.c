@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* .health of a mount without a node. Every broker is asked, because one that no file has needed yet
+ * may be out of reach too. */
+#include "client/foreign.h"
+#include "client/gather.h"
+#include "fs/kinds/status/status.h"
+#include "handle/broker.h"
+#include "wire/api_metadata.h"
+
+enum { METADATA_VERSION = 12 };
+
+struct probes {
+    struct client_gather gather;
+    struct node_op *op;
+    bool lacks_memory;
+};
+
+static void probes_cancel(void *state)
+{
+    client_gather_cancel(&((struct probes *)state)->gather);
+}
+
+static void probes_done(void *state)
+{
+    client_gather_done(&((struct probes *)state)->gather);
+}
+
+static const struct op_state_class probes_class = {
+    .size = sizeof(struct probes), .cancel = probes_cancel, .done = probes_done};
+
+static void silence_add(struct node_op *op, const struct client_request *request)
+{
+    struct broker *broker = op->op.tree->broker;
+    const struct catalog_node *node = catalog_node_find(broker->catalog, request->target.node_id);
+    bool is_any = request->target.kind == CLIENT_TO_ANY_NODE;
+    if (request->error == ERROR_NONE || (node == NULL && !is_any)) /* It has left the cluster. */
+        return;
+    text_add(&op->text, "not reached: ");
+    if (broker->foreign->ops->trouble_add(broker->foreign, &request->target, &op->text))
+        text_add(&op->text, "\n");
+    else if (is_any)
+        text_add(&op->text, "%s: no answer in time\n", op->op.tree->source);
+    else
+        text_add(&op->text, "broker %d at %s:%d: no answer in time\n", node->id, node->host,
+                 node->port);
+}
+
+static void probes_ended(struct node_op *op)
+{
+    struct probes *probes = node_op_state(op, &probes_class);
+    list_for_each(link, &probes->gather.requests)
+        silence_add(op, container_of(link, struct client_request, link));
+    if (op->text.size == 0)
+        text_add(&op->text, "ok\n");
+    node_op_done(op, probes->lacks_memory ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
+}
+
+static void gathered(struct client_gather *gather)
+{
+    node_op_wake(container_of(gather, struct probes, gather)->op);
+}
+
+static void probe_send(struct probes *probes, struct client_target target)
+{
+    struct client_request *request =
+        client_gather_add(&probes->gather, API_METADATA, METADATA_VERSION);
+    probes->lacks_memory |= request == NULL;
+    if (request == NULL)
+        return;
+    struct metadata_request *body = request->body;
+    body->topics = WIRE_EMPTY;
+    body->allow_auto_topic_creation = false;
+    request->target = target;
+    request->should_retry = client_never_retry;
+    client_gather_send(request, probes->op->op.tree->options.answer_timeout_ms);
+}
+
+static void node_probe(void *context, const struct catalog_node *node)
+{
+    probe_send(context, client_to_node(node->id));
+}
+
+void foreign_health_render(struct node_op *op)
+{
+    struct probes *probes = node_op_state(op, &probes_class);
+    if (probes == NULL)
+        return;
+    probes->op = op;
+    client_gather_init(&probes->gather, op->op.tree->broker, SLICE_NULL);
+    catalog_node_each(op->op.tree->broker->catalog, node_probe, probes);
+    if (list_empty(&probes->gather.requests))
+        probe_send(probes, (struct client_target){.kind = CLIENT_TO_ANY_NODE});
+    node_op_wait(op, probes_ended);
+    client_gather_wait(&probes->gather, gathered);
+}

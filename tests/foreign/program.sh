@@ -1,0 +1,146 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# `topicfs mount` as a program: its names and options, lines of fstab, a cluster that is away, its stop and its death.
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/foreign/mounts.bash"
+needs getfattr unshare
+
+far=$TEST_DIR/far
+names() { ls -A "$1" | LC_ALL=C sort | paste -sd ' '; }
+mount_field() { awk -v point="$far" -v field="$1" '$2 == point { print $field }' /proc/self/mounts; }
+last_error() { tail -n 1 "$far/.errors" | cut -f 2-; }
+
+start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+append_line "$MOUNT/.acls" 'TOPIC LITERAL * ALLOW ALL * User:ANONYMOUS'
+append_line "$MOUNT/.acls" 'GROUP LITERAL * ALLOW ALL * User:ANONYMOUS'
+append_line "$MOUNT/.acls" 'TRANSACTIONAL_ID PREFIXED mine ALLOW ALL * User:ANONYMOUS'
+append_line "$MOUNT/.acls" 'TOPIC LITERAL closed DENY READ * User:ANONYMOUS'
+append_line "$MOUNT/.acls" 'TOPIC LITERAL closed DENY WRITE * User:ANONYMOUS'
+mkdir "$far" "$MOUNT"/{orders,closed,test-1,.groups/billing}
+seq 3 | tee -a "$MOUNT/closed/0" >> "$MOUNT/orders/0"
+echo 1 > "$MOUNT/.groups/billing/orders/0"
+touch "$far/covered"
+
+# ---- read-only ----
+mount_remote far "PLAINTEXT://$BOOTSTRAP,$BOOTSTRAP" -o ro,write,noatime,fsname=x -X sasl.password=sesame -X 'topic.blacklist=^no, ^test-[0-9]{1\,2}$'
+check_equal 'the source is the first broker' "PLAINTEXT://$BOOTSTRAP" "$(mount_field 1)"
+check_equal 'ro wins over write, and others are kept out' ro,nosuid,nodev,noatime "$(mount_field 4 | sed 's/,user_id=[0-9]*,group_id=[0-9]*//')"
+check_not 'a secret leaves the command line' grep -q sesame "/proc/${REMOTE_PID[far]}/cmdline"
+check 'the process has given up its rights' grep -q 'NoNewPrivs:.1' "/proc/${REMOTE_PID[far]}/status"
+check_equal 'only topics are listed, and not those of topic.blacklist' 'closed orders' "$(names "$far")"
+check_equal 'no mode allows writing' '555 555 444' "$(stat -c %a "$far" "$far/orders" "$far/orders/0" | paste -sd ' ')"
+check_equal '.info has its short columns' $'partition\tleader\treplicas\tisr\tstart\tend\n0\t1\t1\t1\t0\t3' "$(cat "$far/orders/.info")"
+check_equal '.health' ok "$(cat "$far/.health")"
+check_equal 'a broker and the cluster' "$(cat "$MOUNT"/{.brokers/1/{host,port},.cluster/{controller,id}})" "$(cat "$far"/.brokers/1/* "$far"/.cluster/*)"
+check '.help says how to write' grep -q 'need -o write' "$far/.help"
+check_not 'and names nothing that is absent' grep -E '\.(trash|users|metrics|ctl)|quorum' "$far/.help"
+for name in .trash .acls .users .metrics .config .schemas .brokers/1/.ctl .cluster/quorum orders/.follow/.decoded orders/.decoded; do
+    check_error "$name is absent" 'No such file' stat "$far/$name"
+done
+check_equal '.errors says why' $'lookup\torders/.decoded\tENOENT\tthis needs a schema registry: mount with -o registry=URL' "$(last_error)"
+for name in .tx .groups/billing/orders/{next,take,claim}; do
+    check_error "$name is refused" 'Read-only file system' cat "$far/$name"
+done
+check 'with the way out' grep -q 'mount with -o write' <(last_error)
+check_error 'a missing right' 'Permission denied' cat "$far/closed/0"
+check 'is named' grep -q 'lacks the right READ on TOPIC closed' <(last_error)
+check 'df answers' df "$far" > /dev/null
+check_error 'it is not mounted twice' 'a running topicfs is mounted' "$TOPICFS" mount "$BOOTSTRAP" "$far"
+unmount_remote far
+
+# ---- every file, on both back ends ----
+for options in write write,compat; do
+    mount_remote far '' -o "$options" -X "bootstrap.servers=$BOOTSTRAP" -X topic.blacklist=closed
+    check_equal "$options: the root is a node's, but for .config" "$(names "$MOUNT" | sed 's/ .config//; s/ closed//')" "$(names "$far")"
+    check_equal "$options: and so is a topic" "$(names "$MOUNT/orders")" "$(names "$far/orders")"
+    check_equal "$options: and the columns of .info" "$(head -n 1 "$MOUNT/orders/.info")" "$(head -n 1 "$far/orders/.info")"
+    walked=("$far"/{orders,.brokers,.cluster,.groups,.health} "$far"/orders/{.info,.kv,.json,.bin,.raw,.all})
+    check "$options: every file is read" find "${walked[@]}" -type f -exec cat {} + > /dev/null
+    check "$options: and has its attributes" getfattr -R -d -m - --absolute-names "${walked[@]}" > /dev/null
+    unmount_remote far
+done
+
+# ---- the stop ----
+mount_remote far "$BOOTSTRAP" -o write -X transactional.id=mine
+check_error 'a write without the right' 'Permission denied' append_line "$far/closed/0" x
+check 'is explained' grep -q 'lacks the right WRITE on TOPIC closed' <(last_error)
+exec 5>> "$far/orders/0" 6> "$far/.tx" 7< "$far/.groups/billing/orders/next"
+echo '{"topic":"test-1","payload":"never"}' >&6
+read -r _ <&7
+printf unended >&5
+kill -TERM "${REMOTE_PID[far]}"
+check 'SIGTERM ends it' remote_ends far
+exec 5>&- 6>&- 7<&-
+check_not 'and unmounts' is_remote_mounted far
+check_equal 'the unended line is a record' unended "$(tail -n 1 "$MOUNT/orders/0")"
+check_equal 'the group is left' Empty "$(cat "$MOUNT/.groups/billing/.state")"
+append_line "$MOUNT/test-1/0" after
+shows_after() { [ "$(cat "$MOUNT/test-1/0")" = after ]; }
+check 'the transaction is aborted' wait_for 2 shows_after
+
+# ---- kill -9 ----
+mount_remote far "$BOOTSTRAP" -o write
+exec 5>> "$far/orders/0"
+echo connected >&5
+kill -STOP "$NODE_PID"
+cat <<< doubtful >&5 2> "$TEST_DIR/said" &
+writer=$!
+wait_for 10 grep -q request_wait_answer "/proc/$writer/wchan"
+cat "$far/.help" > /dev/null # The kernel passes requests on in order.
+kill_remote far
+kill -CONT "$NODE_PID"
+check_not 'a write under way fails' wait "$writer"
+check 'with ECONNABORTED' grep -q 'connection abort' "$TEST_DIR/said"
+check 'the log says that it may be stored' wait_for 10 grep -q 'event=mount_killed .*may be stored' "$TEST_DIR/far.log"
+check_error 'an open file fails at once' 'not connected' eval 'echo more >&5'
+mount_remote far "$BOOTSTRAP"
+exec 5>&-
+check_equal 'the dead mount is replaced' 1 "$(mount_field 1 | wc -l)"
+unmount_remote far
+check_not 'an orderly end is no death' grep mount_killed "$TEST_DIR/far.log"
+
+# ---- a cluster that is away ----
+stop_node
+mount_remote far "$BOOTSTRAP" -o bg,timeo=1
+check '.health names the address' grep -q "^not reached: .*$BOOTSTRAP.*Connection refused" "$far/.health"
+start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+check 'with bg the topics appear when it is back' wait_for 20 grep -qs unended "$far/orders/0"
+unmount_remote far
+
+# ---- fstab ----
+# In a mount namespace, where the helper of this tree is /sbin/mount.topicfs.
+fstab_try() {
+    local type line
+    mount -t overlay overlay -o "lowerdir=$TEST_DIR/sbin:/usr/sbin" /usr/sbin || return
+    mount -t overlay overlay -o "lowerdir=$TEST_DIR/bin:/usr/bin" /usr/bin || return
+    for type in topicfs fuse.topicfs; do
+        line="$BOOTSTRAP,$BOOTSTRAP $far $type write,config=$TEST_DIR/client,user,_netdev,nofail,x-systemd.automount 0 0"
+        echo "$line" > "$TEST_DIR/fstab"
+        mount -T "$TEST_DIR/fstab" -a && mount -T "$TEST_DIR/fstab" -a && append_line "$far/orders/0" "$type" || echo "$type fails"
+        mount_field 1
+        umount "$far"
+    done
+}
+if [ "$(id -u)" -eq 0 ]; then
+    mkdir "$TEST_DIR"/{bin,sbin}
+    install "$source_root/examples/debian/mount.topicfs" "$TEST_DIR/sbin"
+    ln -s "$TOPICFS" "$TOPICFS-mount" "$TEST_DIR/bin"
+    echo client.id=fstab > "$TEST_DIR/client"
+    export -f fstab_try mount_field append_line
+    check_equal 'each type of fstab mounts once' "$BOOTSTRAP,$BOOTSTRAP"$'\n'"$BOOTSTRAP,$BOOTSTRAP" \
+        "$(TEST_DIR=$TEST_DIR BOOTSTRAP=$BOOTSTRAP far=$far unshare --mount bash -c fstab_try 2>&1)"
+    check_equal 'and writes' $'topicfs\nfuse.topicfs' "$(tail -n 2 "$MOUNT/orders/0")"
+else
+    skip 'lines of fstab need root'
+fi
+
+status_of() { "$TOPICFS" mount "$@" 2> /dev/null; echo $?; }
+check_equal 'exit statuses' '1 1 1 2 2' "$({
+    status_of -o nothing "$BOOTSTRAP" "$far"
+    status_of "$BOOTSTRAP" "$TEST_DIR/missing"
+    status_of "SSL://$BOOTSTRAP" "$far"
+    status_of "$BOOTSTRAP" "$far" -o timeo=0
+    status_of "$BOOTSTRAP" "$far" "$far"
+} | paste -sd ' ')"
+stop_node
+finish
