@@ -104,9 +104,10 @@ static void topic_look(struct change *change);
 static void topic_refreshed(struct foreign_refresh *refresh, enum error error)
 {
     struct change *change = container_of(refresh, struct change, refresh);
-    if (error != ERROR_NONE && !error_is_retriable(error)) /* The change is made all the same. */
-        exchange_pass(change->exchange, change->answer);
-    else if (change->is_shown(change))
+    /* If the cluster refuses to describe the topic, the change is made all the same. */
+    bool is_refused =
+        error != ERROR_NONE && error != ERROR_OUT_OF_MEMORY && !error_is_retriable(error);
+    if (is_refused || change->is_shown(change))
         exchange_pass(change->exchange, change->answer);
     else
         look_later(change, topic_look);
