@@ -362,7 +362,10 @@ TESTED_ELSEWHERE = {
     "broker/registry/index.c": REGISTRY,
     "broker/registry/judge.c": REGISTRY,
     "broker/registry/parsed.c": REGISTRY,
+    "broker/registry/question.c": SCHEMAS,
     "broker/registry/refresh.c": REGISTRY,
+    **{f"broker/registry/remote/{name}.c": "over a scripted server: tests/registry/remote_test.c"
+       for name in ("access", "answer", "changes", "closure", "loads", "questions", "talk")},
     "broker/registry/schema_record.c": REGISTRY,
     "broker/registry/schemas.c": REGISTRY,
     "broker/registry/writer.c": REGISTRY,

@@ -53,7 +53,8 @@ MAY_INCLUDE = {
     # Each loop owns the codec contexts its connections decompress with.
     "net": {"base", "record", "wire", "secure", "handle"},
     "http": {"base"},
-    "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http"},
+    "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http",
+                 "s3"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle"},
     # Looks at everything below it and changes nothing. Leaders elsewhere are asked in wire's structs.

@@ -74,6 +74,8 @@ struct change {
 };
 
 /* request.c */
+enum error error_of_code(int32_t code);                /* UNKNOWN_SERVER: it is none of ours. */
+void request_answer(struct registry_request *request); /* Posts its `done`. */
 void change_step(struct change *change);
 void change_finish(struct change *change);
 void change_refuse(struct change *change, int32_t code, const char *format, ...)

@@ -5,6 +5,7 @@ registry_sources = files(
     'index.c',
     'judge.c',
     'parsed.c',
+    'question.c',
     'refresh.c',
     'request.c',
     'rights.c',
@@ -19,3 +20,4 @@ registry_library = static_library('registry', registry_sources, include_director
 registry_dep = declare_dependency(link_with: registry_library, include_directories: root_include,
     dependencies: registry_needs)
 subdir('rest')
+subdir('remote')

@@ -262,7 +262,7 @@ static void load_deliver(struct task *task)
     load->done(load);
 }
 
-static void load_finish(struct registry_load *load, enum error error, struct schema *schema)
+void load_finish(struct registry_load *load, enum error error, struct schema *schema)
 {
     load->error = error;
     load->schema = schema == NULL ? NULL : schema_hold(schema);
@@ -347,7 +347,9 @@ void registry_load_start(struct registry *registry, struct registry_load *load)
     load->registry = registry;
     load->problem = (struct schema_problem){0};
     load->wait.done = load_refreshed;
-    if (schema != NULL)
+    if (registry->remote != NULL)
+        registry->remote->load_start(registry, load);
+    else if (schema != NULL)
         load_known(load, stored_schema_of(schema));
     else
         registry_refresh(registry, &load->wait);

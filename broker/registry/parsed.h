@@ -33,6 +33,9 @@ void parsing_run(struct parsing *parsing);
 void parsing_keep(const struct parsing *parsing, struct registry *registry);
 void parsing_done(struct parsing *parsing);
 
+/* Posts the load's `done`. It takes a hold of its own on `schema`, which may be NULL. */
+void load_finish(struct registry_load *load, enum error error, struct schema *schema);
+
 void cache_drop(struct registry *registry, struct stored_schema *schema);
 void cache_empty(struct registry *registry);
 

@@ -263,23 +263,34 @@ void registry_refresh(struct registry *registry, struct registry_wait *wait)
 
 /* ---- life ---- */
 
-enum error registry_new(struct broker *broker, struct registry **ret_registry)
+bool state_init(struct registry *registry)
 {
-    struct registry *registry = memory_allocate(sizeof *registry);
-    struct stored_subject *own = memory_allocate(sizeof *own);
-    if (registry == NULL || own == NULL) {
-        memory_free(registry);
-        memory_free(own);
-        return ERROR_OUT_OF_MEMORY;
-    }
-    own->shown.settings.normalize = -1;
-    registry->own = own;
-    registry->broker = broker;
+    registry->own = memory_allocate(sizeof *registry->own);
+    if (registry->own == NULL)
+        return false;
+    registry->own->shown.settings.normalize = -1;
     registry->next = -1;
     index_init(&registry->ids);
     index_init(&registry->guids);
     index_init(&registry->referrers);
     list_init(&registry->cache);
+    return true;
+}
+
+void state_done(struct registry *registry)
+{
+    state_empty(registry);
+    memory_free(registry->own);
+}
+
+enum error registry_new(struct broker *broker, struct registry **ret_registry)
+{
+    struct registry *registry = memory_allocate(sizeof *registry);
+    if (registry == NULL || !state_init(registry)) {
+        memory_free(registry);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    registry->broker = broker;
     list_init(&registry->candidate_queue);
     list_init(&registry->reader.serving);
     list_init(&registry->reader.waiting);
@@ -313,8 +324,7 @@ void registry_free(struct registry *registry)
         return;
     ASSERT(registry_idle(registry));
     catalog_unwatch(registry->broker->catalog, &registry->watcher);
-    state_empty(registry);
+    state_done(registry);
     client_transaction_done(&registry->writer.transaction);
-    memory_free(registry->own);
     memory_free(registry);
 }

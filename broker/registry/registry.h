@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The schema registry of one node: the state of the topic `_schemas`, and changes of it. The REST
- * API, `.schemas`, `.decoded` and the checks of Produce all use this. Inside the monitor.
+ * API and the checks of Produce use this, and a mount uses question.h. Inside the monitor.
  *
  * Every `done` comes once, as a task. Pointers into the state hold until the monitor is left. */
 #ifndef BROKER_REGISTRY_REGISTRY_H
@@ -119,7 +119,7 @@ struct registry_load {
     struct slice subject; /* Not null: its latest version, after a refresh, instead of `tag`. */
     void (*done)(struct registry_load *load);
     /* NOT_FOUND. MALFORMED or TOO_LARGE, with a problem: the stored text cannot be parsed. Any
-     * other error says nothing about the schema. */
+     * other error says nothing about the schema, and may have a problem too. */
     enum error error;
     struct schema_problem problem;
     struct schema *schema; /* Held for the caller. */

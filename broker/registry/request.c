@@ -57,7 +57,7 @@ static void request_deliver(struct task *task)
     request->done(request);
 }
 
-static void request_answer(struct registry_request *request)
+void request_answer(struct registry_request *request)
 {
     request->task.run = request_deliver;
     executor_post(request->registry->broker->executor, &request->task);
@@ -79,7 +79,7 @@ void change_finish(struct change *change)
     memory_free(change);
 }
 
-static enum error error_of_code(int32_t code)
+enum error error_of_code(int32_t code)
 {
     switch (code) {
     case CODE_INCOMPATIBLE:
@@ -100,8 +100,7 @@ static enum error error_of_code(int32_t code)
     case CODE_TOO_LARGE:
         return ERROR_TOO_LARGE;
     default:
-        ASSERT(code / 100 == 404);
-        return ERROR_NOT_FOUND;
+        return code / 100 == 404 ? ERROR_NOT_FOUND : ERROR_UNKNOWN_SERVER;
     }
 }
 
@@ -123,6 +122,7 @@ void change_refuse(struct change *change, int32_t code, const char *format, ...)
     }
     request->code = code;
     request->error = error_of_code(code);
+    ASSERT(request->error != ERROR_UNKNOWN_SERVER);
     change_finish(change);
 }
 
@@ -257,12 +257,16 @@ static void change_begin(struct change *change)
 
 void registry_request_start(struct registry *registry, struct registry_request *request)
 {
-    struct change *change = change_new(registry);
     registry->under_way++;
     request->registry = registry;
+    request->is_cut_off = false;
+    if (registry->remote != NULL) {
+        registry->remote->request_start(registry, request);
+        return;
+    }
+    struct change *change = change_new(registry);
     request->code = change == NULL ? CODE_STORE_FAILED : 0;
     request->error = change == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-    request->is_cut_off = false;
     if (change == NULL) {
         request_answer(request);
         return;

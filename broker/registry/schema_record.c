@@ -84,7 +84,7 @@ struct uuid schema_guid(struct slice text, struct slice references)
     return guid;
 }
 
-static bool guid_read(struct slice text, struct uuid *ret_guid)
+bool guid_read(struct slice text, struct uuid *ret_guid)
 {
     static const char digits[] = "0123456789abcdef";
     size_t count = 0;

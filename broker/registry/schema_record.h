@@ -59,5 +59,7 @@ void reference_pack(const struct registry_reference *reference, struct text *pac
 bool reference_unpack(struct slice *packed, struct registry_reference *ret_reference);
 
 struct uuid schema_guid(struct slice text, struct slice references);
+/* False: it is no GUID in lower case. */
+bool guid_read(struct slice text, struct uuid *ret_guid);
 
 #endif

@@ -7,6 +7,7 @@
 #include "client/consumer.h"
 #include "client/transaction.h"
 #include "registry/index.h"
+#include "registry/question.h"
 #include "registry/schema_record.h"
 
 struct identity {
@@ -92,6 +93,7 @@ struct registry_writer {
 };
 
 struct registry {
+    const struct registry_back_end *remote; /* Not NULL: the state stays empty. */
     struct broker *broker;
     bool is_stopping;
     uint32_t under_way; /* Requests and loads. */
@@ -137,6 +139,10 @@ static inline struct slice text_slice(const struct text *text)
     return slice_from(text->bytes, text->size);
 }
 
+/* For a zeroed one. False: out of memory, and nothing is to be freed. A state that is in no broker
+ * may be used by any one thread. */
+bool state_init(struct registry *registry);
+void state_done(struct registry *registry);
 /* False: out of memory. The state is then incomplete, and has to be emptied. */
 bool state_apply(struct registry *registry, const struct schema_record *record);
 void state_empty(struct registry *registry);

@@ -194,6 +194,10 @@ static bool options_set(struct transfer *transfer, const char *url, struct curl_
                   tls_set(channel);
     /* libcurl 7.88 keeps its buffer after a request that got no connection, and refuses this. */
     (void)SET(BUFFERSIZE, (long)BUFFER_BYTES);
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
+    /* Otherwise a request outlasts its limit while a name server does not answer. */
+    (void)SET(QUICK_EXIT, (long)(exchange->limit_ms > 0));
+#endif
     if (exchange->address->is_direct)
         is_set = is_set && SET(PROXY, "");
     if (!slice_is_null(exchange->upload))

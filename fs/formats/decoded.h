@@ -13,7 +13,7 @@
 #include "fs/formats/schema_set.h"
 
 /* It has no `write`, and its `read` needs record_input.encoder. It is no row of RECORD_FORMATS,
- * because the mount of another cluster has no registry. */
+ * because a mount may have no registry. */
 extern const struct record_format decoded_format;
 
 static inline bool format_is_decoded(const struct record_format *format)

@@ -199,6 +199,19 @@ bool schema_set_is_empty(struct schema_set *set)
     return is_empty;
 }
 
+uint32_t schema_set_unknown(struct schema_set *set, struct schema_tag *ret_tags, uint32_t count_max)
+{
+    uint32_t count = 0;
+    (void)pthread_mutex_lock(&set->lock);
+    for (const struct schema_entry *entry = set->entries; entry != NULL && count < count_max;
+         entry = entry->hh.next) {
+        if (entry->head.id == 0 && entry->head.flaw_size == 0)
+            ret_tags[count++] = entry->head.tag;
+    }
+    (void)pthread_mutex_unlock(&set->lock);
+    return count;
+}
+
 bool schema_set_is_stale(struct schema_set *set,
                          bool (*is_registered)(void *context, const struct schema_tag *tag),
                          void *context)

@@ -83,6 +83,10 @@ void schema_set_forget(struct schema_set *set, bool only_if_full);
 
 bool schema_set_is_empty(struct schema_set *set);
 
+/* Stores the first tags that have no schema, and returns their number. */
+uint32_t schema_set_unknown(struct schema_set *set, struct schema_tag *ret_tags,
+                            uint32_t count_max);
+
 /* Whether the registry would now give another answer for some record. */
 bool schema_set_is_stale(struct schema_set *set,
                          bool (*is_registered)(void *context, const struct schema_tag *tag),

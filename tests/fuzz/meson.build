@@ -24,6 +24,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'index_fuzz': log_fixture_dep,
         'piece_fuzz': log_fixture_dep,
         'principal_rules_fuzz': secure_dep,
+        'registry_answer_fuzz': remote_registry_dep,
         'rest_request_fuzz': rest_dep,
         'protobuf_fuzz': schema_dep,
         's3_fuzz': s3_dep,

@@ -5,7 +5,7 @@
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/kinds/records/topic_stat.h"
 #include "handle/broker.h"
-#include "registry/registry.h"
+#include "registry/question.h"
 
 struct check {
     struct schema_fetch fetch;
@@ -15,7 +15,7 @@ struct check {
 
 static bool is_registered(void *registry, const struct schema_tag *tag)
 {
-    return registry_schema_find(registry, tag) != NULL;
+    return registry_has_schema(registry, tag);
 }
 
 /* The number stays while the file is being read, as in partition_file_renew. */
@@ -67,7 +67,8 @@ void decoded_inode_check(struct node_op *op, void (*found)(struct node_op *op))
     if (check == NULL)
         return;
     *check = (struct check){.fetch.done = refreshed, .op = op, .found = found};
-    schema_fetch_refresh(&check->fetch, op->op.tree, PARTITION_STAT_WAIT_MS);
+    schema_fetch_refresh(&check->fetch, op->op.tree, &records_of(op->found)->schemas,
+                         PARTITION_STAT_WAIT_MS);
 }
 
 void decoded_inode_save(struct tree *tree, const struct inode *inode, struct kept_inode *saved)

@@ -19,6 +19,7 @@ struct kinds_state {
     struct list queues;        /* See fs/kinds/work/worker_queue.c. */
     struct list made_groups;   /* See fs/kinds/groups/group_made.c. */
     bool reads_metrics;        /* See fs/kinds/status/metrics.c. */
+    char schema_reason[400];   /* See schema_fetch.done. */
 };
 
 #endif

@@ -3,14 +3,19 @@
 #include "fs/kinds/records/schema_fetch.h"
 
 #include "fs/kinds/records/appender.h"
+#include "fs/kinds/records/kinds_state.h"
 #include "handle/broker.h"
-#include "registry/registry.h"
+#include "registry/question.h"
 
+#include <limits.h>
 #include <stdio.h>
 
-enum { RETRY_MS = 500, SUBJECT_BYTES = TOPIC_NAME_BYTES_MAX + sizeof "-value" };
+enum {
+    RETRY_MS = 500,
+    TAGS_ASKED_MAX = 32,
+    SUBJECT_BYTES = TOPIC_NAME_BYTES_MAX + sizeof "-value"
+};
 
-#define UNREACHABLE_REASON "the schemas cannot be read from the topic _schemas: see .health"
 #define GONE_REASON                                                                                \
     "a schema of this file was deleted for good, or the topic _schemas was: open the file again"
 
@@ -29,7 +34,9 @@ struct schema_job {
     int64_t unknown_to;
     uint64_t topic_mark; /* The registry's, when the loads began. */
     struct timer timer;  /* The deadline, or a follower's next attempt. */
-    struct registry_wait refresh;
+    struct registry_question refresh;
+    struct schema_tag unknown[TAGS_ASKED_MAX];
+    bool has_complained; /* A follower's wait is in `.errors`. */
     char subjects[2][SUBJECT_BYTES];
     uint32_t pending;
     uint32_t count;
@@ -62,17 +69,42 @@ void schema_fetch_stop(struct schema_fetch *fetch)
         job_free(job);
 }
 
-static void job_end(struct schema_job *job, enum error error)
-{
-    struct schema_fetch *fetch = job->fetch;
-    const char *reason = error == ERROR_STALE ? GONE_REASON : UNREACHABLE_REASON;
-    schema_fetch_stop(fetch);
-    fetch->done(fetch, error, error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY ? NULL : reason);
-}
-
 static bool is_flawed(const struct registry_load *load)
 {
     return load->error == ERROR_MALFORMED || load->error == ERROR_TOO_LARGE;
+}
+
+/* NULL: no load has words for this error. */
+static const char *problem_of(const struct schema_job *job, enum error error)
+{
+    for (uint32_t i = 0; i < job->count; i++) {
+        const struct registry_load *load = &job->loads[i].load;
+        if (load->error == error && load->problem.reason[0] != '\0')
+            return load->problem.reason;
+    }
+    return NULL;
+}
+
+static const char *reason_keep(const struct schema_job *job, enum error error)
+{
+    char *kept = job->tree->kinds->schema_reason;
+    if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY)
+        return NULL;
+    if (error == ERROR_STALE)
+        return GONE_REASON;
+    const char *problem = problem_of(job, error);
+    if (problem == NULL)
+        return registry_silence(job->tree->broker->registry);
+    (void)snprintf(kept, sizeof job->tree->kinds->schema_reason, "%s", problem);
+    return kept;
+}
+
+static void job_end(struct schema_job *job, enum error error)
+{
+    struct schema_fetch *fetch = job->fetch;
+    const char *reason = reason_keep(job, error);
+    schema_fetch_stop(fetch);
+    fetch->done(fetch, error, reason);
 }
 
 static enum error answer_take(const struct schema_job *job, const struct job_load *own,
@@ -136,6 +168,18 @@ static bool job_follows(const struct schema_job *job)
 
 static void loads_start(struct schema_job *job);
 
+/* The follower gets no error, so only `.errors` can say why it shows nothing. */
+static void follower_retry(struct schema_job *job, enum error error)
+{
+    char path[PATH_MAX];
+    const char *problem = problem_of(job, error);
+    if (problem != NULL && !job->has_complained)
+        guard_note(job->tree, NULL, "read", inode_path(job->inode, path, sizeof path), error,
+                   problem);
+    job->has_complained |= problem != NULL;
+    executor_timer_start(tree_executor(job->tree), &job->timer, RETRY_MS);
+}
+
 static void load_done(struct registry_load *load)
 {
     struct schema_job *job = container_of(load, struct job_load, load)->job;
@@ -152,7 +196,7 @@ static void load_done(struct registry_load *load)
     }
     enum error error = answers_store(job);
     if (job_follows(job) && error != ERROR_NONE && error_is_retriable(error))
-        executor_timer_start(tree_executor(job->tree), &job->timer, RETRY_MS);
+        follower_retry(job, error);
     else
         job_end(job, error);
 }
@@ -249,9 +293,10 @@ void schema_fetch_for_writer(struct schema_fetch *fetch, struct tree *tree, stru
     job_start(fetch);
 }
 
-static void refreshed(struct registry_wait *wait, enum error error)
+static void refreshed(struct registry_question *question, enum error error, const char *reason)
 {
-    struct schema_job *job = container_of(wait, struct schema_job, refresh);
+    struct schema_job *job = container_of(question, struct schema_job, refresh);
+    (void)reason;
     job->pending = 0;
     if (job->fetch == NULL)
         job_free(job);
@@ -259,7 +304,8 @@ static void refreshed(struct registry_wait *wait, enum error error)
         job_end(job, error);
 }
 
-void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, int64_t timeout_ms)
+void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, struct schema_set *set,
+                          int64_t timeout_ms)
 {
     struct schema_job *job = job_new(fetch, tree, &(struct schema_cursor){0});
     if (job == NULL) {
@@ -267,7 +313,9 @@ void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, int64_t
         return;
     }
     job->pending = 1;
-    job->refresh.done = refreshed;
+    job->refresh =
+        (struct registry_question){.kind = QUESTION_TAGS, .tags = job->unknown, .done = refreshed};
+    job->refresh.tag_count = schema_set_unknown(set, job->unknown, TAGS_ASKED_MAX);
     executor_timer_start(tree_executor(tree), &job->timer, timeout_ms);
-    registry_refresh(tree->broker->registry, &job->refresh);
+    registry_ask(tree->broker->registry, &job->refresh);
 }

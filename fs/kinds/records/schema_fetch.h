@@ -13,7 +13,8 @@ struct schema_job;
 /* A zeroed one is not under way. */
 struct schema_fetch {
     struct schema_job *job;
-    /* Comes once, perhaps from inside, unless the fetch is stopped. `reason` may be NULL. */
+    /* Comes once, perhaps from inside, unless the fetch is stopped. `reason` may be NULL.
+     * It stays readable, but the next failure of a fetch may replace its words. */
     void (*done)(struct schema_fetch *fetch, enum error error, const char *reason);
 };
 
@@ -25,8 +26,9 @@ void schema_fetch_for_reader(struct schema_fetch *fetch, struct tree *tree, stru
 /* The same for the encoder of a file that appends. */
 void schema_fetch_for_writer(struct schema_fetch *fetch, struct tree *tree, struct open_file *file);
 
-/* Only brings the registry up to date. */
-void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, int64_t timeout_ms);
+/* Only brings registry_has_schema up to date for the tags of the set. */
+void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, struct schema_set *set,
+                          int64_t timeout_ms);
 
 /* Accepts one that is not under way. */
 void schema_fetch_stop(struct schema_fetch *fetch);

@@ -14,7 +14,10 @@ struct schemas_call {
     struct broker *broker;
     struct timer look;
     struct registry_wait wait;
-    void (*next)(struct node_op *op);
+    struct registry_question question;
+    void (*each)(struct node_op *op, const struct registry_item *item);
+    void (*next)(struct node_op *op, bool has_items);
+    bool has_items;
     struct registry_request request;
     struct arena arena; /* The texts of the request. */
     struct work work;
@@ -78,22 +81,45 @@ static void call_end(struct schemas_call *call, enum error error, struct slice r
     memory_free(call);
 }
 
-static void refreshed(struct registry_wait *wait, enum error error)
+static bool slice_keep(struct schemas_call *call, struct slice *slice)
 {
-    struct schemas_call *call = container_of(wait, struct schemas_call, wait);
-    if (error == ERROR_NONE && is_awaited(call))
-        call->next(call->op);
-    call_end(call, error, SLICE_NULL);
+    bool is_null = slice_is_null(*slice);
+    *slice = arena_copy(&call->arena, *slice);
+    return is_null || !slice_is_null(*slice);
 }
 
-void schemas_refresh(struct node_op *op, void (*next)(struct node_op *op))
+static void item_given(struct registry_question *question, const struct registry_item *item)
+{
+    struct schemas_call *call = container_of(question, struct schemas_call, question);
+    call->has_items = true;
+    if (is_awaited(call) && call->each != NULL)
+        call->each(call->op, item);
+}
+
+static void asked(struct registry_question *question, enum error error, const char *reason)
+{
+    struct schemas_call *call = container_of(question, struct schemas_call, question);
+    if (error == ERROR_NONE && is_awaited(call))
+        call->next(call->op, call->has_items);
+    call_end(call, error, slice_of(reason));
+}
+
+void schemas_ask(struct node_op *op, const struct registry_question *wanted,
+                 void (*each)(struct node_op *op, const struct registry_item *item),
+                 void (*next)(struct node_op *op, bool has_items))
 {
     struct schemas_call *call = call_new(op);
     if (call == NULL)
         return;
+    call->each = each;
     call->next = next;
-    call->wait.done = refreshed;
-    registry_refresh(call->broker->registry, &call->wait);
+    call->question = *wanted;
+    call->question.each = item_given;
+    call->question.done = asked;
+    if (slice_keep(call, &call->question.subject))
+        registry_ask(call->broker->registry, &call->question);
+    else
+        call_end(call, ERROR_OUT_OF_MEMORY, SLICE_NULL);
 }
 
 static void answered(struct registry_request *request)
@@ -103,13 +129,6 @@ static void answered(struct registry_request *request)
     bool may_go_on = is_awaited(call) && call->op->may_go_on && request->is_cut_off;
     call_end(call, may_go_on ? ERROR_NONE : request->error,
              slice_from(message, request->error == ERROR_NOT_FOUND ? 0 : strcspn(message, "\n")));
-}
-
-static bool slice_keep(struct schemas_call *call, struct slice *slice)
-{
-    bool is_null = slice_is_null(*slice);
-    *slice = arena_copy(&call->arena, *slice);
-    return is_null || !slice_is_null(*slice);
 }
 
 static struct schemas_call *request_new(struct node_op *op, const struct registry_request *wanted)

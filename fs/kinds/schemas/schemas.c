@@ -20,21 +20,26 @@
 
 enum { WORD_BYTES_MAX = 32 };
 
-static struct registry *registry_of(const struct node_op *op)
-{
-    return op->op.tree->broker->registry;
-}
-
 /* Null for `.schemas` itself. */
 static struct slice subject_name(const struct inode *directory)
 {
     return directory->class == &schemas_class ? SLICE_NULL : inode_name(directory);
 }
 
-static const struct registry_subject *subject_of(const struct node_op *op,
-                                                 const struct inode *directory)
+static void all_known(struct node_op *op, bool has_items)
 {
-    return registry_subject_find(registry_of(op), subject_name(directory));
+    (void)has_items;
+    node_op_done(op, ERROR_NONE);
+}
+
+/* Renders a file from the answer about its directory. */
+static void file_ask(struct node_op *op, enum registry_question_kind kind,
+                     void (*each)(struct node_op *op, const struct registry_item *item),
+                     void (*next)(struct node_op *op, bool has_items))
+{
+    const struct registry_question wanted = {
+        .kind = kind, .subject = subject_name(op->op.inode->parent), .number = op->op.inode->index};
+    schemas_ask(op, &wanted, each, next);
 }
 
 /* ---- rights beside those on the cluster ---- */
@@ -84,24 +89,21 @@ static bool schemas_allows(struct tree *tree, struct slice principal, const stru
 
 /* ---- versions ---- */
 
-/* The index of "latest" is -1. */
-static void version_known(struct node_op *op)
+static void version_add(struct node_op *op, const struct registry_item *version)
 {
-    const struct inode *inode = op->op.inode;
-    const struct registry_version *version =
-        registry_version_find(subject_of(op, inode->parent), inode->index, false);
-    if (version == NULL) {
-        node_op_done(op, ERROR_NOT_FOUND);
-        return;
-    }
     text_add_bytes(&op->text, version->schema->text.data, version->schema->text.size);
     text_add_bytes(&op->text, "\n", 1);
-    node_op_done(op, ERROR_NONE);
 }
 
+static void version_known(struct node_op *op, bool exists)
+{
+    node_op_done(op, exists ? ERROR_NONE : ERROR_NOT_FOUND);
+}
+
+/* The index of "latest" is -1. */
 static void version_render(struct node_op *op)
 {
-    schemas_refresh(op, version_known);
+    file_ask(op, QUESTION_VERSION, version_add, version_known);
 }
 
 static const struct inode_class latest_class = {.name = "schema-latest",
@@ -116,8 +118,9 @@ static const struct inode_class version_class = {.name = "schema-version",
                                                  .allows = reader_allows,
                                                  .render = version_render};
 
-static void version_line_add(struct text *text, const struct registry_version *version)
+static void version_line_add(struct node_op *op, const struct registry_item *version)
 {
+    struct text *text = &op->text;
     const struct registry_schema *schema = version->schema;
     text_add(text, "%d\t%d\t%s\t", version->number, schema->id, schema_format_name(schema->format));
     for (int i = 0; i < UUID_BYTES; i++)
@@ -133,20 +136,10 @@ static void version_line_add(struct text *text, const struct registry_version *v
     json_print_word(text, "]\n");
 }
 
-static void table_known(struct node_op *op)
-{
-    const struct registry_subject *subject = subject_of(op, op->op.inode->parent);
-    text_add(&op->text, "version\tid\ttype\tguid\treferences\n");
-    for (uint32_t i = 0; subject != NULL && i < subject->version_count; i++) {
-        if (!subject->versions[i]->is_deleted)
-            version_line_add(&op->text, subject->versions[i]);
-    }
-    node_op_done(op, ERROR_NONE);
-}
-
 static void table_render(struct node_op *op)
 {
-    schemas_refresh(op, table_known);
+    text_add(&op->text, "version\tid\ttype\tguid\treferences\n");
+    file_ask(op, QUESTION_VERSIONS, version_line_add, all_known);
 }
 
 static const struct inode_class table_class = {.name = "schema-versions",
@@ -177,17 +170,14 @@ static const struct inode_class new_class = {.name = "schema-new",
 
 /* ---- compatibility ---- */
 
-static void level_known(struct node_op *op)
+static void word_add(struct node_op *op, const struct registry_item *item)
 {
-    const struct registry_subject *subject = subject_of(op, op->op.inode->parent);
-    struct slice level = registry_settings_in_force(registry_of(op), subject).compatibility;
-    text_add(&op->text, "%.*s\n", SLICE_PRINT(level));
-    node_op_done(op, ERROR_NONE);
+    text_add(&op->text, "%.*s\n", SLICE_PRINT(item->word));
 }
 
 static void level_render(struct node_op *op)
 {
-    schemas_refresh(op, level_known);
+    file_ask(op, QUESTION_LEVEL, word_add, all_known);
 }
 
 /* The REST API takes levels and modes in lower case too. A longer text is neither. */
@@ -221,17 +211,9 @@ static const struct inode_class level_class = {
 
 /* ---- .mode ---- */
 
-static void mode_known(struct node_op *op)
-{
-    const struct registry_subject *subject = subject_of(op, op->op.inode->parent);
-    text_add(&op->text, "%s\n",
-             registry_mode_name(registry_settings_in_force(registry_of(op), subject).mode));
-    node_op_done(op, ERROR_NONE);
-}
-
 static void mode_render(struct node_op *op)
 {
-    schemas_refresh(op, mode_known);
+    file_ask(op, QUESTION_MODE, word_add, all_known);
 }
 
 static void mode_store(struct node_op *op)
@@ -275,12 +257,9 @@ static void version_found(struct node_op *op)
     node_op_found(op, inode_get(&op->op.tree->inodes, &key));
 }
 
-static void entry_known(struct node_op *op)
+static void entry_known(struct node_op *op, bool exists)
 {
-    int32_t number;
-    if (!name_to_partition(op->name, &number))
-        number = -1;
-    if (registry_version_find(subject_of(op, op->op.inode), number, false) == NULL)
+    if (!exists)
         node_op_done(op, ERROR_NOT_FOUND);
     else
         version_found(op);
@@ -288,35 +267,41 @@ static void entry_known(struct node_op *op)
 
 static void subject_lookup(struct node_op *op)
 {
-    int32_t number;
+    struct registry_question wanted = {
+        .kind = QUESTION_VERSION, .subject = inode_name(op->op.inode), .number = -1};
     if (fixed_lookup(op, subject_entries))
         return;
-    if (strcmp(op->name, "latest") != 0 && !name_to_partition(op->name, &number))
+    if (strcmp(op->name, "latest") != 0 && !name_to_partition(op->name, &wanted.number))
         node_op_done(op, ERROR_NOT_FOUND);
     else if (op->finds != NULL)
         version_found(op); /* Nobody is asked then. */
     else
-        schemas_refresh(op, entry_known);
+        schemas_ask(op, &wanted, NULL, entry_known);
 }
 
-static void versions_known(struct node_op *op)
+static void number_add(struct node_op *op, const struct registry_item *version)
 {
-    const struct registry_subject *subject = subject_of(op, op->op.inode);
-    fixed_list(op, subject_entries);
-    if (registry_version_find(subject, -1, false) != NULL)
+    char name[16];
+    if (op->listing.count == 0) {
+        fixed_list(op, subject_entries);
         listing_add(&op->listing, false, "latest");
-    for (uint32_t i = 0; subject != NULL && i < subject->version_count; i++) {
-        char name[16];
-        (void)snprintf(name, sizeof name, "%d", subject->versions[i]->number);
-        if (!subject->versions[i]->is_deleted)
-            listing_add(&op->listing, false, name);
     }
+    (void)snprintf(name, sizeof name, "%d", version->number);
+    listing_add(&op->listing, false, name);
+}
+
+static void numbers_known(struct node_op *op, bool has_versions)
+{
+    if (!has_versions)
+        fixed_list(op, subject_entries);
     node_op_done(op, ERROR_NONE);
 }
 
 static void subject_list(struct node_op *op)
 {
-    schemas_refresh(op, versions_known);
+    const struct registry_question wanted = {.kind = QUESTION_NUMBERS,
+                                             .subject = inode_name(op->op.inode)};
+    schemas_ask(op, &wanted, number_add, numbers_known);
 }
 
 static void version_remove(struct node_op *op)
@@ -365,25 +350,24 @@ static void schemas_lookup(struct node_op *op)
     node_op_found(op, inode_get(&op->op.tree->inodes, &key));
 }
 
-static void subject_add(void *context, const struct registry_subject *subject)
+static void subject_add(struct node_op *op, const struct registry_item *subject)
 {
-    struct node_op *op = context;
     char file_name[FILE_NAME_BYTES_MAX + 1];
-    if (registry_version_find(subject, -1, false) != NULL &&
-        name_of_group(subject->name, file_name))
+    if (name_of_group(subject->word, file_name))
         listing_add(&op->listing, true, file_name);
 }
 
-static void subjects_known(struct node_op *op)
+static void subjects_known(struct node_op *op, bool has_items)
 {
-    registry_subject_each(registry_of(op), subject_add, op);
+    (void)has_items;
     fixed_list(op, entries);
     node_op_done(op, ERROR_NONE);
 }
 
 static void schemas_list(struct node_op *op)
 {
-    schemas_refresh(op, subjects_known);
+    schemas_ask(op, &(struct registry_question){.kind = QUESTION_SUBJECTS}, subject_add,
+                subjects_known);
 }
 
 static void subject_remove(struct node_op *op)

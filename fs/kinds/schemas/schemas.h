@@ -4,12 +4,15 @@
 #define FS_SCHEMAS_SCHEMAS_H
 
 #include "fs/tree/tree.h"
-#include "registry/registry.h"
+#include "registry/question.h"
 
 extern const struct inode_class schemas_class;
 
-/* Runs `next` when the registry is as new as the op, or fails the op. */
-void schemas_refresh(struct node_op *op, void (*next)(struct node_op *op));
+/* Runs `each` for every item of the registry's answer and then `next`, or fails the op. `each` may
+ * be NULL. The subject of `wanted` is copied. */
+void schemas_ask(struct node_op *op, const struct registry_question *wanted,
+                 void (*each)(struct node_op *op, const struct registry_item *item),
+                 void (*next)(struct node_op *op, bool has_items));
 /* These two complete the op. The subject and the compatibility of `wanted` are copied. */
 void schemas_change(struct node_op *op, const struct registry_request *wanted);
 /* Registers op->input. */

@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The questions of `.schemas` as GET requests. Each asks only for its own subject, and no answer is
+ * kept. */
+#include "registry/remote/job.h"
+
+enum {
+    KEPT_BYTES_MAX = 64 << 20, /* All items of one question. */
+    PAGE_NAMES_MIN = 1000,     /* A registry may have cut off a listing of this length. */
+};
+
+struct asking {
+    struct remote_job job;
+    struct registry_question *question;
+    struct arena arena;
+    size_t bytes;
+    struct text items; /* struct registry_item */
+    struct text tags;  /* struct schema_tag: those to ask for, and then those that have appeared. */
+    uint32_t appeared_count;
+};
+
+static struct registry_item *items_of(const struct asking *asking, size_t *ret_count)
+{
+    *ret_count = asking->items.size / sizeof(struct registry_item);
+    return (void *)asking->items.bytes;
+}
+
+static enum error room_check(struct asking *asking, struct talk *talk, size_t size)
+{
+    asking->bytes += sizeof(struct registry_item) + size;
+    if (asking->bytes <= KEPT_BYTES_MAX)
+        return ERROR_NONE;
+    (void)snprintf(talk->reason, SCHEMA_REASON_BYTES,
+                   "the schema registry at %.100s has more than %d MiB for this file or listing",
+                   talk->url->shown, KEPT_BYTES_MAX >> 20);
+    return ERROR_TOO_LARGE;
+}
+
+static bool slice_keep(struct asking *asking, struct slice *slice)
+{
+    *slice = arena_copy(&asking->arena, *slice);
+    return !slice_is_null(*slice);
+}
+
+static enum error item_add(struct asking *asking, struct talk *talk, struct registry_item item)
+{
+    enum error error = room_check(asking, talk, item.word.size);
+    if (error != ERROR_NONE)
+        return error;
+    if (!slice_is_null(item.word) && !slice_keep(asking, &item.word))
+        return ERROR_OUT_OF_MEMORY;
+    text_add_bytes(&asking->items, &item, sizeof item);
+    return asking->items.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+/* ---- listings ---- */
+
+static int item_order(const void *first, const void *second)
+{
+    const struct registry_item *a = first, *b = second;
+    return a->number != b->number ? (a->number > b->number) - (a->number < b->number)
+                                  : slice_compare(a->word, b->word);
+}
+
+/* Pages may overlap, and no directory may list a name twice. */
+static void items_sort(struct asking *asking)
+{
+    size_t count, kept = 0;
+    struct registry_item *items = items_of(asking, &count);
+    if (count > 0)
+        qsort(items, count, sizeof *items, item_order);
+    for (size_t i = 0; i < count; i++) {
+        if (kept == 0 || item_order(&items[kept - 1], &items[i]) != 0)
+            items[kept++] = items[i];
+    }
+    asking->items.size = kept * sizeof *items;
+}
+
+static enum error list_take_all(struct asking *asking, struct talk *talk, bool has_names)
+{
+    enum error error =
+        talk_succeeded(talk) && json_is_array(talk->root) ? ERROR_NONE : talk_unexpected(talk);
+    for (size_t i = 0; error == ERROR_NONE && i < json_array_size(talk->root); i++) {
+        const json_t *value = json_array_get(talk->root, i);
+        const struct registry_item item = {.word = answer_name(value),
+                                           .number = answer_number(value)};
+        if (has_names ? !json_is_string(value) : item.number == 0)
+            error = talk_unexpected(talk);
+        else if (!has_names || !slice_is_null(item.word)) /* No file could have the others. */
+            error = item_add(asking, talk, item);
+    }
+    items_sort(asking);
+    return error;
+}
+
+/* A registry that knows no `offset` sends the same names again, which ends the listing too. */
+static enum error subjects_get(struct asking *asking, struct talk *talk)
+{
+    for (size_t offset = 0;;) {
+        size_t before = asking->items.size;
+        enum error error = offset == 0
+                               ? talk_get(talk, "/subjects", SLICE_NULL, "%s", "")
+                               : talk_get(talk, "/subjects", SLICE_NULL, "?offset=%zu", offset);
+        if (error == ERROR_NONE)
+            error = list_take_all(asking, talk, true);
+        if (error != ERROR_NONE || json_array_size(talk->root) < PAGE_NAMES_MIN ||
+            asking->items.size == before)
+            return error;
+        offset += json_array_size(talk->root);
+    }
+}
+
+static enum error numbers_get(struct asking *asking, struct talk *talk)
+{
+    enum error error = talk_get(talk, "/subjects", asking->question->subject, "/versions");
+    return error != ERROR_NONE || talk_is_absent(talk) ? error : list_take_all(asking, talk, false);
+}
+
+/* ---- versions ---- */
+
+/* A version that does not exist adds nothing. */
+static enum error version_get(struct asking *asking, struct talk *talk, int32_t number)
+{
+    struct answer_version version;
+    enum error error =
+        number == 0 ? ERROR_NOT_FOUND
+                    : talk_version_get(talk, asking->question->subject, number, false, &version);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    uint32_t count = version.schema.reference_count;
+    struct registry_schema *schema = arena_allocate(&asking->arena, sizeof *schema);
+    struct registry_reference *references =
+        arena_allocate_array(&asking->arena, count + 1, sizeof *references);
+    if (schema == NULL || references == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    *schema = version.schema;
+    schema->references = references;
+    if (asking->question->kind == QUESTION_VERSIONS)
+        schema->text = SLICE_EMPTY;
+    bool is_kept = slice_keep(asking, &schema->text);
+    for (uint32_t i = 0; i < count && is_kept; i++) {
+        references[i] = version.schema.references[i];
+        is_kept =
+            slice_keep(asking, &references[i].name) && slice_keep(asking, &references[i].subject);
+        asking->bytes += sizeof *references + references[i].name.size + references[i].subject.size;
+    }
+    return is_kept ? item_add(asking, talk,
+                              (struct registry_item){.number = version.number, .schema = schema})
+                   : ERROR_OUT_OF_MEMORY;
+}
+
+static enum error versions_get(struct asking *asking, struct talk *talk)
+{
+    size_t count;
+    enum error error = numbers_get(asking, talk);
+    const struct registry_item *numbers = items_of(asking, &count);
+    struct text listed = asking->items;
+    asking->items = (struct text){0};
+    for (size_t i = 0; i < count && error == ERROR_NONE; i++)
+        error = version_get(asking, talk, numbers[i].number);
+    text_done(&listed);
+    return error;
+}
+
+/* ---- settings ---- */
+
+/* Not every registry knows defaultToGlobal, and some show a subject's other settings alone. */
+static enum error word_get(struct asking *asking, struct talk *talk, const char *path,
+                           const char *name)
+{
+    struct slice subject = asking->question->subject;
+    bool is_global = slice_is_null(subject);
+    enum error error =
+        is_global ? ERROR_NONE : talk_get(talk, path, subject, "?defaultToGlobal=true");
+    if (error == ERROR_NONE &&
+        (is_global || talk->status == 404 ||
+         (talk_succeeded(talk) && json_object_get(talk->root, name) == NULL)))
+        error = talk_get(talk, path, SLICE_NULL, "%s", "");
+    if (error != ERROR_NONE)
+        return error;
+    const struct registry_item item = {.word = answer_word(json_object_get(talk->root, name))};
+    return talk_succeeded(talk) && !slice_is_null(item.word) ? item_add(asking, talk, item)
+                                                             : talk_unexpected(talk);
+}
+
+/* ---- tags ---- */
+
+static enum error tags_get(struct asking *asking, struct talk *talk)
+{
+    struct schema_tag *tags = (void *)asking->tags.bytes;
+    for (size_t i = 0; i < asking->tags.size / sizeof *tags; i++) {
+        struct answer_version version;
+        enum error error = remote_schema_get(talk, &tags[i], &version);
+        if (error == ERROR_NONE)
+            tags[asking->appeared_count++] = tags[i];
+        else if (error != ERROR_NOT_FOUND)
+            return error;
+    }
+    return ERROR_NONE;
+}
+
+/* ---- the job ---- */
+
+static enum error asking_run(struct remote_job *job, struct talk *talk)
+{
+    struct asking *asking = container_of(job, struct asking, job);
+    switch (asking->question->kind) {
+    case QUESTION_SUBJECTS:
+        return subjects_get(asking, talk);
+    case QUESTION_NUMBERS:
+        return numbers_get(asking, talk);
+    case QUESTION_VERSIONS:
+        return versions_get(asking, talk);
+    case QUESTION_VERSION:
+        return version_get(asking, talk, asking->question->number);
+    case QUESTION_LEVEL:
+        return word_get(asking, talk, "/config", "compatibilityLevel");
+    case QUESTION_MODE:
+        return word_get(asking, talk, "/mode", "mode");
+    case QUESTION_TAGS:
+        break;
+    }
+    return tags_get(asking, talk);
+}
+
+static void asking_free(struct asking *asking)
+{
+    text_done(&asking->items);
+    text_done(&asking->tags);
+    arena_done(&asking->arena);
+    memory_free(asking);
+}
+
+static void asked(struct remote_job *job)
+{
+    struct asking *asking = container_of(job, struct asking, job);
+    struct registry_question *question = asking->question;
+    const struct schema_tag *tags = (void *)asking->tags.bytes;
+    size_t count;
+    const struct registry_item *items = items_of(asking, &count);
+    for (uint32_t i = 0; i < asking->appeared_count; i++)
+        remote_unknown_drop(job->remote, &tags[i]);
+    for (size_t i = 0; i < count && job->error == ERROR_NONE; i++)
+        question->each(question, &items[i]);
+    question->done(question, job->error, job->problem.reason);
+    asking_free(asking);
+}
+
+static void answered_at_once(struct task *task)
+{
+    struct registry_question *question = container_of(task, struct registry_question, task);
+    question->registry->under_way--;
+    question->done(question, question->error, "");
+}
+
+void remote_ask(struct registry *registry, struct registry_question *question)
+{
+    struct remote *remote = remote_of(registry);
+    struct asking *asking = memory_allocate(sizeof *asking);
+    for (uint32_t i = 0; asking != NULL && i < question->tag_count; i++) {
+        if (remote_unknown_renew(remote, &question->tags[i]))
+            text_add_bytes(&asking->tags, &question->tags[i], sizeof question->tags[i]);
+    }
+    question->error = asking == NULL || asking->tags.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    /* A file whose schemas are known must not wait behind the jobs of a registry that is away. */
+    if (asking == NULL || asking->tags.failed ||
+        (question->kind == QUESTION_TAGS && asking->tags.size == 0)) {
+        if (asking != NULL)
+            asking_free(asking);
+        registry->under_way++;
+        question->task.run = answered_at_once;
+        executor_post(monitor_executor(remote->options.monitor), &question->task);
+        return;
+    }
+    asking->job = (struct remote_job){.run = asking_run, .done = asked};
+    asking->question = question;
+    arena_init(&asking->arena, SIZE_MAX / 2); /* room_check has the limit, with a reason. */
+    remote_job_start(remote, &asking->job);
+}
