@@ -19,7 +19,8 @@
 #include "client/request.h"
 
 enum {
-    TRANSACTION_ID_BYTES = 320,
+    TRANSACTION_PREFIX_BYTES_MAX = 255, /* The user's part of the id. */
+    TRANSACTION_ID_BYTES = TRANSACTION_PREFIX_BYTES_MAX + 65,
     TRANSACTION_PARTITIONS_MAX = 1000,
     TRANSACTION_TIMEOUT_MS = 60000, /* Or less, if the cluster allows only less. */
 };

@@ -4,6 +4,8 @@
 
 #include "base/text.h"
 #include "catalog/catalog.h"
+#include "client/transaction.h"
+#include "record/codec.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -68,6 +70,19 @@ static enum error choices_apply(struct remote_properties *properties, struct com
     return ERROR_NONE;
 }
 
+static enum error writing_apply(const struct remote_properties *properties, struct command *command,
+                                struct failure *failure)
+{
+    enum codec codec;
+    if (codec_from_name(value_or(properties, "compression.type", "none"), &codec))
+        command->options.codec = (int8_t)codec;
+    if (!command->options.read_only &&
+        strlen(value_or(properties, "transactional.id", "")) > TRANSACTION_PREFIX_BYTES_MAX)
+        return failure_because(failure, ERROR_INVALID_CONFIG, "transactional.id may have %d bytes",
+                               TRANSACTION_PREFIX_BYTES_MAX);
+    return ERROR_NONE;
+}
+
 /* librdkafka's list: regular expressions with commas between, in which "\," is a comma. */
 static enum error blacklist_compile(struct remote_properties *properties, struct failure *failure)
 {
@@ -118,6 +133,8 @@ enum error remote_properties_load(struct remote_properties *properties, struct c
     enum error error = login_load(properties->login, command, failure);
     if (error == ERROR_NONE)
         error = choices_apply(properties, command, failure);
+    if (error == ERROR_NONE)
+        error = writing_apply(properties, command, failure);
     if (error == ERROR_NONE)
         error = blacklist_compile(properties, failure);
     return error == ERROR_NONE ? brokers_choose(properties, command, failure) : error;
