@@ -1,6 +1,6 @@
 # One folder a room, mirroring the tree; a test program a source file. First sim, whose simulated seams
 # the tests of the others use.
-foreach room : ['sim', 'base', 'record', 'schema', 'wire', 'log', 'partition', 'catalog', 'group', 'transaction', 'secure', 'handle', 'share', 'client', 'foreign', 'backup', 's3', 'net', 'http', 'registry', 'page',
+foreach room : ['sim', 'base', 'record', 'schema', 'wire', 'log', 'partition', 'catalog', 'group', 'transaction', 'secure', 'handle', 'share', 'client', 'foreign', 'backup', 's3', 'login', 'net', 'http', 'registry', 'page',
     'registry/rest', 'replicate', 'fs', 'daemon', 'fuzz', 'bench', 'kafka']
     if import('fs').exists(room / 'meson.build')
         subdir(room)

@@ -22,6 +22,7 @@ PAGES = "through the pages: tests/page/routes_test.c, tests/node/status_page.sh 
 PROCESS = "a whole process: tests/node/*.sh start, refuse and stop it"
 REPLICA = "reached only through a table of partitions: tests/sim, with its faults and planted bugs"
 TOKENS = "a provider on the net: tests/clients/oauthbearer.sh"
+LOGINS = "through properties and greetings: tests/login/, tests/foreign/logins.sh and logins_apache.sh"
 AUDIT = "both ends of one topic: tests/client/audit_log_test.c"
 QUOTAS = "through the requests: tests/handle/quotas_test.c"
 REMOTE = "a mount without a node: tests/foreign/files.sh, program.sh and silent.sh"
@@ -125,6 +126,16 @@ TESTED_ELSEWHERE = {
     **{f"broker/backup/restore/{name}.c": "through whole restores: tests/backup/restore_test.c, restore.sh"
        for name in ("control", "copy", "download", "groups", "job", "order", "plan", "positions", "prepare", "restorer", "seal")},
     "broker/share/share_partition.c": SHARE_LEADER,
+    "broker/login/command.c": LOGINS,
+    "broker/login/conversation.c": LOGINS,
+    "broker/login/jaas_login.c": LOGINS,
+    "broker/login/kerberos.c": LOGINS,
+    "broker/login/keys.c": LOGINS,
+    "broker/login/oauthbearer.c": LOGINS,
+    "broker/login/sasl.c": LOGINS,
+    "broker/login/scram_client.c": LOGINS,
+    "broker/login/tls_client.c": LOGINS,
+    "broker/login/token_endpoint.c": LOGINS,
     "broker/tools/acls.c": TOOLS,
     "broker/tools/admin.c": TOOLS,
     "broker/tools/cluster.c": TOOLS,
@@ -138,7 +149,6 @@ TESTED_ELSEWHERE = {
     "broker/page/shares.c": GROUP_VIEWS,
     "fs/kinds/groups/group_config.c": GROUP_VIEWS,
     "fs/kinds/groups/group_share.c": GROUP_VIEWS,
-    "broker/tools/login.c": TOOLS,
     "broker/tools/main.c": TOOLS,
     "broker/tools/properties.c": TOOLS,
     "broker/tools/tool.c": TOOLS,

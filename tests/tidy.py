@@ -64,7 +64,7 @@ MAY_INCLUDE = {
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
            "page", "schema", "registry"},
     # A client of any Kafka cluster: a program of its own, and the connection of `topicfs backup`.
-    "tools": {"base", "wire", "secure", "login"},
+    "tools": {"base", "wire", "catalog", "secure", "login"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page",
                "schema", "registry", "backup", "s3", "tools", "foreign", "login"},

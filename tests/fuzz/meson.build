@@ -15,6 +15,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'http_target_fuzz': http_dep,
         'journal_fuzz': log_fixture_dep,
         'line_parser_fuzz': fs_dep,
+        'login_fuzz': login_dep,
         'manifest_fuzz': backup_dep,
         'node_request_fuzz': [handle_fixture_dep, cmocka],
         'old_messages_fuzz': record_dep,

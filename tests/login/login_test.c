@@ -1,0 +1,418 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Greetings over a socket pair, against brokers that no node can play: old ones, lying ones and
+ * silent ones. tests/foreign/logins.sh has the usual ones. */
+#include "base/memory.h"
+#include "login/conversation.h"
+#include "login/login.h"
+#include "secure/authority.h"
+#include "secure/scram.h"
+#include "secure/tls_session.h"
+#include "wire/api_metadata.h"
+#include "wire/api_sasl_authenticate.h"
+#include "wire/api_sasl_handshake.h"
+#include "wire/frame.h"
+
+#include <cmocka.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define SASL "security.protocol=sasl_plaintext"
+#define SCRAM SASL, "sasl.mechanism=SCRAM-SHA-256", "sasl.username=a=n,n", "sasl.password=hush"
+#define COMMAND(text) SASL, "sasl.mechanism=OAUTHBEARER", "sasl.oauthbearer.token.command=" text
+#define LOGIN(...) login_make((const char *[]){__VA_ARGS__, NULL})
+
+enum { PATIENT_MS = 60000 };
+
+struct peer {
+    int16_t authenticate_version; /* -1: it has only SaslHandshake 0. */
+    struct tls_context *tls;
+    int32_t iterations; /* Not 0: it speaks SCRAM, and names this count. */
+    bool forges_signature;
+    const char *refusal; /* Its answer to the first message of another mechanism. */
+    int64_t timeout_ms;
+
+    /* Results. */
+    char heard[200]; /* The first message, with '|' for control characters. */
+    char user[300];  /* By the certificate. */
+    int16_t version;
+    struct greeting greeting;
+
+    int step;
+    struct scram scram;
+    struct scram_answer answer;
+    struct conversation conversation;
+};
+
+static struct slice scram_answer(struct peer *peer, struct slice message)
+{
+    struct credential credential = {
+        .mechanism = SASL_SCRAM_SHA_256, .iterations = 4096, .salt_size = 8};
+    uint8_t salted[CREDENTIAL_HASH_BYTES_MAX];
+    if (peer->step == 1) {
+        (void)credential_salt_password(&credential, slice_of("hush"), salted);
+        (void)credential_fill_keys(&credential, slice_from(salted, 32));
+        credential.iterations = peer->iterations;
+        credential.server_key[0] ^= peer->forges_signature;
+        if (scram_greet(&peer->scram, message) != ERROR_NONE ||
+            scram_challenge(&peer->scram, &credential, &peer->answer) != ERROR_NONE)
+            return SLICE_EMPTY;
+    } else if (scram_finish(&peer->scram, message, &peer->answer) != ERROR_NONE) {
+        return slice_of("e=invalid-proof");
+    }
+    return slice_of(peer->answer.text);
+}
+
+static struct slice message_answer(struct peer *peer, struct slice message)
+{
+    for (size_t i = 0; peer->step == 0 && i < message.size && i + 1 < sizeof peer->heard; i++)
+        peer->heard[i] = (char)(message.data[i] < ' ' ? '|' : message.data[i]);
+    peer->step++;
+    if (peer->iterations != 0)
+        return scram_answer(peer, message);
+    return peer->refusal != NULL ? slice_of(peer->refusal) : SLICE_EMPTY;
+}
+
+static enum api_key request_answer(struct peer *peer, struct slice frame)
+{
+    struct api_versions_response_api_version keys[] = {
+        {API_SASL_HANDSHAKE, 0, peer->authenticate_version >= 0},
+        {API_SASL_AUTHENTICATE, 0, peer->authenticate_version}};
+    const struct api_versions_response versions = {
+        .api_keys = keys, .api_keys_count = peer->authenticate_version < 0 ? 1 : 2};
+    const struct sasl_handshake_response handshake = {.mechanisms = WIRE_EMPTY};
+    struct sasl_authenticate_response step = {.session_lifetime_ms = 7000};
+    struct frame_request request;
+    struct reader reader;
+    struct outgoing outgoing;
+    void *body;
+    reader_init(&reader, frame);
+    if (frame_request_decode(&reader, &request) != ERROR_NONE ||
+        frame_body_decode(&reader, &request, peer->conversation.arena, &body) != ERROR_NONE)
+        abort();
+    const void *response =
+        request.api->key == API_API_VERSIONS ? (const void *)&versions : &handshake;
+    peer->version = request.version;
+    if (request.api->key == API_SASL_AUTHENTICATE) {
+        step.auth_bytes =
+            message_answer(peer, ((struct sasl_authenticate_request *)body)->auth_bytes);
+        response = &step;
+    }
+    if (frame_response_encode(request.api, request.version, request.correlation_id, response,
+                              &outgoing) != ERROR_NONE)
+        abort();
+    (void)conversation_send(&peer->conversation,
+                            slice_from(outgoing.first->data + 4, outgoing.first->size - 4));
+    outgoing_done(&outgoing);
+    return request.api->key;
+}
+
+static bool handshake(struct peer *peer)
+{
+    struct certificate_user user;
+    const char *reason;
+    enum tls_handshake state;
+    peer->conversation.tls = tls_session_new(peer->tls, peer->conversation.descriptor);
+    while ((state = tls_session_handshake(peer->conversation.tls, &reason)) == TLS_HANDSHAKE_READS)
+        (void)conversation_wait(&peer->conversation, POLLIN);
+    if (state != TLS_HANDSHAKE_DONE ||
+        tls_session_user(peer->conversation.tls, &user) != ERROR_NONE)
+        return false;
+    (void)snprintf(peer->user, sizeof peer->user, "%.200s", user.principal);
+    return true;
+}
+
+static void *serve(void *argument)
+{
+    struct peer *peer = argument;
+    struct arena arena;
+    struct slice frame;
+    arena_init(&arena, 1 << 20);
+    peer->conversation.arena = &arena;
+    bool is_open = peer->tls == NULL || handshake(peer), is_bare = false;
+    while (is_open && conversation_receive(&peer->conversation, &frame) == ERROR_NONE) {
+        if (is_bare)
+            (void)conversation_send(&peer->conversation, message_answer(peer, frame));
+        else
+            is_bare = request_answer(peer, frame) == API_SASL_HANDSHAKE && peer->version == 0;
+    }
+    tls_session_free(peer->conversation.tls);
+    (void)close(peer->conversation.descriptor);
+    arena_done(&arena);
+    return NULL;
+}
+
+static struct login *login_make(const char **pairs)
+{
+    struct login *login = login_new();
+    struct failure failure = {0};
+    for (; *pairs != NULL; pairs++)
+        assert_int_equal(login_set(login, *pairs, NULL), ERROR_NONE);
+    if (login_finish(login, &failure) != ERROR_NONE)
+        fail_msg("%s", failure.where);
+    return login;
+}
+
+/* Returns the peer with its results. */
+static struct peer greet(struct login *login, struct peer peer, enum error expected,
+                         const char *words)
+{
+    int ends[2];
+    pthread_t thread;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+    peer.conversation = (struct conversation){.descriptor = ends[1],
+                                              .deadline_ms = conversation_now_ms() + PATIENT_MS,
+                                              .answer_bytes_max = 1 << 16,
+                                              .close_advice = ""};
+    peer.greeting =
+        (struct greeting){.descriptor = ends[0],
+                          .host = "node",
+                          .timeout_ms = peer.timeout_ms > 0 ? peer.timeout_ms : PATIENT_MS};
+    assert_int_equal(pthread_create(&thread, NULL, serve, &peer), 0);
+    enum error error = login_greet(login, &peer.greeting);
+    tls_session_free(peer.greeting.tls);
+    (void)close(ends[0]);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    const char *said = peer.greeting.failure.where;
+    if (error != expected || strstr(said, words) == NULL || strstr(said, "hush") != NULL)
+        fail_msg("%s: %s", error_name(error), said);
+    return peer;
+}
+
+static struct peer admitted(struct login *login, struct peer peer)
+{
+    return greet(login, peer, ERROR_NONE, "");
+}
+
+static void refused(struct login *login, struct peer peer, const char *words)
+{
+    (void)greet(login, peer, ERROR_SASL_AUTHENTICATION_FAILED, words);
+}
+
+static void heard_check(struct login *login, int64_t timeout_ms, const char *expected)
+{
+    struct peer peer = admitted(login, (struct peer){.timeout_ms = timeout_ms});
+    assert_string_equal(peer.heard, expected);
+}
+
+static void every_version_of_sasl_is_spoken(void **state)
+{
+    struct login *scram = LOGIN(SCRAM), *plain = LOGIN(SCRAM, "sasl.mechanism=PLAIN");
+    (void)state;
+    for (int16_t version = -1; version <= 3; version++) {
+        struct peer peer =
+            admitted(scram, (struct peer){.authenticate_version = version, .iterations = 4096});
+        assert_string_equal(peer.scram.user, "a=n,n");
+        assert_int_equal(peer.greeting.lifetime_ms, version >= 1 ? 7000 : 0);
+        peer = admitted(plain, (struct peer){.authenticate_version = version});
+        assert_string_equal(peer.heard, "|a=n,n|hush");
+    }
+    login_free(scram);
+    login_free(plain);
+}
+
+static void scram_doubts_the_broker(void **state)
+{
+    struct login *login = LOGIN(SCRAM);
+    (void)state;
+    refused(login, (struct peer){.iterations = 4096, .forges_signature = true}, "did not prove");
+    refused(login, (struct peer){.iterations = 4095}, "too few");
+    refused(login, (struct peer){.iterations = INT32_MAX}, "too many");
+    refused(login, (struct peer){.iterations = 4097}, "check the user and the password");
+    refused(login, (struct peer){.refusal = "r=other,s=AAAA,i=4096"}, "challenge is invalid");
+    (void)admitted(login, (struct peer){.iterations = 4096});
+    login_free(login);
+    login = LOGIN(SCRAM, "sasl.jaas.config=M required tokenauth=TRUE;");
+    struct peer peer = greet(login, (struct peer){0}, ERROR_SASL_AUTHENTICATION_FAILED, "");
+    assert_non_null(strstr(peer.heard, ",tokenauth=true"));
+    login_free(login);
+}
+
+static void a_greeting_ends_whatever_comes(void **state)
+{
+    static const struct {
+        char bytes[9];
+        size_t size;
+        bool shuts_down;
+        enum error error;
+        const char *words;
+    } cases[] = {
+        {"", 0, false, ERROR_REQUEST_TIMED_OUT, "does not answer"},
+        {"", 0, true, ERROR_NETWORK, "closed"},
+        {"HTTP/1.1", 8, false, ERROR_NETWORK, "Kafka's protocol"},
+        {"\x15\x03\x03\x00", 4, false, ERROR_NETWORK, "wants TLS"},
+        {"\0\0\0\4\0\0\0\1", 8, false, ERROR_NETWORK, "cannot be read"},
+    };
+    struct login *login = LOGIN(SCRAM);
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        int ends[2];
+        assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+        assert_int_equal(write(ends[1], cases[i].bytes, cases[i].size), cases[i].size);
+        if (cases[i].shuts_down)
+            assert_int_equal(shutdown(ends[0], SHUT_RDWR), 0);
+        struct greeting greeting = {.descriptor = ends[0], .host = "node", .timeout_ms = 10};
+        assert_int_equal(login_greet(login, &greeting), cases[i].error);
+        assert_non_null(strstr(greeting.failure.where, cases[i].words));
+        (void)close(ends[0]);
+        (void)close(ends[1]);
+    }
+    login_free(login);
+}
+
+/* ---- tokens ---- */
+
+static void script_write(const char *text)
+{
+    FILE *file = fopen("script", "we");
+    assert_non_null(file);
+    assert_true(fputs(text, file) >= 0);
+    assert_int_equal(fclose(file), 0);
+}
+
+/* Greets until the command has run again, which it does a second after its last run at most. */
+static void wait_for_run(struct login *login, const char *expected)
+{
+    int64_t deadline_ms = conversation_now_ms() + PATIENT_MS;
+    (void)unlink("ran");
+    for (;;) {
+        struct peer peer = admitted(login, (struct peer){0});
+        if (access("ran", F_OK) == 0) {
+            assert_string_equal(peer.heard, expected);
+            return;
+        }
+        assert_true(conversation_now_ms() < deadline_ms);
+        (void)poll(NULL, 0, 50);
+    }
+}
+
+static void a_token_is_kept_until_it_is_refused_and_replaced(void **state)
+{
+    struct login *login =
+        LOGIN(COMMAND("touch ran; . ./script"), "sasl.oauthbearer.extensions=a=b");
+    (void)state;
+    script_write("echo '{\"token\":\"one\",\"expires_in\":3600}'");
+    heard_check(login, 0, "n,,|auth=Bearer one|a=b||");
+    script_write("echo 'no credentials' >&2; exit 3");
+    assert_int_equal(unlink("ran"), 0);
+    heard_check(login, 0, "n,,|auth=Bearer one|a=b||");
+    assert_int_equal(access("ran", F_OK), -1);
+    refused(login, (struct peer){.refusal = "{\"status\":\"invalid_token\"}"}, "invalid_token");
+    wait_for_run(login, "n,,|auth=Bearer one|a=b||");
+    refused(login, (struct peer){.refusal = "no"}, "status 3: no credentials");
+    script_write("echo two");
+    wait_for_run(login, "n,,|auth=Bearer two|a=b||");
+    login_free(login);
+}
+
+static void a_token_is_renewed_without_a_refusal(void **state)
+{
+    struct login *login = LOGIN(COMMAND("touch ran; . ./script"));
+    (void)state;
+    script_write("echo '{\"token\":\"one\",\"expires_in\":1}'");
+    heard_check(login, 0, "n,,|auth=Bearer one||");
+    script_write("echo two");
+    wait_for_run(login, "n,,|auth=Bearer two||");
+    login_free(login);
+    login = LOGIN(SASL, "sasl.mechanism=OAUTHBEARER", "sasl.oauthbearer.token.location=script");
+    script_write("one\n");
+    heard_check(login, 0, "n,,|auth=Bearer one||");
+    script_write("two\n");
+    heard_check(login, 0, "n,,|auth=Bearer two||");
+    script_write(""); /* Its writer has not finished. */
+    heard_check(login, 0, "n,,|auth=Bearer two||");
+    login_free(login);
+}
+
+static void a_failed_command_is_named(void **state)
+{
+    static const char *const cases[][2] = {
+        {"echo hush; echo first >&2; echo last >&2; exit 2", "command ended with status 2: last"},
+        {"kill -9 $$", "command ended with signal 9"},
+        {"yes hush", "command printed more than 64 KiB"},
+        {"true", "command: it gave no token"},
+        {"echo note; echo hush", "command: it gave more than a token"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct login *login = LOGIN(COMMAND(". ./script"));
+        script_write(cases[i][0]);
+        refused(login, (struct peer){0}, cases[i][1]);
+        login_free(login);
+    }
+    /* On a busy machine the time may be over before the command starts. */
+    struct login *login = LOGIN(COMMAND("tail -f /dev/null"));
+    (void)greet(login, (struct peer){.timeout_ms = 300}, ERROR_REQUEST_TIMED_OUT, "");
+    login_free(login);
+}
+
+/* ---- certificates ---- */
+
+static void renewed_certificates_are_used(void **state)
+{
+    struct issued root = issue("/CN=root", NULL, 600), node = issue("/CN=node", &root, 600);
+    struct issued users[] = {issue("/CN=ann", &root, 600), issue("/CN=bob", &root, 600),
+                             issue("/CN=eve", NULL, 600)};
+    char *paths[] = {store_write(&root, false, STORE_PEM, NULL),
+                     store_write(&node, true, STORE_PEM, NULL),
+                     store_write(&users[0], true, STORE_PEM, NULL)};
+    const struct tls_settings settings = {.listener = "SSL",
+                                          .truststore.location = paths[0],
+                                          .keystore.location = paths[1],
+                                          .client_auth = TLS_CLIENTS_REQUIRED,
+                                          .oldest_version = TLS1_3_VERSION,
+                                          .newest_version = TLS1_3_VERSION,
+                                          .cipher_suites = "",
+                                          .principal_rules = "DEFAULT"};
+    struct peer peer = {0}, seen;
+    char trusted[300], own[300];
+    (void)state;
+    assert_int_equal(tls_context_new(&settings, &peer.tls, NULL), ERROR_NONE);
+    (void)snprintf(trusted, sizeof trusted, "ssl.ca.location=%s", paths[0]);
+    (void)snprintf(own, sizeof own, "ssl.keystore.location=%s", paths[2]);
+    struct login *login = LOGIN("security.protocol=SSL", trusted, own);
+    seen = admitted(login, peer);
+    assert_string_equal(seen.user, "User:CN=ann");
+    assert_int_equal(truncate(paths[2], 10), 0);
+    seen = admitted(login, peer);
+    assert_string_equal(seen.user, "User:CN=ann");
+    store_replace(paths[2], &users[1]);
+    seen = admitted(login, peer);
+    assert_string_equal(seen.user, "User:CN=bob");
+    assert_int_equal(unlink(paths[2]), 0);
+    seen = admitted(login, peer);
+    store_replace(paths[2], &users[2]);
+    refused(login, peer, "wants a client certificate that it trusts");
+    assert_int_equal(truncate(paths[2], 10), 0);
+    refused(login, peer, "the earlier certificates are in use");
+    login_free(login);
+    tls_context_free(peer.tls);
+    for (size_t i = 0; i < 3; i++) {
+        store_remove(paths[i]);
+        issued_done(&users[i]);
+    }
+    issued_done(&root);
+    issued_done(&node);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_version_of_sasl_is_spoken),
+        cmocka_unit_test(scram_doubts_the_broker),
+        cmocka_unit_test(a_greeting_ends_whatever_comes),
+        cmocka_unit_test(a_token_is_kept_until_it_is_refused_and_replaced),
+        cmocka_unit_test(a_token_is_renewed_without_a_refusal),
+        cmocka_unit_test(a_failed_command_is_named),
+        cmocka_unit_test(renewed_certificates_are_used),
+    };
+    char directory[] = "/tmp/topicfs-login-XXXXXX";
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (mkdtemp(directory) == NULL || chdir(directory) != 0)
+        return 1;
+    int failures = cmocka_run_group_tests(tests, NULL, NULL);
+    (void)unlink("script");
+    (void)unlink("ran");
+    return failures + (rmdir(directory) != 0);
+}
