@@ -140,7 +140,7 @@ static enum error property_put(struct login *login, struct slice name, struct sl
         slice_equals_text(key.name, "ssl.endpoint.identification.algorithm"))
         value = slice_of("none");
     /* An empty choice changes nothing in librdkafka: the name of a broker is still checked. */
-    if (value.size == 0)
+    if (value.size == 0 && !(is_java && slice_equals_text(key.name, "security.protocol")))
         return key.choices != NULL ? ERROR_NONE : login_store(login, key.name, value, failure);
     if (key.refusal != NULL)
         return failure_because(failure, ERROR_NOT_PERMITTED, "%.*s is not supported: %s",

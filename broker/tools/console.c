@@ -77,6 +77,13 @@ static void login_pass(struct tool *tool, rd_kafka_conf_t *configuration, const 
                                        "ssl.ca.location",   "ssl.ca.pem",
                                        "ssl.crl.location",  "sasl.mechanism",
                                        "sasl.username",     "sasl.password"};
+    static const char *const unused[] = {
+        "ssl.cipher.suites", "ssl.enabled.protocols", "ssl.protocol",        "ssl.curves.list",
+        "ssl.sigalgs.list",  "ssl.providers",         "sasl.scram.tokenauth"};
+    for (size_t i = 0; i < sizeof unused / sizeof unused[0]; i++) {
+        if (login_value(login, unused[i]) != NULL)
+            tool_warn(tool, "the property %s has no effect here", unused[i]);
+    }
     const char *mechanism = login_value(login, "sasl.mechanism");
     if (mechanism != NULL && strcmp(mechanism, "PLAIN") != 0 && strncmp(mechanism, "SCRAM", 5) != 0)
         tool_fail(tool,

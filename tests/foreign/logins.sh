@@ -7,7 +7,7 @@
 . "$source_root/tests/foreign/mounts.bash"
 # shellcheck source=tests/foreign/logins.bash
 . "$source_root/tests/foreign/logins.bash"
-needs openssl basenc python3
+needs openssl basenc python3 kcat
 cd "$TEST_DIR" || exit 1
 
 base64url() {
@@ -39,6 +39,10 @@ start_node "listeners=PLAINTEXT://$BOOTSTRAP,SSL://$secure,SASL_SSL://$users,SAS
 mkdir "$MOUNT/orders"
 echo first >> "$MOUNT/orders/0"
 printf '%s\n' 'hu\sh#1' > "$MOUNT/.users/ann/password"
+
+mapfile -t keys < <(kcat -X list | awk -F ' *[|] *' 'NF > 5 && /Type: / && !/dedicated API/ { print $1 "=" }')
+check "librdkafka lists its keys" test "${#keys[@]}" -gt 100
+works 'and a file may have them all' "$BOOTSTRAP" "${keys[@]}"
 
 tls=(security.protocol=ssl ssl.ca.location=root.crt)
 own=(ssl.certificate.location=ann.crt ssl.key.location=ann.key)

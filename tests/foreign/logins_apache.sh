@@ -13,7 +13,7 @@ limit_seconds=300
 # shellcheck source=tests/foreign/logins.bash
 . "$source_root/tests/foreign/logins.bash"
 PATH=$PATH:/usr/sbin
-needs openssl kcat krb5kdc kdb5_util kadmin.local kinit
+needs openssl basenc kcat krb5kdc kdb5_util kadmin.local kinit
 prepare_java
 cd "$TEST_DIR" || exit 1
 
@@ -101,21 +101,28 @@ works 'Kerberos with the ticket cache' "$users" $sasl
 oauth=("$sasl" sasl.mechanism=OAUTHBEARER)
 works "Java's unsecured token" "$users" "${oauth[@]}" \
     "sasl.jaas.config=$modules.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub=\"ann\" unsecuredLoginExtension_a=\"b\";"
+works "librdkafka's unsecured token" "$users" "${oauth[@]}" enable.sasl.oauthbearer.unsecure.jwt=true \
+    'sasl.oauthbearer.config=principal=ann scope=a,b extension_c=d'
 refused 'a wrong token' "$users" invalid_token "${oauth[@]}" 'sasl.oauthbearer.token.command=echo hush'
 
 # The broker closes a connection whose token has ended. Records go both ways for the lives of three tokens.
-life=$((${PATIENCE:-1} > 2 ? 3 : 2))
-printf '%s\n' "${oauth[@]}" enable.sasl.oauthbearer.unsecure.jwt=true "sasl.oauthbearer.config=principal=ann lifeSeconds=$life" > client
-mount_remote far "$users" -F client -o write
+life=3
+cat > sign << 'SCRIPT'
+echo >> runs
+for part in '{"alg":"none"}' "{\"sub\":\"ann\",\"iat\":1,\"exp\":$(date -d "$1 seconds" +%s.%3N)}"; do
+    printf %s "$part" | basenc --base64url -w 0 | tr -d =
+    printf .
+done
+SCRIPT
+mount_remote far "$users" -o write "${oauth[@]/#/-X}" -X "sasl.oauthbearer.token.command=sh sign $life"
 cat far/orders/.follow/0@0 > followed &
 follower=$!
 echo first > sent
-until=$((SECONDS + 3 * life))
-append_until_the_end() {
+append_until_the_fourth_token() {
     echo "$EPOCHREALTIME" | tee -a sent >> far/orders/0 || fail 'a record is appended while tokens end'
-    [ $SECONDS -ge $until ]
+    [ "$(wc -l < runs)" -ge 4 ]
 }
-wait_for 60 append_until_the_end
+check 'tokens are renewed under a writer' wait_for 60 append_until_the_fourth_token
 check 'a follower gets each record once while tokens end' wait_for 20 cmp -s sent followed
 kill "$follower"
 wait "$follower"

@@ -80,6 +80,7 @@ static void faults_are_named_without_secrets(void **state)
         {"sasl.username", "line 1: \"sasl.username\" is not KEY=VALUE"},
         {"sasl.pasword hush", "\"sasl.pasword\" is not KEY=VALUE"},
         {"security.protocol=tls", "use plaintext, ssl, sasl_plaintext, sasl_ssl"},
+        {"key.serializer=a\nsecurity.protocol=", "line 2: Invalid value \"\""},
         {"key.serializer=a\nisolation.level=all", "line 2: Invalid value \"all\""},
         {"key.serializer=a\nsasl.password=hush\\u12", "line 2: a NUL, or \\u"},
         {"plugin.library.paths=a", "plugin.library.paths is not supported"},
