@@ -68,8 +68,8 @@ endif
 
 # Beside it, because `topicfs mount` starts it: the mount of any Kafka cluster, without a node.
 remote_library = static_library('remote', files('remote/brokers.c', 'remote/command.c', 'remote/life.c', 'remote/properties.c'),
-    include_directories: root_include, dependencies: [daemon_dep, foreign_dep, login_dep, peer_dep])
-remote_dep = declare_dependency(link_with: remote_library, dependencies: [daemon_dep, foreign_dep, login_dep, peer_dep])
+    include_directories: root_include, dependencies: [daemon_dep, foreign_dep, login_dep, peer_dep, remote_registry_dep])
+remote_dep = declare_dependency(link_with: remote_library, dependencies: [daemon_dep, foreign_dep, login_dep, peer_dep, remote_registry_dep])
 executable('topicfs-mount', 'remote/main.c', install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
     dependencies: [protobuf_static, remote_dep])
 

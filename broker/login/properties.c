@@ -136,8 +136,9 @@ static enum error property_put(struct login *login, struct slice name, struct sl
         return failure_because(failure, ERROR_NOT_FOUND, "No such configuration property: \"%.*s\"",
                                SLICE_PRINT(quoted(name)));
     login->has_java_properties |= is_java || key.origin == KEY_JAVA;
-    if (value.size == 0 && is_java &&
-        slice_equals_text(key.name, "ssl.endpoint.identification.algorithm"))
+    if (value.size == 0 &&
+        ((is_java && slice_equals_text(key.name, "ssl.endpoint.identification.algorithm")) ||
+         slice_equals_text(key.name, "schema.registry.ssl.endpoint.identification.algorithm")))
         value = slice_of("none");
     /* An empty choice changes nothing in librdkafka: the name of a broker is still checked. */
     if (value.size == 0 && !(is_java && slice_equals_text(key.name, "security.protocol")))

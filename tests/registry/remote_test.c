@@ -224,9 +224,7 @@ static void silence_ends_at_the_deadline_or_the_stop(void **state)
 {
     struct fixture *f = *state;
     ROUTES(ROUTE("GET /schemas/ids/1", NO_ANSWER, ""));
-    monitor_enter(f->monitor);
     remote_registry_stop(f->registry);
-    monitor_leave(f->monitor);
     assert_int_equal(LOAD(.tag.id = 1), ERROR_CLOSING);
     remote_open(f, "http://127.0.0.1:PORT", "", 300);
     assert_int_equal(LOAD(.tag.id = 1), ERROR_REQUEST_TIMED_OUT);

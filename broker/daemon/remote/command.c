@@ -97,6 +97,16 @@ static void option_take(struct parsing *parsing, char *option, struct argp_state
     argp_failure(state, EXIT_FAILURE, 0, "%s", failure.where);
 }
 
+/* The URLs of a registry have commas between them, as the options have. */
+static char *option_next(char **list)
+{
+    char *option = strsep(list, ",");
+    while (*list != NULL && value_of(option, "registry") != NULL &&
+           (strncmp(*list, "http://", 7) == 0 || strncmp(*list, "https://", 8) == 0))
+        strsep(list, ",")[-1] = ',';
+    return option;
+}
+
 static error_t option_parse(int key, char *argument, struct argp_state *state)
 {
     struct parsing *parsing = state->input;
@@ -106,7 +116,7 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
         command->foreground = true;
         return 0;
     case 'o':
-        for (char *option; (option = strsep(&argument, ",")) != NULL;)
+        for (char *option; (option = option_next(&argument)) != NULL;)
             option_take(parsing, option, state);
         return 0;
     case 'F':

@@ -9,6 +9,7 @@
 #include "fs/kernel/mount.h"
 #include "fs/process/inspector.h"
 #include "handle/broker.h"
+#include "registry/remote/remote.h"
 #include "replicate/peer/peer.h"
 
 #include <errno.h>
@@ -36,6 +37,7 @@ struct life {
     struct control_call control_end;
     struct peers *peers;
     struct foreign_cluster *cluster;
+    struct registry *registry;
     struct mount *mount;
     pthread_mutex_t lock; /* Around the events. Nothing else is locked under it. */
     pthread_cond_t raised;
@@ -198,6 +200,20 @@ static enum error cluster_open(struct life *life, struct failure *failure)
     return error;
 }
 
+static enum error registry_open(struct life *life)
+{
+    const struct remote_registry_options options = {
+        .access = life->properties->registry,
+        .monitor = life->control.monitor,
+        .broker = foreign_broker(life->cluster),
+        .timeout_ms = life->command->options.answer_timeout_ms,
+        .is_read_only = life->command->options.read_only};
+    enum error error =
+        options.access == NULL ? ERROR_NONE : remote_registry_new(&options, &life->registry);
+    options.broker->registry = life->registry;
+    return error;
+}
+
 static enum error start_outcome(const struct life *life, struct failure *failure)
 {
     const struct failure *outcome = &life->start_failure;
@@ -257,7 +273,7 @@ static void idle_wait(struct life *life, int64_t most_ms)
 {
     for (int64_t waited_ms = 0; waited_ms < most_ms; waited_ms += LOOK_MS) {
         monitor_enter(life->control.monitor);
-        bool is_idle = foreign_is_idle(life->cluster);
+        bool is_idle = foreign_is_idle(life->cluster) && remote_registry_is_idle(life->registry);
         monitor_leave(life->control.monitor);
         if (is_idle)
             return;
@@ -270,6 +286,7 @@ static void parts_stop(struct life *life)
 {
     struct monitor *monitor = life->control.monitor;
     mount_close(life->mount);
+    remote_registry_stop(life->registry);
     if (life->mount != NULL) /* Members leave their groups, and transactions are aborted. */
         idle_wait(life, FAREWELL_MS);
     monitor_enter(monitor);
@@ -281,6 +298,7 @@ static void parts_stop(struct life *life)
     }
     idle_wait(life, NO_LIMIT_MS);
     mount_free(life->mount);
+    remote_registry_free(life->registry);
     monitor_enter(monitor);
     foreign_free(life->cluster);
     monitor_leave(monitor);
@@ -313,6 +331,8 @@ static enum error run_with_control(struct life *life, struct failure *failure)
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the control thread");
     }
     error = cluster_open(life, failure);
+    if (error == ERROR_NONE)
+        error = registry_open(life);
     if (error == ERROR_NONE)
         error = serve(life, failure);
     parts_stop(life);

@@ -6,6 +6,7 @@
 #include "catalog/catalog.h"
 #include "client/transaction.h"
 #include "record/codec.h"
+#include "registry/remote/access.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -19,13 +20,9 @@ static const char *value_or(const struct remote_properties *properties, const ch
     return value != NULL ? value : otherwise;
 }
 
-static enum error registry_set(struct login *login, const char *url, struct failure *failure)
+static const char *registry_value(const void *login, const char *key)
 {
-    struct text pair = {0};
-    text_add(&pair, "schema.registry.url=%s", url);
-    enum error error = pair.failed ? ERROR_OUT_OF_MEMORY : login_set(login, pair.bytes, failure);
-    text_done(&pair);
-    return error;
+    return login_value(login, key);
 }
 
 static enum error login_load(struct login *login, const struct command *command,
@@ -36,8 +33,6 @@ static enum error login_load(struct login *login, const struct command *command,
         error = login_read(login, command->properties_file, failure);
     for (size_t i = 0; error == ERROR_NONE && i < command->property_count; i++)
         error = login_set(login, command->properties[i], failure);
-    if (error == ERROR_NONE && command->registry != NULL)
-        error = registry_set(login, command->registry, failure);
     return error == ERROR_NONE ? login_finish(login, failure) : error;
 }
 
@@ -130,7 +125,11 @@ enum error remote_properties_load(struct remote_properties *properties, struct c
     properties->login = login_new();
     if (properties->login == NULL)
         return ERROR_OUT_OF_MEMORY;
+    const struct registry_properties for_registry = {registry_value, properties->login};
     enum error error = login_load(properties->login, command, failure);
+    if (error == ERROR_NONE)
+        error =
+            registry_access_read(command->registry, &for_registry, &properties->registry, failure);
     if (error == ERROR_NONE)
         error = choices_apply(properties, command, failure);
     if (error == ERROR_NONE)
@@ -144,6 +143,7 @@ void remote_properties_done(struct remote_properties *properties)
 {
     if (properties->has_blacklist)
         regfree(&properties->blacklist);
+    registry_access_free(properties->registry);
     login_free(properties->login);
 }
 

@@ -13,8 +13,9 @@
 struct remote_properties {
     struct login *login;
     struct brokers brokers;
-    char source[MOUNT_SOURCE_BYTES]; /* For /proc/mounts. */
-    int address_family;              /* 0: both. */
+    struct registry_access *registry; /* NULL: there is none. */
+    char source[MOUNT_SOURCE_BYTES];  /* For /proc/mounts. */
+    int address_family;               /* 0: both. */
     regex_t blacklist;
     bool has_blacklist;
 };

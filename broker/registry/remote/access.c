@@ -236,11 +236,10 @@ static void tls_read(struct reading *reading)
                                   PREFIX "ssl.certificate.location"),
         .key = part_find(reading, PREFIX "ssl.keystore.key", PREFIX "ssl.key.location"),
         .key_password = value(reading, PREFIX "ssl.key.password")};
-    const char *names = reading->properties->value(reading->properties->context,
-                                                   PREFIX "ssl.endpoint.identification.algorithm");
+    const char *names = value(reading, PREFIX "ssl.endpoint.identification.algorithm");
     store_read(reading, &trust, &tls->authorities, NULL);
     store_read(reading, &own, &tls->certificates, &tls->key);
-    tls->skips_name = names != NULL && (names[0] == '\0' || strcasecmp(names, "none") == 0);
+    tls->skips_name = names != NULL && strcasecmp(names, "none") == 0;
     tls->hint = PREFIX "ssl.truststore.location";
 }
 

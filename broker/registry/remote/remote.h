@@ -22,8 +22,9 @@ struct remote_registry_options {
 enum error remote_registry_new(const struct remote_registry_options *options,
                                struct registry **ret_registry);
 
-/* Inside the monitor. Calls end within a second, with CLOSING. All three accept NULL. */
+/* Any thread. Calls end within a second, with CLOSING. All three accept NULL. */
 void remote_registry_stop(struct registry *registry);
+/* Inside the monitor. */
 bool remote_registry_is_idle(const struct registry *registry);
 /* Outside the monitor, once it is idle. */
 void remote_registry_free(struct registry *registry);
