@@ -254,6 +254,9 @@ TESTED_ELSEWHERE = {
     "broker/daemon/recover_command.c": RECOVERY,
     "replicate/core/bootstrap_answer.c": "the other side of tests/replicate/bootstrap_test.c",
     "replicate/core/regrowth.c": RECOVERY,
+    "broker/foreign/poller.c": "through watches: tests/foreign/watch_test.c",
+    **{f"fs/kinds/records/{name}.c": "needs a mount of a cluster: tests/foreign/many_files.sh and reads.sh"
+       for name in ("end_wait", "foreign_read", "next_piece")},
     "replicate/peer/greeter.c": "through a client's calls: tests/replicate/client_test.c",
     "replicate/peer/node.c": "through calls: tests/replicate/link_test.c and client_test.c",
     "replicate/engine/stored_metadata.c": RECOVERY_STEPS,

@@ -3,6 +3,8 @@ foreign_fixture = static_library('foreign_fixture', 'cluster_fixture.c',
 foreach name : [
     'admin_test',
     'cluster_test',
+    'fetch_test',
+    'watch_test',
 ]
     test('foreign_' + name, executable(name, name + '.c', link_with: foreign_fixture,
         dependencies: [foreign_dep, simulation_dep]), suite: 'unit')

@@ -13,8 +13,7 @@ enum {
     READER_PAUSE_BYTES = 16 << 20,
 };
 
-/* Forgets the place in the segment; the position stays. */
-static void text_reader_unlocate(struct text_reader *reader, struct block_pool *pool)
+void text_reader_unlocate(struct text_reader *reader, struct block_pool *pool)
 {
     if (reader->walking)
         record_walk_done(&reader->walk);
@@ -33,28 +32,6 @@ void text_reader_done(struct text_reader *reader, struct block_pool *pool)
     text_reader_unlocate(reader, pool);
     text_trail_done(&reader->trail);
     *reader = (struct text_reader){0};
-}
-
-bool text_reader_rest(struct text_reader *reader, struct block_pool *pool)
-{
-    struct text rest = {0};
-    bool is_within_a_line = reader->newline_due;
-    if (!reader->located && is_within_a_line)
-        return true;
-    if (reader->skip_bytes > 0)
-        return false;
-    /* The record may be gone when the reader goes on, and half a line must not meet another. */
-    if (is_within_a_line)
-        text_add_bytes(&rest, reader->value.data, reader->value.size);
-    if (rest.failed)
-        return false;
-    if (reader->located && reader->next_offset >= 0)
-        reader->anchor = (struct text_anchor){.offset = reader->next_offset, .moves = UINT32_MAX};
-    text_reader_unlocate(reader, pool);
-    reader->line = rest;
-    reader->value = rest.size == 0 ? SLICE_EMPTY : slice_from(rest.bytes, rest.size);
-    reader->newline_due = is_within_a_line;
-    return true;
 }
 
 /* At the log's first record, after the reader's place was removed. A reader that stands before that

@@ -110,8 +110,8 @@ bool text_reader_mark(const struct text_reader *reader, struct mark *ret_mark);
 /* Of a format: a zeroed reader goes on at what text_reader_mark said of another. */
 void text_reader_resume(struct text_reader *reader, const struct mark *mark);
 
-/* Gives back its batches, and keeps its place and the rest of its line. False: not now. */
-bool text_reader_rest(struct text_reader *reader, struct block_pool *pool);
+/* Forgets the place in the segment, and the line at hand; the position stays. */
+void text_reader_unlocate(struct text_reader *reader, struct block_pool *pool);
 
 /* Gives everything back; a zeroed reader again. */
 void text_reader_done(struct text_reader *reader, struct block_pool *pool);

@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Keeps 1,000 files of a mount open: many_files.py PID PORT MOUNT NODE_MOUNT LIMIT_MIB.
+
+Topic `big` has the lines of the node's file big/0. Topic `wide` has 100 partitions. Prints the harness's check lines."""
+import os
+import resource
+import select
+import sys
+import threading
+
+FILES = 1000
+pid, port, mount, node, limit_mib = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3], sys.argv[4], int(sys.argv[5])
+patience = float(os.environ.get("PATIENCE", "1"))
+failures = 0
+
+
+def check(words, holds):
+    global failures
+    failures += not holds
+    print(f"{'ok' if holds else 'not ok'} - {os.path.basename(mount)}: {words}", flush=True)
+
+
+def connections():
+    sockets = set()
+    for name in os.listdir(f"/proc/{pid}/fd"):
+        try:
+            sockets.add(os.readlink(f"/proc/{pid}/fd/{name}"))
+        except FileNotFoundError:
+            pass
+    with open(f"/proc/{pid}/net/tcp") as table:
+        rows = [line.split() for line in table][1:]
+    return sum(f"socket:[{row[9]}]" in sockets and int(row[2].split(":")[1], 16) == port for row in rows)
+
+
+def check_cost(words):
+    with open(f"/proc/{pid}/status") as status:
+        peak = next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) // 1024
+    count = connections()
+    check(f"{words}: {peak} MiB at the most, {count} connections", peak <= limit_mib and 1 <= count <= 8)
+
+
+def in_threads(work, items):
+    results = [None] * len(items)
+
+    def one(index):
+        results[index] = work(items[index])
+
+    threads = [threading.Thread(target=one, args=(index,), daemon=True) for index in range(len(items))]
+    for thread in threads:
+        thread.start()
+
+    def join():
+        for thread in threads:
+            thread.join(30 * patience)
+            if thread.is_alive():
+                break
+        return results
+
+    return join
+
+
+def append_to_all(line):
+    for partition in range(100):
+        with open(f"{node}/wide/{partition}", "ab") as file:
+            file.write(b"%s %d\n" % (line, partition))
+
+
+def read_a_little():
+    with open(f"{node}/big/0", "rb") as file:
+        text = file.read()
+    files = [os.open(f"{mount}/big/0", os.O_RDONLY) for _ in range(FILES)]
+    heads = in_threads(lambda file: os.read(file, 1234), files)()
+    check("1,000 files read their first bytes at once", heads == [text[:1234]] * FILES)
+    check_cost("they stay open")
+    # The first ones have had to give their batches back, in the middle of a record.
+    for file in files[:3] + files[-1:]:
+        rest = b"".join(iter(lambda file=file: os.read(file, 100000), b""))
+        check("a file goes on where it was", rest == text[1234:])
+    for file in files:
+        os.close(file)
+
+
+def follow():
+    files = [os.open(f"{mount}/wide/.follow/{index % 100}", os.O_RDONLY) for index in range(FILES)]
+    join = in_threads(lambda file: os.read(file, 100), files)
+    append_to_all(b"first")
+    check("1,000 followers get their record", join() == [b"first %d\n" % (index % 100) for index in range(FILES)])
+    poller = select.poll()
+    for file in files:
+        poller.register(file, select.POLLIN)
+    # A follower may be ready once for nothing: its next read finds out.
+    for file in files:
+        os.set_blocking(file, False)
+    for file, _ in poller.poll(0):
+        try:
+            os.read(file, 100)
+        except BlockingIOError:
+            pass
+    check("none is ready without a record", poller.poll(0) == [])
+    append_to_all(b"second")
+    lines = {}
+    while len(lines) < FILES and (ready := poller.poll(30000 * patience)):
+        for file, _ in ready:
+            lines[file] = os.read(file, 100)
+            poller.unregister(file)
+    expected = [b"second %d\n" % (index % 100) for index in range(FILES)]
+    check("poll(2) finds each ready", [lines.get(file) for file in files] == expected)
+    check_cost("they follow")
+    for file in files:
+        os.close(file)
+
+
+resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+threading.stack_size(256 << 10)
+read_a_little()
+follow()
+sys.exit(failures != 0)
