@@ -162,7 +162,8 @@ static void a_client_gets_what_its_rights_allow(void **state)
     assert_int_equal(ann_looks(f, 0, 1, ERROR_NONE).offset, 1);
     assert_int_equal(ann_looks(f, 0, 1, ERROR_NONE).position, 0);
     ann_looks(f, 1, 1, ERROR_TOPIC_AUTHORIZATION_FAILED);
-    ann_looks(f, 0, 3, ERROR_INVALID_REQUEST);
+    ann_looks(f, 0, 3, ERROR_NONE);
+    ann_looks(f, 0, 4, ERROR_INVALID_REQUEST);
     ann_reads(f, id, ERROR_TOPIC_AUTHORIZATION_FAILED);
     begin(f, &asking)->sync = true;
     as_ann(&asking.exchange);

@@ -9,7 +9,10 @@
 
 enum { PLACE_OFFSET, PLACE_BEFORE_END, PLACE_TIME, PLACE_COMMITTED };
 
-enum { SYNC_WAIT_MS_MAX = 600000, CLIENT_PLACES_MAX = 2 };
+enum {
+    SYNC_WAIT_MS_MAX = 600000,
+    CLIENT_PLACES_MAX = 3, /* A mount sends its anchor, and the two ends of a range. */
+};
 
 /* Waits for the partition of a request with Sync. */
 struct text_sync {
