@@ -24,20 +24,26 @@ enum { TEXT_HOLES_MAX = 4096 };
 void text_stat_translate(struct exchange *exchange);
 void text_read_translate(struct exchange *exchange);
 
-/* Moves a place before the end back over markers, aborted records and compacted offsets, as far as
- * one Fetch of LAST_BYTES_MAX reaches. Where it does not reach, the place stays and its `records`
+enum { LAST_BYTES_MAX = 1 << 20, LAST_RECORDS_MAX = 10000, LAST_FETCHES_MAX = 10 };
+
+/* Moves a place before the end back over markers, aborted records and compacted offsets, within the
+ * log's last LAST_BYTES_MAX. If the first attempt exceeds them, the place stays and its `records`
  * is -1. */
 struct last_records {
-    struct fetch_one fetch; /* The caller initialises it, and sets the next five. */
+    struct fetch_one fetch; /* The caller initialises it, and sets the next six. */
     int64_t wanted;         /* Records. */
     int64_t start;
     int64_t end;
     struct text_stat_response_place_answer *place;
+    int16_t *error_code;                     /* The partition's. It is set if the broker refuses. */
     void (*done)(struct exchange *exchange); /* Never from inside last_records_start. */
-    int32_t rounds;
-};
 
-enum { LAST_BYTES_MAX = 1 << 20, LAST_RECORDS_MAX = 10000 };
+    enum error error;
+    uint32_t fetches;
+    int64_t from; /* The pieces hold the batches from this offset on. */
+    const struct fetch_response_partition_data *pieces[LAST_FETCHES_MAX];
+    uint32_t piece_count;
+};
 
 void last_records_start(struct exchange *exchange, struct last_records *last);
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the Nth record before the end: fetches the log's last offsets, and more of them while they
- * hold too few records. The headers of the batches say how many they have. */
+ * hold too few records. The headers of the batches say how many they have. A Fetch ends with its
+ * segment, so a round may take several. */
 #include "foreign/text.h"
 
 #include "client/aborted.h"
 #include "record/walk.h"
 
 enum {
-    ROUNDS_MAX = 4,
     /* In the first round. A transaction of one record takes two offsets. */
     OFFSETS_PER_RECORD = 2,
     WIDENING = 8,
@@ -17,6 +17,7 @@ enum {
 typedef struct fetch_response_partition_data partition_data;
 
 struct tally {
+    size_t bytes;
     int64_t records;
     int64_t next;  /* The offset behind the last batch. */
     int64_t first; /* The offset of the record that was searched. */
@@ -45,68 +46,103 @@ static int64_t offset_in(const struct batch_header *header, int64_t index)
     return offset;
 }
 
-/* Counts the records before `end`, and searches the one that has `index` records before it. */
-static enum error tally_make(const partition_data *data, int64_t end, int64_t index,
-                             struct tally *ret_tally)
+static enum error piece_tally(const partition_data *data, int64_t end, int64_t index,
+                              struct tally *tally)
 {
     struct client_aborted aborted;
     struct batch_header header;
     struct slice bytes = data->records.data;
     enum error error = client_aborted_init(&aborted, data);
-    *ret_tally = (struct tally){.first = end};
-    while (error == ERROR_NONE && ret_tally->next < end &&
-           (error = fetched_batch_take(&bytes, &header)) == ERROR_NONE) {
-        ret_tally->next = batch_last_offset(&header) + 1;
-        if (client_aborted_has(&aborted, &header) || batch_is_control(&header) ||
+    while (error == ERROR_NONE && (error = fetched_batch_take(&bytes, &header)) == ERROR_NONE) {
+        bool is_new = batch_last_offset(&header) >= tally->next;
+        if (is_new)
+            tally->next = batch_last_offset(&header) + 1;
+        if (client_aborted_has(&aborted, &header) || batch_is_control(&header) || !is_new ||
             header.base_offset >= end)
             continue;
-        if (index >= ret_tally->records && index < ret_tally->records + header.record_count)
-            ret_tally->first = offset_in(&header, index - ret_tally->records);
-        ret_tally->records += header.record_count;
+        if (index >= tally->records && index < tally->records + header.record_count)
+            tally->first = offset_in(&header, index - tally->records);
+        tally->records += header.record_count;
     }
     client_aborted_done(&aborted);
-    return error;
+    tally->bytes += data->records.data.size;
+    return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
 }
 
-/* True: more offsets may have more records. */
-static bool place_move(struct last_records *last, const partition_data *data)
+/* Counts the records before the end, and searches the one that has `index` records before it. */
+static bool tally_make(struct last_records *last, int64_t index, struct tally *ret_tally)
+{
+    *ret_tally = (struct tally){.next = last->from, .first = last->end};
+    for (uint32_t i = 0; i < last->piece_count; i++) {
+        last->error = piece_tally(last->pieces[i], last->end, index, ret_tally);
+        if (last->error != ERROR_NONE)
+            return false;
+    }
+    return true;
+}
+
+/* The pieces hold `records`. True: more offsets may have the ones that are missing. */
+static bool place_move(struct last_records *last, int64_t records)
 {
     struct tally tally;
-    if (tally_make(data, last->end, -1, &tally) != ERROR_NONE)
+    int64_t found = records < last->wanted ? records : last->wanted;
+    if (!tally_make(last, records - found, &tally))
         return false;
-    int64_t found = tally.records < last->wanted ? tally.records : last->wanted;
-    if (tally_make(data, last->end, tally.records - found, &tally) != ERROR_NONE)
-        return false;
+    int64_t offset = tally.first < last->end ? tally.first : last->end;
     /* The first batch may hold records that were deleted. */
-    last->place->offset = tally.first < last->start ? last->start : tally.first;
-    last->place->offset = last->place->offset > last->end ? last->end : last->place->offset;
-    last->place->position = last->place->offset;
-    last->place->records = tally.first < last->start ? -1 : found;
-    return found < last->wanted && last->fetch.partition.fetch_offset > last->start;
+    last->place->offset = last->place->position = offset < last->start ? last->start : offset;
+    last->place->records = offset < last->start ? -1 : found;
+    return found < last->wanted && last->from > last->start;
 }
 
-static void round_answered(struct exchange *exchange, struct call *sent);
+static void piece_answered(struct exchange *exchange, struct call *sent);
 
-static void round_send(struct exchange *exchange, struct last_records *last, int64_t offsets)
+static void piece_fetch(struct exchange *exchange, struct last_records *last, int64_t offset,
+                        size_t bytes_held)
 {
-    int64_t from = last->end - offsets;
-    last->rounds++;
-    fetch_one_send(exchange, &last->fetch, from < last->start ? last->start : from, round_answered);
+    last->fetches++;
+    last->fetch.partition.partition_max_bytes = LAST_BYTES_MAX - (int32_t)bytes_held;
+    fetch_one_send(exchange, &last->fetch, offset, piece_answered);
 }
 
-/* A refusal leaves the place where it is. The read that follows reports it. */
-static void round_answered(struct exchange *exchange, struct call *sent)
+static void round_start(struct exchange *exchange, struct last_records *last, int64_t offsets)
+{
+    last->from = last->end - offsets < last->start ? last->start : last->end - offsets;
+    last->piece_count = 0;
+    piece_fetch(exchange, last, last->from, 0);
+}
+
+/* Damage and retention leave the place where it is: the read that follows meets them too. */
+static void search_end(struct exchange *exchange, struct last_records *last)
+{
+    if (last->error == ERROR_OUT_OF_MEMORY) {
+        exchange_end(exchange, last->error);
+        return;
+    }
+    if (last->error != ERROR_NONE && last->error != ERROR_CORRUPT_MESSAGE &&
+        last->error != ERROR_OFFSET_OUT_OF_RANGE)
+        *last->error_code = error_to_kafka(last->error);
+    last->done(exchange);
+}
+
+static void piece_answered(struct exchange *exchange, struct call *sent)
 {
     struct last_records *last = container_of(sent->body, struct last_records, fetch.body);
-    const partition_data *data;
-    enum error error = fetch_one_data(sent, &data);
-    if (error == ERROR_NONE && place_move(last, data) && last->rounds < ROUNDS_MAX)
-        round_send(exchange, last, (last->end - last->fetch.partition.fetch_offset) * WIDENING);
+    struct tally tally = {0};
+    bool may_fetch = last->fetches < LAST_FETCHES_MAX;
+    last->error = fetch_one_data(sent, &last->pieces[last->piece_count++]);
+    bool has_moved = last->error == ERROR_NONE && tally_make(last, -1, &tally) &&
+                     tally.next > last->fetch.partition.fetch_offset;
+    bool is_whole = has_moved && tally.next >= last->end;
+    if (is_whole && place_move(last, tally.records) && may_fetch)
+        round_start(exchange, last, (last->end - last->from) * WIDENING);
+    else if (has_moved && !is_whole && may_fetch && tally.bytes < LAST_BYTES_MAX)
+        piece_fetch(exchange, last, tally.next, tally.bytes);
     else
-        last->done(exchange);
+        search_end(exchange, last);
 }
 
 void last_records_start(struct exchange *exchange, struct last_records *last)
 {
-    round_send(exchange, last, last->wanted * OFFSETS_PER_RECORD);
+    round_start(exchange, last, last->wanted * OFFSETS_PER_RECORD);
 }

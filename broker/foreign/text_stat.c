@@ -165,6 +165,7 @@ static struct last_records *count_new(struct exchange *exchange, const struct sl
     last->start = slot->answer->text_start;
     last->end = slot->answer->text_end;
     last->place = &slot->answer->places[index];
+    last->error_code = &slot->answer->error_code;
     last->done = count_ended;
     return last;
 }

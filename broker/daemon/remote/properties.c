@@ -61,6 +61,8 @@ static enum error choices_apply(struct remote_properties *properties, struct com
         return error;
     if (!command->names_isolation)
         command->options.read_uncommitted = level == 1;
+    command->options.fails_below_start =
+        strcmp(value_or(properties, "auto.offset.reset", ""), "error") == 0;
     properties->address_family = families[family];
     return ERROR_NONE;
 }

@@ -1,0 +1,94 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A size that would cost a download is 0 or exact, and programs that go by sizes get every record.
+. "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/mounts.bash"
+needs busybox ss tar
+
+# The bytes that the connections of a mount have received.
+received() {
+    ss -Htinp "dport = :$PORT" | grep -A 1 "pid=${REMOTE_PID[$1]}," | grep -o 'bytes_received:[0-9]*' | awk -F: '{ sum += $2 } END { print sum + 0 }'
+}
+downloads_little() { # MOUNT BYTES COMMAND...: its output is in $TEST_DIR/out.
+    local before
+    before=$(received "$1")
+    "${@:3}" > "$TEST_DIR/out" && [ "$before" -gt 0 ] && [ $(($(received "$1") - before)) -lt "$2" ]
+}
+size() { stat -c %s "$@" | paste -sd ' '; }
+records() { awk -v from="$1" -v to="$2" 'BEGIN { for (i = from; i <= to; i++) printf "%d %01000d\n", i, 0 }'; }
+
+start_node
+mkdir "$MOUNT/big" "$MOUNT/live"
+records 1 6000 >> "$MOUNT/big/0"
+seq 100 >> "$MOUNT/live/0"
+mount_remote far "$BOOTSTRAP"
+mount_remote any "$BOOTSTRAP" -o compat
+mount_remote sized "$BOOTSTRAP" -o compat,sizes
+far=$TEST_DIR/far any=$TEST_DIR/any
+
+check 'ls -lR downloads nothing' downloads_little any 20000 ls -lRa "$any"
+check 'nor does it from topicfs' downloads_little far 20000 ls -lRa "$far"
+check_equal 'sizes are 0' '0 0 0 0' "$(size "$any"/big/{0,.kv/0,0@-1,.all})"
+check_equal 'but those of plain files of topicfs are exact' "$(size "$MOUNT"/big/{0,0@-1,.all}) 0" "$(size "$far"/big/{0,0@-1,.all,.kv/0})"
+check 'tail of a selection is quick' downloads_little any 3000000 tail -n 1 "$any/big/0@-10"
+
+exec 3< "$any/big/0"
+head -c 2000000 <&3 > /dev/null
+check_equal 'a part that was read is no size' '0 0' "$(size "$any/big/0") $(size - <&3)"
+exec 3<&-
+for round in first second; do
+    cp --sparse=auto "$any/big/0" "$TEST_DIR/copy"
+    check_same "cp copies all the $round time" "$MOUNT/big/0" "$TEST_DIR/copy"
+    append_line "$MOUNT/big/0" "after the $round"
+done
+check 'a file that was read to its end is not read again by tail' downloads_little any 3000000 tail -n 1 "$any/big/0"
+check_equal 'which has the newest record' 'after the second' "$(cat "$TEST_DIR/out")"
+check_equal 'wc -c is exact' "$(wc -c < "$MOUNT/big/0")" "$(wc -c < "$any/big/0")"
+records 6001 18000 >> "$MOUNT/big/0"
+check 'ls -l does not count what has come since' downloads_little any 20000 ls -l "$any/big"
+check_equal 'nor does fstat count all of it' 0 "$(size - < "$any/big/0")"
+check_equal 'tail then reads the file' "$(records 18000 18000)" "$(tail -n 1 "$any/big/0")"
+
+# sendfile(2) stops at the size that the kernel holds, which other programs must not lower.
+exec 3< "$any/live/0"
+size "$any/live/0" > /dev/null
+cat "$any/live/0" > /dev/null
+check_same 'sendfile gets all beside other programs' "$MOUNT/live/0" <(busybox cat <&3)
+exec 3<&-
+
+followers=()
+follow() { # NAME OPTION FILE
+    tail -n 2 -s 0.05 "$2" "$3" > "$TEST_DIR/tail.$1" 2>&1 &
+    followers+=($!)
+}
+all_have() {
+    local file
+    for file in "$TEST_DIR"/tail.*; do
+        [ "$(cut -f 2 "$file")" = "$(seq 99 "$1")" ] || return 1
+    done
+}
+follow plain -f "$any/live/0"
+follow name -F "$any/live/0"
+follow view -f "$any/live/.kv/0"
+follow selection -f "$any/live/0@-10"
+follow all -f "$any/live/.all@-10"
+follow far -F "$far/live/0"
+follow far_view -f "$far/live/.kv/0"
+follow far_selection -f "$far/live/0@-10"
+follow sized -f "$TEST_DIR/sized/live/0@-10"
+check 'followers begin with the last lines' wait_for 10 all_have 100
+for last in 115 130; do
+    seq $((last - 14)) "$last" >> "$MOUNT/live/0"
+    check 'and get each new record once' wait_for 10 all_have "$last"
+done
+check_equal 'a followed file has its size by name too' "$(size "$MOUNT/live/0")" "$(size "$any/live/0")"
+check_equal 'a followed selection begins anew for others' "$(seq 121 130)" "$(cat "$any/live/0@-10")"
+kill "${followers[@]}"
+wait "${followers[@]}" 2> /dev/null
+
+check_equal 'with sizes all are exact' "$(size "$MOUNT"/live/{0,.json/0,0@-3,.all,.all@-3})" "$(size "$TEST_DIR"/sized/live/{0,.json/0,0@-3,.all,.all@-3})"
+check_same 'and tar finds no holes' "$MOUNT/live/0" <(tar -C "$TEST_DIR/sized" -c --sparse live | tar -xO live/0)
+
+for name in far any sized; do unmount_remote "$name"; done
+stop_node
+finish
