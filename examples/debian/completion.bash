@@ -12,6 +12,10 @@ _topicfs() {
         mapfile -t COMPREPLY < <(compgen -W "$(topicfs backup "${COMP_WORDS[2]}" --usage 2> /dev/null | grep -o -- '--[a-z-]*')" -- "$word")
         return
     fi
+    if [ "${COMP_WORDS[1]}" = mount ] && [ "$before" = -o ]; then
+        mapfile -t COMPREPLY < <(compgen -W 'write sizes bg compat config= registry= timeo= rmdir=any allow_other' -- "$word")
+        return
+    fi
     case $before in
     --override)
         mapfile -t COMPREPLY < <(compgen -S = -W "$(topicfs --help=config 2> /dev/null | sed -n '/^[a-z]/p')" -- "$word")

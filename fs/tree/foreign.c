@@ -57,6 +57,18 @@ const char *foreign_verb(const struct op *op)
     return op->name != NULL ? "lookup" : "stat";
 }
 
+const char *foreign_refusal_explain(const struct op *op, const char *reason,
+                                    char out[GUARD_REASON_BYTES])
+{
+    char right[GUARD_REASON_BYTES];
+    bool names_right = reason != NULL && strstr(reason, "the mount's user") != NULL;
+    if (names_right || guard_explain_foreign(op, right) == NULL)
+        return reason;
+    (void)snprintf(out, GUARD_REASON_BYTES, "%.400s%s%.500s", right, reason == NULL ? "" : ": ",
+                   reason == NULL ? "" : reason);
+    return out;
+}
+
 const char *read_only_reason(const struct tree *tree)
 {
     return tree->broker->foreign != NULL

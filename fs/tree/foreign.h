@@ -30,6 +30,10 @@ void foreign_lookup_refuse(struct node_op *op);
 /* The verb under which a failed look-up or stat(2) is kept. NULL: the failure is no event. */
 const char *foreign_verb(const struct op *op);
 
+/* Names the missing right, unless `reason` does. A broker's own words seldom do. */
+const char *foreign_refusal_explain(const struct op *op, const char *reason,
+                                    char out[GUARD_REASON_BYTES]);
+
 /* Why a mount with the option `ro`, or a foreign one without `write`, changes nothing. */
 const char *read_only_reason(const struct tree *tree);
 

@@ -3,7 +3,6 @@
 #include "fs/tree/guard.h"
 
 #include "base/memory.h"
-#include "client/foreign.h"
 #include "fs/formats/name.h"
 #include "fs/tree/foreign.h"
 #include "handle/broker.h"
@@ -156,8 +155,6 @@ bool guard_file_allows(struct tree *tree, struct open_file *file, enum need need
 
 static enum error error_about(enum acl_resource resource)
 {
-    if (resource == ACL_TRANSACTIONAL_ID)
-        return ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     return resource == ACL_TOPIC   ? ERROR_TOPIC_AUTHORIZATION_FAILED
            : resource == ACL_GROUP ? ERROR_GROUP_AUTHORIZATION_FAILED
                                    : ERROR_CLUSTER_AUTHORIZATION_FAILED;
@@ -267,23 +264,20 @@ static bool demand_of_row(const struct op *op, struct guard_demand *ret_demand)
     return false;
 }
 
-bool guard_explain_foreign(const struct op *op, const char *said,
-                           char ret_reason[GUARD_REASON_BYTES])
+const char *guard_explain_foreign(const struct op *op, char ret_reason[GUARD_REASON_BYTES])
 {
     char buffer[FILE_NAME_BYTES_MAX + 1];
-    struct guard_demand demand = {ACL_TRANSACTIONAL_ID, ACL_WRITE};
-    bool is_of_id = op->error == error_about(ACL_TRANSACTIONAL_ID);
-    if (!is_of_id && !demand_asked(op, &demand) && !demand_of_row(op, &demand))
-        return false;
-    struct slice name = is_of_id ? slice_of(op->tree->broker->foreign->transactional_prefix)
-                                 : name_refused(op, demand.resource, buffer);
-    (void)snprintf(ret_reason, GUARD_REASON_BYTES,
-                   "%.500s%sthe mount's login lacks the right %s on %s %.*s%s",
-                   said == NULL ? "" : said, said == NULL ? "" : "; ",
+    struct guard_demand demand;
+    if (!demand_asked(op, &demand) && !demand_of_row(op, &demand))
+        return NULL;
+    struct slice name = name_refused(op, demand.resource, buffer);
+    (void)snprintf(ret_reason, GUARD_REASON_BYTES, "the mount's user lacks %s on the %s%.*s",
                    acl_word_name(ACL_WORD_OPERATION, (int)demand.operation),
-                   acl_word_name(ACL_WORD_RESOURCE, (int)demand.resource), SLICE_PRINT(name),
-                   is_of_id ? "*; the property transactional.id sets the first part" : "");
-    return true;
+                   demand.resource == ACL_TOPIC   ? "topic "
+                   : demand.resource == ACL_GROUP ? "group "
+                                                  : "cluster ",
+                   SLICE_PRINT(name));
+    return ret_reason;
 }
 
 void guard_note(struct tree *tree, struct principal *caller, const char *verb, const char *path,

@@ -90,10 +90,8 @@ bool guard_file_allows(struct tree *tree, struct open_file *file, enum need need
  * was refused for something else. */
 const char *guard_explain(const struct op *op, char ret_reason[GUARD_REASON_BYTES]);
 
-/* Of an op that a foreign cluster refused: the right that the mount's login lacks, after what was
- * `said` of it, which may be NULL. False: it was refused for something else. */
-bool guard_explain_foreign(const struct op *op, const char *said,
-                           char ret_reason[GUARD_REASON_BYTES]);
+/* The same for an op that a foreign cluster refused: the right that the mount's user lacks. */
+const char *guard_explain_foreign(const struct op *op, char ret_reason[GUARD_REASON_BYTES]);
 
 /* stat(2), with the permissions that the caller has. */
 void guard_stat(struct tree *tree, const struct principal *caller, struct inode *inode,

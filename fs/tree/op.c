@@ -81,8 +81,6 @@ static void op_note(struct op *op, const char *reason)
         return;
     struct tree *tree = op->tree;
     char path[OP_PATH_BYTES], found[REASON_BYTES];
-    if (tree->broker->foreign != NULL && guard_explain_foreign(op, reason, found))
-        reason = found;
     if (reason == NULL)
         reason = tree->explain(tree, op->inode, op->error, found);
     size_t size = strlen(inode_path(op->inode, path, sizeof path));
@@ -145,6 +143,8 @@ void op_complete(struct op *op, enum error error, const char *reason)
     op->error = error;
     if (op->caller != NULL)
         op_judge(op, &reason, text);
+    else if (op->tree->broker->foreign != NULL && is_refusal(error))
+        reason = foreign_refusal_explain(op, reason, text);
     error = op->error;
     if (error != ERROR_NONE)
         op_note(op, reason);

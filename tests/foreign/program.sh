@@ -43,7 +43,7 @@ for name in .tx .groups/billing/orders/{next,take,claim}; do
 done
 check 'with the way out' grep -q 'mount with -o write' <(last_error)
 check_error 'a missing right' 'Permission denied' cat "$far/closed/0"
-check 'is named' grep -q 'lacks the right READ on TOPIC closed' <(last_error)
+check 'is named' grep -q 'lacks READ on the topic closed' <(last_error)
 check 'df answers' df "$far" > /dev/null
 check_error 'it is not mounted twice' 'a running topicfs is mounted' "$TOPICFS" mount "$BOOTSTRAP" "$far"
 unmount_remote far
@@ -61,9 +61,9 @@ for options in write write,compat; do
 done
 
 # ---- the stop ----
-mount_remote far "$BOOTSTRAP" -o write -X transactional.id=mine
+mount_remote far "$BOOTSTRAP" -o "write,timeo=$((3 * ${PATIENCE:-1}))" -X transactional.id=mine
 check_error 'a write without the right' 'Permission denied' append_line "$far/closed/0" x
-check 'is explained' grep -q 'lacks the right WRITE on TOPIC closed' <(last_error)
+check 'is explained' grep -q 'lacks WRITE on the topic closed' <(last_error)
 exec 5>> "$far/orders/0" 6> "$far/.tx" 7< "$far/.groups/billing/orders/next"
 echo '{"topic":"test-1","payload":"never"}' >&6
 read -r _ <&7

@@ -89,6 +89,19 @@ static void add_lags(struct text *text, const struct catalog_partition *partitio
     }
 }
 
+static void add_columns(struct text *text, const struct info_columns *columns)
+{
+    text_add(text, "\t%lld\t%lld\t%lld\t%lld", (long long)columns->offsets.log_start_offset,
+             (long long)columns->offsets.high_watermark,
+             (long long)columns->offsets.last_stable_offset,
+             (long long)columns->offsets.log_end_offset);
+    if (columns->size_bytes < 0) /* Kafka tells it only to those who may describe the cluster. */
+        text_add(text, "\t-");
+    else
+        text_add(text, "\t%lld", (long long)columns->size_bytes);
+    text_add(text, "\t%lld", (long long)columns->max_timestamp);
+}
+
 /* A read-only `topicfs mount` has the columns of release 0.1. */
 static bool is_short(const struct tree *tree)
 {
@@ -125,12 +138,7 @@ static void add_partition(struct node_op *op, const struct catalog_topic *topic,
     if (stat->answer != NULL)
         columns = columns_of(stat->answer);
     if (known)
-        text_add(text, "\t%lld\t%lld\t%lld\t%lld\t%lld\t%lld",
-                 (long long)columns.offsets.log_start_offset,
-                 (long long)columns.offsets.high_watermark,
-                 (long long)columns.offsets.last_stable_offset,
-                 (long long)columns.offsets.log_end_offset, (long long)columns.size_bytes,
-                 (long long)columns.max_timestamp);
+        add_columns(text, &columns);
     else
         text_add(text, "\t-\t-\t-\t-\t-\t-");
     add_lags(text, &partition, stat->answer);
