@@ -203,6 +203,8 @@ static void start_finish(struct timer *timer)
     for (struct foreign_node *node = cluster->nodes; node != NULL; node = node->hh.next)
         if (node->was_asked && !node->offers_text)
             cluster->foreign.has_text = false;
+    cluster->has_started = true;
+    refreshes_release(cluster);
     cluster->options.started(cluster->options.context, ERROR_NONE, NULL);
 }
 
@@ -298,6 +300,7 @@ enum error foreign_open(const struct foreign_options *options, struct foreign_cl
         .subject = FOREIGN_BROKERS, .timeout_ms = options->start_timeout_ms, .done = brokers_known};
     list_init(&cluster->exchanges);
     list_init(&cluster->buried);
+    list_init(&cluster->early);
     metadata_init(cluster);
     enum error error = broker_init(cluster);
     if (error == ERROR_NONE)
@@ -332,6 +335,7 @@ void foreign_stop(struct foreign_cluster *cluster)
     refresh_stop(&cluster->foreign, &cluster->start);
     executor_timer_stop(cluster->broker.executor, &cluster->start_timer);
     watches_stop(cluster->watches);
+    refreshes_end(&cluster->early, ERROR_CLOSING);
     metadata_stop(cluster);
     coordinators_clear(cluster);
     settings_clear(cluster);

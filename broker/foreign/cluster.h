@@ -123,6 +123,9 @@ struct foreign_cluster {
 
     struct foreign_refresh start;
     struct timer start_timer; /* Runs while the brokers are asked whether they have text. */
+    bool has_started;
+    struct list
+        early; /* Refreshes wait here for the start: no topic appears before has_text holds. */
 
     struct foreign_node *nodes;     /* By id. */
     struct foreign_node *bootstrap; /* options.bootstrap_count of them. */
@@ -225,6 +228,7 @@ void exchanges_stop(struct foreign_cluster *cluster);
 
 /* ---- refresh.c ---- */
 
+void refreshes_release(struct foreign_cluster *cluster); /* Those that came early. */
 enum error refresh_start(struct foreign *foreign, struct foreign_refresh *refresh);
 void refresh_stop(struct foreign *foreign, struct foreign_refresh *refresh);
 void refresh_soon(struct foreign *foreign, enum foreign_subject subject, struct slice name);

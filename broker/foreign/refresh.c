@@ -58,6 +58,33 @@ static void deadline_passed(struct timer *timer)
     refresh_end(refreshing, refreshing->error);
 }
 
+static enum error refresh_ask(struct foreign_cluster *cluster,
+                              struct foreign_refreshing *refreshing)
+{
+    const struct foreign_refresh *refresh = refreshing->refresh;
+    if (cluster->is_stopping)
+        refresh_end(refreshing, ERROR_CLOSING);
+    else if (!cluster->has_started && refresh != &cluster->start)
+        list_push(&cluster->early, &refreshing->link);
+    else if (is_settings(refresh->subject))
+        return settings_ask(cluster, resource_of(refresh->subject), refresh->name, refreshing);
+    else if (refresh->subject == FOREIGN_TOPIC && !topic_is_mirrored(cluster, refresh->name))
+        refresh_end(refreshing, ERROR_NONE);
+    else
+        metadata_wait(cluster, refreshing);
+    return ERROR_NONE;
+}
+
+void refreshes_release(struct foreign_cluster *cluster)
+{
+    for (struct list *link; (link = list_take(&cluster->early)) != NULL;) {
+        struct foreign_refreshing *refreshing = container_of(link, struct foreign_refreshing, link);
+        enum error error = refresh_ask(cluster, refreshing);
+        if (error != ERROR_NONE)
+            refresh_end(refreshing, error);
+    }
+}
+
 enum error refresh_start(struct foreign *foreign, struct foreign_refresh *refresh)
 {
     struct foreign_cluster *cluster = cluster_of(foreign);
@@ -74,15 +101,7 @@ enum error refresh_start(struct foreign *foreign, struct foreign_refresh *refres
     list_init(&refreshing->ending.link);
     cluster->busy++;
     executor_timer_start(cluster->broker.executor, &refreshing->deadline, refresh->timeout_ms);
-    enum error error = ERROR_NONE;
-    if (cluster->is_stopping)
-        refresh_end(refreshing, ERROR_CLOSING);
-    else if (is_settings(refresh->subject))
-        error = settings_ask(cluster, resource_of(refresh->subject), refresh->name, refreshing);
-    else if (refresh->subject == FOREIGN_TOPIC && !topic_is_mirrored(cluster, refresh->name))
-        refresh_end(refreshing, ERROR_NONE);
-    else
-        metadata_wait(cluster, refreshing);
+    enum error error = refresh_ask(cluster, refreshing);
     if (error != ERROR_NONE)
         refresh_stop(foreign, refresh);
     return error;
@@ -91,7 +110,7 @@ enum error refresh_start(struct foreign *foreign, struct foreign_refresh *refres
 void refresh_soon(struct foreign *foreign, enum foreign_subject subject, struct slice name)
 {
     struct foreign_cluster *cluster = cluster_of(foreign);
-    if (cluster->is_stopping)
+    if (cluster->is_stopping || !cluster->has_started)
         return;
     if (is_settings(subject)) /* Without memory the subject stays old, and is asked for again. */
         (void)settings_ask(cluster, resource_of(subject), name, NULL);
