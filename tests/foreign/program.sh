@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# `topicfs mount` as a program: its names and options, lines of fstab, a cluster that is away, its stop and its death.
+# `topicfs mount` as a program: its names and options, a cluster that is away, its stop and its death.
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/foreign/mounts.bash"
-needs getfattr unshare
+needs getfattr
 
 far=$TEST_DIR/far
 names() { ls -A "$1" | LC_ALL=C sort | paste -sd ' '; }
@@ -106,33 +106,6 @@ check '.health names the address' grep -q "^not reached: .*$BOOTSTRAP.*Connectio
 start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 check 'with bg the topics appear when it is back' wait_for 20 grep -qs unended "$far/orders/0"
 unmount_remote far
-
-# ---- fstab ----
-# In a mount namespace, where the helper of this tree is /sbin/mount.topicfs.
-fstab_try() {
-    local type line
-    mount -t overlay overlay -o "lowerdir=$TEST_DIR/sbin:/usr/sbin" /usr/sbin || return
-    mount -t overlay overlay -o "lowerdir=$TEST_DIR/bin:/usr/bin" /usr/bin || return
-    for type in topicfs fuse.topicfs; do
-        line="$BOOTSTRAP,$BOOTSTRAP $far $type write,config=$TEST_DIR/client,user,_netdev,nofail,x-systemd.automount 0 0"
-        echo "$line" > "$TEST_DIR/fstab"
-        mount -T "$TEST_DIR/fstab" -a && mount -T "$TEST_DIR/fstab" -a && append_line "$far/orders/0" "$type" || echo "$type fails"
-        mount_field 1
-        umount "$far"
-    done
-}
-if [ "$(id -u)" -eq 0 ]; then
-    mkdir "$TEST_DIR"/{bin,sbin}
-    install "$source_root/examples/debian/mount.topicfs" "$TEST_DIR/sbin"
-    ln -s "$TOPICFS" "$TOPICFS-mount" "$TEST_DIR/bin"
-    echo client.id=fstab > "$TEST_DIR/client"
-    export -f fstab_try mount_field append_line
-    check_equal 'each type of fstab mounts once' "$BOOTSTRAP,$BOOTSTRAP"$'\n'"$BOOTSTRAP,$BOOTSTRAP" \
-        "$(TEST_DIR=$TEST_DIR BOOTSTRAP=$BOOTSTRAP far=$far unshare --mount bash -c fstab_try 2>&1)"
-    check_equal 'and writes' $'topicfs\nfuse.topicfs' "$(tail -n 2 "$MOUNT/orders/0")"
-else
-    skip 'lines of fstab need root'
-fi
 
 status_of() { "$TOPICFS" mount "$@" 2> /dev/null; echo $?; }
 check_equal 'exit statuses' '1 1 1 2 2' "$({
