@@ -64,6 +64,7 @@ done
 mount_remote far "$BOOTSTRAP" -o "write,timeo=$((3 * ${PATIENCE:-1}))" -X transactional.id=mine
 check_error 'a write without the right' 'Permission denied' append_line "$far/closed/0" x
 check 'is explained' grep -q 'lacks WRITE on the topic closed' <(last_error)
+check_error '.raw is not written' 'not permitted' append_line "$far/orders/.raw/0" x
 exec 5>> "$far/orders/0" 6> "$far/.tx" 7< "$far/.groups/billing/orders/next"
 echo '{"topic":"test-1","payload":"never"}' >&6
 read -r _ <&7
@@ -73,7 +74,7 @@ check 'SIGTERM ends it' remote_ends far
 exec 5>&- 6>&- 7<&-
 check_not 'and unmounts' is_remote_mounted far
 check_equal 'the unended line is a record' unended "$(tail -n 1 "$MOUNT/orders/0")"
-check_equal 'the group is left' Empty "$(cat "$MOUNT/.groups/billing/.state")"
+check_equal 'the group is left' Empty "$(tail -n 1 "$MOUNT/.groups/billing/.state" | cut -f 1)"
 append_line "$MOUNT/test-1/0" after
 shows_after() { [ "$(cat "$MOUNT/test-1/0")" = after ]; }
 check 'the transaction is aborted' wait_for 2 shows_after
