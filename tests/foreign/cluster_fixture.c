@@ -406,6 +406,8 @@ static void arrived(struct timer *timer)
         error = call_serve(f, travelling->broker, call);
         memory_fault_resume(countdown);
     }
+    if (error == ERROR_NONE && call->arrived != NULL)
+        call->arrived(call);
     if (error != ERROR_PENDING)
         travel_end(travelling, error);
 }

@@ -3,6 +3,7 @@ foreign_fixture = static_library('foreign_fixture', 'cluster_fixture.c',
 foreach name : [
     'admin_test',
     'cluster_test',
+    'text_test',
     'fetch_test',
     'watch_test',
 ]
