@@ -184,6 +184,13 @@ static void batch_finish(struct client_batch *batch, enum error error)
     done_post(batch);
 }
 
+static void batch_refuse(struct client_batch *batch, enum error error, const char *reason)
+{
+    text_done(&batch->refusal);
+    text_add(&batch->refusal, "%s", reason);
+    batch_finish(batch, error);
+}
+
 static void batch_shown(struct own_replica_wait *wait)
 {
     batch_finish(container_of(wait, struct client_batch, own), ERROR_NONE);
@@ -367,7 +374,7 @@ static bool batch_send(struct client_batch *batch, const struct client_route *ro
     }
     if (batch->stage == CLIENT_BATCH_NEW && needs_number(batch)) {
         if (queue->next.producer_id == PRODUCER_ID_NONE &&
-            !producer_epochs_take(queue->producer->epochs, &queue->next))
+            !producer_epochs_take(queue->producer->epochs, &queue->next, &batch->refusal))
             return false;
         if (!number_take(batch)) {
             batch_finish(batch, ERROR_CLOSING);
@@ -397,7 +404,8 @@ static void queue_pump(struct producer_queue *queue)
         if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
             batch_finish(batch, error);
         else if (!batch->may_be_stored && batch->order < queue->stored_order)
-            batch_finish(batch, ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER); /* The leader took a gap. */
+            batch_refuse(batch, ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER,
+                         "the leader had forgotten the producer, and stored later records first");
         else if (now_of(queue) >= batch->deadline_ms)
             batch_finish(batch, batch->error);
         else if (error == ERROR_NONE && !may_follow(batch, route.leader_epoch))
@@ -486,11 +494,9 @@ static void id_given(void *context, enum error error, const char *reason)
     list_for_each(link, &producer->backing_off)
     {
         struct producer_queue *queue = container_of(link, struct producer_queue, link);
-        if (error == ERROR_NONE || queue->next.producer_id != PRODUCER_ID_NONE ||
-            list_empty(&queue->waiting) || batch_at(queue->waiting.next)->may_be_stored)
-            continue;
-        text_add(&batch_at(queue->waiting.next)->refusal, "%s", reason);
-        batch_finish(batch_at(queue->waiting.next), error);
+        if (error != ERROR_NONE && queue->next.producer_id == PRODUCER_ID_NONE &&
+            !list_empty(&queue->waiting) && !batch_at(queue->waiting.next)->may_be_stored)
+            batch_refuse(batch_at(queue->waiting.next), error, reason);
     }
 }
 

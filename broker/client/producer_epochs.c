@@ -18,6 +18,7 @@ struct producer_epochs {
     int32_t next_epoch;
     bool is_asking; /* The memory stays until the answer. */
     bool is_stopping;
+    enum error answer; /* To the last failed attempt. NONE: the broker did not answer. */
     struct producer_id_wait wait;
     struct client_request request;
 };
@@ -58,8 +59,9 @@ static enum error init_error(struct client_request *request)
 
 static bool init_should_retry(struct client_request *request, enum error error)
 {
-    return error_is_retriable(error) &&
-           !container_of(request, struct producer_epochs, request)->is_stopping;
+    struct producer_epochs *epochs = container_of(request, struct producer_epochs, request);
+    epochs->answer = request->response != NULL ? error : ERROR_NONE;
+    return error_is_retriable(error) && !epochs->is_stopping;
 }
 
 static const char *init_refusal(enum error error)
@@ -152,11 +154,16 @@ void producer_epochs_prepare(struct producer_epochs *epochs)
         epochs->is_asking = init_start(epochs);
 }
 
-bool producer_epochs_take(struct producer_epochs *epochs, struct client_sequence *ret_first)
+bool producer_epochs_take(struct producer_epochs *epochs, struct client_sequence *ret_first,
+                          struct text *reason)
 {
     producer_epochs_prepare(epochs);
-    if (!producer_epochs_are_left(epochs))
+    if (!producer_epochs_are_left(epochs)) {
+        text_done(reason);
+        if (epochs->answer != ERROR_NONE)
+            text_add(reason, "the cluster gives no producer id: %s", error_text(epochs->answer));
         return false;
+    }
     *ret_first = (struct client_sequence){.producer_id = epochs->id,
                                           .producer_epoch = (int16_t)epochs->next_epoch++};
     return true;

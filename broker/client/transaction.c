@@ -96,14 +96,15 @@ static bool init_adapt(struct client_transaction *transaction, enum error error)
 {
     if (transaction->broker->foreign == NULL)
         return false;
-    if (error == ERROR_UNSUPPORTED_VERSION && !transaction->is_before_kip_890)
+    if (error == ERROR_UNSUPPORTED_VERSION && !transaction->is_before_kip_890) {
         transaction->is_before_kip_890 = true;
-    else if (error == ERROR_INVALID_TRANSACTION_TIMEOUT &&
-             transaction->timeout_ms / 2 >= TIMEOUT_MS_MIN)
-        transaction->timeout_ms /= 2;
-    else
+        return true;
+    }
+    if (error != ERROR_INVALID_TRANSACTION_TIMEOUT)
         return false;
-    return true;
+    transaction->timeout_ms =
+        transaction->timeout_ms / 2 < TIMEOUT_MS_MIN ? 0 : transaction->timeout_ms / 2;
+    return transaction->timeout_ms > 0;
 }
 
 static void init_done(struct client_request *request)

@@ -214,7 +214,8 @@ void kernel_mount(struct kernel *kernel, struct broker_fixture *broker, const ch
     *kernel = (struct kernel){.broker = broker, .caller = {.pid = INT32_MAX}};
     /* Workers read between two stays in the monitor, not in a work. The daemon's own guard judges
      * the mount (tests/harness.sh). */
-    simulated_storage_guard(broker->storage, false);
+    if (broker->storage != NULL)
+        simulated_storage_guard(broker->storage, false);
     kernel->monitor = calloc(1, sizeof *kernel->monitor);
     assert_non_null(kernel->monitor);
     kernel->monitor->executor = broker->executor;

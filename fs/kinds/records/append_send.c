@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "fs/kinds/records/reason.h"
+#include "handle/broker.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -189,7 +190,7 @@ void append_send(struct append_op *op)
         sent->user = op->op.caller != NULL ? slice_of(op->op.caller->name) : SLICE_NULL;
         sent->deadline_ms = deadline_ms;
         sent->save = tree->kept != NULL ? batch_save : NULL;
-        sent->is_allowed = batch_is_allowed;
+        sent->is_allowed = tree->broker->foreign == NULL ? batch_is_allowed : NULL;
         sent->done = batch_done;
         kept_batch_resume(tree->kept, op->id, &op->route, batch->ordinal, sent);
         if (error == ERROR_NONE)

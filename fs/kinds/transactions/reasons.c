@@ -39,8 +39,8 @@ static void foreign_reason_add(const struct client_transaction *producer, enum e
                  "producer took the transactional id %s",
                  producer->timeout_ms / 1000, producer->id);
     else if (error == ERROR_INVALID_TRANSACTION_TIMEOUT)
-        text_add(reason, "the cluster's transaction.max.timeout.ms is below %d",
-                 producer->timeout_ms);
+        text_add(reason,
+                 "the cluster's transaction.max.timeout.ms is too short: allow 2000 at least");
     else if (error == ERROR_UNSUPPORTED_VERSION)
         text_add(reason, producer->is_open ? "reading in a transaction needs Kafka 2.5"
                                            : "the cluster has no transactions");

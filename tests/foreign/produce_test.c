@@ -1,0 +1,680 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Appends and transactions through the files, against a leader that checks producers as Apache
+ * Kafka does and fails as the test says. */
+#include "base/memory.h"
+#include "cluster_fixture.h"
+#include "fs/kernel_fixture.h"
+#include "record/walk.h"
+#include "wire/api_add_partitions_to_txn.h"
+#include "wire/api_describe_configs.h"
+#include "wire/api_end_txn.h"
+#include "wire/api_init_producer_id.h"
+#include "wire/api_produce.h"
+#include "wire/api_txn_offset_commit.h"
+
+#include <cmocka.h>
+#include <stdio.h>
+
+enum { TIMEO_MS = 5000, REMEMBERED = 5, SCRIPT_MAX = 8, ERRORS_BYTES = 1 << 16 };
+
+#define RECORD "{\"topic\":\"orders\",\"partition\":0,\"payload\":\"a\"}\n"
+#define OFFSET "{\"group\":\"g\",\"topic\":\"orders\",\"partition\":0,\"offset\":1}\n"
+
+/* The answer to one Produce, in place of the leader's own. */
+struct line {
+    int16_t code;
+    bool stores;
+    enum error link; /* How the call ends; PENDING: it hangs. */
+};
+
+struct scene {
+    struct cluster_fixture *f;
+    struct broker_fixture node; /* As much of it as the kernel's fixture needs. */
+    struct kernel kernel;
+    fuse_ino_t file;
+    struct fuse_file_info info;
+
+    struct text log;   /* The stored values, a line each. */
+    struct text trace; /* A letter for each request of a producer. */
+    struct {
+        int64_t id; /* 0: none. */
+        int16_t epoch;
+        int32_t next, bases[REMEMBERED];
+    } producer;
+    struct line script[SCRIPT_MAX];
+    uint32_t script_at;
+    bool repeats; /* The script's first line answers every Produce. */
+    size_t limit;
+    int32_t throttle_ms, transaction_ms_max;
+    uint32_t in_flight_max, too_large;
+    unsigned codec;
+    enum error config_error, init_error, add_error, end_error;
+    int16_t next_epoch;
+    char errors[ERRORS_BYTES];
+};
+
+/* ---- the broker ---- */
+
+static void batch_store(struct scene *s, const struct batch_header *header)
+{
+    struct record record;
+    struct record_walk walk;
+    struct codec_context codecs;
+    codec_context_init(&codecs);
+    assert_int_equal(record_walk_init(&walk, header, &codecs, INT32_MAX), ERROR_NONE);
+    while (record_walk_next(&walk, &record))
+        text_add(&s->log, "%.*s\n", SLICE_PRINT(record.value));
+    assert_int_equal(walk.error, ERROR_NONE);
+    record_walk_done(&walk);
+    codec_context_done(&codecs);
+    if (header->producer_id != s->producer.id || header->producer_epoch != s->producer.epoch)
+        memset(s->producer.bases, -1, sizeof s->producer.bases);
+    memmove(s->producer.bases + 1, s->producer.bases, (REMEMBERED - 1) * sizeof(int32_t));
+    s->producer.bases[0] = header->base_sequence;
+    s->producer.id = header->producer_id;
+    s->producer.epoch = header->producer_epoch;
+    s->producer.next = header->base_sequence + header->record_count;
+    s->codec = batch_codec(header);
+}
+
+/* Kafka: ProducerAppendInfo. From 2.5 on an unknown producer may begin anywhere. */
+static enum error batch_append(struct scene *s, const struct batch_header *header, bool is_old)
+{
+    bool is_known = header->producer_id == s->producer.id;
+    bool is_same_epoch = is_known && header->producer_epoch == s->producer.epoch;
+    s->too_large += header->size > s->limit;
+    if (header->size > s->limit)
+        return ERROR_MESSAGE_TOO_LARGE;
+    for (int i = 0; is_same_epoch && i < REMEMBERED; i++)
+        if (s->producer.bases[i] == header->base_sequence)
+            return ERROR_NONE;
+    if (!is_known && is_old && header->base_sequence != 0)
+        return ERROR_UNKNOWN_PRODUCER_ID;
+    if (is_known && header->producer_epoch < s->producer.epoch)
+        return ERROR_INVALID_PRODUCER_EPOCH;
+    if (is_known && header->base_sequence != (is_same_epoch ? s->producer.next : 0))
+        return ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+    batch_store(s, header);
+    return ERROR_NONE;
+}
+
+static void *item(struct call *call, size_t size)
+{
+    return arena_allocate(&call->arena, size);
+}
+
+#define ONE(array) (array##_count = 1, (array) = item(call, sizeof *(array)))
+
+static enum error produce_serve(struct scene *s, struct fake_broker *broker, struct call *call,
+                                const struct produce_request *request,
+                                struct produce_response *response)
+{
+    struct batch_header header;
+    struct slice bytes = request->topic_data->partition_data->records.data;
+    const struct fake_topic *topic = fake_topic_find(&s->f->truth, slice_of("orders"));
+    struct line line = s->script_at < SCRIPT_MAX ? s->script[s->script_at] : (struct line){0};
+    s->script_at += !s->repeats;
+    assert_int_equal(batch_header_read(bytes.data, bytes.size, &header), ERROR_NONE);
+    assert_true(batch_crc_valid(bytes.data, bytes.size) && batch_has_producer(&header));
+    assert_int_equal(batch_timestamp_type(&header), TIMESTAMP_CREATE);
+    assert_int_equal(batch_is_transactional(&header), !slice_is_null(request->transactional_id));
+    assert_int_not_equal(request->acks, 0);
+    assert_true(call->version == 13 || slice_equals_text(request->topic_data->name, "orders"));
+    uint32_t in_flight = 0;
+    list_for_each(link, &s->f->calls) in_flight++;
+    s->in_flight_max = in_flight > s->in_flight_max ? in_flight : s->in_flight_max;
+    enum error error = ERROR_NONE;
+    if (topic == NULL)
+        error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    else if (call->version == 13 && !uuid_equals(&topic->id, &request->topic_data->topic_id))
+        error = ERROR_UNKNOWN_TOPIC_ID;
+    else if (topic->leader != broker->id)
+        error = ERROR_NOT_LEADER_OR_FOLLOWER;
+    else if (line.stores || (line.code == 0 && line.link == ERROR_NONE))
+        error = batch_append(s, &header, broker->release <= KAFKA_2_1);
+    ONE(response->responses);
+    ONE(response->responses->partition_responses)->error_code = error_to_kafka(error);
+    if (line.code != 0)
+        response->responses->partition_responses->error_code = line.code;
+    response->throttle_time_ms = s->throttle_ms;
+    return line.link;
+}
+
+static void config_serve(struct scene *s, struct call *call,
+                         struct describe_configs_response *response)
+{
+    struct describe_configs_response_describe_configs_result *result = response->results;
+    result->error_code = error_to_kafka(s->config_error);
+    if (result->configs_count == 0)
+        return;
+    result->configs[0].name = slice_of("max.message.bytes");
+    result->configs[0].value = arena_format(&call->arena, "%zu", s->limit);
+    result->configs[1].name = slice_of("message.timestamp.type");
+    result->configs[1].value = slice_of("LogAppendTime");
+}
+
+static void init_serve(struct scene *s, const struct init_producer_id_request *request,
+                       struct init_producer_id_response *response)
+{
+    bool is_transactional = !slice_is_null(request->transactional_id);
+    bool is_too_long = is_transactional && request->transaction_timeout_ms > s->transaction_ms_max;
+    response->error_code =
+        error_to_kafka(is_too_long ? ERROR_INVALID_TRANSACTION_TIMEOUT : s->init_error);
+    response->producer_id = is_transactional ? 8 : 7;
+    if (is_transactional)
+        response->producer_epoch = s->next_epoch++;
+}
+
+static void end_serve(struct scene *s, struct end_txn_response *response)
+{
+    response->error_code = error_to_kafka(s->end_error);
+    response->producer_id = 8;
+    response->producer_epoch = s->next_epoch++;
+}
+
+static enum error serve(struct cluster_fixture *f, struct fake_broker *broker, struct call *call,
+                        const void *request, void *response)
+{
+    static const char letters[] = {[API_PRODUCE] = 'P',
+                                   [API_INIT_PRODUCER_ID] = 'I',
+                                   [API_ADD_PARTITIONS_TO_TXN] = 'A',
+                                   [API_ADD_OFFSETS_TO_TXN] = 'G',
+                                   [API_END_TXN] = 'E',
+                                   [API_TXN_OFFSET_COMMIT] = 'O'};
+    struct scene *s = f->context;
+    struct add_partitions_to_txn_response *added = response;
+    struct txn_offset_commit_response *committed = response;
+    enum api_key key = call->api->key;
+    if (key < sizeof letters && letters[key] != 0)
+        text_add(&s->trace, "%c%d ", letters[key], call->version);
+    if (key == API_PRODUCE)
+        return produce_serve(s, broker, call, request, response);
+    if (key == API_DESCRIBE_CONFIGS)
+        config_serve(s, call, response);
+    if (key == API_INIT_PRODUCER_ID)
+        init_serve(s, request, response);
+    if (key == API_END_TXN)
+        end_serve(s, response);
+    if (key == API_ADD_PARTITIONS_TO_TXN) {
+        ONE(added->results_by_topic_v3_and_below);
+        ONE(added->results_by_topic_v3_and_below->results_by_partition)->partition_error_code =
+            error_to_kafka(s->add_error);
+    }
+    if (key == API_TXN_OFFSET_COMMIT) {
+        ONE(committed->topics);
+        ONE(committed->topics->partitions);
+    }
+    return ERROR_NONE;
+}
+
+/* ---- the scene ---- */
+
+static struct scene *scene_new(void **state)
+{
+    struct scene *s = calloc(1, sizeof *s);
+    assert_non_null(s);
+    s->f = *state;
+    s->f->serve = serve;
+    s->f->context = s;
+    s->limit = 1 << 20;
+    s->transaction_ms_max = 900000;
+    return s;
+}
+
+static void scene_open(struct scene *s, enum fake_release release, const char *path)
+{
+    assert_int_equal(cluster_fixture_open(s->f, release), ERROR_NONE);
+    (void)cluster_fixture_topic(s->f, "orders", 1);
+    s->node = (struct broker_fixture){.executor = s->f->executor, .broker = *s->f->broker};
+    kernel_mount(&s->kernel, &s->node, "timeo=5");
+    s->kernel.tree.source = "localhost";
+    assert_int_equal(kernel_path(&s->kernel, path, &s->file), 0);
+    assert_int_equal(kernel_open(&s->kernel, s->file, O_WRONLY | O_APPEND, &s->info), 0);
+}
+
+static struct scene *scene_begin(void **state, enum fake_release release, const char *path)
+{
+    struct scene *s = scene_new(state);
+    scene_open(s, release, path);
+    return s;
+}
+
+static void scene_end(struct scene *s)
+{
+    kernel_release(&s->kernel, s->file, &s->info);
+    kernel_forget(&s->kernel, s->file);
+    simulated_executor_run_for(s->f->executor, 2 * TIMEO_MS);
+    kernel_umount(&s->kernel);
+    cluster_fixture_close(s->f);
+    for (struct fake_topic *topic = s->f->truth.topics; topic < s->f->truth.topics + FAKE_TOPICS;
+         topic++)
+        topic->name[0] = '\0';
+    text_done(&s->log);
+    text_done(&s->trace);
+    free(s);
+}
+
+static void script(struct scene *s, struct line first, struct line second)
+{
+    memset(s->script, 0, sizeof s->script);
+    s->script[0] = first;
+    s->script[1] = second;
+    s->script_at = 0;
+    s->repeats = false;
+}
+
+static void script_always(struct scene *s, struct line line)
+{
+    script(s, line, line);
+    s->repeats = true;
+}
+
+static struct line refusal(enum error error)
+{
+    return (struct line){.code = error_to_kafka(error)};
+}
+
+static const struct line WORKS = {0}, ANSWER_LOST = {.stores = true, .link = ERROR_NETWORK};
+
+/* As cat(1) writes: again after a short count. Gives the errno. */
+static int put(struct scene *s, const char *text)
+{
+    int error = 0;
+    int64_t began_ms = executor_monotonic_ms(s->f->options.executor);
+    for (size_t count = 0; error == 0 && *text != '\0'; text += count)
+        error = kernel_write(&s->kernel, s->file, &s->info, text, &count);
+    assert_in_range(executor_monotonic_ms(s->f->options.executor) - began_ms, 0, TIMEO_MS + 1000);
+    return error;
+}
+
+static void assert_text(const struct text *text, const char *expected)
+{
+    assert_string_equal(text->size == 0 ? "" : text->bytes, expected);
+}
+
+static void assert_said(struct scene *s, const char *words)
+{
+    assert_int_equal(kernel_cat(&s->kernel, ".errors", s->errors, sizeof s->errors), 0);
+    s->errors[strlen(s->errors) - 1] = '\0';
+    const char *last = strrchr(s->errors, '\n') != NULL ? strrchr(s->errors, '\n') : s->errors;
+    if (strstr(last, words) == NULL)
+        fail_msg("\"%s\" is not in: %s", words, last);
+}
+
+/* Numbered lines of `width` bytes, behind what `text` has. */
+static const char *lines_add(struct text *text, int count, int width)
+{
+    size_t before = text->size;
+    for (int i = 0; i < count; i++)
+        text_add(text, "%*zu\n", width - 1, text->size);
+    return text->bytes + before;
+}
+
+/* ---- appends ---- */
+
+static void echo_is_one_request_in_every_release(void **state)
+{
+    static const int16_t versions[] = {3, 7, 9, 13};
+    for (enum fake_release release = KAFKA_0_11; release <= KAFKA_NEWEST; release++) {
+        struct scene *s = scene_begin(state, release, "orders/0");
+        assert_int_equal(put(s, "a\n"), 0);
+        assert_int_equal(s->f->versions[API_PRODUCE], versions[release]);
+        simulated_executor_run_for(s->f->executor, 20 * 60000);
+        uint32_t before = s->f->request_count;
+        assert_int_equal(put(s, "b\n"), 0);
+        assert_int_equal(kernel_fsync(&s->kernel, s->file, &s->info), 0);
+        simulated_executor_run_for(s->f->executor, 1000);
+        assert_int_equal(s->f->request_count, before + 1);
+        assert_int_equal(s->f->requests[API_DESCRIBE_CONFIGS], 0);
+        assert_text(&s->log, "a\nb\n");
+        scene_end(s);
+    }
+}
+
+static void passing_errors_store_each_line_once(void **state)
+{
+    const struct line lines[] = {
+        ANSWER_LOST,
+        {.link = ERROR_NETWORK},
+        refusal(ERROR_NOT_ENOUGH_REPLICAS),
+        {.code = error_to_kafka(ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND), .stores = true},
+        {.code = error_to_kafka(ERROR_REQUEST_TIMED_OUT), .stores = true},
+        refusal(ERROR_NOT_LEADER_OR_FOLLOWER),
+        refusal(ERROR_UNKNOWN_TOPIC_OR_PARTITION),
+        refusal(ERROR_STORAGE),
+        refusal(ERROR_THROTTLING_QUOTA_EXCEEDED),
+        refusal(ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER),
+        refusal(ERROR_UNKNOWN_PRODUCER_ID),
+        refusal(ERROR_INVALID_PRODUCER_EPOCH),
+        refusal(ERROR_DUPLICATE_SEQUENCE_NUMBER), /* Of a batch that was never sent before. */
+        {.code = 9 /* REPLICA_NOT_AVAILABLE */},
+    };
+    struct text all = {0};
+    struct scene *s = scene_new(state);
+    s->limit = 1000;
+    scene_open(s, KAFKA_2_8, "orders/0");
+    for (size_t i = 0; i < 2 * sizeof lines / sizeof lines[0]; i++) {
+        script(s, i % 2 == 0 ? lines[i / 2] : WORKS, i % 2 == 0 ? WORKS : lines[i / 2]);
+        assert_int_equal(put(s, lines_add(&all, 100, 100)), 0);
+        assert_text(&s->log, all.bytes);
+    }
+    assert_in_range(s->in_flight_max, 5, 6); /* One may be Metadata. */
+    assert_int_equal(s->too_large, 0);
+    script(s, ANSWER_LOST, refusal(ERROR_DUPLICATE_SEQUENCE_NUMBER));
+    assert_int_equal(put(s, lines_add(&all, 1, 10)), 0);
+    fake_topic_find(&s->f->truth, slice_of("orders"))->leader = 2;
+    fake_topic_find(&s->f->truth, slice_of("orders"))->leader_epoch++;
+    assert_int_equal(put(s, lines_add(&all, 100, 100)), 0);
+    assert_text(&s->log, all.bytes);
+    text_done(&all);
+    scene_end(s);
+}
+
+static void a_leader_forgets_the_producer(void **state)
+{
+    for (enum fake_release release = KAFKA_2_1; release <= KAFKA_2_8; release++) {
+        struct text all = {0};
+        struct scene *s = scene_new(state);
+        s->limit = 1000;
+        scene_open(s, release, "orders/0");
+        assert_int_equal(put(s, lines_add(&all, 1, 10)), 0);
+        simulated_executor_run_for(s->f->executor, 60000);
+        s->producer.id = 0;
+        script(s, refusal(ERROR_NOT_ENOUGH_REPLICAS), WORKS);
+        assert_int_equal(put(s, lines_add(&all, 100, 100)), 0);
+        assert_text(&s->log, all.bytes);
+        s->producer.id = 0; /* Without a pause, so a newer leader stores batches behind a gap. */
+        script(s, refusal(ERROR_NOT_ENOUGH_REPLICAS), WORKS);
+        assert_int_equal(put(s, lines_add(&all, 100, 100)), release == KAFKA_2_1 ? 0 : EIO);
+        if (release == KAFKA_2_1)
+            assert_text(&s->log, all.bytes);
+        else
+            assert_said(s, "of 100 records are stored, and the others are not");
+        text_done(&all);
+        scene_end(s);
+    }
+}
+
+static void failures_name_their_cause_and_later_lines_go_on(void **state)
+{
+    const struct {
+        struct line line;
+        int error;
+        const char *cause, *fate;
+    } cases[] = {
+        {refusal(ERROR_NOT_ENOUGH_REPLICAS), ETIMEDOUT, "min.insync.replicas", "nothing is stored"},
+        {refusal(ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND), ETIMEDOUT, "min.insync", "may be stored"},
+        {{.link = ERROR_PENDING}, ETIMEDOUT, "localhost:9001", "may be stored"},
+        {refusal(ERROR_STORAGE), ETIMEDOUT, "disk has failed", "may be stored"},
+        {refusal(ERROR_TOPIC_AUTHORIZATION_FAILED), EACCES, "WRITE on the topic orders", "nothing"},
+        {refusal(ERROR_MESSAGE_TOO_LARGE), EMSGSIZE, "max.message.bytes", "nothing is stored"},
+        {refusal(ERROR_CORRUPT_MESSAGE), EBADMSG, "with a key", "nothing is stored"},
+        {refusal(ERROR_INVALID_TIMESTAMP), EINVAL, "clock", "nothing is stored"},
+    };
+    struct text all = {0};
+    struct scene *s = scene_begin(state, KAFKA_2_1, "orders/0");
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        script_always(s, cases[i].line);
+        assert_int_equal(put(s, "lost\n"), cases[i].error);
+        assert_said(s, cases[i].cause);
+        assert_said(s, cases[i].fate);
+        script(s, WORKS, WORKS);
+        assert_int_equal(put(s, lines_add(&all, 1, 10)), 0);
+    }
+    assert_text(&s->log, all.bytes);
+    script(s, ANSWER_LOST, refusal(ERROR_UNKNOWN_PRODUCER_ID));
+    assert_int_equal(put(s, lines_add(&all, 1, 10)), ETIMEDOUT);
+    assert_said(s, "may be stored");
+    assert_int_equal(put(s, lines_add(&all, 1, 10)), 0);
+    assert_text(&s->log, all.bytes);
+    text_done(&all);
+    scene_end(s);
+}
+
+static void a_refused_producer_id_names_the_right(void **state)
+{
+    struct scene *s = scene_begin(state, KAFKA_2_1, "orders/0");
+    s->init_error = ERROR_CLUSTER_AUTHORIZATION_FAILED;
+    assert_int_equal(put(s, "a\n"), EACCES);
+    assert_said(s, "IDEMPOTENT_WRITE");
+    s->init_error = ERROR_COORDINATOR_LOAD_IN_PROGRESS;
+    assert_int_equal(put(s, "b\n"), ETIMEDOUT);
+    assert_said(s, "producer id");
+    s->init_error = ERROR_NONE;
+    assert_int_equal(put(s, "c\n"), 0);
+    assert_text(&s->log, "c\n");
+    scene_end(s);
+}
+
+static void a_limit_that_cannot_be_read_is_learnt(void **state)
+{
+    struct text all = {0};
+    struct scene *s = scene_begin(state, KAFKA_NEWEST, "orders/0");
+    s->config_error = ERROR_TOPIC_AUTHORIZATION_FAILED;
+    s->limit = 3 << 20;
+    assert_int_equal(put(s, lines_add(&all, 1, 2 << 20)), 0);
+    s->limit = 2000;
+    assert_int_equal(put(s, lines_add(&all, 9000, 100)), 0);
+    assert_in_range(s->too_large, 1, 30);
+    s->too_large = 0;
+    assert_int_equal(put(s, lines_add(&all, 1000, 100)), 0);
+    assert_int_equal(s->too_large, 0);
+    assert_int_equal(s->f->requests[API_DESCRIBE_CONFIGS], 1);
+    assert_text(&s->log, all.bytes);
+    text_done(&all);
+    scene_end(s);
+}
+
+static void a_line_too_large_among_others(void **state)
+{
+    struct text all = {0};
+    struct scene *s = scene_begin(state, KAFKA_NEWEST, "orders/0");
+    s->limit = 1000;
+    text_add(&all, "a\nb\nc\n%2000s\nd\n", "");
+    assert_int_equal(put(s, all.bytes), EMSGSIZE);
+    assert_said(s, "3 of 5 records are stored");
+    assert_text(&s->log, "a\nb\nc\n");
+    simulated_executor_run_for(s->f->executor, 1000);
+    assert_int_equal(put(s, all.bytes), EMSGSIZE); /* The refusal has brought the settings. */
+    assert_said(s, "max.message.bytes is 1000");
+    assert_text(&s->log, "a\nb\nc\na\nb\nc\n");
+    s->limit = 5000;
+    simulated_executor_run_for(s->f->executor, 60000);
+    assert_int_equal(put(s, all.bytes), 0); /* Old settings refuse nothing. */
+    text_done(&all);
+    scene_end(s);
+}
+
+static void a_throttled_mount_sends_nothing(void **state)
+{
+    struct scene *s = scene_begin(state, KAFKA_NEWEST, "orders/0");
+    s->throttle_ms = TIMEO_MS + 2000;
+    assert_int_equal(put(s, "a\n"), 0);
+    assert_int_equal(put(s, "b\n"), EDQUOT);
+    assert_said(s, "throttles");
+    assert_said(s, "nothing is stored");
+    assert_int_equal(put(s, "c\n"), 0);
+    assert_text(&s->log, "a\nc\n");
+    scene_end(s);
+    s = scene_begin(state, KAFKA_0_11, "orders/0"); /* It has delayed its answer itself. */
+    s->throttle_ms = TIMEO_MS + 2000;
+    assert_int_equal(put(s, "a\n") + put(s, "b\n"), 0);
+    scene_end(s);
+}
+
+static void a_topic_is_made_again_under_an_open_file(void **state)
+{
+    for (enum fake_release release = KAFKA_2_1; release <= KAFKA_NEWEST; release++) {
+        struct scene *s = scene_begin(state, release, "orders/0");
+        struct fake_topic *topic = fake_topic_find(&s->f->truth, slice_of("orders"));
+        assert_int_equal(put(s, "a\n"), 0);
+        topic->id.bytes[0]++;
+        s->producer.id = 0;
+        assert_int_equal(put(s, "b\n"), release == KAFKA_NEWEST ? ESTALE : 0);
+        assert_text(&s->log, release == KAFKA_NEWEST ? "a\n" : "a\nb\n");
+        topic->name[0] = '\0';
+        assert_int_equal(put(s, "c\n"), ESTALE);
+        assert_said(s, "deleted");
+        scene_end(s);
+    }
+}
+
+static void the_clients_codec_is_used_where_the_broker_has_it(void **state)
+{
+    struct text all = {0};
+    struct scene *s = scene_begin(state, KAFKA_0_11, "orders/0");
+    s->kernel.tree.options.codec = CODEC_ZSTD;
+    assert_int_equal(put(s, "a\n"), EINVAL);
+    assert_said(s, "Kafka 2.1");
+    s->kernel.tree.options.codec = CODEC_LZ4;
+    s->limit = 200;
+    assert_int_equal(put(s, lines_add(&all, 100, 10)), 0);
+    assert_int_equal(s->codec, CODEC_LZ4);
+    assert_text(&s->log, all.bytes);
+    text_done(&all);
+    scene_end(s);
+}
+
+/* ---- transactions ---- */
+
+static void transactions_in_every_release(void **state)
+{
+    const struct {
+        enum fake_release release;
+        int16_t feature;
+        const char *trace;
+    } cases[] = {
+        {KAFKA_0_11, 0, "I0 A0 P3 P3 G0 O0 O0 E0 E0 I0 A0 P3 I0 "},
+        {KAFKA_2_8, 0, "I4 A3 P9 P9 G3 O3 O3 E3 E3 I4 A3 P9 I4 "},
+        {KAFKA_NEWEST, 1, "I4 A3 P11 P11 G4 O4 O4 E4 E4 I4 A3 P11 I4 "},
+        {KAFKA_NEWEST, 2, "I5 P13 P13 O5 O5 E5 E5 P13 I5 "},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct scene *s = scene_new(state);
+        s->f->transaction_version = cases[i].feature;
+        s->f->coordinator_id = 2;
+        scene_open(s, cases[i].release, ".tx");
+        assert_int_equal(put(s, RECORD) + put(s, RECORD OFFSET) + put(s, OFFSET "commit\n"), 0);
+        assert_int_equal(put(s, RECORD "abort\n"), 0);
+        assert_text(&s->trace, cases[i].trace);
+        assert_text(&s->log, "a\na\na\n");
+        scene_end(s);
+    }
+}
+
+static void a_transaction_adapts_to_the_clusters_limits(void **state)
+{
+    struct text lines = {0}, values = {0};
+    struct scene *s = scene_begin(state, KAFKA_2_8, ".tx");
+    s->transaction_ms_max = 500;
+    assert_int_equal(put(s, RECORD "commit\n"), EINVAL);
+    assert_said(s, "transaction.max.timeout.ms");
+    s->transaction_ms_max = 20000;
+    s->limit = 200;
+    for (int i = 0; i < 100; i++) {
+        text_add(&lines, "{\"topic\":\"orders\",\"payload\":\"%d\"}\n", i);
+        text_add(&values, "%d\n", i);
+    }
+    assert_int_equal(put(s, lines.bytes), 0);
+    assert_text(&s->log, values.bytes);
+    s->end_error = ERROR_PRODUCER_FENCED;
+    assert_int_equal(put(s, "commit\n"), EIO);
+    assert_said(s, "longer than 15 s, or another producer");
+    text_done(&lines);
+    text_done(&values);
+    scene_end(s);
+}
+
+static void a_failed_transaction_is_aborted(void **state)
+{
+    struct scene *s = scene_begin(state, KAFKA_2_8, ".tx");
+    s->init_error = ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    assert_int_equal(put(s, RECORD "commit\n"), EACCES);
+    assert_said(s, "WRITE on the transactional id topicfs-mount-");
+    s->init_error = ERROR_NONE;
+    s->add_error = ERROR_TOPIC_AUTHORIZATION_FAILED;
+    assert_int_equal(put(s, RECORD "commit\n"), EACCES);
+    assert_said(s, "WRITE on the topic orders");
+    s->add_error = ERROR_NONE;
+    script(s, ANSWER_LOST, refusal(ERROR_DUPLICATE_SEQUENCE_NUMBER));
+    assert_int_equal(put(s, RECORD RECORD), 0);
+    assert_text(&s->log, "a\na\n");
+    s->end_error = ERROR_REQUEST_TIMED_OUT;
+    assert_int_equal(put(s, "commit\n"), ETIMEDOUT);
+    assert_said(s, "may be stored");
+    text_done(&s->trace);
+    simulated_executor_run_for(s->f->executor, 1000);
+    assert_text(&s->trace, "I4 ");
+    s->add_error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    fake_topic_find(&s->f->truth, slice_of("orders"))->name[0] = '\0';
+    assert_int_equal(put(s, RECORD "commit\n"), ENOENT);
+    scene_end(s);
+}
+
+static void a_transaction_finds_a_new_topic(void **state)
+{
+    struct scene *s = scene_begin(state, KAFKA_2_8, ".tx");
+    fake_topic_find(&s->f->truth, slice_of("orders"))->name[0] = '\0';
+    assert_int_equal(cluster_fixture_refresh(s->f, FOREIGN_TOPICS, NULL), ERROR_NONE);
+    assert_int_equal(put(s, RECORD "commit\n"), ENOENT);
+    assert_said(s, "there is no topic orders");
+    (void)fake_topic_add(s->f, "orders", 1);
+    assert_int_equal(put(s, "{\"topic\":\"ord") + put(s, "ers\",\"payload\":\"b\"}\n" RECORD), 0);
+    assert_text(&s->log, "b\na\n");
+    for (int i = 0; i < FAKE_BROKERS; i++)
+        s->f->brokers[i].refuses = ERROR_LEADER_NOT_AVAILABLE;
+    assert_int_equal(put(s, "{\"topic\":\"other\",\"payload\":\"c\"}\n"), ETIMEDOUT);
+    assert_said(s, "Connection refused");
+    scene_end(s);
+}
+
+/* ---- memory ---- */
+
+static void every_allocation_may_fail(void **state)
+{
+    static const char *const paths[] = {"orders/0", ".tx"};
+    struct text lines = {0}, values = {0};
+    for (int i = 0; i < 4; i++) {
+        text_add(&lines, "{\"topic\":\"orders\",\"payload\":\"%1100d\"}\n", i);
+        text_add(&values, "%1100d\n", i);
+    }
+    for (int kind = 0; kind < 2; kind++) {
+        bool has_fired = true;
+        for (long countdown = 0; has_fired; countdown++) {
+            struct scene *s = scene_begin(state, KAFKA_2_8, paths[kind]);
+            s->config_error = ERROR_TOPIC_AUTHORIZATION_FAILED;
+            s->limit = 2000;
+            memory_fault_arm(countdown);
+            int error = put(s, kind == 0 ? values.bytes : lines.bytes);
+            has_fired = memory_fault_fired();
+            memory_fault_arm(-1);
+            assert_true(error == 0 ? s->log.size == values.size : has_fired);
+            assert_true(s->log.size == 0 || strncmp(s->log.bytes, values.bytes, s->log.size) == 0);
+            scene_end(s);
+        }
+    }
+    text_done(&lines);
+    text_done(&values);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CLUSTER_TEST(echo_is_one_request_in_every_release),
+        CLUSTER_TEST(passing_errors_store_each_line_once),
+        CLUSTER_TEST(a_leader_forgets_the_producer),
+        CLUSTER_TEST(failures_name_their_cause_and_later_lines_go_on),
+        CLUSTER_TEST(a_refused_producer_id_names_the_right),
+        CLUSTER_TEST(a_limit_that_cannot_be_read_is_learnt),
+        CLUSTER_TEST(a_line_too_large_among_others),
+        CLUSTER_TEST(a_throttled_mount_sends_nothing),
+        CLUSTER_TEST(a_topic_is_made_again_under_an_open_file),
+        CLUSTER_TEST(the_clients_codec_is_used_where_the_broker_has_it),
+        CLUSTER_TEST(transactions_in_every_release),
+        CLUSTER_TEST(a_transaction_adapts_to_the_clusters_limits),
+        CLUSTER_TEST(a_failed_transaction_is_aborted),
+        CLUSTER_TEST(a_transaction_finds_a_new_topic),
+        CLUSTER_TEST(every_allocation_may_fail),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
