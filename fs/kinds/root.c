@@ -168,7 +168,8 @@ static void topic_created(struct node_op *op)
     const struct catalog_topic *topic =
         catalog_topic_find(op->op.tree->broker->catalog, response->topics[0].name);
     if (topic == NULL) {
-        node_op_done(op, ERROR_NOT_FOUND); /* Deleted again already. */
+        node_op_fail(op, ERROR_NOT_FOUND,
+                     "the topic was made, but it is deleted again or may not be shown here");
         return;
     }
     struct inode *made = topic_inode(op->op.tree, op->op.inode, topic);
@@ -255,19 +256,25 @@ static void emptiness_known(struct node_op *op)
         if (stat->answer->log_end_offset > stat->answer->log_start_offset) {
             node_op_fail(op, ERROR_NOT_EMPTY,
                          "partition %d has records, and the mount's option rmdir=empty keeps such "
-                         "topics; kafka-topics --delete deletes them",
-                         stat->index);
+                         "topics; %s",
+                         stat->index,
+                         op->op.tree->broker->foreign != NULL
+                             ? "mount with -o rmdir=any to delete them"
+                             : "kafka-topics --delete deletes them");
             return;
         }
     }
     topic_delete(op);
 }
 
-static void topic_delete_empty(struct node_op *op, const struct catalog_topic *topic)
+static void topic_delete_empty(struct node_op *op)
 {
-    if (leader_stats_of_topic(op, topic) == NULL)
-        return;
-    leader_stats_gather(op, op->op.tree->options.answer_timeout_ms, emptiness_known);
+    const struct catalog_topic *topic =
+        catalog_topic_find(op->op.tree->broker->catalog, slice_of(op->topic_name));
+    if (topic == NULL)
+        node_op_done(op, ERROR_NOT_FOUND);
+    else if (leader_stats_of_topic(op, topic) != NULL)
+        leader_stats_gather(op, op->op.tree->options.answer_timeout_ms, emptiness_known);
 }
 
 /* rmdir: DeleteTopics, records and all (cgroupfs is the precedent), into
@@ -291,8 +298,9 @@ static void root_remove_directory(struct node_op *op)
                      "internal topics cannot be deleted: groups would lose their offsets");
         return;
     }
-    if (topic != NULL && op->op.tree->options.removes_empty_only)
-        topic_delete_empty(op, topic);
+    /* Somebody may have added a partition, and records to it. */
+    if (op->op.tree->options.removes_empty_only)
+        node_op_refresh(op, FOREIGN_TOPIC, slice_of(name), REFRESH_ALWAYS, topic_delete_empty);
     else
         topic_delete(op);
 }

@@ -68,7 +68,7 @@ void node_op_start(struct node_op *op, void (*answered)(struct node_op *op))
     op->request.done = request_ended_here;
     /* A node's own handler is asked once, and has its own limit. */
     bool is_here = op->request.broker->foreign == NULL;
-    client_request_start(&op->request, is_here ? 0 : op->op.tree->options.write_timeout_ms);
+    client_request_start(&op->request, is_here ? 0 : op->op.tree->options.answer_timeout_ms);
 }
 
 /* Kafka has one code for a damaged disk and for one that is only full. The message tells them

@@ -95,7 +95,7 @@ void node_op_refresh(struct node_op *op, enum foreign_subject subject, struct sl
     wait->then = then;
     wait->refresh = (struct foreign_refresh){.subject = subject,
                                              .name = slice_from(wait->name.bytes, wait->name.size),
-                                             .timeout_ms = tree->options.write_timeout_ms,
+                                             .timeout_ms = tree->options.answer_timeout_ms,
                                              .done = refreshed};
     if (wait->name.failed || foreign->ops->refresh_start(foreign, &wait->refresh) != ERROR_NONE)
         node_op_done(op, ERROR_OUT_OF_MEMORY);

@@ -179,5 +179,7 @@ void partition_file_counted(struct inode *inode, uint64_t size);
 /* Starts CreatePartitions on behalf of the op; false when the op is complete already. */
 bool topic_grow(struct node_op *op, const char *topic, int32_t count,
                 void (*answered)(struct node_op *op));
+/* For `answered`. True: the op is complete. */
+bool topic_growth_refused(struct node_op *op);
 
 #endif

@@ -81,16 +81,28 @@ void partitions_list(struct node_op *op)
                     partitions_list_end);
 }
 
+bool topic_growth_refused(struct node_op *op)
+{
+    const struct create_partitions_request *body = op->request.body;
+    const struct create_partitions_response *response = op->request.response;
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    /* An earlier attempt, whose answer was lost, has added them. This one is refused for that. */
+    if (op->request.maybe_applied && topic != NULL &&
+        topic->partition_count == (uint32_t)body->topics[0].count)
+        return false;
+    if (response->results_count == 1)
+        return node_op_creation_refused(op, response->results[0].error_code,
+                                        response->results[0].error_message);
+    node_op_done(op, ERROR_UNKNOWN_SERVER);
+    return true;
+}
+
 static void partition_added(struct node_op *op)
 {
-    const struct create_partitions_response *response = op->request.response;
-    if (response->results_count != 1)
-        node_op_done(op, ERROR_UNKNOWN_SERVER);
-    else if (!node_op_creation_refused(op, response->results[0].error_code,
-                                       response->results[0].error_message)) {
-        op->flags &= ~O_EXCL; /* Nobody else can have made it. */
-        partition_found(op, op->makes, (int32_t)op->number);
-    }
+    if (topic_growth_refused(op))
+        return;
+    op->flags &= ~O_EXCL; /* Nobody else can have made it. */
+    partition_found(op, op->makes, (int32_t)op->number);
 }
 
 bool topic_grow(struct node_op *op, const char *topic, int32_t count,

@@ -46,9 +46,12 @@ bool topic_logs_await(struct tree *tree, const struct catalog_topic *topic,
     return are_here;
 }
 
-static uint32_t topic_partitions_elsewhere(struct tree *tree, const struct catalog_topic *topic)
+/* The leaders of a foreign cluster are not asked: `ls -l` would make requests for every topic. */
+static uint32_t topic_partitions_to_ask(struct tree *tree, const struct catalog_topic *topic)
 {
     uint32_t count = 0;
+    if (tree->broker->foreign != NULL)
+        return 0;
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
         count += partition_table_find_id(tree->broker->partitions, &topic->id, i) == NULL;
     return count;
@@ -65,7 +68,7 @@ static void topic_stat(struct tree *tree, struct inode *inode, struct stat *stat
 static bool topic_must_wait(struct tree *tree, struct inode *inode)
 {
     const struct catalog_topic *topic = inode_topic(tree, inode);
-    return topic_partitions_elsewhere(tree, topic) > 0 || !topic_logs_await(tree, topic, NULL);
+    return topic_partitions_to_ask(tree, topic) > 0 || !topic_logs_await(tree, topic, NULL);
 }
 
 static void topic_looked(struct node_op *op)
@@ -94,9 +97,10 @@ static void topic_getattr(struct node_op *op)
     struct tree *tree = op->op.tree;
     const struct catalog_topic *topic = inode_topic(tree, op->op.inode);
     uint32_t count = 0;
-    if (!leader_stats_make(op, topic_partitions_elsewhere(tree, topic)))
+    uint32_t wanted = topic_partitions_to_ask(tree, topic);
+    if (!leader_stats_make(op, wanted))
         return;
-    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+    for (int32_t i = 0; count < wanted; i++) {
         if (partition_table_find_id(tree->broker->partitions, &topic->id, i) != NULL)
             continue;
         leader_stats_of(op)->each[count].topic_id = topic->id;

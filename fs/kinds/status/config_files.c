@@ -5,9 +5,9 @@
 #include "catalog/config.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/status/status.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 #include "handle/cluster/reassignment.h"
-#include "wire/api_create_partitions.h"
 #include "wire/api_incremental_alter_configs.h"
 
 #include <stdlib.h>
@@ -21,13 +21,38 @@ enum {
 
 /* ---- topic/.config/KEY ---- */
 
+/* A foreign cluster tells all keys that it has, with their values in force. The catalog holds these
+ * in place of the topic's own values. */
+static bool is_told_all_keys(const struct tree *tree)
+{
+    return tree->broker->foreign != NULL;
+}
+
+static bool key_exists(struct tree *tree, const struct inode *inode, const char *key)
+{
+    const struct catalog_topic *topic = inode_topic(tree, inode);
+    return is_told_all_keys(tree) ? topic != NULL && config_set_get(topic->config, key) != NULL
+                                  : config_find(CONFIG_TOPIC, key) != NULL;
+}
+
+/* `then` runs only while the topic exists. */
+static void topic_refresh(struct node_op *op, enum foreign_subject subject,
+                          void (*then)(struct node_op *op))
+{
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    if (topic == NULL)
+        node_op_done(op, ERROR_STALE);
+    else
+        node_op_refresh(op, subject, slice_of(topic->name), REFRESH_LISTING_MS, then);
+}
+
 /* What the file of a key says, but for the line end. */
 static const char *key_value(const struct tree *tree, const struct catalog_topic *topic,
                              const struct inode *inode)
 {
-    enum config_source source;
-    const char *value =
-        config_topic_value(tree->broker->config, topic->config, inode->name, &source);
+    const char *value = config_set_get(topic->config, inode->name);
+    if (value == NULL && config_find(CONFIG_TOPIC, inode->name) != NULL)
+        value = config_topic_value(tree->broker->config, NULL, inode->name, NULL);
     return value == NULL ? "" : value;
 }
 
@@ -37,12 +62,16 @@ static size_t key_size(struct tree *tree, const struct inode *inode)
     return topic == NULL ? 0 : strlen(key_value(tree, topic, inode)) + 1;
 }
 
-static void key_render(struct node_op *op)
+static void key_show(struct node_op *op)
 {
     const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
-    if (topic != NULL)
-        text_add(&op->text, "%s\n", key_value(op->op.tree, topic, op->op.inode));
-    node_op_done(op, topic != NULL ? ERROR_NONE : ERROR_STALE);
+    text_add(&op->text, "%s\n", key_value(op->op.tree, topic, op->op.inode));
+    node_op_done(op, ERROR_NONE);
+}
+
+static void key_render(struct node_op *op)
+{
+    topic_refresh(op, FOREIGN_TOPIC_CONFIG, key_show);
 }
 
 static void key_altered(struct node_op *op)
@@ -86,15 +115,16 @@ void config_key_store(struct node_op *op, const struct config_row *row, struct s
     struct incremental_alter_configs_request_alterable_config *config =
         arena_allocate(arena, sizeof *config);
     struct slice name = arena_copy(arena, owner);
+    struct slice key = arena_copy(arena, slice_of(row->key));
     struct slice typed = resets ? SLICE_NULL : value_as_typed(arena, row, op->input);
-    if (body->resources == NULL || config == NULL || slice_is_null(name) ||
+    if (body->resources == NULL || config == NULL || slice_is_null(name) || slice_is_null(key) ||
         (!resets && slice_is_null(typed) && !slice_is_null(op->input))) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
     }
     incremental_alter_configs_request_alter_configs_resource_init(&body->resources[0]);
     incremental_alter_configs_request_alterable_config_init(config);
-    config->name = slice_of(row->key);
+    config->name = key;
     config->config_operation = resets ? OPERATION_DELETE : OPERATION_SET;
     config->value = typed;
     body->resources[0].resource_type =
@@ -114,11 +144,15 @@ static void key_store(struct node_op *op)
         node_op_done(op, ERROR_STALE);
         return;
     }
+    /* A key that only the cluster knows is taken for a number, so that its name gives it units. */
+    const struct config_row unknown = {
+        .key = op->op.inode->name, .scope = CONFIG_TOPIC, .type = CONFIG_LONG};
+    const struct config_row *row = config_find(CONFIG_TOPIC, op->op.inode->name);
     /* A copy that is put back has the defaults too: they stay the defaults. */
     if (op->by_maker && slice_equals_text(op->input, key_value(op->op.tree, topic, op->op.inode)))
         node_op_done(op, ERROR_NONE);
     else
-        config_key_store(op, config_find(CONFIG_TOPIC, op->op.inode->name), slice_of(topic->name));
+        config_key_store(op, row != NULL ? row : &unknown, slice_of(topic->name));
 }
 
 static const struct inode_class key_class = {
@@ -133,12 +167,15 @@ static const struct inode_class key_class = {
 
 /* ---- topic/.config/partitions, replication.factor ---- */
 
+static void partitions_show(struct node_op *op)
+{
+    text_add(&op->text, "%u\n", inode_topic(op->op.tree, op->op.inode)->partition_count);
+    node_op_done(op, ERROR_NONE);
+}
+
 static void partitions_render(struct node_op *op)
 {
-    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
-    if (topic != NULL)
-        text_add(&op->text, "%u\n", topic->partition_count);
-    node_op_done(op, topic != NULL ? ERROR_NONE : ERROR_STALE);
+    topic_refresh(op, FOREIGN_TOPIC, partitions_show);
 }
 
 /* A whole positive number, or -1. */
@@ -154,26 +191,25 @@ static int32_t input_count(const struct node_op *op)
 
 static void partitions_grown(struct node_op *op)
 {
-    const struct create_partitions_response *response = op->request.response;
-    if (response->results_count != 1)
-        node_op_done(op, ERROR_UNKNOWN_SERVER);
-    else if (!node_op_creation_refused(op, response->results[0].error_code,
-                                       response->results[0].error_message))
+    if (!topic_growth_refused(op))
         node_op_done(op, ERROR_NONE);
 }
 
-static void partitions_store(struct node_op *op)
+static void partitions_change(struct node_op *op)
 {
     const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
     int32_t count = input_count(op);
-    if (topic == NULL)
-        node_op_done(op, ERROR_STALE);
-    else if (count < 0)
+    if (count < 0)
         node_op_fail(op, ERROR_INVALID_PARTITIONS, "not a number of partitions");
     else if ((uint32_t)count == topic->partition_count)
         node_op_done(op, ERROR_NONE);
     else
         (void)topic_grow(op, topic->name, count, partitions_grown);
+}
+
+static void partitions_store(struct node_op *op)
+{
+    topic_refresh(op, FOREIGN_TOPIC, partitions_change);
 }
 
 static const struct inode_class partitions_class = {
@@ -228,10 +264,26 @@ static void factor_changed(struct factor_change *change)
     op_unref(&op->op);
 }
 
-static void replicas_render(struct node_op *op)
+static void replicas_show(struct node_op *op)
 {
     text_add(&op->text, "%u\n", replica_count(op));
     node_op_done(op, ERROR_NONE);
+}
+
+static void replicas_render(struct node_op *op)
+{
+    topic_refresh(op, FOREIGN_TOPIC, replicas_show);
+}
+
+/* A client does not know which brokers of a foreign cluster may take replicas. */
+static void replicas_keep(struct node_op *op, uint32_t count)
+{
+    if (count == replica_count(op))
+        node_op_done(op, ERROR_NONE);
+    else
+        node_op_fail(
+            op, ERROR_NOT_PERMITTED,
+            "this mount moves no replicas: use kafka-reassign-partitions, or a node's mount");
 }
 
 static void replicas_store(struct node_op *op)
@@ -244,6 +296,10 @@ static void replicas_store(struct node_op *op)
     }
     if (count < 0) {
         node_op_fail(op, ERROR_INVALID_REPLICATION_FACTOR, "not a number of replicas");
+        return;
+    }
+    if (op->op.tree->broker->foreign != NULL) {
+        replicas_keep(op, (uint32_t)count);
         return;
     }
     if (op->only_checks) {
@@ -283,36 +339,59 @@ static const struct fixed_entry counts[] = {
 static struct inode *topic_config_entry(struct tree *tree, struct inode *directory,
                                         const char *name)
 {
-    if (config_find(CONFIG_TOPIC, name) != NULL)
+    if (key_exists(tree, directory, name))
         return inode_fixed(tree, directory, &key_class, name);
     return fixed_inode(tree, directory, counts, name);
 }
 
-static void topic_config_lookup(struct node_op *op)
+static void key_find(struct node_op *op)
 {
-    if (fixed_lookup(op, counts))
-        return;
-    if (config_find(CONFIG_TOPIC, op->name) == NULL)
+    if (!key_exists(op->op.tree, op->op.inode, op->name))
         node_op_done(op, ERROR_NOT_FOUND);
     else
         node_op_found(op, inode_fixed(op->op.tree, op->op.inode, &key_class, op->name));
 }
 
-static void topic_config_list(struct node_op *op)
+static void topic_config_lookup(struct node_op *op)
 {
-    for (uint32_t i = 0; i < config_row_count; i++)
-        if (config_rows[i].scope & CONFIG_TOPIC)
-            listing_add(&op->listing, false, config_rows[i].key);
+    if (!fixed_lookup(op, counts))
+        topic_refresh(op, FOREIGN_TOPIC_CONFIG, key_find);
+}
+
+static void key_list(void *context, const char *key, const char *value)
+{
+    struct node_op *op = context;
+    (void)value;
+    if (strcmp(key, counts[0].name) != 0 && strcmp(key, counts[1].name) != 0)
+        listing_add(&op->listing, false, key);
+}
+
+static void keys_list(struct node_op *op)
+{
+    if (is_told_all_keys(op->op.tree)) {
+        config_set_each(inode_topic(op->op.tree, op->op.inode)->config, key_list, op);
+    } else {
+        for (uint32_t i = 0; i < config_row_count; i++)
+            if (config_rows[i].scope & CONFIG_TOPIC)
+                listing_add(&op->listing, false, config_rows[i].key);
+    }
     fixed_list(op, counts);
     node_op_done(op, ERROR_NONE);
 }
 
-/* One that is there is made only by who made the topic (fs/tree/restore.h). */
+static void topic_config_list(struct node_op *op)
+{
+    topic_refresh(op, FOREIGN_TOPIC_CONFIG, keys_list);
+}
+
+/* One that is there is made only by who made the topic (fs/tree/restore.h). A copy from a node has
+ * keys that a foreign cluster lacks: they are taken while they hold their defaults. */
 static void topic_config_make_file(struct node_op *op)
 {
     if (fixed_lookup(op, counts))
         return;
-    if (config_find(CONFIG_TOPIC, op->name) != NULL)
+    if (key_exists(op->op.tree, op->op.inode, op->name) ||
+        config_find(CONFIG_TOPIC, op->name) != NULL)
         node_op_found(op, inode_fixed(op->op.tree, op->op.inode, &key_class, op->name));
     else
         node_op_fail(op, ERROR_INVALID_CONFIG, "no such topic configuration; the nearest is %s",
@@ -321,7 +400,7 @@ static void topic_config_make_file(struct node_op *op)
 
 static void topic_config_remove_file(struct node_op *op)
 {
-    if (config_find(CONFIG_TOPIC, op->name) == NULL)
+    if (!key_exists(op->op.tree, op->op.inode, op->name))
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "this is part of the topic and cannot be removed: rmdir deletes the topic");
     else
