@@ -3,6 +3,8 @@
  * truncate may change. */
 #include "fs/kernel/ops.h"
 
+#include "handle/broker.h"
+
 enum { PERMISSION_BITS = 07777 };
 
 /* How long the kernel may believe attributes: see describe_entry. */
@@ -40,6 +42,17 @@ static void note_end_told(struct open_file *file, const struct stat *stat)
         atomic_store(&file->end_told, (uint64_t)stat->st_size);
 }
 
+/* In a foreign mount a size of 0 may mean "not known". The kernel would keep it, and sendfile(2)
+ * would then copy nothing. It passes an answer on without keeping it if the attributes were
+ * invalidated meanwhile. lseek(2) names the file, and needs it kept. */
+static void zero_withhold(const struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    if (tree->broker->foreign != NULL && op->file == NULL && S_ISREG(op->found_stat.st_mode) &&
+        op->found_stat.st_size == 0) /* It fails only if the kernel has forgotten the inode. */
+        (void)fuse_lowlevel_notify_inval_inode(tree->session, op->op.inode->kernel_number, -1, 0);
+}
+
 static bool reply_stat(struct op *op)
 {
     struct node_op *node = node_op_of(op);
@@ -48,6 +61,7 @@ static bool reply_stat(struct op *op)
     if (node->text.size > 0) /* It was rendered. */
         node->found_stat.st_size = (off_t)node->text.size;
     note_end_told(node->file, &node->found_stat);
+    zero_withhold(node);
     return fuse_reply_attr(op->fuse, &node->found_stat,
                            attribute_seconds(op->tree, &node->found_stat)) == 0;
 }

@@ -3,7 +3,7 @@
 # A size that would cost a download is 0 or exact, and programs that go by sizes get every record.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/mounts.bash"
-needs busybox ss tar
+needs busybox python3 ss tar
 
 # The bytes that the connections of a mount have received.
 received() {
@@ -55,6 +55,8 @@ size "$any/live/0" > /dev/null
 cat "$any/live/0" > /dev/null
 check_same 'sendfile gets all beside other programs' "$MOUNT/live/0" <(busybox cat <&3)
 exec 3<&-
+python3 -c 'import shutil, sys; [shutil.copyfile(f"{sys.argv[1]}/{name}", f"{sys.argv[2]}/copy{name}") for name in ("0", ".all")]' "$any/live" "$TEST_DIR"
+check_equal 'and after fstat has said 0' "$(seq 100; seq 100)" "$(cat "$TEST_DIR"/copy{0,.all})"
 
 followers=()
 follow() { # NAME OPTION FILE
