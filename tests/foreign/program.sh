@@ -6,11 +6,12 @@
 needs getfattr
 
 far=$TEST_DIR/far
+settings=(authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer group.initial.rebalance.delay.ms=0)
 names() { ls -A "$1" | LC_ALL=C sort | paste -sd ' '; }
 mount_field() { awk -v point="$far" -v field="$1" '$2 == point { print $field }' /proc/self/mounts; }
 last_error() { tail -n 1 "$far/.errors" | cut -f 2-; }
 
-start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+start_node "${settings[@]}"
 append_line "$MOUNT/.acls" 'TOPIC LITERAL * ALLOW ALL * User:ANONYMOUS'
 append_line "$MOUNT/.acls" 'GROUP LITERAL * ALLOW ALL * User:ANONYMOUS'
 append_line "$MOUNT/.acls" 'TRANSACTIONAL_ID PREFIXED mine ALLOW ALL * User:ANONYMOUS'
@@ -104,7 +105,7 @@ check_not 'an orderly end is no death' grep mount_killed "$TEST_DIR/far.log"
 stop_node
 mount_remote far "$BOOTSTRAP" -o bg,timeo=1
 check '.health names the address' grep -q "^not reached: .*$BOOTSTRAP.*Connection refused" "$far/.health"
-start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+start_node "${settings[@]}"
 check 'with bg the topics appear when it is back' wait_for 20 grep -qs unended "$far/orders/0"
 unmount_remote far
 
