@@ -504,13 +504,19 @@ void mount_leave(struct mount *mount)
     mount_end(mount, true);
 }
 
+bool mount_is_idle(const struct mount *mount)
+{
+    return mount == NULL ||
+           atomic_load_explicit(&mount->tree.operations, memory_order_acquire) == 0;
+}
+
 void mount_free(struct mount *mount)
 {
     if (mount == NULL)
         return;
     struct tree *tree = &mount->tree;
     ASSERT(mount->session == NULL);
-    while (atomic_load_explicit(&tree->operations, memory_order_acquire) > 0) {
+    while (!mount_is_idle(mount)) {
         struct timespec pause = {0, WAKE_INTERVAL_MS * 1000000L};
         (void)nanosleep(&pause, NULL);
     }

@@ -57,6 +57,10 @@ void mount_leave(struct mount *mount);
  * is still under way is waited for by mount_free. Accepts NULL. */
 void mount_close(struct mount *mount);
 
+/* After mount_close: whether all that the files began has ended, such as the abort of a transaction
+ * or a member's leave. Accepts NULL. */
+bool mount_is_idle(const struct mount *mount);
+
 /* After mount_close, once the parts that may still complete operations have ended them. */
 void mount_free(struct mount *mount);
 

@@ -21,7 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { WORK_THREADS_MAX = 8, FAREWELL_MS = 5000, LOOK_MS = 2 };
+enum { WORK_THREADS_MAX = 8, LOOK_MS = 2 };
 enum { EVENT_STARTED = 1, EVENT_STOP = 2, EVENT_PEERS_CLOSED = 4 };
 
 #define NO_LIMIT_MS (INT64_C(1) << 42) /* More than a century. */
@@ -269,16 +269,26 @@ static enum error serve(struct life *life, struct failure *failure)
 
 /* ---- the stop ---- */
 
-static void idle_wait(struct life *life, int64_t most_ms)
+static void pause_briefly(void)
 {
-    for (int64_t waited_ms = 0; waited_ms < most_ms; waited_ms += LOOK_MS) {
-        monitor_enter(life->control.monitor);
-        bool is_idle = foreign_is_idle(life->cluster) && remote_registry_is_idle(life->registry);
-        monitor_leave(life->control.monitor);
-        if (is_idle)
-            return;
-        (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
-    }
+    (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
+}
+
+/* Members leave their groups, and transactions are aborted. */
+static void farewells_wait(const struct life *life)
+{
+    struct executor *executor = monitor_executor(life->control.monitor);
+    int64_t until_ms = executor_monotonic_ms(executor) + life->command->options.answer_timeout_ms;
+    while (!mount_is_idle(life->mount) && executor_monotonic_ms(executor) < until_ms)
+        pause_briefly();
+}
+
+static bool cluster_is_idle(const struct life *life)
+{
+    monitor_enter(life->control.monitor);
+    bool is_idle = foreign_is_idle(life->cluster);
+    monitor_leave(life->control.monitor);
+    return is_idle;
 }
 
 /* Every part may be missing. */
@@ -287,8 +297,7 @@ static void parts_stop(struct life *life)
     struct monitor *monitor = life->control.monitor;
     mount_close(life->mount);
     remote_registry_stop(life->registry);
-    if (life->mount != NULL) /* Members leave their groups, and transactions are aborted. */
-        idle_wait(life, FAREWELL_MS);
+    farewells_wait(life);
     monitor_enter(monitor);
     foreign_stop(life->cluster);
     monitor_leave(monitor);
@@ -296,8 +305,9 @@ static void parts_stop(struct life *life)
         peers_close(life->peers, peers_closed, life);
         (void)event_wait(life, EVENT_PEERS_CLOSED, NO_LIMIT_MS);
     }
-    idle_wait(life, NO_LIMIT_MS);
     mount_free(life->mount);
+    while (!cluster_is_idle(life))
+        pause_briefly();
     remote_registry_free(life->registry);
     monitor_enter(monitor);
     foreign_free(life->cluster);

@@ -148,9 +148,7 @@ static bool batch_save(struct client_batch *sent)
 static bool batch_is_allowed(struct client_batch *sent)
 {
     struct op *op = &batch_of(sent)->owner->op;
-    /* Without a node no rules are known here, so the leader's refusal is final. */
-    return op->tree->broker->foreign == NULL &&
-           guard_allows(op->tree, op->caller, op->inode, NEED_WRITE);
+    return guard_allows(op->tree, op->caller, op->inode, NEED_WRITE);
 }
 
 static void batch_done(struct client_batch *sent)
