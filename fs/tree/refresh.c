@@ -32,6 +32,8 @@ void node_op_fail_foreign(struct node_op *op, const struct client_target *target
     struct foreign *foreign = op->op.tree->broker->foreign;
     struct text reason = {0};
     bool is_unreached = error_is_retriable(error) || error == ERROR_SASL_AUTHENTICATION_FAILED;
+    if (is_unreached && target->kind == CLIENT_TO_ANY_NODE && !maybe_applied)
+        text_add(&reason, "no metadata from the cluster at %s: ", op->op.tree->source);
     if (error == ERROR_UNSUPPORTED_VERSION)
         text_add(&reason, "the cluster's brokers are too old for this, or do not offer it");
     else if (!is_unreached || !foreign->ops->trouble_add(foreign, target, &reason))

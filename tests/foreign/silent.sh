@@ -9,7 +9,7 @@ mounter=
 trap 'kill -CONT "$NODE_PID" 2> /dev/null; kill -KILL "$mounter" 2> /dev/null; clean_up' EXIT
 
 mount_prod() {
-    "$TOPICFS" mount -f -o "timeo=$((2 * ${PATIENCE:-1}))" "$@" "$BOOTSTRAP" "$prod" 2> "$log" &
+    "$TOPICFS" mount -f -o "timeo=${PATIENCE:-1}" "$@" "$BOOTSTRAP" "$prod" 2> "$log" &
     mounter=$!
     wait_for 20 test -e "$prod/orders/0" || { fail "it is mounted: $(cat "$log")"; finish; }
 }
@@ -30,6 +30,8 @@ in_time() {
 
 all_fail() {
     local reader readers=()
+    ls "$prod/other" 2> /dev/null & # A known topic needs no metadata.
+    readers+=($!)
     for _ in {1..20}; do
         cat "$prod/orders/0" 2> /dev/null &
         readers+=($!)

@@ -86,58 +86,45 @@ static bool disks_are_full(struct tree *tree, const struct inode *inode, int32_t
 
 /* ---- a cluster that this process is no node of ---- */
 
-struct troubles {
-    struct foreign *foreign;
-    struct text *text;
-    uint32_t count;
-};
-
-static void node_trouble_add(void *context, const struct catalog_node *node)
+/* The texts of base/error.h speak of "this node". */
+static const char *cause_of(enum error error)
 {
-    struct troubles *troubles = context;
-    struct client_target target = client_to_node(node->id);
-    struct text one = {0};
-    if (troubles->text->size < REASON_BYTES &&
-        troubles->foreign->ops->trouble_add(troubles->foreign, &target, &one) && !one.failed)
-        text_add(troubles->text, "%s%s", troubles->count++ > 0 ? ", " : "; ", one.bytes);
-    text_done(&one);
+    if (error == ERROR_NETWORK || error == ERROR_REQUEST_TIMED_OUT ||
+        error == ERROR_LEADER_NOT_AVAILABLE)
+        return "no answer in time (mount option timeo)";
+    if (error == ERROR_NOT_LEADER_OR_FOLLOWER || error == ERROR_NOT_COORDINATOR)
+        return "the brokers have not agreed in time which of them serves this";
+    return error_text(error);
 }
 
-static void leader_trouble_add(struct tree *tree, const struct catalog_topic *topic, int32_t index,
-                               enum error error, struct text *text)
+static void trouble_add(struct tree *tree, struct client_target target, struct text *text)
 {
     struct foreign *foreign = tree->broker->foreign;
-    struct catalog_partition partition = {.leader = -1};
-    struct client_target target = client_to_leader(topic->id, index);
     struct text trouble = {0};
-    (void)catalog_partition_find(tree->broker->catalog, topic, index, &partition);
-    const struct catalog_node *leader = catalog_node_find(tree->broker->catalog, partition.leader);
-    if (error == ERROR_NOT_ENOUGH_REPLICAS || error == ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND)
-        text_add(text, "fewer replicas are in sync than min.insync.replicas asks for");
-    else if (leader == NULL)
-        text_add(text, "the partition has no leader");
-    else
-        text_add(text,
-                 "no answer in time (mount option timeo); its leader, broker %d, advertises "
-                 "%s:%d",
-                 leader->id, leader->host, leader->port);
     if (foreign->ops->trouble_add(foreign, &target, &trouble) && !trouble.failed)
         text_add(text, "; %s", trouble.bytes);
     text_done(&trouble);
 }
 
-/* The op may have asked any broker, so each one with trouble is named. */
-static void cluster_trouble_add(struct tree *tree, const struct inode *inode, enum error error,
-                                struct text *text)
+static void leader_trouble_add(struct tree *tree, const struct catalog_topic *topic, int32_t index,
+                               enum error error, struct text *text)
 {
-    struct troubles troubles = {tree->broker->foreign, text, 0};
-    bool is_about_names = inode->parent == NULL || inode->class->scope == SCOPE_TOPIC;
-    if (is_about_names)
-        text_add(text, "no metadata from the cluster at %s", tree->source);
+    struct catalog_partition partition = {.leader = -1};
+    (void)catalog_partition_find(tree->broker->catalog, topic, index, &partition);
+    const struct catalog_node *leader = catalog_node_find(tree->broker->catalog, partition.leader);
+    if (leader == NULL)
+        text_add(text, "the partition has no leader");
     else
-        text_add(text, "%s", error == ERROR_NETWORK ? "no connection" : error_text(error));
-    text_add(text, " (mount option timeo)");
-    catalog_node_each(tree->broker->catalog, node_trouble_add, &troubles);
+        text_add(text, "%s; its leader, broker %d, advertises %s:%d", cause_of(error), leader->id,
+                 leader->host, leader->port);
+    trouble_add(tree, client_to_leader(topic->id, index), text);
+}
+
+/* The op may have asked any broker. */
+static void cluster_trouble_add(struct tree *tree, enum error error, struct text *text)
+{
+    text_add(text, "%s", cause_of(error));
+    trouble_add(tree, (struct client_target){.kind = CLIENT_TO_ANY_NODE}, text);
 }
 
 static const char *reason_of_silence(struct tree *tree, const struct inode *inode, int32_t index,
@@ -148,7 +135,7 @@ static const char *reason_of_silence(struct tree *tree, const struct inode *inod
     if (topic != NULL)
         leader_trouble_add(tree, topic, index, error, &text);
     else
-        cluster_trouble_add(tree, inode, error, &text);
+        cluster_trouble_add(tree, error, &text);
     (void)snprintf(out, REASON_BYTES, "%s", text.failed ? error_text(error) : text.bytes);
     text_done(&text);
     return out;
@@ -184,7 +171,7 @@ const char *reason_of_records(struct tree *tree, const struct inode *inode, int3
         return out;
     }
     if (broker->foreign != NULL)
-        return NULL;
+        return error == ERROR_CLOSING ? "the mount is ending" : NULL;
     /* As another node answered: of its own disk this one knows more. */
     if (error == ERROR_STORAGE && is_partition && disks_are_full(tree, inode, index, out))
         return out;

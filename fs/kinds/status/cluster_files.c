@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .cluster/: who leads the metadata quorum, who is in it, what has happened. */
 #include "fs/kinds/status/status.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/feature_table.h"
@@ -12,17 +13,27 @@
 
 enum { DESCRIBE_QUORUM_VERSION = 2, QUORUM_WAIT_MS = 2000 };
 
-static void cluster_id_render(struct node_op *op)
+static void cluster_id_add(struct node_op *op)
 {
     struct cluster_name id = broker_cluster_id(op->op.tree->broker);
     text_add(&op->text, "%s\n", id.text);
     node_op_done(op, ERROR_NONE);
 }
 
-static void cluster_controller_render(struct node_op *op)
+static void cluster_id_render(struct node_op *op)
+{
+    node_op_refresh(op, FOREIGN_BROKERS, SLICE_NULL, REFRESH_LISTING_MS, cluster_id_add);
+}
+
+static void controller_add(struct node_op *op)
 {
     text_add(&op->text, "%d\n", broker_controller_id(op->op.tree->broker));
     node_op_done(op, ERROR_NONE);
+}
+
+static void cluster_controller_render(struct node_op *op)
+{
+    node_op_refresh(op, FOREIGN_BROKERS, SLICE_NULL, REFRESH_LISTING_MS, controller_add);
 }
 
 static void cluster_topics_render(struct node_op *op)

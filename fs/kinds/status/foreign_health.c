@@ -4,6 +4,7 @@
 #include "client/foreign.h"
 #include "client/gather.h"
 #include "fs/kinds/status/status.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 #include "wire/api_metadata.h"
 
@@ -86,6 +87,8 @@ void foreign_health_render(struct node_op *op)
     if (probes == NULL)
         return;
     probes->op = op;
+    /* Not waited for: the known brokers are of most interest when none answers. */
+    tree_refresh_soon(op->op.tree, FOREIGN_BROKERS, SLICE_NULL, REFRESH_LISTING_MS);
     client_gather_init(&probes->gather, op->op.tree->broker, SLICE_NULL);
     catalog_node_each(op->op.tree->broker->catalog, node_probe, probes);
     if (list_empty(&probes->gather.requests))

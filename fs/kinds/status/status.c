@@ -5,6 +5,7 @@
 #include "fs/formats/name.h"
 #include "fs/kinds/status/health_filter.h"
 #include "fs/tree/kept.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/proposal.h"
@@ -337,7 +338,7 @@ static const struct inode_class node_class = {
     .list = node_list,
 };
 
-static void brokers_lookup(struct node_op *op)
+static void broker_find(struct node_op *op)
 {
     int32_t id;
     struct tree *tree = op->op.tree;
@@ -349,6 +350,11 @@ static void brokers_lookup(struct node_op *op)
     node_op_found(op, inode_get(&tree->inodes, &key));
 }
 
+static void brokers_lookup(struct node_op *op)
+{
+    node_op_refresh(op, FOREIGN_BROKERS, SLICE_NULL, REFRESH_LISTING_MS, broker_find);
+}
+
 static void add_node(void *context, const struct catalog_node *node)
 {
     char name[NODE_NAME_BYTES];
@@ -356,10 +362,15 @@ static void add_node(void *context, const struct catalog_node *node)
     listing_add(context, true, name);
 }
 
-static void brokers_list(struct node_op *op)
+static void brokers_add(struct node_op *op)
 {
     catalog_node_each(op->op.tree->broker->catalog, add_node, &op->listing);
     node_op_done(op, ERROR_NONE);
+}
+
+static void brokers_list(struct node_op *op)
+{
+    node_op_refresh(op, FOREIGN_BROKERS, SLICE_NULL, REFRESH_LISTING_MS, brokers_add);
 }
 
 const struct inode_class brokers_class = {
