@@ -42,8 +42,11 @@ static int64_t time_of(const json_t *value)
 static bool name_is(const char *name, const char *wanted)
 {
     for (; *name != '\0'; name++) {
-        if (*name != '_' && (*wanted == '\0' || strncasecmp(name, wanted++, 1) != 0))
+        if (*name == '_')
+            continue;
+        if (strncasecmp(name, wanted, 1) != 0)
             return false;
+        wanted++;
     }
     return *wanted == '\0';
 }

@@ -30,6 +30,7 @@ echo "$(< signed).$(openssl pkeyutl -sign -rawin -inkey provider.key -in signed 
 
 python3 "$source_root/tests/foreign/token_endpoint.py" node.pem token > endpoint.port &
 endpoint=$!
+declare secure users clear
 reserve_addresses secure users clear
 trap 'kill "$endpoint"; rmdir "${reservations[@]}" 2> /dev/null; clean_up' EXIT
 choose_port

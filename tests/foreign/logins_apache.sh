@@ -18,6 +18,7 @@ prepare_java
 cd "$TEST_DIR" || exit 1
 
 issue root && issue node root && issue ann root
+declare secure users kdc controller plain
 reserve_addresses secure users kdc controller plain
 PORT=${plain#*:}
 
@@ -106,7 +107,7 @@ works "librdkafka's unsecured token" "$users" "${oauth[@]}" enable.sasl.oauthbea
 refused 'a wrong token' "$users" invalid_token "${oauth[@]}" 'sasl.oauthbearer.token.command=echo hush'
 
 # The broker closes a connection whose token has ended. Records go both ways for the lives of three tokens.
-life=3
+life=$((2 + ${PATIENCE:-1}))
 cat > sign << 'SCRIPT'
 echo >> runs
 for part in '{"alg":"none"}' "{\"sub\":\"ann\",\"iat\":1,\"exp\":$(date -d "$1 seconds" +%s.%3N)}"; do

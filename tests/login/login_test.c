@@ -20,7 +20,7 @@
 
 #define SASL "security.protocol=sasl_plaintext"
 #define SCRAM SASL, "sasl.mechanism=SCRAM-SHA-256", "sasl.username=a=n,n", "sasl.password=hush"
-#define COMMAND(text) SASL, "sasl.mechanism=OAUTHBEARER", "sasl.oauthbearer.token.command=" text
+#define COMMAND(text) SASL, "sasl.mechanism=OAUTHBEARER", ("sasl.oauthbearer.token.command=" text)
 #define LOGIN(...) login_make((const char *[]){__VA_ARGS__, NULL})
 
 enum { PATIENT_MS = 60000 };
