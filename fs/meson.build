@@ -86,6 +86,7 @@ fs_sources = files(
     'kinds/records/text_piece.c',
     'kinds/records/text_reader.c',
     'kinds/records/text_trail.c',
+    'kinds/records/topic_check.c',
     'kinds/records/topic_stat.c',
     'kinds/records/view_places.c',
     'kinds/records/xattr.c',

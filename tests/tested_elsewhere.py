@@ -399,6 +399,7 @@ TESTED_ELSEWHERE = {
     "fs/kinds/trash.c": MOUNT,
     "fs/kinds/records/append_settings.c": MOUNT,
     "fs/kinds/records/foreign_settings.c": "tests/foreign/produce_test.c",
+    "fs/kinds/records/topic_check.c": "tests/foreign/produce_test.c",
     "fs/kinds/transactions/reasons.c": "tests/foreign/produce_test.c, tests/fs/tx_test.c",
     "fs/kinds/transactions/topics.c": "tests/foreign/produce_test.c, tests/fs/tx_test.c",
     "fs/kinds/records/marks_file.c": "tests/mount/counted_once.sh",

@@ -119,6 +119,7 @@ void kinds_close(struct tree *tree)
     inode_table_close(&tree->inodes);
     remotes_release_replicas(tree);
     foreign_settings_done(tree);
+    topic_check_drop(tree, NULL);
 }
 
 void kinds_done(struct tree *tree)

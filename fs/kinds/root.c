@@ -6,6 +6,7 @@
 #include "fs/kinds/groups/groups.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/notifier.h"
+#include "fs/kinds/records/topic_check.h"
 #include "fs/kinds/schemas/schemas.h"
 #include "fs/kinds/status/status.h"
 #include "fs/kinds/transactions/tx.h"
@@ -19,7 +20,6 @@ enum {
     CREATE_TOPICS_VERSION = 7,
     DELETE_TOPICS_VERSION = 5, /* By name, with a message. */
     ADMIN_TIMEOUT_MS = 30000,
-    TOPIC_AGE_MS = 10000, /* A look-up of an older topic has a foreign cluster asked again. */
 };
 
 static const struct fixed_entry entries[] = {
@@ -82,7 +82,7 @@ static void topic_lookup(struct node_op *op)
         node_op_done(op, ERROR_NOT_FOUND);
         return;
     }
-    tree_refresh_soon(op->op.tree, FOREIGN_TOPIC, slice_of(topic->name), TOPIC_AGE_MS);
+    topic_check_soon(op->op.tree, topic);
     node_op_found(op, topic_inode(op->op.tree, op->op.inode, topic));
 }
 

@@ -321,7 +321,7 @@ static void echo_is_one_request_in_every_release(void **state)
         assert_int_equal(s->f->versions[API_PRODUCE], versions[release]);
         simulated_executor_run_for(s->f->executor, 20 * 60000);
         uint32_t before = s->f->request_count;
-        assert_int_equal(put(s, "b\n"), 0);
+        assert_int_equal(kernel_append(&s->kernel, "orders/0", "b\n"), 0);
         assert_int_equal(kernel_fsync(&s->kernel, s->file, &s->info), 0);
         simulated_executor_run_for(s->f->executor, 1000);
         assert_int_equal(s->f->request_count, before + 1);
@@ -329,6 +329,25 @@ static void echo_is_one_request_in_every_release(void **state)
         assert_text(&s->log, "a\nb\n");
         scene_end(s);
     }
+}
+
+static void a_topic_is_checked_after_other_uses(void **state)
+{
+    fuse_ino_t node;
+    struct scene *s = scene_begin(state, KAFKA_2_8, "orders/.all");
+    struct fake_topic *topic = fake_topic_find(&s->f->truth, slice_of("orders"));
+    topic->partition_count = 2;
+    simulated_executor_run_for(s->f->executor, 60000);
+    assert_int_equal(put(s, "a\n"), 0);
+    simulated_executor_run_for(s->f->executor, 60000);
+    assert_int_equal(catalog_topic_find(s->f->broker->catalog, slice_of("orders"))->partition_count,
+                     2);
+    topic->name[0] = '\0';
+    assert_int_equal(kernel_path(&s->kernel, "orders", &node), 0);
+    kernel_forget(&s->kernel, node);
+    simulated_executor_run_for(s->f->executor, 3000);
+    assert_int_equal(kernel_path(&s->kernel, "orders", &node), ENOENT);
+    scene_end(s);
 }
 
 static void passing_errors_store_each_line_once(void **state)
@@ -661,6 +680,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLUSTER_TEST(echo_is_one_request_in_every_release),
+        CLUSTER_TEST(a_topic_is_checked_after_other_uses),
         CLUSTER_TEST(passing_errors_store_each_line_once),
         CLUSTER_TEST(a_leader_forgets_the_producer),
         CLUSTER_TEST(failures_name_their_cause_and_later_lines_go_on),

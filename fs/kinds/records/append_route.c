@@ -4,6 +4,7 @@
 #include "fs/kinds/records/append_op.h"
 
 #include "base/assertion.h"
+#include "fs/kinds/records/topic_check.h"
 #include "handle/broker.h"
 
 enum { STICKY_BYTES = 16384 /* The Java client's batch.size. */ };
@@ -41,6 +42,7 @@ void append_route(struct append_op *op, size_t size, pid_t thread)
     op->route = (struct kept_route){.partition = inode->index < 0 ? 0 : inode->index};
     if (topic == NULL) /* The producer refuses the batches of a deleted topic. */
         return;
+    topic_check_soon(tree, topic); /* A file that stays open gets new partitions too. */
     (void)pthread_mutex_lock(&appender->writing);
     bool is_blob = inode_is_blob(inode);
     bool is_same_write = !is_blob && thread != 0 && appender->cut_writer == thread;

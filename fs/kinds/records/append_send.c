@@ -178,6 +178,9 @@ void append_send(struct append_op *op)
     int64_t deadline_ms = op->deadline_ms != 0 ? op->deadline_ms
                                                : executor_monotonic_ms(tree_executor(tree)) +
                                                      tree->options.write_timeout_ms;
+    /* The answer does not tell a writer of the whole topic of new partitions. */
+    if (op->batches != NULL && op->op.inode->index >= 0)
+        topic_check_drop(tree, &op->topic_id);
     if (op->route.partition_count > 0 && op->batches != NULL)
         kept_route(tree->kept, op->id, &op->route);
     if (op->bytes.size > 0 && op->batches != NULL) /* A tail is saved as its batch. */
@@ -188,7 +191,7 @@ void append_send(struct append_op *op)
         sent->user = op->op.caller != NULL ? slice_of(op->op.caller->name) : SLICE_NULL;
         sent->deadline_ms = deadline_ms;
         sent->save = tree->kept != NULL ? batch_save : NULL;
-        sent->is_allowed = tree->broker->foreign == NULL ? batch_is_allowed : NULL;
+        sent->is_allowed = batch_is_allowed;
         sent->done = batch_done;
         kept_batch_resume(tree->kept, op->id, &op->route, batch->ordinal, sent);
         if (error == ERROR_NONE)

@@ -6,11 +6,13 @@
 #include "client/producer.h"
 #include "fs/kinds/records/foreign_read.h"
 #include "fs/kinds/records/remote.h"
+#include "fs/kinds/records/topic_check.h"
 #include "fs/tree/tree.h"
 
 struct kinds_state {
     struct client_producer *producer;
     struct settings_query *settings_queries; /* See fs/kinds/records/foreign_settings.c. */
+    struct topic_check topic_check;
     struct remotes remotes;
     struct foreign_readers foreign_readers;
     struct notifier *notifier; /* NULL: watchers are not notified. */
