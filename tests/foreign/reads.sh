@@ -111,6 +111,22 @@ check_error 'also with text positions' 'Stale file handle' cat <&4
 exec 3<&- 4<&-
 check_equal 'until it is opened again' $'new\nnew' "$(cat "$any/doomed/0" "$TEST_DIR/far/doomed/0")"
 
+# The node goes back to a copy of its disk, as a cluster does in an unclean election.
+stop_node
+cp -a "$TEST_DIR/data" "$TEST_DIR/older"
+start_node
+seq 5 >> "$MOUNT/doomed/0"
+exec 3< "$any/doomed/0"
+check_equal 'a reader is at the end' 6 "$(wc -l <&3)"
+stop_node 3<&-
+rm -r "$TEST_DIR/data"
+mv "$TEST_DIR/older" "$TEST_DIR/data"
+start_node 3<&-
+check_error 'a log that was cut is stale' 'Stale file handle' cat <&3
+check '.errors says so' grep -q 'its log was cut' "$any/.errors"
+check_equal 'and the next reader gets what is left' new "$(tail -n 3 "$any/doomed/0")"
+exec 3<&-
+
 for name in far any strict; do unmount_remote "$name"; done
 stop_node
 finish
