@@ -254,6 +254,10 @@ TESTED_ELSEWHERE = {
     "broker/daemon/recover_command.c": RECOVERY,
     "replicate/core/bootstrap_answer.c": "the other side of tests/replicate/bootstrap_test.c",
     "replicate/core/regrowth.c": RECOVERY,
+    **{f"broker/{name}.c": "a part of the mirror: tests/foreign/cluster_test.c and admin_test.c"
+       for name in ("catalog/mirror", "foreign/coordinators", "foreign/exchange", "foreign/metadata", "foreign/nodes",
+                    "foreign/refresh", "foreign/settings", "foreign/topics", "foreign/versions")},
+    "fs/tree/refresh.c": "needs a mount of a cluster: tests/foreign/topics.sh",
     "broker/foreign/poller.c": "through watches: tests/foreign/watch_test.c",
     **{f"fs/kinds/records/{name}.c": "needs a mount of a cluster: tests/foreign/many_files.sh and reads.sh"
        for name in ("end_wait", "foreign_read", "next_piece")},

@@ -87,6 +87,8 @@ struct foreign {
     bool has_text;
     /* Transactional ids are this and a number. No other mount has the same. */
     const char *transactional_prefix;
+    /* Rises when another cluster has taken the address. Ids that the former gave are void then. */
+    uint32_t replacements;
     struct client_lane *lanes; /* Those that are taken, by number: client/afar.h. */
 };
 

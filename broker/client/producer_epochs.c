@@ -4,6 +4,7 @@
 #include "client/producer_epochs.h"
 
 #include "base/memory.h"
+#include "client/foreign.h"
 #include "client/request.h"
 #include "handle/records/producer_ids.h"
 #include "wire/api_init_producer_id.h"
@@ -16,7 +17,8 @@ struct producer_epochs {
     void *context;
     int64_t id; /* PRODUCER_ID_NONE: not given yet. */
     int32_t next_epoch;
-    bool is_asking; /* The memory stays until the answer. */
+    uint32_t replacements; /* The foreign cluster's count when the id was given. */
+    bool is_asking;        /* The memory stays until the answer. */
     bool is_stopping;
     enum error answer; /* To the last failed attempt. NONE: the broker did not answer. */
     struct producer_id_wait wait;
@@ -33,9 +35,17 @@ static bool asking_end(struct producer_epochs *epochs)
     return false;
 }
 
+/* Another cluster gives the same id to another producer, whose batches ours would seem to repeat.
+ */
+static uint32_t replacements_of(const struct producer_epochs *epochs)
+{
+    return epochs->broker->foreign == NULL ? 0 : epochs->broker->foreign->replacements;
+}
+
 static void id_set(struct producer_epochs *epochs, int64_t id, int16_t epoch)
 {
     epochs->id = id;
+    epochs->replacements = replacements_of(epochs);
     epochs->next_epoch = epoch;
     epochs->given(epochs->context, ERROR_NONE, NULL);
 }
@@ -140,7 +150,8 @@ void producer_epochs_free(struct producer_epochs *epochs)
 
 bool producer_epochs_are_left(const struct producer_epochs *epochs)
 {
-    return epochs->id != PRODUCER_ID_NONE && epochs->next_epoch <= INT16_MAX;
+    return epochs->id != PRODUCER_ID_NONE && epochs->next_epoch <= INT16_MAX &&
+           epochs->replacements == replacements_of(epochs);
 }
 
 void producer_epochs_prepare(struct producer_epochs *epochs)

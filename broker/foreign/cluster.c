@@ -56,6 +56,7 @@ void cluster_adopt(struct foreign_cluster *cluster, struct slice cluster_id)
                  "the bootstrap address now belongs to cluster %s and no longer to %s: the mount "
                  "shows the new cluster, and files that were open are stale",
                  cluster->broker.cluster_name.text, former.text);
+    cluster->foreign.replacements++;
     topics_clear(cluster);
     coordinators_clear(cluster);
     settings_clear(cluster);

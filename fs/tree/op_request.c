@@ -104,5 +104,7 @@ bool node_op_refused(struct node_op *op, int16_t error_code, struct slice messag
 bool node_op_creation_refused(struct node_op *op, int16_t error_code, struct slice message)
 {
     enum error error = error_answered(error_code, message);
-    return refused_as(op, error == ERROR_POLICY_VIOLATION ? ERROR_QUOTA_EXCEEDED : error, message);
+    const struct foreign *foreign = op->op.tree->broker->foreign;
+    bool is_quota = error == ERROR_POLICY_VIOLATION && (foreign == NULL || foreign->has_text);
+    return refused_as(op, is_quota ? ERROR_QUOTA_EXCEEDED : error, message);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The request arena: alignment, zeroing, its limit, and every allocation refused in turn. */
 #include "base/arena.h"
+#include "base/arena_join.h"
 #include "base/memory.h"
 
 #include <cmocka.h>
@@ -60,11 +61,28 @@ static void a_refused_heap_is_reported(void **state)
     }
 }
 
+static void joined_memory_outlives_its_first_arena(void **state)
+{
+    (void)state;
+    struct arena to, from;
+    arena_init(&to, 1 << 20);
+    arena_init(&from, 1 << 20);
+    struct slice kept = arena_copy(&to, slice_of("kept"));
+    struct slice moved = arena_copy(&from, slice_of("moved"));
+    arena_join(&to, &from);
+    assert_null(from.blocks);
+    arena_done(&from);
+    assert_non_null(arena_allocate(&to, 3 * ARENA_BLOCK_BYTES));
+    assert_true(slice_equals_text(kept, "kept") && slice_equals_text(moved, "moved"));
+    arena_done(&to);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(grants_are_aligned_and_zeroed),
         cmocka_unit_test(refuses_beyond_its_limit),
+        cmocka_unit_test(joined_memory_outlives_its_first_arena),
         cmocka_unit_test(a_refused_heap_is_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

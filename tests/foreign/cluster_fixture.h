@@ -88,6 +88,9 @@ enum error cluster_fixture_start(struct cluster_fixture *f);
 void cluster_fixture_close(struct cluster_fixture *f);
 
 void fake_broker_install(struct fake_broker *broker, enum fake_release release);
+/* The link's call: fills the response if the API is one that the fixture answers by itself. */
+void fake_broker_serve(struct cluster_fixture *f, struct fake_broker *broker, struct call *call,
+                       const void *request, void *response);
 /* Ends its calls with NETWORK, and tells the cluster that the connections are lost. */
 void fake_broker_disconnect(struct cluster_fixture *f, struct fake_broker *broker);
 /* From now on it shows the cluster as it is at this moment. */

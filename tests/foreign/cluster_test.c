@@ -2,8 +2,10 @@
 /* The start, versions, routes and the mirrored topics of a foreign cluster. */
 #include "cluster_fixture.h"
 
+#include "client/producer_epochs.h"
 #include "wire/api_api_versions.h"
 #include "wire/api_heartbeat.h"
+#include "wire/api_init_producer_id.h"
 #include "wire/api_metadata.h"
 
 #include <cmocka.h>
@@ -278,6 +280,41 @@ static void the_mount_outlives_an_hour_without_brokers_and_new_addresses(void **
     assert_true(outcome.took_ms < 1000);
 }
 
+static void id_given(void *context, enum error error, const char *reason)
+{
+    (void)context, (void)reason;
+    assert_ok(error);
+}
+
+static enum error id_serve(struct cluster_fixture *f, struct fake_broker *broker, struct call *call,
+                           const void *request, void *response)
+{
+    (void)f, (void)broker, (void)request;
+    if (call->api->key == API_INIT_PRODUCER_ID)
+        ((struct init_producer_id_response *)response)->producer_id = 7;
+    return ERROR_NONE;
+}
+
+static void a_producer_id_holds_for_one_cluster(void **state)
+{
+    struct cluster_fixture *f = *state;
+    assert_ok(cluster_fixture_start(f));
+    f->serve = id_serve;
+    struct producer_epochs *epochs = producer_epochs_new(f->broker, id_given, NULL);
+    for (size_t round = 0; round < 2; round++) {
+        assert_false(producer_epochs_are_left(epochs));
+        producer_epochs_prepare(epochs);
+        simulated_executor_run_for(f->executor, 1000);
+        assert_true(producer_epochs_are_left(epochs));
+        for (size_t i = 0; i < FAKE_BROKERS; i++) {
+            f->brokers[i].cluster_id = round == 0 ? "second" : "third";
+            fake_broker_disconnect(f, &f->brokers[i]);
+        }
+        assert_ok(cluster_fixture_refresh(f, FOREIGN_BROKERS, NULL));
+    }
+    producer_epochs_free(epochs);
+}
+
 static void another_cluster_at_the_same_address_gets_no_request_of_the_first(void **state)
 {
     struct cluster_fixture *f = *state;
@@ -513,6 +550,7 @@ int main(void)
         CLUSTER_TEST(a_broker_that_is_cut_off_is_not_the_only_one_asked),
         CLUSTER_TEST(the_mount_outlives_an_hour_without_brokers_and_new_addresses),
         CLUSTER_TEST(another_cluster_at_the_same_address_gets_no_request_of_the_first),
+        CLUSTER_TEST(a_producer_id_holds_for_one_cluster),
         CLUSTER_TEST(coordinators_are_remembered_doubted_and_refused),
         CLUSTER_TEST(a_lagging_broker_takes_nothing_back),
         CLUSTER_TEST(what_is_confirmed_is_taken_back),

@@ -1,4 +1,4 @@
-foreign_fixture = static_library('foreign_fixture', 'cluster_fixture.c',
+foreign_fixture = static_library('foreign_fixture', 'cluster_fixture.c', 'fake_brokers.c',
     dependencies: [foreign_dep, simulation_dep])
 foreach name : [
     'admin_test',
