@@ -2,6 +2,7 @@
 /* Limits of attempts, the list of lanes, and repeated refreshes. */
 #include "client/afar.h"
 
+#include "client/request.h"
 #include "handle/broker.h"
 
 enum {
@@ -15,6 +16,14 @@ enum {
 int64_t client_answer_wait_ms(const struct broker *broker)
 {
     return broker->foreign == NULL ? NODE_ANSWER_WAIT_MS : FOREIGN_ANSWER_WAIT_MS;
+}
+
+void client_request_spare(struct client_request *request)
+{
+    if (request->broker->foreign == NULL)
+        return;
+    request->channel = CALL_CONTROL;
+    request->attempt_ms = client_answer_wait_ms(request->broker);
 }
 
 /* ---- lanes ---- */

@@ -10,6 +10,11 @@
  * new connection with its login, over a slow link. */
 int64_t client_answer_wait_ms(const struct broker *broker);
 
+/* For a short request about partitions, after its channel and attempt_ms are set for a node. From
+ * afar it gets more time, and does not wait behind the records that are being read. */
+struct client_request;
+void client_request_spare(struct client_request *request);
+
 /* A number for client_request.lane. Zero it before the first use. */
 struct client_lane {
     struct client_lane *next;

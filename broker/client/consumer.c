@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "client/aborted.h"
+#include "client/afar.h"
 #include "handle/broker.h"
 #include "record/codec.h"
 #include "record/walk.h"
@@ -16,6 +17,9 @@ enum {
     FETCH_WAIT_MS = 5000,
     FETCH_BYTES = 256 << 10,
     ANSWER_WAIT_MS = 3000,
+    /* A second Fetch would only queue behind the first on a slow link. The link itself notices a
+     * silent broker. */
+    FAR_ANSWER_WAIT_MS = 3600000,
     /* Decoded in one go: a small compressed batch may hold millions of records. */
     DECODED_MAX = 10000,
     DECODED_BYTES_MAX = 4 << 20,
@@ -282,6 +286,7 @@ enum error client_offset_request_init(struct client_request *request,
     body->topics = &parts->topic;
     body->topics_count = 1;
     request->error_of = offset_error;
+    client_request_spare(request);
     return ERROR_NONE;
 }
 
@@ -333,7 +338,7 @@ static enum error fetch_request_make(struct client_consumer *consumer)
     body->topics = &parts->topic;
     body->topics_count = 1;
     request->attempt_ms = FETCH_WAIT_MS;
-    request->grace_ms = ANSWER_WAIT_MS;
+    request->grace_ms = consumer->broker->foreign != NULL ? FAR_ANSWER_WAIT_MS : ANSWER_WAIT_MS;
     request->prepare = fetch_prepare;
     request->error_of = fetch_error;
     return ERROR_NONE;

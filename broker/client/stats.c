@@ -3,6 +3,7 @@
 #include "client/stats.h"
 
 #include "base/memory.h"
+#include "client/afar.h"
 
 enum { BATCH_PARTITIONS_MAX = 512, ATTEMPT_MS = 3000, SETTLING_WAIT_MS = 2000 };
 
@@ -180,6 +181,7 @@ static struct client_request *batch_new(struct client_stats *stats, uint32_t roo
     request->context = batch;
     request->channel = CALL_READ;
     request->attempt_ms = ATTEMPT_MS;
+    client_request_spare(request);
     request->waits_for_handler = !stats->limits_own_disk;
     request->prepare = batch_prepare;
     request->error_of = batch_error;

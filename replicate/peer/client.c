@@ -13,8 +13,9 @@
 enum {
     REFUSAL_MS_MIN = 250,
     REFUSAL_MS_MAX = 10000,
-    LOCATE_MS = 1000, /* A broker that is in use is looked up so often. */
-    QUIET_MS = 1000,  /* A connection that was idle so long is checked before it is used. */
+    LOCATE_MS = 1000,      /* A broker that is in use is looked up so often. */
+    QUIET_MS = 1000,       /* A connection that was idle so long is checked before it is used. */
+    WATCHDOG_TIMEOUTS = 6, /* A silence of so many attempt timeouts is death, whatever waits. */
     LARGE_REQUEST_BYTES = 16 * 1024, /* It may take long to arrive. */
 };
 
@@ -213,6 +214,31 @@ void client_link_overdue(struct link *link, struct outbound *outbound)
         link_renew(link, false);
     else
         peers_timer_start(peers, &outbound->deadline, left_ms);
+}
+
+static void watchdog_fired(struct timer *timer)
+{
+    struct link *link = container_of(timer, struct link, watchdog);
+    struct peers *peers = link->peers;
+    stream_receive(link->stream); /* SO_RCVLOWAT may hide bytes that have come. */
+    if (link->on_way == NULL)
+        return;
+    int64_t left_ms = progress_ms(link) + WATCHDOG_TIMEOUTS * peers->options.attempt_timeout_ms -
+                      peers_now_ms(peers);
+    if (left_ms <= 0)
+        link_failed(link, "it does not answer");
+    else
+        peers_timer_start(peers, timer, left_ms);
+}
+
+void client_link_asked(struct link *link)
+{
+    struct peers *peers = link->peers;
+    if (!peers_are_clients(peers) || link->lane != 0 || timer_running(&link->watchdog))
+        return;
+    link->watchdog.fire = watchdog_fired;
+    peers_timer_start(peers, &link->watchdog,
+                      WATCHDOG_TIMEOUTS * peers->options.attempt_timeout_ms);
 }
 
 /* ---- words ---- */

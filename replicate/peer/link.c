@@ -119,6 +119,7 @@ static void link_idle(struct link *link)
     link->is_retiring = false;
     peers_timer_stop(link->peers, &link->retry);
     peers_timer_stop(link->peers, &link->expiry);
+    peers_timer_stop(link->peers, &link->watchdog);
 }
 
 static void waiting_end(struct link *link, enum error error)

@@ -129,10 +129,11 @@ struct link {
     /* A client's. */
     uint32_t lane;
     struct list lane_link;
-    struct timer unused; /* Frees a lane. */
-    struct timer expiry; /* READY: begins to retire the connection, then ends it. */
-    int64_t lifetime_ms; /* READY: of struct greeting. */
-    bool is_retiring;    /* Nothing more is encoded for this connection. */
+    struct timer unused;   /* Frees a lane. */
+    struct timer watchdog; /* READY and shared: runs while requests may be under way. */
+    struct timer expiry;   /* READY: begins to retire the connection, then ends it. */
+    int64_t lifetime_ms;   /* READY: of struct greeting. */
+    bool is_retiring;      /* Nothing more is encoded for this connection. */
 };
 
 /* A proved socket; its own block, because libuv lets go of it later. */
@@ -231,6 +232,8 @@ enum error client_link_find(struct peer_node *node, const struct call *call,
 void client_node_located(struct peer_node *node, const char *host, uint16_t port,
                          const struct link *dialling);
 void client_link_ready(struct link *link);
+/* A request was encoded. It does nothing for a node's link. */
+void client_link_asked(struct link *link);
 void client_link_refused(struct link *link);
 /* Before the outbound is freed. It does nothing for a node's link. */
 void client_link_answered(struct link *link, const struct api *api);

@@ -80,6 +80,7 @@ static void encode_next(struct link *link)
     outbound->end_position = outbound->start_position + outgoing.size_bytes;
     link->unsent_bytes += outgoing.size_bytes;
     list_push(&link->sending, &outbound->link);
+    client_link_asked(link);
 }
 
 static size_t gather(const struct link *link, struct iovec pieces[PIECES_MAX], size_t *ret_size)

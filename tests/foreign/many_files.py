@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Keeps 1,000 files of a mount open: many_files.py PID PORT MOUNT NODE_MOUNT LIMIT_MIB.
 
-Topic `big` has the lines of the node's file big/0. Topic `wide` has 100 partitions. Prints the harness's check lines."""
+Topics `big` and `packed` have records. Topic `wide` has 100 partitions. Prints the harness's check lines."""
 import os
 import resource
 import select
@@ -9,6 +9,7 @@ import sys
 import threading
 
 FILES = 1000
+VIEWS = ["big/0", "big/.json/0", "big/.raw/0", "packed/0", "packed/.kv/0@7:9000"]
 pid, port, mount, node, limit_mib = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3], sys.argv[4], int(sys.argv[5])
 patience = float(os.environ.get("PATIENCE", "1"))
 failures = 0
@@ -65,18 +66,25 @@ def append_to_all(line):
             file.write(b"%s %d\n" % (line, partition))
 
 
+def rest_of(file):
+    return b"".join(iter(lambda: os.read(file, 100000), b""))
+
+
 def read_a_little():
     with open(f"{node}/big/0", "rb") as file:
         text = file.read()
+    views = {name: os.open(f"{mount}/{name}", os.O_RDONLY) for name in VIEWS}
+    view_heads = {name: os.read(file, 1234) for name, file in views.items()}
     files = [os.open(f"{mount}/big/0", os.O_RDONLY) for _ in range(FILES)]
     heads = in_threads(lambda file: os.read(file, 1234), files)()
     check("1,000 files read their first bytes at once", heads == [text[:1234]] * FILES)
     check_cost("they stay open")
     # The first ones have had to give their batches back, in the middle of a record.
-    for file in files[:3] + files[-1:]:
-        rest = b"".join(iter(lambda file=file: os.read(file, 100000), b""))
-        check("a file goes on where it was", rest == text[1234:])
-    for file in files:
+    for name, file in views.items():
+        with open(f"{node}/{name}", "rb") as whole:
+            check(f"{name} goes on where it was", view_heads[name] + rest_of(file) == whole.read())
+    check("so does the last file", rest_of(files[-1]) == text[1234:])
+    for file in [*files, *views.values()]:
         os.close(file)
 
 

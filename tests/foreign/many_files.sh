@@ -9,10 +9,11 @@ ends_with() { [ "$(tail -n 1 "$TEST_DIR/$1")" = "$2" ]; }
 has_timed_out() { ! cat "$TEST_DIR/$1/news/0" > /dev/null 2>&1; }
 
 start_node transaction.state.log.num.partitions=1
-mkdir "$MOUNT"/{big,wide,news}
+mkdir "$MOUNT"/{big,packed,wide,news}
 for partition in {1..99}; do touch "$MOUNT/wide/$partition"; done
 # Batches of 300 KB: a thousand of them are more than a mount may hold.
-seq -f '%0999g' 3000 | kcat -P -b "$BOOTSTRAP" -t big -p 0 -X batch.num.messages=300 -X linger.ms=1000
+seq -f '%0999g' 3000 | kcat -P -b "$BOOTSTRAP" -t big -p 0 -X batch.num.messages=300 -X linger.ms=100
+seq -f '%099g' 10000 | kcat -P -b "$BOOTSTRAP" -t packed -p 0 -z zstd -X batch.num.messages=3000
 limit_mib=200
 if ldd "$TOPICFS" | grep -q 'lib[at]san'; then limit_mib=9999; fi
 for options in compat ro; do

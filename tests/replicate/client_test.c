@@ -376,6 +376,12 @@ static void a_silent_broker_is_noticed(void **state)
     (void)request_read(descriptor, 1);
     assert_int_equal(asked_wait(&beat.asked), ERROR_REQUEST_TIMED_OUT);
     end_await(descriptor);
+
+    descriptor = connection_make(&world);
+    beat_start(&world, &beat, 2, 0); /* Its own time is far from over. */
+    (void)request_read(descriptor, 2);
+    assert_int_equal(asked_wait(&beat.asked), ERROR_NETWORK);
+    end_await(descriptor);
     world_stop(&world);
     assert_string_equal(world.reason, "it does not answer");
 }

@@ -3,6 +3,7 @@
 #include "fs/kinds/records/remote.h"
 
 #include "base/memory.h"
+#include "client/afar.h"
 #include "client/request.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/replica.h"
@@ -362,6 +363,7 @@ static enum error call_init_for(struct remote_call *call, struct remote_look *lo
     request->target.includes_trash = true;
     request->channel = CALL_READ;
     request->attempt_ms = CALL_TIMEOUT_MS;
+    client_request_spare(request);
     request->prepare = call_prepare;
     request->error_of = call_error_of;
     request->done = call_ended;
