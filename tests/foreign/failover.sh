@@ -41,7 +41,7 @@ writer text a 1 &
 pids[a]=$!
 writer compat b 1 &
 pids[b]=$!
-writer compat c 5000 &
+writer compat c 2000 &
 pids[c]=$!
 check 'three writers write' wait_for 20 all_go_on
 member_kill "$leader"

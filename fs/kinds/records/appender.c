@@ -45,7 +45,7 @@ bool appender_refuses(struct node_op *op, const struct inode *inode)
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "only the mount of a node writes .raw: a client cannot choose offsets");
     else if (format_is_stored(inode->class->format) && catalog_node_count(catalog) > 1 &&
-        catalog_level(catalog) < CATALOG_LEVEL_SECURITY)
+             catalog_level(catalog) < CATALOG_LEVEL_SECURITY)
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      ".raw can be written only after every node of the cluster has been upgraded");
     else if (topic == NULL)
