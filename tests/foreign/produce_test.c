@@ -402,6 +402,30 @@ static void a_transaction_finds_a_new_topic(void **state)
     scene_end(s);
 }
 
+/* ---- waits for the catalog ---- */
+
+static void a_wait_for_the_catalog_ends(void **state)
+{
+    struct text text = {0};
+    text_add(&text, "{\"topic\":\"other\",\"payload\":\"%5000s\"}\n", "");
+    for (int kind = 0; kind < 2; kind++) {
+        struct scene *s = scene_begin(state, KAFKA_2_8, kind == 0 ? "orders/0" : ".tx");
+        for (int i = 0; i < FAKE_BROKERS; i++)
+            s->f->brokers[i].hangs = true;
+        struct fuse_req *request = request_new(&s->kernel);
+        s->kernel.ops.write(request, s->file, text.bytes, text.size, 0, &s->info);
+        simulated_executor_run_for(s->f->executor, 100);
+        assert_int_equal(request->answers, 0);
+        request->interrupted(request, request->context);
+        assert_int_equal(request_finish(request), EINTR);
+        request_free(request);
+        assert_int_equal(put(s, text.bytes), ETIMEDOUT);
+        assert_text(&s->log, "");
+        scene_end(s);
+    }
+    text_done(&text);
+}
+
 /* ---- memory ---- */
 
 static void every_allocation_may_fail(void **state)
@@ -449,6 +473,7 @@ int main(void)
         CLUSTER_TEST(a_transaction_adapts_to_the_clusters_limits),
         CLUSTER_TEST(a_failed_transaction_is_aborted),
         CLUSTER_TEST(a_transaction_finds_a_new_topic),
+        CLUSTER_TEST(a_wait_for_the_catalog_ends),
         CLUSTER_TEST(every_allocation_may_fail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -205,6 +205,8 @@ void scene_end(struct scene *s)
     simulated_executor_run_for(s->f->executor, 2 * TIMEO_MS);
     kernel_umount(&s->kernel);
     cluster_fixture_close(s->f);
+    for (int i = 0; i < FAKE_BROKERS; i++)
+        s->f->brokers[i].hangs = false;
     for (struct fake_topic *topic = s->f->truth.topics; topic < s->f->truth.topics + FAKE_TOPICS;
          topic++)
         topic->name[0] = '\0';

@@ -191,7 +191,8 @@ void append_send(struct append_op *op)
         sent->user = op->op.caller != NULL ? slice_of(op->op.caller->name) : SLICE_NULL;
         sent->deadline_ms = deadline_ms;
         sent->save = tree->kept != NULL ? batch_save : NULL;
-        sent->is_allowed = batch_is_allowed;
+        /* Without a node no rules are known here, so the leader's refusal is final. */
+        sent->is_allowed = tree->broker->foreign == NULL ? batch_is_allowed : NULL;
         sent->done = batch_done;
         kept_batch_resume(tree->kept, op->id, &op->route, batch->ordinal, sent);
         if (error == ERROR_NONE)
