@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `topicfs mount`: a cluster read through a Kafka client is the same files, for programs of every kind.
+# shellcheck disable=SC2012 # The listings are the subject.
 . "$(dirname "$0")/../harness.sh"
 needs kcat busybox coreutils rsync tar
 

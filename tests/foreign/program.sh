@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # `topicfs mount` as a program: its names and options, a cluster that is away, its stop and its death.
+# shellcheck disable=SC2012 # The listings are the subject.
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/foreign/mounts.bash"
 needs getfattr
