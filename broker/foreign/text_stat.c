@@ -63,15 +63,15 @@ static bool slot_init(struct exchange *exchange, struct slot *slot)
     answer->places =
         arena_allocate_array(&exchange->asked->arena, answer->places_count, sizeof *answer->places);
     if (topic == NULL ||
-        !catalog_partition_find(catalog, topic, answer->partition_index, &partition))
+        !catalog_partition_find(catalog, topic, answer->partition_index, &partition)) {
         answer->error_code = error_to_kafka(ERROR_UNKNOWN_TOPIC_OR_PARTITION);
-    else if (answer->places_count > PLACES_MAX)
+        return answer->places != NULL;
+    }
+    if (answer->places_count > PLACES_MAX)
         answer->error_code = error_to_kafka(ERROR_INVALID_REQUEST);
-    else
-        answer->leader_epoch = partition.leader_epoch < 0 ? 0 : partition.leader_epoch;
-    if (answer->error_code == 0)
-        slot->name = arena_copy(&exchange->arena, slice_of(topic->name));
-    return answer->places != NULL && (answer->error_code != 0 || !slice_is_null(slot->name));
+    answer->leader_epoch = partition.leader_epoch < 0 ? 0 : partition.leader_epoch;
+    slot->name = arena_copy(&exchange->arena, slice_of(topic->name));
+    return answer->places != NULL && !slice_is_null(slot->name);
 }
 
 /* Makes the response, and a slot for each of its partitions. False: out of memory. */
@@ -234,7 +234,8 @@ static void question_answered(struct exchange *exchange, struct call *sent)
 {
     struct stating *stat = exchange->state;
     const struct list_offsets_response *response = sent->response;
-    enum question question = (const struct list_offsets_request *)sent->body - stat->questions;
+    enum question question =
+        (enum question)((const struct list_offsets_request *)sent->body - stat->questions);
     uint32_t at = 0;
     for (uint32_t i = 0; i < response->topics_count; i++) {
         for (uint32_t k = 0; k < response->topics[i].partitions_count; k++) {

@@ -99,7 +99,8 @@ static void a_log_may_change_its_format(void **state)
 static void compressed_messages_have_their_offsets_and_times(void **state)
 {
     (void)state;
-    for (uint8_t codec = CODEC_GZIP; codec <= CODEC_LZ4; codec++) {
+    for (int i = CODEC_GZIP; i <= CODEC_LZ4; i++) {
+        uint8_t codec = (uint8_t)i;
         struct text set = {0};
         wrapper_add(&set, 0, codec, 11, 10, 11);
         wrapper_add(&set, 1, codec, 25, 0, 3); /* Compacted. */

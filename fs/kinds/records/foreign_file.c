@@ -342,12 +342,12 @@ void foreign_file_getattr(struct node_op *op)
     int64_t wait_ms = tree->options.answer_timeout_ms;
     if (!tree->options.counts_sizes && wait_ms > PARTITION_STAT_WAIT_MS)
         wait_ms = PARTITION_STAT_WAIT_MS;
-    if (is_for_appender(op) || inode->class->follows)
+    bool is_hidden = inode_hides_size(tree, inode);
+    if (is_for_appender(op) || inode->class->follows ||
+        (is_hidden && sizing_inode(op, &is_followed) == NULL))
         stat_end(op, ERROR_NONE);
-    else if (!inode_hides_size(tree, inode))
-        renewal_start(op, inode, PARTITION_STAT_AGE_MS, wait_ms, shown_looked);
-    else if (sizing_inode(op, &is_followed) != NULL)
+    else if (is_hidden)
         node_op_look(op, inode, PARTITION_STAT_AGE_MS, wait_ms, hidden_looked);
     else
-        stat_end(op, ERROR_NONE);
+        renewal_start(op, inode, PARTITION_STAT_AGE_MS, wait_ms, shown_looked);
 }
