@@ -2,6 +2,7 @@
 /* Loads, and the cache of the registry's answers by tag. A schema is kept until the cache is full.
  * "Unknown" answers no load, because it holds only for the records that existed when it was asked
  * for. It is kept for registry_has_schema. */
+#include "base/assertion.h"
 #include "registry/parsed.h"
 #include "registry/remote/job.h"
 
@@ -59,6 +60,7 @@ static void oldest_free(struct remote *remote)
     struct remote_schema *entry =
         container_of(list_take(&remote->recent), struct remote_schema, link);
     remote->cached_bytes -= entry->bytes;
+    ASSERT(remote->schemas != NULL);
     HASH_DEL(remote->schemas, entry);
     schema_release(entry->parsed.schema);
     memory_free(entry);
