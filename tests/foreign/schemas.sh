@@ -8,10 +8,11 @@
 . "$source_root/tests/foreign/mounts.bash"
 # shellcheck source=tests/registry_calls.sh
 . "$source_root/tests/registry_calls.sh"
-needs openssl base64
+needs openssl base64 python3
 cd "$TEST_DIR" || exit 1
 
 put() { printf '%s\n' "$2" | cat > "$1"; }
+put_lines() { while read -r line; do echo "$line" || return; done > "$1"; }
 # says MOUNT TEXT
 says() { grep -qF -- "$2" "$1/.errors" || ! cat "$1/.errors"; }
 # same WORDS COMMAND: it prints the same in the node's mount and in both others.
@@ -41,7 +42,7 @@ mount_remote any "$BOOTSTRAP" -o compat -X "schema.registry.url=$REGISTRY/"
 # ---- the tour, and the three formats ----
 mkdir far/quotes far/proto far/json
 printf '{"type":"record","name":"Price",\n"fields":[{"name":"cents","type":"long"}]}\n' > price
-check 'a schema is registered line by line' bash -c 'while read -r line; do echo "$line" || exit; done < price > far/.schemas/quotes-value/new'
+check 'a schema is registered line by line' put_lines far/.schemas/quotes-value/new < price
 check 'a line is encoded' append_line far/quotes/.decoded/0 '{"payload":{"cents":1999}}'
 check_equal 'and decoded' 1999 "$(jq .payload.cents far/quotes/.decoded/0)"
 put far/.schemas/shop%2Fa%20b%3F.proto/new 'syntax = "proto3"; message A { string a = 1; }'
@@ -88,6 +89,23 @@ check '.errors names it' says wrong "registry at http://127.0.0.1:$page answers 
 unmount_remote wrong
 
 # ---- a registry that is away ----
+python3 -c '
+import socket
+server = socket.create_server(("127.0.0.1", 0))
+print(server.getsockname()[1], flush=True)
+client = server.accept()[0]
+print("asked", flush=True)
+while client.recv(4096): pass' > mock &
+wait_for 10 test -s mock
+mount_remote silent "$BOOTSTRAP" -o "timeo=600,registry=http://127.0.0.1:$(cat mock)"
+cat silent/quotes/.decoded/0 &
+reader=$!
+wait_for 10 grep -q asked mock
+kill -KILL "$reader"
+wait "$reader" 2> /dev/null
+check_equal 'a reader can be killed while the registry is silent' 137 $?
+unmount_remote silent # The request is still under way.
+
 put "$MOUNT/.users/ann/password" secret-of-ann
 mount_remote late "$BOOTSTRAP" -o "timeo=${PATIENCE:-1},registry=http://127.0.0.1:$closed"
 cat late/quotes/.follow/.decoded/0@start > followed &
@@ -131,7 +149,7 @@ reads_with() {
     local status=$?
     cat safe/.errors >> said
     unmount_remote safe
-    return $status
+    return "$status"
 }
 check 'TLS, a certificate and a password' reads_with
 check "librdkafka's keys, the brokers' password, and a name that is not checked" reads_with \

@@ -286,7 +286,7 @@ static void farewells_wait(const struct life *life)
 static bool cluster_is_idle(const struct life *life)
 {
     monitor_enter(life->control.monitor);
-    bool is_idle = foreign_is_idle(life->cluster);
+    bool is_idle = foreign_is_idle(life->cluster) && remote_registry_is_idle(life->registry);
     monitor_leave(life->control.monitor);
     return is_idle;
 }
