@@ -222,8 +222,9 @@ static void token_renew(const struct login *login, const struct conversation *co
     fetch.failure = &problem;
     (void)pthread_mutex_lock(&oauth->mutex);
     bool is_wanted = is_due(oauth);
-    if (is_good(oauth)) /* A source that hangs must leave time to log in with the old token. */
-        fetch.deadline_ms -= (fetch.deadline_ms - conversation_now_ms()) / 2;
+    /* A source that hangs must leave time to log in with the old token, or else to be named before
+     * the caller gives up. */
+    fetch.deadline_ms -= (fetch.deadline_ms - conversation_now_ms()) / (is_good(oauth) ? 2 : 5);
     (void)pthread_mutex_unlock(&oauth->mutex);
     if (!is_wanted)
         return;

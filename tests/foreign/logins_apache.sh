@@ -105,6 +105,8 @@ works "Java's unsecured token" "$users" "${oauth[@]}" \
 works "librdkafka's unsecured token" "$users" "${oauth[@]}" enable.sasl.oauthbearer.unsecure.jwt=true \
     'sasl.oauthbearer.config=principal=ann scope=a,b extension_c=d'
 refused 'a wrong token' "$users" invalid_token "${oauth[@]}" 'sasl.oauthbearer.token.command=echo hush'
+check_error 'a command that hangs is named within timeo' 'token.command did not end in time' "$TOPICFS" mount -o timeo=$((2 + ${PATIENCE:-1})) \
+    "${oauth[@]/#/-X}" -X 'sasl.oauthbearer.token.command=tail -f /dev/null' "$users" far
 
 # The broker closes a connection whose token has ended. Records go both ways for the lives of three tokens.
 life=$((2 + ${PATIENCE:-1}))

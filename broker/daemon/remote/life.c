@@ -111,7 +111,10 @@ static bool address_find(void *context, int32_t node_id, char ret_host[PEER_HOST
 
 static enum error greet(void *context, struct greeting *greeting)
 {
-    return login_greet(((struct life *)context)->properties->login, greeting);
+    const struct life *life = context;
+    /* A token's command gets the user's time, and is named before the start gives up. */
+    greeting->timeout_ms = life->command->options.answer_timeout_ms;
+    return login_greet(life->properties->login, greeting);
 }
 
 static void link_reported(void *context, int32_t node_id, const char *host, uint16_t port,
