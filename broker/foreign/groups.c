@@ -10,6 +10,7 @@
 #include "wire/api_leave_group.h"
 #include "wire/api_offset_commit.h"
 #include "wire/api_offset_fetch.h"
+#include "wire/api_share_fetch.h"
 #include "wire/api_share_group_describe.h"
 #include "wire/api_share_group_heartbeat.h"
 #include "wire/api_streams_group_describe.h"
@@ -22,6 +23,7 @@ enum {
     SHARE_GROUP_VERSION = 1,
     SHARE_RENEWAL_VERSION = 2,
     JAVA_SESSION_TIMEOUT_MS = 45000,
+    HEARTBEAT_INTERVAL_MIN_MS = 100,
     EPOCH_LEAVE = -1,
 };
 
@@ -231,6 +233,57 @@ static void leave(struct exchange *exchange)
     send_as(exchange, body, exchange_pass);
 }
 
+/* ---- members of share groups ---- */
+
+static void share_heartbeat_answered(struct exchange *exchange, struct call *sent)
+{
+    struct share_group_heartbeat_response *response = sent->response;
+    if (response->heartbeat_interval_ms < HEARTBEAT_INTERVAL_MIN_MS)
+        response->heartbeat_interval_ms = HEARTBEAT_INTERVAL_MIN_MS;
+    exchange_pass(exchange, sent);
+}
+
+static void share_heartbeat(struct exchange *exchange)
+{
+    send_as(exchange, exchange->asked->body, share_heartbeat_answered);
+}
+
+/* The member relies on ranges that ascend. */
+static bool acquired_are_sound(const struct share_fetch_response_partition_data *data)
+{
+    int64_t reached = -1;
+    for (uint32_t i = 0; i < data->acquired_records_count; i++) {
+        const struct share_fetch_response_acquired_records *range = &data->acquired_records[i];
+        if (range->first_offset <= reached || range->last_offset < range->first_offset)
+            return false;
+        reached = range->last_offset;
+    }
+    return data->partition_index >= 0 && reached < INT64_MAX;
+}
+
+static void share_fetched(struct exchange *exchange, struct call *sent)
+{
+    const struct share_fetch_response *response = sent->response;
+    for (uint32_t i = 0; i < response->responses_count; i++) {
+        for (uint32_t k = 0; k < response->responses[i].partitions_count; k++) {
+            if (!acquired_are_sound(&response->responses[i].partitions[k])) {
+                exchange_end(exchange, ERROR_MALFORMED);
+                return;
+            }
+        }
+    }
+    exchange_pass(exchange, sent);
+}
+
+/* Older versions cannot renew a lock, nor acquire single records. */
+static void share_fetch(struct exchange *exchange)
+{
+    if (common_version(exchange) < SHARE_RENEWAL_VERSION)
+        exchange_end(exchange, ERROR_UNSUPPORTED_VERSION);
+    else
+        send_as(exchange, exchange->asked->body, share_fetched);
+}
+
 /* ---- DescribeShareGroupOffsets ---- */
 
 static void start_offsets_refuse(struct exchange *exchange, enum error error)
@@ -381,9 +434,8 @@ const struct translation group_translations[] = {
     {.key = API_SYNC_GROUP},
     {.key = API_HEARTBEAT},
     {.key = API_LEAVE_GROUP, .start = leave},
-    {.key = API_SHARE_GROUP_HEARTBEAT},
-    /* Older versions cannot renew a lock, nor acquire single records. */
-    {.key = API_SHARE_FETCH, .version_min = SHARE_RENEWAL_VERSION},
+    {.key = API_SHARE_GROUP_HEARTBEAT, .start = share_heartbeat},
+    {.key = API_SHARE_FETCH, .start = share_fetch},
     {.key = API_SHARE_ACKNOWLEDGE, .version_min = SHARE_RENEWAL_VERSION},
     {.key = API_DESCRIBE_SHARE_GROUP_OFFSETS, .start = start_offsets_describe},
     {.key = API_ALTER_SHARE_GROUP_OFFSETS, .start = start_offsets_alter},

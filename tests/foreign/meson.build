@@ -4,6 +4,7 @@ foreach name : [
     'admin_test',
     'cluster_test',
     'text_test',
+    'groups_test',
     'fetch_test',
     'watch_test',
 ]
