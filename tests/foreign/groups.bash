@@ -32,6 +32,8 @@ check_offsets() {
     check_equal "$2: offsets are set by place" '0 3 2 10 7 0' "${got[*]}"
     check_error "$2: but not beyond the end" 'write error' append_line "$offset" 11
     echo 8 > "$offset"
+    { echo 3 && echo more; } 2> /dev/null > "$offset"
+    check_equal "$2: a text that turns out wrong changes nothing" 8 "$(cat "$offset")"
     check_equal "$2: the lag" "$2 0 8 10 2 -" "$(tail -n 1 "$group/.lag" | tr '\t' ' ')"
     check_equal "$2: kcat goes on there" '9 10' \
         "$(within kcat -b "$BOOTSTRAP" -G "$2" -X fetch.wait.max.ms=20 -e -q "$2" | joined_lines)"

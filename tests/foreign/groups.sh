@@ -35,9 +35,12 @@ check_error 'and commits nothing' 'Read-only' append_line "$ro/$group/afar-worke
 echo 'GROUP LITERAL afar-workers ALLOW DESCRIBE * User:ANONYMOUS' > "$MOUNT/.acls"
 echo 'GROUP LITERAL compat-workers ALLOW ALL * User:ann' > "$MOUNT/.acls"
 check_error 'a reader needs READ on the group' 'Permission denied' within head -n 1 "$afar/$group/afar-workers/take"
-check 'which .errors names' grep -q 'READ on GROUP afar-workers' "$afar/.errors"
+check 'which .errors names' grep -q 'READ on the group afar-workers' "$afar/.errors"
+check_error 'a commit is refused at the write, since shells ignore close' 'Permission denied' \
+    append_line "$afar/$group/afar-workers/0" 0
+check_error 'and so is none' 'Permission denied' append_line "$afar/$group/afar-workers/0" none
 check_error 'a look needs DESCRIBE' 'Permission denied' cat "$afar/.groups/compat-workers/.lag"
-check 'which .errors names too' grep -q 'DESCRIBE on GROUP compat-workers' "$afar/.errors"
+check 'which .errors names too' grep -q 'DESCRIBE on the group compat-workers' "$afar/.errors"
 
 # ---- two workers on one mount beside kcat, which also reads a topic that the mount has not seen ----
 mkdir "$MOUNT/jobs" "$MOUNT/other" "$compat/.groups/"{team,queue}

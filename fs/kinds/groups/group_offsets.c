@@ -86,10 +86,19 @@ static void offset_check_looked(struct node_op *op)
         node_op_done(op, error == ERROR_GROUP_ID_NOT_FOUND ? ERROR_NONE : error);
 }
 
+static void offset_rights_checked(struct node_op *op)
+{
+    enum error error = op->request.error;
+    if (error == ERROR_GROUP_AUTHORIZATION_FAILED || error == ERROR_TOPIC_AUTHORIZATION_FAILED)
+        node_op_done(op, error);
+    else
+        group_look(op, group_id_of(op->op.inode), offset_check_looked);
+}
+
 static void offset_commit(struct node_op *op)
 {
     const struct inode *topic = op->op.inode->parent;
-    if (op->only_checks) {
+    if (op->only_checks && op->op.tree->broker->foreign == NULL) {
         group_look(op, inode_name(topic->parent), offset_check_looked);
         return;
     }
@@ -118,7 +127,13 @@ static void offset_commit(struct node_op *op)
     body->topics_count = 1;
     op->request.target = client_to_group(body->group_id);
     op->request.error_of = commit_error;
-    group_send(op, offset_committed);
+    /* No guard has checked the rights on a foreign mount. A coordinator checks them first, and then
+     * refuses the commit of a member that it does not know. */
+    if (op->only_checks) {
+        body->member_id = slice_of("topicfs-mount-checks-its-rights");
+        body->generation_id_or_member_epoch = INT32_MAX;
+    }
+    group_send(op, op->only_checks ? offset_rights_checked : offset_committed);
 }
 
 /* ---- what the text means ---- */
@@ -236,12 +251,14 @@ static void offset_removed(struct node_op *op)
 static void offset_forget_looked(struct node_op *op)
 {
     enum error error = op->request.error;
-    if (error != ERROR_NONE || client_group_description(&op->request)->members_count == 0) {
+    if (error != ERROR_NONE || (client_group_description(&op->request)->members_count == 0 &&
+                                op->op.tree->broker->foreign == NULL)) {
         node_op_done(op, error);
         return;
     }
-    /* Only the coordinator knows whether a member subscribes to the topic, and OffsetDelete has no
-     * dry run. So the offset is deleted now; doing it again at close(2) is harmless. */
+    /* Only the coordinator knows whether a member subscribes to the topic, or a foreign mount's
+     * rights, and OffsetDelete has no dry run. So the offset is deleted now; doing it again at
+     * close(2) is harmless. */
     op->only_checks = false;
     offset_forget(op);
 }
@@ -352,11 +369,9 @@ static void group_topic_fetched(struct node_op *op)
         node_op_done(op, ERROR_NOT_FOUND);
 }
 
-static void group_topic_lookup(struct node_op *op)
+static void offset_lookup(struct node_op *op)
 {
     int32_t index;
-    if (fixed_lookup(op, queue_files))
-        return;
     const struct inode *topic = op->op.inode;
     if (!partition_of(op, &index))
         return;
@@ -364,6 +379,19 @@ static void group_topic_lookup(struct node_op *op)
         offset_found(op, index);
     else
         group_fetch(op, inode_name(topic->parent), inode_name(topic), index, group_topic_fetched);
+}
+
+static void group_topic_lookup(struct node_op *op)
+{
+    int32_t index;
+    if (fixed_lookup(op, queue_files))
+        return;
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    if (topic != NULL && name_to_partition(op->name, &index) &&
+        (uint32_t)index >= topic->partition_count)
+        node_op_refresh(op, FOREIGN_TOPIC, slice_of(topic->name), REFRESH_ALWAYS, offset_lookup);
+    else
+        offset_lookup(op);
 }
 
 static void group_topic_make_file(struct node_op *op)

@@ -186,15 +186,28 @@ static enum error probe_error(struct client_request *request)
     return error != ERROR_NONE ? error : error_from_kafka(group.error_code);
 }
 
+/* Kafka makes a share group only for a member, which has to name a topic. */
+static void topics_known(struct node_op *op)
+{
+    const struct broker *broker = op->op.tree->broker;
+    if (!broker->foreign->has_text && catalog_topic_count(broker->catalog) == 0)
+        node_op_fail(op, ERROR_TOPIC_AUTHORIZATION_FAILED,
+                     "making a queue needs DESCRIBE on some topic of the cluster");
+    else
+        store_look(op);
+}
+
 static void probed(struct node_op *op)
 {
     if (op->request.error == ERROR_UNSUPPORTED_VERSION)
         refuse_unserved(op);
-    else /* Under access rules a share group is made with the help of some topic. */
-        node_op_refresh(op, FOREIGN_TOPICS, SLICE_EMPTY, REFRESH_LISTING_MS, store_look);
+    else
+        node_op_refresh(op, FOREIGN_TOPICS, SLICE_EMPTY, REFRESH_ALWAYS, topics_known);
 }
 
-/* Asks a foreign coordinator whether it has share groups, before the group is deleted. */
+/* Asks a foreign coordinator whether it has share groups, before the group is deleted. Missing
+ * rights show only when the steps are taken, and a shell ignores the result of close(2). So the
+ * write takes them. */
 static void probe(struct node_op *op)
 {
     const struct client_describe_api *api = &client_describe_apis[GROUP_SHARE];
@@ -203,6 +216,7 @@ static void probe(struct node_op *op)
     struct client_request *request = &op->request;
     request->target = client_to_group(arena_copy(&request->arena, group_id_of(op->op.inode)));
     request->error_of = probe_error;
+    op->only_checks = false;
     client_describe_name(request, &request->target.key, 1);
     if (slice_is_null(request->target.key))
         node_op_done(op, ERROR_OUT_OF_MEMORY);

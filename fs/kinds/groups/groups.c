@@ -3,6 +3,7 @@
  * fs/kinds/groups/group_lag.c, their offsets are the files of fs/kinds/groups/group_offsets.c. */
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
+#include "fs/kinds/work/worker.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_offset_commit.h"
 
@@ -141,13 +142,15 @@ static const struct fixed_entry group_entries[] = {
 static void named_topic_refresh(struct node_op *op, void (*then)(struct node_op *op))
 {
     char name[FILE_NAME_BYTES_MAX + 1];
+    struct tree *tree = op->op.tree;
     if (!name_to_topic(op->name, name)) {
         then(op);
-        return;
+    } else if (catalog_topic_find(tree->broker->catalog, slice_of(name)) == NULL) {
+        node_op_refresh(op, FOREIGN_TOPIC, slice_of(name), REFRESH_ALWAYS, then);
+    } else {
+        tree_refresh_soon(tree, FOREIGN_TOPIC, slice_of(name), REFRESH_LISTING_MS);
+        then(op);
     }
-    bool is_known = catalog_topic_find(op->op.tree->broker->catalog, slice_of(name)) != NULL;
-    node_op_refresh(op, FOREIGN_TOPIC, slice_of(name),
-                    is_known ? REFRESH_LISTING_MS : REFRESH_ALWAYS, then);
 }
 
 /* Any topic may be entered: that is how an offset for it is written. */
@@ -268,9 +271,13 @@ static void groups_lookup(struct node_op *op)
 {
     char id[FILE_NAME_BYTES_MAX + 1];
     struct slice name;
-    if (op->finds != NULL)
+    struct tree *tree = op->op.tree;
+    if (!group_id_parse(op, ERROR_NOT_FOUND, id, &name))
+        return;
+    /* Over a slow link a description would cost each `echo ID > ack` up to three round trips. */
+    if (op->finds != NULL || (tree->broker->foreign != NULL && workers_are_in_group(tree, name)))
         group_found(op, 0);
-    else if (group_id_parse(op, ERROR_NOT_FOUND, id, &name))
+    else
         group_look(op, name, groups_looked);
 }
 

@@ -42,6 +42,19 @@ struct worker *queue_file_worker(const struct open_file *file)
     return file->ops == &queue_file_ops ? *worker_at(file) : NULL;
 }
 
+bool workers_are_in_group(const struct tree *tree, struct slice group)
+{
+    list_for_each(link, &tree->open_files)
+    {
+        const struct worker *worker = queue_file_worker(container_of(link, struct open_file, link));
+        if (worker != NULL && worker->error == ERROR_NONE &&
+            slice_equals(worker->member.group, group) &&
+            (client_member_is_settled(&worker->member) || worker_queue_is_known(worker)))
+            return true;
+    }
+    return false;
+}
+
 static void queue_open(struct node_op *op, struct inode *inode)
 {
     if (mode_of(inode) == WORKER_CLAIM && node_op_opens_to_change(op)) {

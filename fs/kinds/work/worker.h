@@ -53,6 +53,9 @@ void worker_write(struct tree *tree, struct fuse_req *request, struct worker *wo
  * `waits` is file_ops.poll's `notifies`. */
 bool worker_poll(struct worker *worker, struct open_file *file, bool waits);
 
+/* Whether an open file of this mount is a member of the group, as far as it knows. */
+bool workers_are_in_group(const struct tree *tree, struct slice group);
+
 /* ---- the reader of `.tx` ---- */
 
 /* `file` is the kernel's number of the open file. If the program before had a reader there, this
