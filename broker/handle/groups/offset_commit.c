@@ -15,7 +15,8 @@ static void commit_done(struct group_commit *commit)
 {
     struct commit_state *state = container_of(commit, struct commit_state, commit);
     for (uint32_t i = 0; i < commit->offset_count; i++)
-        *state->answers[i] = error_to_kafka(commit->offsets[i].error);
+        if (*state->answers[i] == 0)
+            *state->answers[i] = error_to_kafka(commit->offsets[i].error);
     request_complete(state->request);
 }
 
@@ -62,6 +63,9 @@ static bool lay_out_topic(struct commit_state *state,
     for (uint32_t i = 0; i < asked->partitions_count; i++) {
         const struct offset_commit_request_partition *partition = &asked->partitions[i];
         answer->partitions[i].partition_index = partition->partition_index;
+        /* As in Kafka, a missing right goes before any error of the group. */
+        if (error == ERROR_GROUP_AUTHORIZATION_FAILED || error == ERROR_TOPIC_AUTHORIZATION_FAILED)
+            answer->partitions[i].error_code = error_to_kafka(error);
         state->answers[commit->offset_count] = &answer->partitions[i].error_code;
         struct group_offset *offset = &commit->offsets[commit->offset_count++];
         *offset = (struct group_offset){
