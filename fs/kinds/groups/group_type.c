@@ -192,7 +192,7 @@ static void topics_known(struct node_op *op)
     const struct broker *broker = op->op.tree->broker;
     if (!broker->foreign->has_text && catalog_topic_count(broker->catalog) == 0)
         node_op_fail(op, ERROR_TOPIC_AUTHORIZATION_FAILED,
-                     "making a queue needs DESCRIBE on some topic of the cluster");
+                     "the mount's user needs DESCRIBE on some topic to make a queue");
     else
         store_look(op);
 }
