@@ -113,6 +113,8 @@ TESTED_ELSEWHERE = {
     "broker/share/state_request.c": SHARE_STATE,
     "broker/client/share_link.c": SHARE_LEADER,
     "broker/client/halves.c": "tests/foreign/produce_test.c",
+    "broker/client/afar.c": "through members: tests/foreign/groups_test.c",
+    "fs/kinds/groups/group_made.c": "needs a mount of Apache Kafka: tests/foreign/apache/groups.sh",
     "broker/client/producer_epochs.c": "tests/foreign/produce_test.c, tests/fs/append_send_test.c",
     "broker/client/transaction_adds.c": "tests/foreign/produce_test.c",
     "broker/handle/share/share_acknowledge.c": SHARE_LEADER,
