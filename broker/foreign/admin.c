@@ -148,10 +148,12 @@ static void body_send(struct change *change,
                   &change->body, answered);
 }
 
+#define ERROR_OF_ONE(count, results)                                                               \
+    ((count) == 1 ? error_from_kafka((results)->error_code) : ERROR_MALFORMED)
+
 /* True: the exchange has ended so that the client sends the request again. */
-static bool is_repeated(struct exchange *exchange, uint32_t result_count, const int16_t *code)
+static bool is_repeated(struct exchange *exchange, enum error error)
 {
-    enum error error = result_count == 1 ? error_from_kafka(*code) : ERROR_MALFORMED;
     if (error == ERROR_NOT_CONTROLLER)
         error = ERROR_LEADER_NOT_AVAILABLE; /* It was not carried out. */
     if (error != ERROR_MALFORMED && !error_is_retriable(error))
@@ -186,7 +188,7 @@ static void create_answered(struct exchange *exchange, struct call *sent)
     const struct create_topics_response *response = sent->response;
     struct change *change = exchange->state;
     const struct create_topics_response_creatable_topic_result *result = response->topics;
-    if (is_repeated(exchange, response->topics_count, result == NULL ? NULL : &result->error_code))
+    if (is_repeated(exchange, ERROR_OF_ONE(response->topics_count, result)))
         return;
     enum error error = error_from_kafka(result->error_code);
     if (error == ERROR_TOPIC_ALREADY_EXISTS && topic_may_linger(exchange->cluster, change->name)) {
@@ -235,8 +237,7 @@ static void delete_answered(struct exchange *exchange, struct call *sent)
     const struct delete_topics_response *response = sent->response;
     struct change *change = exchange->state;
     const struct delete_topics_response_deletable_topic_result *result = response->responses;
-    if (is_repeated(exchange, response->responses_count,
-                    result == NULL ? NULL : &result->error_code))
+    if (is_repeated(exchange, ERROR_OF_ONE(response->responses_count, result)))
         return;
     enum error error = error_from_kafka(result->error_code);
     if (error != ERROR_NONE && error != ERROR_UNKNOWN_TOPIC_OR_PARTITION) {
@@ -271,7 +272,7 @@ static void grow_answered(struct exchange *exchange, struct call *sent)
     struct change *change = exchange->state;
     const struct create_partitions_response_create_partitions_topic_result *result =
         response->results;
-    if (is_repeated(exchange, response->results_count, result == NULL ? NULL : &result->error_code))
+    if (is_repeated(exchange, ERROR_OF_ONE(response->results_count, result)))
         return;
     enum error error = error_from_kafka(result->error_code);
     if (error == ERROR_NONE && !change->body.grow.validate_only)
@@ -416,8 +417,7 @@ static void incremental_answered(struct exchange *exchange, struct call *sent)
     const struct incremental_alter_configs_response *response = sent->response;
     const struct incremental_alter_configs_response_alter_configs_resource_response *result =
         response->responses;
-    if (!is_repeated(exchange, response->responses_count,
-                     result == NULL ? NULL : &result->error_code))
+    if (!is_repeated(exchange, ERROR_OF_ONE(response->responses_count, result)))
         key_altered(exchange->state, sent, result->error_code, result->error_message);
 }
 
@@ -426,8 +426,7 @@ static void whole_answered(struct exchange *exchange, struct call *sent)
     const struct alter_configs_response *response = sent->response;
     const struct alter_configs_response_alter_configs_resource_response *result =
         response->responses;
-    if (!is_repeated(exchange, response->responses_count,
-                     result == NULL ? NULL : &result->error_code))
+    if (!is_repeated(exchange, ERROR_OF_ONE(response->responses_count, result)))
         key_altered(exchange->state, sent, result->error_code, result->error_message);
 }
 
@@ -439,7 +438,7 @@ static void whole_send(struct exchange *exchange, struct call *sent)
     const described_resource *result = response->results;
     struct change *change = exchange->state;
     struct alter_configs_request_alter_configs_resource *altered = &change->altered;
-    if (is_repeated(exchange, response->results_count, result == NULL ? NULL : &result->error_code))
+    if (is_repeated(exchange, ERROR_OF_ONE(response->results_count, result)))
         return;
     if (result->error_code != 0) {
         alter_answer(change, sent, result->error_code, result->error_message);

@@ -192,6 +192,10 @@ static void succeeded(struct foreign_metadata *metadata, int64_t took_ms)
 static void failed(struct foreign_metadata *metadata, enum error error, int64_t took_ms)
 {
     metadata->failures++;
+    /* The broker has told its versions, so it speaks the protocol: the list is beyond the reader's
+     * limit, and would be so again. */
+    if (error == ERROR_MALFORMED && metadata->lists_all)
+        error = ERROR_TOO_LARGE;
     if (took_ms >= metadata->patience_ms && metadata->patience_ms < PATIENCE_MAX_MS)
         metadata->patience_ms *= 2;
     while (list_take(&metadata->urgent) != NULL || list_take(&metadata->wanted) != NULL) {

@@ -478,6 +478,25 @@ static void many_topics_and_callers_share_few_requests(void **state)
     assert_int_equal(f->request_count, before + 6);
 }
 
+static enum error oversized_serve(struct cluster_fixture *f, struct fake_broker *broker,
+                                  struct call *call, const void *request, void *response)
+{
+    (void)f, (void)broker, (void)response;
+    bool lists_all = call->api->key == API_METADATA &&
+                     ((const struct metadata_request *)request)->topics == NULL;
+    return lists_all ? ERROR_MALFORMED : ERROR_NONE;
+}
+
+static void a_list_beyond_the_limit_is_refused_at_once(void **state)
+{
+    struct cluster_fixture *f = *state;
+    f->serve = oversized_serve;
+    assert_ok(cluster_fixture_start(f));
+    assert_int_equal(cluster_fixture_refresh(f, FOREIGN_TOPICS, NULL), ERROR_TOO_LARGE);
+    assert_int_equal(f->requests[API_METADATA], 2);
+    assert_int_equal(cluster_fixture_topic(f, "orders", 2)->partition_count, 2);
+}
+
 static int32_t wild_number(struct cluster_fixture *f, int32_t sound)
 {
     const int32_t wild[] = {-1, 0, 1, 2, 70000, INT32_MAX, INT32_MIN};
@@ -556,6 +575,7 @@ int main(void)
         CLUSTER_TEST(what_is_confirmed_is_taken_back),
         CLUSTER_TEST(odd_topics_are_shown_or_left_out),
         CLUSTER_TEST(many_topics_and_callers_share_few_requests),
+        CLUSTER_TEST(a_list_beyond_the_limit_is_refused_at_once),
         CLUSTER_TEST(the_mirror_recovers_from_hostile_answers),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

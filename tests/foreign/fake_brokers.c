@@ -50,7 +50,7 @@ static const int16_t releases[][4] = {
 void fake_broker_install(struct fake_broker *broker, enum fake_release release)
 {
     broker->release = release;
-    for (int16_t key = 0; key < FAKE_KEYS; key++) {
+    for (int16_t key = 0; key < (int16_t)FAKE_KEYS; key++) {
         const struct api *api = release >= KAFKA_NEWEST ? api_find(key) : NULL;
         broker->version_max[key] = (int16_t)(api == NULL ? -1 : api->version_max);
     }
@@ -109,7 +109,7 @@ static void versions_serve(const struct serving *s, const struct api_versions_re
     bool has_text = s->broker->release == TOPICFS &&
                     slice_equals_text(request->client_software_name, "topicfs");
     ITEMS(response->api_keys, FAKE_KEYS + 2);
-    for (int16_t key = 0; key < FAKE_KEYS; key++)
+    for (int16_t key = 0; key < (int16_t)FAKE_KEYS; key++)
         if (s->broker->version_max[key] >= 0)
             response->api_keys[response->api_keys_count++] =
                 (struct api_versions_response_api_version){key, 0, s->broker->version_max[key]};
