@@ -39,6 +39,15 @@ try 'user 1000 under podman' "$IMAGE"
 try 'user 1000 as under Docker' "$IMAGE" setpriv --inh-caps -sys_admin --ambient-caps -sys_admin topicfs --container
 try root --user 0 --read-only "$IMAGE"
 
+start_container kafka --network host "$IMAGE"
+start_container client --network host "${flags[@]:2}" "$IMAGE" topicfs mount -o write,allow_other 127.0.0.1 /mnt/kafka
+check 'topicfs mount runs in the image, as its first process' wait_for 20 mount_answers
+mkdir "$MOUNT/afar" && append_line "$MOUNT/afar/0" record
+check_equal 'and writes to another container' record "$(cat "$MOUNT/afar/0")"
+stop_container client
+check_not 'its stop leaves no mount' grep -q " $MOUNT " /proc/self/mounts
+remove_container client kafka
+
 rmdir "$MOUNT" && chown 0 "$shared"
 start_container kafka "${flags[@]}" "$IMAGE"
 check 'a directory that the user cannot write leaves the port serving' wait_for 20 log_has kafka event=node_started
