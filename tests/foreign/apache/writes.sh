@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Appends and transactions against Apache Kafka at $APACHE.
 # shellcheck shell=bash
-. "$source_root/tests/foreign/writes.bash"
+. "$(dirname "${BASH_SOURCE[0]}")/../writes.bash"
 
 check_writes "writes$$" "$APACHE"
