@@ -16,7 +16,7 @@ state_is() {
 }
 
 check_offsets() {
-    local group=$1/.groups/$2 offset=$1/.groups/$2/$2/0 place got=()
+    local group=$1/.groups/$2 offset=$1/.groups/$2/$2/0 place seen=()
     mkdir "$1/$2"
     seq 10 | produce "$2" 0
     check_error "$2: a group that is not there" 'No such file' cat "$group/.state"
@@ -28,8 +28,8 @@ check_offsets() {
     check "$2: rmdir removes it" rmdir "$group"
     check_not "$2: from the listing too" has_line "$2" <(ls "$1/.groups")
     mkdir "$group"
-    for place in start +3 -1 end 7 @-1h; do echo "$place" > "$offset" && got+=("$(cat "$offset")"); done
-    check_equal "$2: offsets are set by place" '0 3 2 10 7 0' "${got[*]}"
+    for place in start +3 -1 end 7 @-1h; do echo "$place" > "$offset" && seen+=("$(cat "$offset")"); done
+    check_equal "$2: offsets are set by place" '0 3 2 10 7 0' "${seen[*]}"
     check_error "$2: but not beyond the end" 'write error' append_line "$offset" 11
     echo 8 > "$offset"
     { echo 3 && echo more; } 2> /dev/null > "$offset"
