@@ -5,6 +5,8 @@
 
 #include "handle/broker.h"
 
+#include "handle/broker.h"
+
 enum { PERMISSION_BITS = 07777 };
 
 /* How long the kernel may believe attributes: see describe_entry. */
@@ -72,6 +74,12 @@ static bool is_sized_by_text(const struct inode *inode)
     return inode->class->render != NULL && inode->class->size == NULL;
 }
 
+/* A read-only `topicfs mount` says 0, as release 0.1 did: `ls -l` must not wait for leaders. */
+static bool tells_text_sizes(const struct tree *tree)
+{
+    return tree->broker->foreign == NULL || !tree->options.read_only || tree->options.counts_sizes;
+}
+
 static void stat_start(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
@@ -82,7 +90,8 @@ static void stat_start(struct node_op *op)
         return;
     }
     guard_stat(tree, op->op.caller, inode, &op->found_stat);
-    if (is_sized_by_text(inode) && guard_allows(tree, op->op.caller, inode, NEED_READ))
+    if (is_sized_by_text(inode) && tells_text_sizes(tree) &&
+        guard_allows(tree, op->op.caller, inode, NEED_READ))
         inode->class->render(op);
     else
         node_op_done(op, ERROR_NONE);
