@@ -34,6 +34,10 @@ static int child_start(struct child *child, const char *directory, const char *c
         fcntl(child->output[0], F_SETFL, O_NONBLOCK) != 0 ||
         fcntl(child->errors[0], F_SETFL, O_NONBLOCK) != 0)
         return errno;
+    /* A caller may have left SIGCHLD ignored, and then no status could be waited for. */
+    struct sigaction action;
+    if (sigaction(SIGCHLD, NULL, &action) == 0 && action.sa_handler == SIG_IGN)
+        (void)signal(SIGCHLD, SIG_DFL);
     (void)sigemptyset(&none);
     (void)sigfillset(&all);
     (void)posix_spawnattr_init(&attributes); /* These five only fill it in. */

@@ -207,8 +207,5 @@ enum error login_greet(struct login *login, struct greeting *greeting)
         login->has_greeted = true;
     else
         tls_session_free(conversation.tls);
-    /* Another service may have the port only until the broker is back. */
-    if (error == ERROR_MALFORMED)
-        greeting->failure.code = ERROR_NETWORK;
     return greeting->failure.code;
 }

@@ -22,8 +22,7 @@ enum {
 };
 
 struct oauthbearer {
-    const char
-        *source; /* Its name. It is the command, the file, the endpoint, or else unsecured. */
+    const char *source; /* Names the command, the file, the endpoint or the unsecured token. */
     const char *command, *file;
     struct token_endpoint *endpoint;
     struct text extensions; /* Each ends with \1. */
@@ -33,7 +32,7 @@ struct oauthbearer {
     struct token token;
     int64_t renew_ms;       /* Since 1970: that clock goes on while a laptop sleeps. */
     int64_t retry_ms;       /* By conversation_now_ms: no attempt begins before. */
-    struct failure problem; /* Of the last attempt. */
+    struct failure problem; /* Why the last attempt has failed. */
 };
 
 static int64_t wall_clock_ms(void)

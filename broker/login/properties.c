@@ -36,6 +36,25 @@ static struct slice quoted(struct slice text)
     return slice_from(text.data, text.size < QUOTED_BYTES_MAX ? text.size : QUOTED_BYTES_MAX);
 }
 
+/* The text before the first of Java's separators. */
+static struct slice first_word(struct slice line)
+{
+    size_t size = 0;
+    while (size < line.size && strchr("=: \t\f", line.data[size]) == NULL)
+        size++;
+    return slice_from(line.data, size);
+}
+
+/* The rest of a faulty line may be a password, and a long word without a dot a line of a PEM key.
+ */
+static struct slice quoted_key(struct slice line)
+{
+    enum { DOTLESS_BYTES_MAX = 20 };
+    struct slice word = first_word(line);
+    bool is_key = word.size <= DOTLESS_BYTES_MAX || memchr(word.data, '.', word.size) != NULL;
+    return is_key ? quoted(word) : slice_of("...");
+}
+
 /* ---- the list ---- */
 
 static struct login_property *property_find(const struct login *login, struct slice key)
@@ -134,7 +153,7 @@ static enum error property_put(struct login *login, struct slice name, struct sl
     value = typed_trim(value);
     if (key.origin == KEY_UNKNOWN)
         return failure_because(failure, ERROR_NOT_FOUND, "No such configuration property: \"%.*s\"",
-                               SLICE_PRINT(quoted(name)));
+                               SLICE_PRINT(quoted_key(name)));
     login->has_java_properties |= is_java || key.origin == KEY_JAVA;
     if (value.size == 0 &&
         ((is_java && slice_equals_text(key.name, "ssl.endpoint.identification.algorithm")) ||
@@ -169,22 +188,13 @@ static enum error as_invalid(enum error error, struct failure *failure)
     return ERROR_INVALID_CONFIG;
 }
 
-/* The text before the first of Java's separators. */
-static struct slice first_word(struct slice line)
-{
-    size_t size = 0;
-    while (size < line.size && strchr("=: \t\f", line.data[size]) == NULL)
-        size++;
-    return slice_from(line.data, size);
-}
-
 /* A '#' or a backslash in a value is data, as it is to kcat: a password may hold one. */
 static enum error line_put(struct login *login, struct slice line, struct failure *failure)
 {
     const uint8_t *sign = memchr(line.data, '=', line.size);
-    if (sign == NULL) /* The rest of the line may be a password. */
+    if (sign == NULL)
         return failure_because(failure, ERROR_INVALID_CONFIG, "\"%.*s\" is not KEY=VALUE",
-                               SLICE_PRINT(quoted(first_word(line))));
+                               SLICE_PRINT(quoted_key(line)));
     size_t before = (size_t)(sign - line.data);
     return property_put(login, typed_trim(slice_from(line.data, before)),
                         slice_from(sign + 1, line.size - before - 1), false, failure);

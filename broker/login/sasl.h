@@ -10,7 +10,7 @@ struct sasl {
     struct login *login;
     struct conversation *conversation;
     const char *host;
-    int16_t version; /* Of SaslAuthenticate. -1: the messages have only their size before them. */
+    int16_t version; /* SaslAuthenticate's. -1: a message has only its size before it. */
     int64_t lifetime_ms;
 };
 

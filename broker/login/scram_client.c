@@ -4,6 +4,7 @@
 #include "login/sasl.h"
 
 #include <openssl/crypto.h>
+#include <openssl/evp.h>
 
 /* A broker's count costs the client time: this many take about a second. */
 enum { NONCE_BYTES = 32, ITERATIONS_MAX = 1 << 20 };
@@ -12,7 +13,8 @@ struct scram {
     struct sasl *sasl;
     char nonce[NONCE_BYTES + 1];
     struct text said; /* RFC 5802's AuthMessage. */
-    struct credential credential;
+    struct login_salt salt;
+    struct credential credential; /* Only the mechanism and the keys. */
     uint8_t salted[CREDENTIAL_HASH_BYTES_MAX], proof[CREDENTIAL_HASH_BYTES_MAX];
     uint8_t signature[CREDENTIAL_HASH_BYTES_MAX], expected[CREDENTIAL_HASH_BYTES_MAX];
 };
@@ -65,46 +67,48 @@ static enum error first_send(struct scram *scram, struct slice *ret_challenge)
 static enum error challenge_read(struct scram *scram, struct slice challenge,
                                  struct slice *ret_nonce)
 {
-    struct credential *credential = &scram->credential;
+    struct login_salt *asked = &scram->salt;
     struct slice nonce = attribute_take(&challenge, 'r');
     struct slice salt = attribute_take(&challenge, 's');
     struct slice count = attribute_take(&challenge, 'i');
-    bool is_valid =
-        nonce.size > NONCE_BYTES && salt.size > 0 && count.size > 0 &&
-        memcmp(nonce.data, scram->nonce, NONCE_BYTES) == 0 &&
-        base64_decode(salt, credential->salt, sizeof credential->salt, &credential->salt_size);
-    for (size_t i = 0; is_valid && i < count.size && credential->iterations <= ITERATIONS_MAX;
-         i++) {
+    bool is_valid = nonce.size > NONCE_BYTES && salt.size > 0 && count.size > 0 &&
+                    memcmp(nonce.data, scram->nonce, NONCE_BYTES) == 0 &&
+                    base64_decode(salt, asked->bytes, sizeof asked->bytes, &asked->size);
+    for (size_t i = 0; is_valid && i < count.size && asked->iterations <= ITERATIONS_MAX; i++) {
         is_valid = count.data[i] >= '0' && count.data[i] <= '9';
-        credential->iterations = credential->iterations * 10 + (count.data[i] - '0');
+        asked->iterations = asked->iterations * 10 + (count.data[i] - '0');
     }
     if (!is_valid)
         return refuse(scram, "its SCRAM challenge is invalid");
-    if (credential->iterations < CREDENTIAL_ITERATIONS_MIN)
+    if (asked->iterations < CREDENTIAL_ITERATIONS_MIN)
         return refuse(scram, "it asks for too few SCRAM iterations: 4096 is the least");
-    if (credential->iterations > ITERATIONS_MAX)
+    if (asked->iterations > ITERATIONS_MAX)
         return refuse(scram, "it asks for too many SCRAM iterations: 1048576 is the most");
     *ret_nonce = nonce;
     return ERROR_NONE;
 }
 
 /* All brokers of a cluster have the same salt, so the work is done once. */
-static enum error password_salt(struct scram *scram)
+static bool password_salt(struct scram *scram)
 {
     struct login *login = scram->sasl->login;
-    const struct credential *wanted = &scram->credential, *kept = &login->credential;
-    enum error error = ERROR_NONE;
+    const struct login_salt *wanted = &scram->salt, *kept = &login->salt;
+    const char *password = login_value(login, "sasl.password");
+    const EVP_MD *hash =
+        scram->credential.mechanism == SASL_SCRAM_SHA_256 ? EVP_sha256() : EVP_sha512();
+    bool is_made = true;
     (void)pthread_mutex_lock(&login->mutex);
     if (kept->iterations != wanted->iterations ||
-        !slice_equals(slice_from(kept->salt, kept->salt_size),
-                      slice_from(wanted->salt, wanted->salt_size))) {
-        error = credential_salt_password(wanted, slice_of(login_value(login, "sasl.password")),
-                                         login->salted);
-        login->credential = error == ERROR_NONE ? *wanted : (struct credential){0};
+        !slice_equals(slice_from(kept->bytes, kept->size),
+                      slice_from(wanted->bytes, wanted->size))) {
+        is_made =
+            PKCS5_PBKDF2_HMAC(password, (int)strlen(password), wanted->bytes, (int)wanted->size,
+                              wanted->iterations, hash, EVP_MD_get_size(hash), login->salted) == 1;
+        login->salt = is_made ? *wanted : (struct login_salt){0};
     }
     memcpy(scram->salted, login->salted, sizeof scram->salted);
     (void)pthread_mutex_unlock(&login->mutex);
-    return error;
+    return is_made;
 }
 
 static bool proof_make(struct scram *scram)
@@ -114,7 +118,7 @@ static bool proof_make(struct scram *scram)
     size_t size = credential_hash_bytes(mechanism);
     struct slice salted = slice_from(scram->salted, size);
     struct slice said = slice_from(scram->said.bytes, scram->said.size);
-    if (scram->said.failed || password_salt(scram) != ERROR_NONE ||
+    if (scram->said.failed || !password_salt(scram) ||
         credential_fill_keys(credential, salted) != ERROR_NONE ||
         credential_hmac(mechanism, salted, slice_of("Client Key"), scram->proof) != ERROR_NONE ||
         credential_hmac(mechanism, slice_from(credential->stored_key, size), said,

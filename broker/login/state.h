@@ -18,6 +18,13 @@ struct login_property {
 
 enum login_mechanism { LOGIN_NONE, LOGIN_PLAIN, LOGIN_SCRAM, LOGIN_OAUTHBEARER, LOGIN_GSSAPI };
 
+/* A broker's SCRAM salt may be longer than a node's: Redpanda's has 130 bytes. */
+struct login_salt {
+    int32_t iterations;
+    size_t size;
+    uint8_t bytes[1024];
+};
+
 struct login {
     struct login_property *properties;
     uint32_t property_count;
@@ -32,7 +39,7 @@ struct login {
     atomic_bool has_greeted; /* A broker has taken a request of this client. */
 
     pthread_mutex_t mutex; /* Guards the salted password. */
-    struct credential credential;
+    struct login_salt salt;
     uint8_t salted[CREDENTIAL_HASH_BYTES_MAX];
 };
 

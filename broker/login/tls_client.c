@@ -143,8 +143,8 @@ struct versions {
     bool has_older, has_newest; /* TLS 1.2 and 1.3. */
 };
 
-/* Java lists the names of IANA, and a version of TLS without a suite is off. librdkafka has a text
- * of OpenSSL, which says nothing about TLS 1.3. */
+/* Java lists the names of IANA, some of which OpenSSL lacks, and a version of TLS without a suite
+ * is off. librdkafka has a text of OpenSSL, which says nothing about TLS 1.3. */
 static enum error suites_choose(const char *value, SSL_CTX *context, struct versions *versions,
                                 struct failure *failure)
 {
@@ -156,8 +156,10 @@ static enum error suites_choose(const char *value, SSL_CTX *context, struct vers
         (void)snprintf(name, sizeof name, "%.*s", SLICE_PRINT(suite));
         const char *known = OPENSSL_cipher_name(name);
         struct text *chosen = strncmp(known, "TLS_", 4) == 0 ? &newest : &older;
-        is_java = strcmp(known, "(NONE)") != 0;
-        text_add(chosen, "%s%s", chosen->size == 0 ? "" : ":", known);
+        is_java = (strncmp(name, "TLS_", 4) == 0 || strncmp(name, "SSL_", 4) == 0) &&
+                  strpbrk(name, ": ") == NULL;
+        if (strcmp(known, "(NONE)") != 0 && strstr(known, "_SCSV") == NULL)
+            text_add(chosen, "%s%s", chosen->size == 0 ? "" : ":", known);
     }
     versions->has_older &= !is_java || older.size > 0;
     versions->has_newest &= !is_java || newest.size > 0;

@@ -163,11 +163,14 @@ static enum error post(const struct token_endpoint *endpoint, struct channel *ch
     exchange_add_header(&exchange, "Authorization", endpoint->authorization.bytes);
     exchange_add_header(&exchange, "Content-Type", "application/x-www-form-urlencoded");
     exchange_add_header(&exchange, "Accept", "application/json");
+    channel->socket = &conversation->descriptor;
     channel->handle = endpoint->libraries.easy_init();
     if (channel->handle == NULL)
         return ERROR_OUT_OF_MEMORY;
     enum error error = exchange_run(channel, &exchange, conversation->failure);
     endpoint->libraries.easy_cleanup(channel->handle);
+    if (error == ERROR_INTERRUPTED) /* The connection that needed the token has ended. */
+        error = conversation->failure->code = ERROR_NETWORK;
     if (error != ERROR_NONE)
         return error;
     if (exchange.status / 100 == 2)
@@ -204,7 +207,7 @@ enum error token_endpoint_ask(struct token_endpoint *endpoint, struct conversati
     text_done(&tls.authorities);
     if (error != ERROR_NOT_PERMITTED || channel.tls != NULL)
         return error;
-    *conversation->failure = (struct failure){0}; /* Its words name a key of the backup. */
+    *conversation->failure = (struct failure){0}; /* The words name a key of the backup. */
     return failure_because(conversation->failure, error,
                            "no authority in https.ca.location vouches for %s",
                            endpoint->address.host);

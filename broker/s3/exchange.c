@@ -4,6 +4,8 @@
 
 #include "base/assertion.h"
 
+#include <poll.h>
+
 enum {
     BUFFER_BYTES = 256 << 10,
     REFUSAL_BYTES_MAX = 64 << 10,
@@ -132,7 +134,8 @@ static int on_progress(void *context, curl_off_t to_receive, curl_off_t received
             job_progress(channel->job);
     }
     if ((channel->job != NULL && job_is_abandoned(channel->job)) ||
-        (channel->is_stopped != NULL && *channel->is_stopped))
+        (channel->is_stopped != NULL && *channel->is_stopped) ||
+        (channel->socket != NULL && poll(&(struct pollfd){.fd = *channel->socket}, 1, 0) > 0))
         transfer->error = ERROR_INTERRUPTED;
     else if (now_ms - transfer->moved_ms >= transfer->exchange->stall_ms)
         transfer->error = ERROR_REQUEST_TIMED_OUT;

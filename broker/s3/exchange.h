@@ -27,6 +27,7 @@ struct channel {
     struct job *job;
     const struct channel_tls *tls;
     const atomic_bool *is_stopped; /* Ends a request within a second. May be NULL. */
+    const int *socket;             /* So does a shutdown or a reset of this socket. May be NULL. */
 };
 
 struct exchange {

@@ -20,8 +20,9 @@ struct greeting {
     /* Results. */
     struct tls_session *tls; /* The caller's after a success. NULL: the bytes are clear. */
     int64_t lifetime_ms; /* The broker closes the connection at a request after that; 0: never. */
-    /* NETWORK, REQUEST_TIMED_OUT: another attempt may succeed. SASL_AUTHENTICATION_FAILED: the
-     * login or a certificate was refused, by either side. The words name no secret. */
+    /* NETWORK, REQUEST_TIMED_OUT: may pass. MALFORMED: no Kafka answers.
+     * SASL_AUTHENTICATION_FAILED: the login or a certificate was refused, by either side. The words
+     * name no secret. */
     struct failure failure;
 };
 

@@ -29,7 +29,7 @@ struct parser {
     bool is_loose;
     bool is_file;       /* Braces are tokens. */
     const char *wanted; /* The name of an option, or NULL. */
-    struct token value; /* Its last value; TOKEN_END while there is none. */
+    struct token value; /* That option's last value; TOKEN_END while there is none. */
     void (*each)(void *context, const char *name); /* May be NULL. */
     void *context;
     uint32_t options;         /* How many were complete. */

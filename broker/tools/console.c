@@ -90,6 +90,8 @@ static void login_pass(struct tool *tool, rd_kafka_conf_t *configuration, const 
                   "sasl.mechanism=%s is not supported for records: use PLAIN, SCRAM-SHA-256 or "
                   "SCRAM-SHA-512",
                   mechanism);
+    /* librdkafka before 2.0 does not check the broker's name by default. */
+    put(tool, configuration, "ssl.endpoint.identification.algorithm", "https");
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         if (login_value(login, keys[i]) != NULL)
             put(tool, configuration, keys[i], login_value(login, keys[i]));

@@ -35,7 +35,7 @@ enum peer_loss {
 enum {
     PEER_CLIENT_TIMEOUT_MS = 10000,
     PEER_LANE_IDLE_MS = 90000, /* A share session ends with its connection: longer than a lock. */
-    PEER_LANES_MAX = 128,      /* Of one channel to one broker. Then: TOO_MANY_OPEN_FILES. */
+    PEER_LANES_MAX = 128,      /* For one channel to one broker. Then: TOO_MANY_OPEN_FILES. */
     PEER_GREETINGS_MAX = 32    /* At a time. More wait for their turn. */
 };
 

@@ -73,7 +73,7 @@ struct peer_node {
     struct list link;
     struct peers *peers;
     int32_t node_id;
-    char host[PEER_HOST_BYTES]; /* Of id -1. A client also keeps a broker's latest here. */
+    char host[PEER_HOST_BYTES]; /* For id -1. A client also keeps a broker's latest here. */
     uint16_t port;
     struct link *links[CALL_CHANNELS]; /* Each made by its first call. */
     int64_t used_ms;                   /* Last call. */
@@ -99,7 +99,7 @@ struct outbound {
     int64_t timeout_ms;
     int64_t sent_ms;         /* All of it is with the system since (or since it was missed last);
                                          0: not yet. */
-    uint64_t start_position; /* Of its bytes among all that the stream sends. */
+    uint64_t start_position; /* Counts all bytes that the stream sends. */
     uint64_t end_position;
 };
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Greetings over a socket pair, against brokers that no node can play: old ones, lying ones and
  * silent ones. tests/foreign/logins.sh has the usual ones. */
+#include "base/base64.h"
 #include "base/memory.h"
 #include "login/conversation.h"
 #include "login/login.h"
@@ -13,6 +14,8 @@
 #include "wire/frame.h"
 
 #include <cmocka.h>
+#include <netinet/in.h>
+#include <openssl/evp.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -30,6 +33,8 @@ struct peer {
     struct tls_context *tls;
     int32_t iterations; /* Not 0: it speaks SCRAM, and names this count. */
     bool forges_signature;
+    bool has_long_salt;  /* It speaks SCRAM with 130 bytes of salt, as Redpanda does. */
+    int endpoint;        /* Not 0: after SaslHandshake it leaves once this listener has a caller. */
     const char *refusal; /* Its answer to the first message of another mechanism. */
     int64_t timeout_ms;
 
@@ -64,11 +69,37 @@ static struct slice scram_answer(struct peer *peer, struct slice message)
     return slice_of(peer->answer.text);
 }
 
+/* The node's own SCRAM cannot keep such a salt. */
+static struct slice long_salt_answer(struct peer *peer)
+{
+    static const uint8_t salt[130] = {[129] = 1};
+    struct credential keys = {.mechanism = SASL_SCRAM_SHA_256};
+    uint8_t salted[32], signature[CREDENTIAL_HASH_BYTES_MAX];
+    char encoded[BASE64_TEXT_BYTES(sizeof salt)], said[2000];
+    char *answer = peer->answer.text;
+    const char *nonce = strstr(peer->heard, ",r=") + 1;
+    if (peer->step == 1) {
+        (void)snprintf(answer, sizeof peer->answer.text, "%.40sx,s=%s,i=4096", nonce,
+                       base64_encode(slice_from(salt, sizeof salt), encoded));
+        return slice_of(answer);
+    }
+    (void)snprintf(said, sizeof said, "%s,%.400s,c=biws,%.40sx", peer->heard + 3, answer, nonce);
+    (void)PKCS5_PBKDF2_HMAC("hush", 4, salt, sizeof salt, 4096, EVP_sha256(), 32, salted);
+    (void)credential_fill_keys(&keys, slice_from(salted, 32));
+    (void)credential_hmac(keys.mechanism, slice_from(keys.server_key, 32), slice_of(said),
+                          signature);
+    (void)snprintf(answer, sizeof peer->answer.text, "v=%s",
+                   base64_encode(slice_from(signature, 32), encoded));
+    return slice_of(answer);
+}
+
 static struct slice message_answer(struct peer *peer, struct slice message)
 {
     for (size_t i = 0; peer->step == 0 && i < message.size && i + 1 < sizeof peer->heard; i++)
         peer->heard[i] = (char)(message.data[i] < ' ' ? '|' : message.data[i]);
     peer->step++;
+    if (peer->has_long_salt)
+        return long_salt_answer(peer);
     if (peer->iterations != 0)
         return scram_answer(peer, message);
     return peer->refusal != NULL ? slice_of(peer->refusal) : SLICE_EMPTY;
@@ -132,11 +163,15 @@ static void *serve(void *argument)
     peer->conversation.arena = &arena;
     bool is_open = peer->tls == NULL || handshake(peer), is_bare = false;
     while (is_open && conversation_receive(&peer->conversation, &frame) == ERROR_NONE) {
-        if (is_bare)
+        if (is_bare) {
             (void)conversation_send(&peer->conversation, message_answer(peer, frame));
-        else
-            is_bare = request_answer(peer, frame) == API_SASL_HANDSHAKE && peer->version == 0;
+        } else if (request_answer(peer, frame) == API_SASL_HANDSHAKE) {
+            is_bare = peer->version == 0;
+            is_open = peer->endpoint == 0;
+        }
     }
+    if (peer->endpoint != 0)
+        (void)poll(&(struct pollfd){.fd = peer->endpoint, .events = POLLIN}, 1, PATIENT_MS);
     tls_session_free(peer->conversation.tls);
     (void)close(peer->conversation.descriptor);
     arena_done(&arena);
@@ -221,6 +256,7 @@ static void scram_doubts_the_broker(void **state)
     refused(login, (struct peer){.iterations = INT32_MAX}, "too many");
     refused(login, (struct peer){.iterations = 4097}, "check the user and the password");
     refused(login, (struct peer){.refusal = "r=other,s=AAAA,i=4096"}, "challenge is invalid");
+    (void)admitted(login, (struct peer){.has_long_salt = true});
     (void)admitted(login, (struct peer){.iterations = 4096});
     login_free(login);
     login = LOGIN(SCRAM, "sasl.jaas.config=M required tokenauth=TRUE;");
@@ -240,9 +276,9 @@ static void a_greeting_ends_whatever_comes(void **state)
     } cases[] = {
         {"", 0, false, ERROR_REQUEST_TIMED_OUT, "does not answer"},
         {"", 0, true, ERROR_NETWORK, "closed"},
-        {"HTTP/1.1", 8, false, ERROR_NETWORK, "Kafka's protocol"},
-        {"\x15\x03\x03\x00", 4, false, ERROR_NETWORK, "wants TLS"},
-        {"\0\0\0\4\0\0\0\1", 8, false, ERROR_NETWORK, "cannot be read"},
+        {"HTTP/1.1", 8, false, ERROR_MALFORMED, "Kafka's protocol"},
+        {"\x15\x03\x03\x00", 4, false, ERROR_MALFORMED, "wants TLS"},
+        {"\0\0\0\4\0\0\0\1", 8, false, ERROR_MALFORMED, "cannot be read"},
     };
     struct login *login = LOGIN(SCRAM);
     (void)state;
@@ -338,6 +374,7 @@ static void a_failed_command_is_named(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct login *login = LOGIN(COMMAND(". ./script"));
         script_write(cases[i][0]);
+        (void)signal(SIGCHLD, SIG_IGN);
         refused(login, (struct peer){0}, cases[i][1]);
         login_free(login);
     }
@@ -345,6 +382,26 @@ static void a_failed_command_is_named(void **state)
     struct login *login = LOGIN(COMMAND("tail -f /dev/null"));
     (void)greet(login, (struct peer){.timeout_ms = 300}, ERROR_REQUEST_TIMED_OUT, "");
     login_free(login);
+}
+
+static void a_silent_endpoint_is_left_with_the_connection(void **state)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t size = sizeof address;
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    char url[100];
+    (void)state;
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(listen(listener, 1), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &size), 0);
+    (void)snprintf(url, sizeof url, "sasl.oauthbearer.token.endpoint.url=http://127.0.0.1:%u/",
+                   ntohs(address.sin_port));
+    struct login *login =
+        LOGIN(SASL, "sasl.mechanism=OAUTHBEARER", url, "sasl.oauthbearer.client.id=a",
+              "sasl.oauthbearer.client.secret=hush");
+    (void)greet(login, (struct peer){.endpoint = listener}, ERROR_NETWORK, "endpoint.url");
+    login_free(login);
+    (void)close(listener);
 }
 
 /* ---- certificates ---- */
@@ -371,7 +428,8 @@ static void renewed_certificates_are_used(void **state)
     assert_int_equal(tls_context_new(&settings, &peer.tls, NULL), ERROR_NONE);
     (void)snprintf(trusted, sizeof trusted, "ssl.ca.location=%s", paths[0]);
     (void)snprintf(own, sizeof own, "ssl.keystore.location=%s", paths[2]);
-    struct login *login = LOGIN("security.protocol=SSL", trusted, own);
+    struct login *login = LOGIN("security.protocol=SSL", trusted, own,
+                                "ssl.cipher.suites=TLS_UNHEARD_OF,TLS_AES_128_GCM_SHA256");
     seen = admitted(login, peer);
     assert_string_equal(seen.user, "User:CN=ann");
     assert_int_equal(truncate(paths[2], 10), 0);
@@ -405,6 +463,7 @@ int main(void)
         cmocka_unit_test(a_token_is_kept_until_it_is_refused_and_replaced),
         cmocka_unit_test(a_token_is_renewed_without_a_refusal),
         cmocka_unit_test(a_failed_command_is_named),
+        cmocka_unit_test(a_silent_endpoint_is_left_with_the_connection),
         cmocka_unit_test(renewed_certificates_are_used),
     };
     char directory[] = "/tmp/topicfs-login-XXXXXX";
