@@ -155,7 +155,7 @@ static void lane_answered(struct call *call)
     const struct fetch_response *response = call->response;
     enum error error = response == NULL ? call->error : error_from_kafka(response->error_code);
     if (!poller->watches->is_stopped) {
-        bool has_news = error == ERROR_NONE && response_take(poller, response);
+        bool has_news = response != NULL && error == ERROR_NONE && response_take(poller, response);
         bool has_waited = poller_now_ms(poller) - lane->sent_ms >= lane->body.max_wait_ms / 2;
         poller_pause(poller, has_news || (error == ERROR_NONE && has_waited),
                      response == NULL ? 0 : response->throttle_time_ms);

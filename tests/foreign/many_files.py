@@ -7,6 +7,7 @@ import resource
 import select
 import sys
 import threading
+from collections.abc import Callable
 
 FILES = 1000
 VIEWS = ["big/0", "big/.json/0", "big/.raw/0", "packed/0", "packed/.kv/0@7:9000"]
@@ -15,13 +16,13 @@ patience = float(os.environ.get("PATIENCE", "1"))
 failures = 0
 
 
-def check(words, holds):
+def check(words: str, holds: bool) -> None:
     global failures
     failures += not holds
     print(f"{'ok' if holds else 'not ok'} - {os.path.basename(mount)}: {words}", flush=True)
 
 
-def connections():
+def connections() -> int:
     sockets = set()
     for name in os.listdir(f"/proc/{pid}/fd"):
         try:
@@ -33,24 +34,24 @@ def connections():
     return sum(f"socket:[{row[9]}]" in sockets and int(row[2].split(":")[1], 16) == port for row in rows)
 
 
-def check_cost(words):
+def check_cost(words: str) -> None:
     with open(f"/proc/{pid}/status") as status:
         peak = next(int(line.split()[1]) for line in status if line.startswith("VmHWM")) // 1024
     count = connections()
     check(f"{words}: {peak} MiB at the most, {count} connections", peak <= limit_mib and 1 <= count <= 8)
 
 
-def in_threads(work, items):
-    results = [None] * len(items)
+def read_in_threads(files: list[int], size: int) -> Callable[[], list[bytes]]:
+    results = [b""] * len(files)
 
-    def one(index):
-        results[index] = work(items[index])
+    def one(index: int) -> None:
+        results[index] = os.read(files[index], size)
 
-    threads = [threading.Thread(target=one, args=(index,), daemon=True) for index in range(len(items))]
+    threads = [threading.Thread(target=one, args=(index,), daemon=True) for index in range(len(files))]
     for thread in threads:
         thread.start()
 
-    def join():
+    def join() -> list[bytes]:
         for thread in threads:
             thread.join(30 * patience)
             if thread.is_alive():
@@ -60,23 +61,23 @@ def in_threads(work, items):
     return join
 
 
-def append_to_all(line):
+def append_to_all(line: bytes) -> None:
     for partition in range(100):
         with open(f"{node}/wide/{partition}", "ab") as file:
             file.write(b"%s %d\n" % (line, partition))
 
 
-def rest_of(file):
+def rest_of(file: int) -> bytes:
     return b"".join(iter(lambda: os.read(file, 100000), b""))
 
 
-def read_a_little():
-    with open(f"{node}/big/0", "rb") as file:
-        text = file.read()
+def read_a_little() -> None:
+    with open(f"{node}/big/0", "rb") as whole:
+        text = whole.read()
     views = {name: os.open(f"{mount}/{name}", os.O_RDONLY) for name in VIEWS}
     view_heads = {name: os.read(file, 1234) for name, file in views.items()}
     files = [os.open(f"{mount}/big/0", os.O_RDONLY) for _ in range(FILES)]
-    heads = in_threads(lambda file: os.read(file, 1234), files)()
+    heads = read_in_threads(files, 1234)()
     check("1,000 files read their first bytes at once", heads == [text[:1234]] * FILES)
     check_cost("they stay open")
     # The first ones have had to give their batches back, in the middle of a record.
@@ -88,9 +89,9 @@ def read_a_little():
         os.close(file)
 
 
-def follow():
+def follow() -> None:
     files = [os.open(f"{mount}/wide/.follow/{index % 100}", os.O_RDONLY) for index in range(FILES)]
-    join = in_threads(lambda file: os.read(file, 100), files)
+    join = read_in_threads(files, 100)
     append_to_all(b"first")
     check("1,000 followers get their record", join() == [b"first %d\n" % (index % 100) for index in range(FILES)])
     poller = select.poll()
@@ -106,7 +107,7 @@ def follow():
             pass
     check("none is ready without a record", poller.poll(0) == [])
     append_to_all(b"second")
-    lines = {}
+    lines: dict[int, bytes] = {}
     while len(lines) < FILES and (ready := poller.poll(30000 * patience)):
         for file, _ in ready:
             lines[file] = os.read(file, 100)
