@@ -182,6 +182,26 @@ static void a_client_gets_what_its_rights_allow(void **state)
     ann_reads(f, id, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
+static void a_client_names_1024_partitions_at_most(void **state)
+{
+    static struct text_stat_request_partition partitions[1025];
+    struct broker_fixture *f = *state;
+    struct text_stat_request_topic topic = {.topic_id = fixture_topic(f, "orders", 1)->id,
+                                            .partitions = partitions};
+    for (topic.partitions_count = 1024; topic.partitions_count <= 1025; topic.partitions_count++) {
+        struct exchange exchange;
+        struct text_stat_request *body = exchange_begin(f, &exchange, API_TEXT_STAT, 0);
+        bool fits = topic.partitions_count == 1024;
+        as_ann(&exchange);
+        body->topics = &topic;
+        body->topics_count = 1;
+        const struct text_stat_response *answer = exchange_run(f, &exchange);
+        assert_kafka_error(answer->error_code, fits ? ERROR_NONE : ERROR_INVALID_REQUEST);
+        assert_int_equal(answer->topics_count, fits);
+        exchange_done(&exchange);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -189,6 +209,7 @@ int main(void)
         WITH_BROKER(places_are_found),
         WITH_BROKER(a_sync_is_waited_for),
         WITH_BROKER(a_client_gets_what_its_rights_allow),
+        WITH_BROKER(a_client_names_1024_partitions_at_most),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,7 +11,8 @@ enum { PLACE_OFFSET, PLACE_BEFORE_END, PLACE_TIME, PLACE_COMMITTED };
 
 enum {
     SYNC_WAIT_MS_MAX = 600000,
-    CLIENT_PLACES_MAX = 3, /* A mount sends its anchor, and the two ends of a range. */
+    CLIENT_PLACES_MAX = 3,        /* A mount sends its anchor, and the two ends of a range. */
+    CLIENT_PARTITIONS_MAX = 1024, /* A mount sends 512. Each place costs memory and a search. */
 };
 
 /* Waits for the partition of a request with Sync. */
@@ -221,15 +222,20 @@ static bool answer_partition(struct request *request, const struct uuid *topic_i
     return error != ERROR_NONE || !body->with_replicas || fill_replicas(request, partition, answer);
 }
 
-/* For each partition of the request, in its order: text_end.counted_from. NULL: out of memory. */
-static int64_t *first_ends(struct request *request)
+static size_t partitions_count(const struct text_stat_request *body)
 {
-    const struct text_stat_request *body = request->body;
-    if (request->handler_state != NULL)
-        return request->handler_state;
     size_t count = 0;
     for (uint32_t i = 0; i < body->topics_count; i++)
         count += body->topics[i].partitions_count;
+    return count;
+}
+
+/* For each partition of the request, in its order: text_end.counted_from. NULL: out of memory. */
+static int64_t *first_ends(struct request *request)
+{
+    if (request->handler_state != NULL)
+        return request->handler_state;
+    size_t count = partitions_count(request->body);
     int64_t *ends = arena_allocate_array(&request->arena, count, sizeof *ends);
     for (size_t i = 0; ends != NULL && i < count; i++)
         ends[i] = INT64_MAX;
@@ -390,10 +396,15 @@ static bool history_answer(struct request *request)
 void handle_text_stat(struct request *request)
 {
     const struct text_stat_request *body = request->body;
-    if (request_response(request) == NULL || !history_answer(request))
+    struct text_stat_response *response = request_response(request);
+    if (response == NULL || !history_answer(request)) {
         request_fail(request);
-    else if (body->sync)
+    } else if (text_is_for_client(request) && partitions_count(body) > CLIENT_PARTITIONS_MAX) {
+        response->error_code = error_to_kafka(ERROR_INVALID_REQUEST);
+        request_complete(request);
+    } else if (body->sync) {
         sync_start(request);
-    else
+    } else {
         stat_answer(request);
+    }
 }
