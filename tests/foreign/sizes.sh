@@ -58,6 +58,10 @@ exec 3<&-
 python3 -c 'import shutil, sys; [shutil.copyfile(f"{sys.argv[1]}/{name}", f"{sys.argv[2]}/copy{name}") for name in ("0", ".all")]' "$any/live" "$TEST_DIR"
 check_equal 'and after fstat has said 0' "$(seq 100; seq 100)" "$(cat "$TEST_DIR"/copy{0,.all})"
 
+# lseek(2) returns that size too.
+check_equal 'tails that start together all find the end' 48 \
+    "$(for _ in 1 2 3 4 5 6; do for _ in 1 2 3 4 5 6 7 8; do tail -n 1 "$any/live/0" & done; wait; done | grep -cx 100)"
+
 followers=()
 follow() { # NAME OPTION FILE
     tail -n 2 -s 0.05 "$2" "$3" > "$TEST_DIR/tail.$1" 2>&1 &

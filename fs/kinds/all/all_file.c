@@ -28,6 +28,15 @@ static struct all_inode *all_inode_of(const struct inode *inode)
 
 /* ---- names ---- */
 
+/* Another thread may be about to open it: see records/foreign_file.h. tree/own_inode.h does the
+ * same for files that can be written. */
+static bool is_reserved(const struct node_op *op, const struct inode *inode)
+{
+    pid_t before = records_of(inode)->looked_up_by;
+    return op->op.tree->broker->foreign != NULL && inode->class->is_selection && before != 0 &&
+           op->op.fuse != NULL && before != request_thread(op->op.tree, op->op.fuse);
+}
+
 bool all_lookup(struct node_op *op, const char *name, const struct inode_class *whole,
                 const struct inode_class *selection)
 {
@@ -44,7 +53,7 @@ bool all_lookup(struct node_op *op, const char *name, const struct inode_class *
                             .name = slice_of(op->name)};
     struct inode *inode = inode_get(&tree->inodes, &key);
     /* The size must not shrink for a reader, so others get a new inode with the present size. */
-    if (inode != NULL && partition_file_is_read(tree, inode)) {
+    if (inode != NULL && (partition_file_is_read(tree, inode) || is_reserved(op, inode))) {
         struct inode *fresh = inode_renew(&tree->inodes, inode);
         inode_unref(&tree->inodes, inode, 1);
         inode = fresh;
@@ -53,6 +62,8 @@ bool all_lookup(struct node_op *op, const char *name, const struct inode_class *
         all_inode_of(inode)->counted_range = NULL;
         records_of(inode)->counted_size = 0;
     }
+    if (inode != NULL && op->op.fuse != NULL)
+        records_of(inode)->looked_up_by = request_thread(tree, op->op.fuse);
     node_op_found(op, inode);
     return true;
 }

@@ -75,6 +75,8 @@ static struct inode *successor_of(struct tree *tree, struct inode *inode)
     records->keeps_number = old->keeps_number;
     records->modified_ms = old->modified_ms;
     records->text_end_seen = old->text_end_seen;
+    if (old->pins == 0 && !inode->class->is_selection)
+        marks_inherit(fresh, inode);
     inode_unref(&tree->inodes, inode, 1);
     return fresh;
 }
@@ -83,15 +85,17 @@ void foreign_file_found(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     struct inode *inode = op->found;
-    if (!inode->class->follows && partition_file_is_read(tree, inode))
+    pid_t thread = op->op.fuse == NULL ? 0 : request_thread(tree, op->op.fuse);
+    pid_t before = records_of(inode)->looked_up_by; /* That thread may be about to open it. */
+    if (!inode->class->follows &&
+        ((before != 0 && before != thread) || partition_file_is_read(tree, inode)))
         inode = successor_of(tree, inode);
     if (inode == NULL) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
     }
     op->found = inode->class->is_selection ? inode : partition_file_renew(tree, inode);
-    records_of(op->found)->looked_up_by =
-        op->op.fuse == NULL ? 0 : request_thread(tree, op->op.fuse);
+    records_of(op->found)->looked_up_by = thread;
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
     if (!op->found->class->follows)
         op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
@@ -213,16 +217,25 @@ void foreign_file_close(struct tree *tree, struct open_file *file)
     struct inode_key key = {inode->class, inode->parent,     &inode->topic_id,
                             inode->index, inode_name(inode), NULL};
     struct inode *named = inode_get(&tree->inodes, &key);
-    if (named != NULL && !partition_file_is_read(tree, named))
+    /* The name returns to this inode if the kernel has forgotten all later ones. */
+    if (named != NULL && named != inode && !partition_file_is_read(tree, named))
         marks_inherit(named, inode);
     inode_unref(&tree->inodes, named, 1);
 }
 
 /* ---- stat(2) ---- */
 
+static void stat_fill(struct node_op *op)
+{
+    struct inode_records *records = records_of(op->op.inode);
+    if (records->looked_up_by == op->thread)
+        records->looked_up_by = 0;
+    guard_stat(op->op.tree, op->op.caller, op->op.inode, &op->found_stat);
+}
+
 static void stat_end(struct node_op *op, enum error error)
 {
-    guard_stat(op->op.tree, op->op.caller, op->op.inode, &op->found_stat);
+    stat_fill(op);
     node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
 }
 
@@ -293,7 +306,7 @@ static void hidden_counted(struct file_count *count)
     const struct inode *sizing = sizing_inode(op, &is_followed);
     enum error error =
         count->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : count->error;
-    guard_stat(op->op.tree, op->op.caller, op->op.inode, &op->found_stat);
+    stat_fill(op);
     if (sizing != NULL && (error == ERROR_NONE || is_followed)) {
         stat_set_size(&op->found_stat, end_of(sizing).size);
         records_of(op->op.inode)->counted_size = end_of(sizing).size;
@@ -325,10 +338,7 @@ static void hidden_looked(struct node_op *op)
 /* stdio asks for the size of a file that it only appends to, and has no use for it. */
 static bool is_for_appender(struct node_op *op)
 {
-    struct inode_records *records = records_of(op->op.inode);
-    bool is_by_name = op->thread != 0 && records->looked_up_by == op->thread;
-    if (is_by_name)
-        records->looked_up_by = 0;
+    bool is_by_name = op->thread != 0 && records_of(op->op.inode)->looked_up_by == op->thread;
     if (op->file != NULL)
         return !op->file->keeps_positions;
     return !is_by_name && is_appender(op->op.tree, op->op.inode, op->thread);

@@ -3,8 +3,8 @@
  *
  * A look-up waits for no broker, because it may be that of `echo >>`. It states VIEW_SIZE_UNKNOWN.
  * The kernel has one size for an inode, at which sendfile(2) stops and which lseek(2) returns. So a
- * reader has its inode to itself: the next look-up gives the name another one, with the same
- * number.
+ * reader has its inode to itself: from its look-up on, any other look-up gives the name another
+ * one, with the same number.
  *
  *   look-up --> stat(2), open(2): the leader is asked, and position 0 is the start of now
  *                        '-- a reader has it open: the positions are pinned until it is closed
