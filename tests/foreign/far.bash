@@ -10,6 +10,7 @@
 
 needs python3 jq vde_switch wirefilter
 : "${LINK_MS:=5}"
+export SAMPLES_PER_CALL=${SAMPLES_PER_CALL:-1}
 far=9 far_pid='' killed=''
 
 is_part() {

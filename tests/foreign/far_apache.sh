@@ -11,6 +11,7 @@ suite_dir=$source_root/tests/clients
 . "$suite_dir/java/prepare.sh"
 
 : "${BROKERS:=1}"
+export FAR_IS_KAFKA=1
 export RESTARTS=${RESTARTS:-1} # A JVM takes long to start.
 prepare_java
 cluster_open "$BROKERS"

@@ -7,6 +7,7 @@ limit_seconds=600
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/far.bash"
 
+export RESTARTS=${RESTARTS:-2}
 needs openssl
 cluster_open 3
 brokers=(1 2 3) far_bootstrap=$cluster_net.1:9094,$cluster_net.2:9094,$cluster_net.3:9094

@@ -11,6 +11,7 @@ from .results import Stuck
 class FarMount(Node):
     def __init__(self, mount: str, directory: str) -> None:
         self.way, self.mount, self.caller, self.has_rules = "far", mount, 0, False
+        self.is_kafka = "FAR_IS_KAFKA" in os.environ
         self.orders = open(f"{directory}/orders", "w", buffering=1)
         self.answers = open(f"{directory}/answers")
 
@@ -24,6 +25,7 @@ class FarMount(Node):
 
     def end(self, number: signal.Signals) -> None:
         """SIGTERM is for the mount, and SIGKILL for a broker."""
+        self.brokers_killed += number == signal.SIGKILL
         self.order({signal.SIGTERM: "far_stop", signal.SIGKILL: "far_kill"}[number])
 
     def create_topics(self, names: list[str], leader: int) -> None:

@@ -37,6 +37,9 @@ def string(text: str) -> bytes:
 
 
 class Node:
+    is_kafka = False  # These two are for far.py.
+    brokers_killed = 0
+
     def __init__(self, way: str, program: str, directory: str, ports: list[int]) -> None:
         self.way, self.program, self.directory = way, program, pathlib.Path(directory)
         self.port, self.login_port, self.far_port = ports

@@ -5,8 +5,8 @@ import dataclasses
 import os
 
 from .node import Node
-from .samples import (Reader, Sample, Steps, Writer, are_queues, counts, holds, holds_in_any_order, logs_in, matches,
-                      shows_last)
+from .samples import (Reader, Sample, Steps, Writer, are_queues, counts, counts_in_queue, holds, holds_in_any_order,
+                      logs_in, matches, shows_last)
 
 # ---- the exceptions, in the words of fs/topicfs-files.7.md ----
 
@@ -20,10 +20,14 @@ AT_MOST_ONCE = "At most once: a record counts as done before it is given"
 QUEUE_ORDER = "Records are given and done in any order"
 DELETED_ALL = "its files can be read and copied, except those that merge its partitions"
 OLD_KERNEL = "With a kernel before 6.9 what was being answered when the program ended fails"
+DONE_TWICE = "The node takes its readers' records again, unless another reader is first. Then the job is done twice"
 EXCEPTIONS = [APPENDERS, FOLLOWER, UNSEEN_CLOSE, UNSEEN_SIGNAL, PASSWORD, TRANSACTION, AT_MOST_ONCE, DELETED_ALL,
-              QUEUE_ORDER, OLD_KERNEL]
+              QUEUE_ORDER, OLD_KERNEL, DONE_TWICE]
 
-FAR_EXCEPTIONS: list[str] = []
+# ---- and of topicfs-mount.1.md ----
+
+TRAILING_START = "may trail by the last acknowledgement"
+FAR_EXCEPTIONS = [TRAILING_START]
 
 # ---- what the recipes share ----
 
@@ -127,7 +131,7 @@ RECIPES: dict[str, list[Sample]] = {
         Writer(".groups/$P/$P/next", ("line", "write ack\n"), ("open both",), GROUP, truth=counts(OFFSET),
                needs_leader=False, before_stop=("open both", "line", "write ack\n"), ends_at_signal=FOLLOWER),
         worker("next"), worker("next.json", polls=True), worker("take", AT_MOST_ONCE),
-        Writer(".groups/$P/$P/next", ("line", "write ack\n"), ("open both",), QUEUE, truth=counts(OFFSET),
+        Writer(".groups/$P/$P/next", ("line", "write ack\n"), ("open both",), QUEUE, truth=counts_in_queue(OFFSET),
                needs_leader=False, before_stop=("open both", "line", "write ack\n"), ends_at_signal=FOLLOWER),
         worker("next", group_type="share"), worker("next.json", polls=True, group_type="share"),
         worker("take", AT_MOST_ONCE, group_type="share"),
@@ -137,7 +141,7 @@ RECIPES: dict[str, list[Sample]] = {
                needs_leader=False, ends_at_signal=FOLLOWER),
         Writer(".groups/$P/$P/ack", ("claim", *replace("$I")), (CLAIM,), GROUP, truth=counts(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
-        Writer(".groups/$P/$P/ack", ("claim", "write ack $I\n"), (CLAIM, *APPEND), QUEUE, truth=counts(OFFSET),
+        Writer(".groups/$P/$P/ack", ("claim", "write ack $I\n"), (CLAIM, *APPEND), QUEUE, truth=counts_in_queue(OFFSET),
                needs_leader=False, ends_at_signal=FOLLOWER),
     ],
     "transaction": [

@@ -53,6 +53,14 @@ def counts(path: str, first: int = 0) -> Truth:
     return lambda node, place, done: (first + len(done), int(contents(node, path, place)))
 
 
+def counts_in_queue(path: str) -> Truth:
+    """See TRAILING_START and DONE_TWICE in recipes.py."""
+    def truth(node: Node, place: str, done: list[int]) -> tuple[object, object]:
+        found = int(contents(node, path, place))
+        return len(done), len(done) if 0 <= len(done) - found <= node.is_kafka + node.brokers_killed else found
+    return truth
+
+
 def matches(path: str, pattern: str, has_items: bool = True) -> Truth:
     """The lines of the file, or the names in the directory, that match are the items; or none match."""
     def truth(node: Node, place: str, done: list[int]) -> tuple[object, object]:
