@@ -198,7 +198,10 @@ def run_round(node: Node, streams: list[Stream], followers: list[Follower], runn
     for stream in streams:
         stream.begin_round()
     if ending is not None:
-        give_up_on_those_behind(items)
+        if node.way == "far":  # All requests queue on a few connections, so an item that needs many takes long.
+            require("most writers write", lambda: ["they do not"] * (len(busy(items)) > len(streams) // 3))
+        else:
+            give_up_on_those_behind(items)
         node.end(ending)
         running.value = False  # The item under way is the last, so that no later value hides its result.
         node.start()
