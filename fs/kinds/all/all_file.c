@@ -28,13 +28,12 @@ static struct all_inode *all_inode_of(const struct inode *inode)
 
 /* ---- names ---- */
 
-/* Another thread may be about to open it: see records/foreign_file.h. tree/own_inode.h does the
- * same for files that can be written. */
+/* Another thread may be about to open it: see records/foreign_file.h. */
 static bool is_reserved(const struct node_op *op, const struct inode *inode)
 {
     pid_t before = records_of(inode)->looked_up_by;
-    return op->op.tree->broker->foreign != NULL && inode->class->is_selection && before != 0 &&
-           op->op.fuse != NULL && before != request_thread(op->op.tree, op->op.fuse);
+    return op->op.tree->broker->foreign != NULL && before != 0 && op->op.fuse != NULL &&
+           before != request_thread(op->op.tree, op->op.fuse);
 }
 
 bool all_lookup(struct node_op *op, const char *name, const struct inode_class *whole,
@@ -62,8 +61,6 @@ bool all_lookup(struct node_op *op, const char *name, const struct inode_class *
         all_inode_of(inode)->counted_range = NULL;
         records_of(inode)->counted_size = 0;
     }
-    if (inode != NULL && op->op.fuse != NULL)
-        records_of(inode)->looked_up_by = request_thread(tree, op->op.fuse);
     node_op_found(op, inode);
     return true;
 }
@@ -227,6 +224,8 @@ static bool all_must_wait(struct tree *tree, struct inode *inode)
 
 static void found_end(struct node_op *op)
 {
+    if (op->op.fuse != NULL)
+        records_of(op->found)->looked_up_by = request_thread(op->op.tree, op->op.fuse);
     guard_stat(op->op.tree, op->op.caller, op->found, &op->found_stat);
     if (!op->found->class->follows)
         op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
@@ -285,6 +284,7 @@ static void all_open(struct node_op *op, struct inode *inode)
     struct open_file *file = appender_open(op, inode);
     if (file == NULL)
         return;
+    records_of(inode)->looked_up_by = 0;
     if (op->flags & O_TRUNC) {
         node_op_fail(op, ERROR_NOT_PERMITTED, "append only: write with >>");
         return;
