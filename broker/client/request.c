@@ -281,7 +281,7 @@ static void call_send(struct client_request *request, int64_t limit_ms)
     call_start(broker->executor, &attempt->call);
 }
 
-/* Nobody tells a client that a broker which hangs has lost its role, so the client has to ask. */
+/* A client is not told that a broker which hangs has lost its role, so it has to ask. */
 static void call_is_slow(struct timer *timer)
 {
     struct client_request *request = container_of(timer, struct client_request, attempt.timer);

@@ -14,9 +14,10 @@
 enum {
     PAUSE_FIRST_MS = 5,
     PAUSE_MAX_MS = 250,
-    /* So long is waited for signs that may never come: a leader, or a value as it was written. */
+    /* The wait for signs that may never come: a leader, or a value as it was written. */
     SIGN_WAIT_MS = 3000,
     CREATE_WITH_DEFAULTS = 4,
+    DELETE_WITH_IDS = 6,
     OPERATION_DELETE = 1,
 };
 
@@ -154,8 +155,10 @@ static void body_send(struct change *change,
 /* True: the exchange has ended so that the client sends the request again. */
 static bool is_repeated(struct exchange *exchange, enum error error)
 {
-    if (error == ERROR_NOT_CONTROLLER)
+    if (error == ERROR_NOT_CONTROLLER) {
+        exchange->cluster->needs_controller = true;
         error = ERROR_LEADER_NOT_AVAILABLE; /* It was not carried out. */
+    }
     if (error != ERROR_MALFORMED && !error_is_retriable(error))
         return false;
     exchange_end(exchange, error);
@@ -232,22 +235,50 @@ static bool is_gone(struct change *change)
     return !topic_may_linger(change->exchange->cluster, change->name) || !waits_for_signs(change);
 }
 
+/* The topic that the client means has left the catalog, so its name may be another's by now. */
+static bool is_replaced(const struct change *change)
+{
+    const struct delete_topics_request *body = &change->body.delete;
+    return body->topics_count == 1 && catalog_topic_find_id(change->exchange->broker->catalog,
+                                                            &body->topics->topic_id) == NULL;
+}
+
+static void delete_refuse(struct change *change)
+{
+    struct exchange *exchange = change->exchange;
+    struct delete_topics_response *response = exchange_answer(exchange, NULL);
+    if (response == NULL || (response->responses = arena_allocate(
+                                 &exchange->asked->arena, sizeof *response->responses)) == NULL) {
+        exchange_end(exchange, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    response->responses_count = 1;
+    response->responses->name = change->name;
+    response->responses->error_code = error_to_kafka(ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    exchange_end(exchange, ERROR_NONE);
+}
+
 static void delete_answered(struct exchange *exchange, struct call *sent)
 {
     const struct delete_topics_response *response = sent->response;
     struct change *change = exchange->state;
-    const struct delete_topics_response_deletable_topic_result *result = response->responses;
+    struct delete_topics_response_deletable_topic_result *result = response->responses;
     if (is_repeated(exchange, ERROR_OF_ONE(response->responses_count, result)))
         return;
+    if (error_from_kafka(result->error_code) == ERROR_UNKNOWN_TOPIC_ID)
+        result->error_code = error_to_kafka(ERROR_UNKNOWN_TOPIC_OR_PARTITION);
     enum error error = error_from_kafka(result->error_code);
     if (error != ERROR_NONE && error != ERROR_UNKNOWN_TOPIC_OR_PARTITION) {
         exchange_pass(exchange, sent);
         return;
     }
-    topic_note_deleted(exchange->cluster, change->name);
+    if (!is_replaced(change))
+        topic_note_deleted(exchange->cluster, change->name);
     topic_await(change, sent, is_gone);
 }
 
+/* The client names the topic, and may add its id in `topics`. The id is preferred, because a
+ * request that is late or repeated must not delete a new topic of that name. */
 static void delete_start(struct exchange *exchange)
 {
     const struct delete_topics_request *asked = exchange->asked->body;
@@ -257,7 +288,13 @@ static void delete_start(struct exchange *exchange)
         return;
     change->body.delete = *asked;
     change->body.delete.timeout_ms = broker_timeout_ms(exchange, asked->timeout_ms);
-    body_send(change, delete_answered);
+    if (is_replaced(change))
+        delete_refuse(change);
+    else if (asked->topics_count == 1 && exchange_has_topic_ids(exchange) &&
+             exchange_version(exchange, API_DELETE_TOPICS, DELETE_WITH_IDS) == DELETE_WITH_IDS)
+        exchange_send(exchange, API_DELETE_TOPICS, DELETE_WITH_IDS, &change->body, delete_answered);
+    else
+        body_send(change, delete_answered);
 }
 
 static bool is_answered(struct change *change)

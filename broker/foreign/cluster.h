@@ -134,6 +134,7 @@ struct foreign_cluster {
     uint64_t node_round;
     uint64_t salt; /* Spreads mounts over the brokers. */
     int32_t controller_id;
+    bool needs_controller; /* A broker has answered NOT_CONTROLLER, as those with ZooKeeper do. */
     bool has_identity;
     uint64_t identity; /* A hash of the cluster's id, which may be any text. */
 
@@ -196,6 +197,7 @@ struct node_choice {
     uint64_t required;  /* A view that is taken if it answers. */
     uint64_t avoided;   /* A view that is taken only if all others have trouble. */
     bool allows_bootstrap;
+    bool needs_bootstrap;
 };
 
 /* The node that is most likely to answer; NULL: none is known. */
@@ -290,7 +292,7 @@ void coordinators_clear(struct foreign_cluster *cluster);
 
 /* ---- settings.c ---- */
 
-/* `refreshing` may be NULL: nobody waits. */
+/* `refreshing` is NULL if no caller waits. */
 enum error settings_ask(struct foreign_cluster *cluster, enum catalog_resource resource,
                         struct slice name, struct foreign_refreshing *refreshing);
 int64_t settings_described_ms(struct foreign_cluster *cluster, enum catalog_resource resource,

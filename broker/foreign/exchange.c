@@ -7,6 +7,7 @@
 
 enum {
     EXCHANGE_ARENA_BYTES_MAX = 256 << 20,
+    METADATA_ARENA_BYTES_MAX = 256 << 20, /* For two million partitions of three replicas. */
     LINK_GRACE_MS = 100,
     METADATA_WITH_TOPIC_IDS = 10,
 };
@@ -190,6 +191,8 @@ void exchange_send(struct exchange *exchange, enum api_key key, int16_t version,
     node_call_init(running->node, &sent->call, exchange->cluster->options.link, key,
                    exchange->asked->channel, left_ms > 0 ? left_ms : 1);
     ASSERT(api_supports(sent->call.api, version));
+    if (key == API_METADATA)
+        arena_init(&sent->call.arena, METADATA_ARENA_BYTES_MAX);
     sent->call.version = version;
     sent->call.lane = exchange->lane;
     sent->call.body = body;
@@ -243,12 +246,14 @@ static const struct translation *translation_find(enum api_key key)
     return NULL;
 }
 
-/* With KRaft every broker forwards such requests, so a controller that is away is passed over. */
+/* With KRaft every broker forwards such requests, and the controller that Metadata names is a
+ * random broker, which may hang by now. */
 static struct foreign_node *node_for(struct foreign_cluster *cluster, const struct call *call,
                                      const struct translation *translation)
 {
-    struct foreign_node *controller =
-        translation->goes_to_controller ? node_find(cluster, cluster->controller_id) : NULL;
+    struct foreign_node *controller = translation->goes_to_controller && cluster->needs_controller
+                                          ? node_find(cluster, cluster->controller_id)
+                                          : NULL;
     if (controller != NULL && !node_is_silent(controller) &&
         (!node_is_troubled(controller) || cluster_now_ms(cluster) - controller->failed_ms > 1000))
         return controller;

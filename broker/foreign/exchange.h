@@ -31,7 +31,7 @@ struct translation {
     /* Once for each started exchange, however it ends: stops the translation's own waits. May be
      * NULL. */
     void (*ended)(struct exchange *exchange);
-    bool goes_to_controller; /* In place of the broker that the client chose. */
+    bool goes_to_controller; /* Unless the brokers forward it. */
 };
 
 /* Each table ends with TRANSLATIONS_END. A call without a row ends with UNSUPPORTED_VERSION. */

@@ -15,7 +15,8 @@ enum {
     PATIENCE_MAX_MS = 60000,
     PATIENCE_FOR_ALL_MS = 3000, /* Added for a list of all topics. */
     STREAK_OF_ONE_BROKER = 4,
-    VERSION_WITH_EPOCHS = 9, /* Kafka's own client does not trust the epochs of older ones. */
+    FAILURES_FOR_BOOTSTRAP = 3, /* Each third of the failing requests in a row goes to one. */
+    VERSION_WITH_EPOCHS = 9,    /* Kafka's own client does not trust the epochs of older ones. */
 };
 
 static struct foreign_refreshing *refreshing_of(struct list *link)
@@ -167,12 +168,14 @@ static enum error answer_take(struct foreign_cluster *cluster, struct foreign_no
 static void succeeded(struct foreign_metadata *metadata, int64_t took_ms)
 {
     metadata->failures = 0;
+    /* `took_ms` has no bound, because the machine may have been suspended. */
+    int64_t needed_ms = took_ms < PATIENCE_MAX_MS / 2 ? 2 * took_ms : PATIENCE_MAX_MS;
     if (metadata->lists_all || metadata->patience_ms == PATIENCE_MIN_MS)
-        metadata->patience_ms = 2 * took_ms < PATIENCE_MIN_MS ? PATIENCE_MIN_MS : 2 * took_ms;
-    else if (2 * took_ms < metadata->patience_ms / 2)
-        metadata->patience_ms = metadata->patience_ms / 2 < PATIENCE_MIN_MS
-                                    ? PATIENCE_MIN_MS
-                                    : metadata->patience_ms / 2;
+        metadata->patience_ms = needed_ms;
+    else if (needed_ms < metadata->patience_ms / 2)
+        metadata->patience_ms /= 2;
+    if (metadata->patience_ms < PATIENCE_MIN_MS)
+        metadata->patience_ms = PATIENCE_MIN_MS;
     list_for_each_safe(link, &metadata->served)
     {
         struct foreign_refreshing *refreshing = refreshing_of(link);
@@ -287,11 +290,15 @@ static void body_fill(struct foreign_metadata *metadata)
 }
 
 /* One broker is asked as long as it answers, because its answers do not go back in time. Another is
- * asked for a second opinion, and when routes stay doubtful: the first may be cut off. */
+ * asked for a second opinion, and when routes stay doubtful: the first may be cut off. Bootstrap
+ * addresses get turns in between, since all brokers may have moved and each takes seconds to fail.
+ */
 static struct node_choice choice_make(struct foreign_cluster *cluster)
 {
     struct foreign_metadata *metadata = &cluster->metadata;
     struct node_choice choice = {.preferred = cluster->informant, .allows_bootstrap = true};
+    choice.needs_bootstrap =
+        metadata->failures % FAILURES_FOR_BOOTSTRAP == FAILURES_FOR_BOOTSTRAP - 1;
     struct list *topics = list_empty(&metadata->urgent) ? &metadata->wanted : &metadata->urgent;
     const struct foreign_topic *first = list_empty(topics) ? NULL : wanted_of(topics->next);
     if (first != NULL && first->strikes > 0) {

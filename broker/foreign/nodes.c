@@ -337,7 +337,7 @@ struct foreign_node *node_choose(struct foreign_cluster *cluster, struct node_ch
 {
     struct foreign_node *best = NULL;
     for (struct foreign_node *node = cluster->nodes; node != NULL; node = node->hh.next)
-        if (is_listed(node) && is_better(node, best, &choice))
+        if (!choice.needs_bootstrap && is_listed(node) && is_better(node, best, &choice))
             best = node;
     for (uint32_t i = 0; choice.allows_bootstrap && i < cluster->options.bootstrap_count; i++) {
         struct foreign_node *node = &cluster->bootstrap[i];

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks a broker for its versions, and after a lost connection also for its cluster's id. */
+/* Asks a broker for its versions, and for its cluster's id if its address may have changed hands.
+ */
 #include "foreign/cluster.h"
 
 #include "base/assertion.h"
@@ -10,6 +11,7 @@ enum {
     SLOT_TEXT_READ = FOREIGN_VERSION_SLOTS - 1,
     FIRST_WITH_FEATURES = 3,
     METADATA_WITH_CLUSTER_ID = 2,
+    ADDRESS_FRESH_MS = 1000, /* An address that the cluster has just named is its own. */
 };
 
 /* -1: this client never sends it. */
@@ -170,11 +172,12 @@ static void versions_answered(struct call *call)
         asking_end(node, error);
         return;
     }
-    bool is_again = node->was_asked;
+    int64_t named_ago_ms = cluster_now_ms(node->cluster) - node->cluster->metadata.brokers_ms;
+    bool is_trusted = !node->was_asked && named_ago_ms < ADDRESS_FRESH_MS;
     node->was_asked = true;
     versions_take(node, response);
     features_take(node->cluster, response);
-    if (!is_again || !identity_send(node, call->channel))
+    if (is_trusted || !identity_send(node, call->channel))
         asking_end(node, ERROR_NONE);
 }
 

@@ -225,6 +225,22 @@ static void topic_removed(struct node_op *op)
         node_op_done(op, ERROR_NONE);
 }
 
+/* A foreign cluster's catalog may be old, so the id says which topic is meant. False: no memory. */
+static bool topic_id_add(struct node_op *op, struct delete_topics_request *body)
+{
+    const struct broker *broker = op->op.tree->broker;
+    const struct catalog_topic *topic =
+        catalog_topic_find(broker->catalog, slice_of(op->topic_name));
+    if (broker->foreign == NULL || topic == NULL)
+        return true;
+    body->topics = arena_allocate(&op->request.arena, sizeof *body->topics);
+    if (body->topics == NULL)
+        return false;
+    *body->topics = (struct delete_topics_request_delete_topic_state){.topic_id = topic->id};
+    body->topics_count = 1;
+    return true;
+}
+
 void topic_delete(struct node_op *op)
 {
     if (!node_op_request(op, API_DELETE_TOPICS, DELETE_TOPICS_VERSION))
@@ -232,7 +248,7 @@ void topic_delete(struct node_op *op)
     struct delete_topics_request *body = op->request.body;
     body->topic_names = arena_allocate_array(&op->request.arena, 1, sizeof body->topic_names[0]);
     struct slice copy = arena_copy(&op->request.arena, slice_of(op->topic_name));
-    if (body->topic_names == NULL || slice_is_null(copy)) {
+    if (body->topic_names == NULL || slice_is_null(copy) || !topic_id_add(op, body)) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
     }

@@ -55,9 +55,10 @@ static void refresh_failed(struct op_refresh *wait, enum error error)
     if (error == ERROR_INVALID_REQUEST && wait->refresh.subject == FOREIGN_GROUP_CONFIG)
         error = ERROR_UNSUPPORTED_VERSION; /* Kafka before 4.0 has no such type of resource. */
     if (error == ERROR_TOO_LARGE && wait->refresh.subject == FOREIGN_TOPICS) {
-        node_op_fail(op, error,
-                     "the list of topics is damaged, or has more than about 150,000 partitions: "
-                     "topics can still be reached by name");
+        node_op_fail(
+            op, error,
+            "the list of topics is damaged, or has more than about two million partitions: "
+            "topics can still be reached by name");
         return;
     }
     if (error != ERROR_TOPIC_AUTHORIZATION_FAILED && error != ERROR_GROUP_AUTHORIZATION_FAILED) {

@@ -355,6 +355,8 @@ enum error link_answered(struct link *link, struct buffer *buffer, struct slice 
     }
     struct reader reader;
     reader_init(&reader, frame);
+    if (call->api->key == API_METADATA) /* It may list a whole cluster. The arena bounds it. */
+        reader.elements_left = UINT32_MAX;
     void *response = NULL;
     enum error error = frame_response_decode(&reader, call->api, call->version, &correlation_id);
     if (error == ERROR_NONE) {

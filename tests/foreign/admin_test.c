@@ -59,6 +59,12 @@ static enum error erase(struct cluster_fixture *f)
 {
     struct slice name = slice_of("orders");
     struct delete_topics_request body = {.topic_names = &name, .topic_names_count = 1};
+    struct delete_topics_request_delete_topic_state meant = {0};
+    if (shown(f) != NULL) {
+        meant.topic_id = shown(f)->id;
+        body.topics = &meant;
+        body.topics_count = 1;
+    }
     return run(f, API_DELETE_TOPICS, 5, &body);
 }
 
@@ -194,6 +200,56 @@ static void a_lost_answer_is_no_refusal(void **state)
     assert_int_equal(f->requests[API_CREATE_TOPICS] + f->requests[API_DELETE_TOPICS], 4);
 }
 
+static enum error remaking_serve(struct cluster_fixture *f, struct fake_broker *broker,
+                                 struct call *call, const void *request, void *response)
+{
+    (void)broker, (void)request, (void)response;
+    if ((int)call->api->key == f->lost_answer_key)
+        (void)fake_topic_add(f, "orders", 2);
+    return ERROR_NONE;
+}
+
+static void a_repeated_deletion_spares_a_new_topic_of_that_name(void **state)
+{
+    struct cluster_fixture *f = *state;
+    assert_ok(cluster_fixture_start(f));
+    assert_ok(create(f));
+    f->serve = remaking_serve;
+    f->lost_answer_key = API_DELETE_TOPICS;
+    assert_ok(erase(f));
+    assert_int_equal(f->requests[API_DELETE_TOPICS], 2);
+    assert_non_null(shown(f));
+    assert_int_equal(shown(f)->partition_count, 2);
+}
+
+/* Until the deletion only the bootstrap address was contacted, and the topics have no ids. */
+static void a_deletion_spares_another_cluster_at_the_same_address(void **state)
+{
+    struct cluster_fixture *f = *state;
+    assert_ok(cluster_fixture_open(f, KAFKA_2_1));
+    (void)cluster_fixture_topic(f, "orders", 1);
+    simulated_executor_run_for(f->executor, 60000);
+    for (size_t i = 0; i < FAKE_BROKERS; i++) {
+        f->brokers[i].cluster_id = "second";
+        fake_broker_disconnect(f, &f->brokers[i]);
+    }
+    assert_int_equal(erase(f), ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(f->requests[API_DELETE_TOPICS], 0);
+}
+
+static void a_random_controller_that_hangs_holds_up_no_change(void **state)
+{
+    struct cluster_fixture *f = *state;
+    assert_ok(cluster_fixture_start(f));
+    struct client_route route;
+    assert_ok(
+        client_target_find(f->broker, &(struct client_target){.kind = CLIENT_TO_ANY_NODE}, &route));
+    f->controller_id = route.node_id == 2 ? 3 : 2;
+    assert_ok(cluster_fixture_refresh(f, FOREIGN_BROKERS, NULL));
+    f->brokers[f->controller_id - 1].hangs = true;
+    assert_ok(create(f));
+}
+
 static enum error odd_serve(struct cluster_fixture *f, struct fake_broker *broker,
                             struct call *call, const void *request, void *response)
 {
@@ -272,6 +328,9 @@ int main(void)
         CLUSTER_TEST(a_deleted_topic_does_not_come_back_from_a_lagging_broker),
         CLUSTER_TEST(a_topic_comes_back_from_the_trash_at_once),
         CLUSTER_TEST(a_lost_answer_is_no_refusal),
+        CLUSTER_TEST(a_repeated_deletion_spares_a_new_topic_of_that_name),
+        CLUSTER_TEST(a_deletion_spares_another_cluster_at_the_same_address),
+        CLUSTER_TEST(a_random_controller_that_hangs_holds_up_no_change),
         CLUSTER_TEST(settings_belong_to_one_topic),
         CLUSTER_TEST(every_allocation_may_fail),
     };

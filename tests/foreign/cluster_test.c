@@ -333,6 +333,20 @@ static void another_cluster_at_the_same_address_gets_no_request_of_the_first(voi
     assert_ok(send_to(f, client_to_leader(shown(f, "orders")->id, 0)).error);
 }
 
+static void the_bootstrap_address_is_asked_before_all_old_addresses_have_failed(void **state)
+{
+    struct cluster_fixture *f = *state;
+    assert_ok(cluster_fixture_start(f));
+    fake_broker_disconnect(f, &f->brokers[0]);
+    for (int32_t id = 1; id <= FAKE_BROKERS; id++)
+        assert_ok(send_to(f, client_to_node(id)).error);
+    for (size_t i = 0; i < FAKE_BROKERS; i++)
+        f->brokers[i].port += 100;
+    int64_t start_ms = now_ms(f);
+    assert_ok(cluster_fixture_refresh(f, FOREIGN_BROKERS, NULL));
+    assert_true(now_ms(f) - start_ms < 25 + 50 + 100); /* The pauses after three failures. */
+}
+
 static void coordinators_are_remembered_doubted_and_refused(void **state)
 {
     struct cluster_fixture *f = *state;
@@ -569,6 +583,7 @@ int main(void)
         CLUSTER_TEST(a_broker_that_is_cut_off_is_not_the_only_one_asked),
         CLUSTER_TEST(the_mount_outlives_an_hour_without_brokers_and_new_addresses),
         CLUSTER_TEST(another_cluster_at_the_same_address_gets_no_request_of_the_first),
+        CLUSTER_TEST(the_bootstrap_address_is_asked_before_all_old_addresses_have_failed),
         CLUSTER_TEST(a_producer_id_holds_for_one_cluster),
         CLUSTER_TEST(coordinators_are_remembered_doubted_and_refused),
         CLUSTER_TEST(a_lagging_broker_takes_nothing_back),

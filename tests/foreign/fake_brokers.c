@@ -223,10 +223,18 @@ static void create_serve(const struct serving *s, const struct create_topics_req
 static void delete_serve(const struct serving *s, const struct delete_topics_request *request,
                          struct delete_topics_response *response)
 {
-    struct fake_topic *topic = fake_topic_find(&s->f->truth, request->topic_names[0]);
-    ONE(response->responses)->name = request->topic_names[0];
-    response->responses->error_code =
-        controller_code(s, topic == NULL ? ERROR_UNKNOWN_TOPIC_OR_PARTITION : ERROR_NONE);
+    bool by_id = request->topics_count > 0;
+    struct slice name = by_id ? request->topics->name : request->topic_names[0];
+    struct fake_topic *topic = by_id ? NULL : fake_topic_find(&s->f->truth, name);
+    assert_true(by_id == slice_is_null(name)); /* Kafka refuses a name beside an id. */
+    for (size_t i = 0; by_id && i < FAKE_TOPICS; i++) {
+        struct fake_topic *one = &s->f->truth.topics[i];
+        if (one->name[0] != '\0' && uuid_equals(&one->id, &request->topics->topic_id))
+            topic = one;
+    }
+    enum error absence = by_id ? ERROR_UNKNOWN_TOPIC_ID : ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    ONE(response->responses)->name = name;
+    response->responses->error_code = controller_code(s, topic == NULL ? absence : ERROR_NONE);
     if (topic != NULL && response->responses->error_code == 0)
         topic->name[0] = '\0';
 }

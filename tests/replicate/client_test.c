@@ -8,6 +8,7 @@
 #include "replicate/peer/state.h"
 #include "wire/api_api_versions.h"
 #include "wire/api_heartbeat.h"
+#include "wire/api_metadata.h"
 #include "wire/frame.h"
 
 #include <arpa/inet.h>
@@ -496,6 +497,31 @@ static void an_old_brokers_refusal_of_api_versions_is_read(void **state)
     end_await(descriptor);
 }
 
+static void metadata_may_have_more_elements_than_a_request(void **state)
+{
+    (void)state;
+    enum { TOPICS_AT = 16, PARTITIONS_AT = 25, REPLICAS_AT = 39 }; /* The counts in version 1. */
+    static uint8_t bytes[REPLICAS_AT + 4 + 4 * READER_ELEMENTS_MAX + 4];
+    struct world world;
+    struct asked asked = {0};
+    world_start(&world, 0, 0);
+    call_init(&asked.call, peers_caller(world.asker.peers), api_find(API_METADATA), BROKER_ID,
+              CALL_CONTROL, WAIT_MS);
+    asked.call.version = 1;
+    asked.call.body = &(struct metadata_request){0};
+    asked_begin(&world.asker, &asked);
+    int descriptor = connection_accept(&world);
+    store_be32(bytes, sizeof bytes - 4);
+    store_be32(bytes + 4, request_read(descriptor, -1));
+    store_be32(bytes + TOPICS_AT, 1);
+    store_be32(bytes + PARTITIONS_AT, 1);
+    store_be32(bytes + REPLICAS_AT, READER_ELEMENTS_MAX);
+    assert_int_equal(send(descriptor, bytes, sizeof bytes, MSG_NOSIGNAL), sizeof bytes);
+    assert_int_equal(asked_wait(&asked), ERROR_NONE);
+    world_stop(&world);
+    end_await(descriptor);
+}
+
 /* The broker never answers: the call ends for lack of memory, or by its time. */
 static void refused_memory_ends_a_call_and_nothing_else(void **state)
 {
@@ -531,6 +557,7 @@ int main(void)
         cmocka_unit_test(a_broker_that_moves_is_followed),
         cmocka_unit_test(another_protocol_is_named),
         cmocka_unit_test(an_old_brokers_refusal_of_api_versions_is_read),
+        cmocka_unit_test(metadata_may_have_more_elements_than_a_request),
         cmocka_unit_test(refused_memory_ends_a_call_and_nothing_else),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -55,7 +55,7 @@ static void event_raise(struct life *life, unsigned event)
     (void)pthread_mutex_unlock(&life->lock);
 }
 
-/* Returns those of the wanted events that were raised; 0 after the timeout. */
+/* Returns the wanted events that were raised; 0 after the timeout. */
 static unsigned event_wait(struct life *life, unsigned wanted, int64_t timeout_ms)
 {
     struct timespec until;
