@@ -25,8 +25,8 @@ struct client_halves {
 /* Whether smaller batches may be accepted after this answer to that batch. */
 bool client_halves_may_help(const struct batch_header *refused, enum error error);
 
-/* Replaces the refused batch by its halves. It is (*halves)->part, or the whole batch if *halves is
- * NULL. After an error (OUT_OF_MEMORY) *halves can only be freed. */
+/* Replaces the refused batch by its halves. That batch is (*halves)->part, or the whole batch if
+ * *halves is NULL. After an error (OUT_OF_MEMORY) *halves can only be freed. */
 enum error client_halves_split(struct client_halves **halves, const struct batch_header *refused);
 
 /* Drops the part, which is stored. NOT_FOUND: it was the last one. OUT_OF_MEMORY. */

@@ -32,7 +32,7 @@ struct producer_queue {
     struct list waiting; /* Both lists are in the order of client_producer_send. */
     struct list in_flight;
     uint32_t batch_count;  /* Batches whose `done` has not returned. */
-    uint32_t failed_count; /* Those of them that have failed. */
+    uint32_t failed_count; /* The failed ones among them. */
     uint64_t next_order;
     int32_t leader_epoch;        /* The epoch of the batches in flight. */
     struct client_sequence next; /* Without a producer id, the next batch begins an epoch. */

@@ -343,7 +343,11 @@ static enum error offset_send(struct client_transaction *transaction)
 static enum error commit_error(struct client_request *request)
 {
     const struct end_txn_response *response = request->response;
-    return error_from_kafka(response->error_code);
+    enum error error = error_from_kafka(response->error_code);
+    /* Kafka also answers so when it has logged the commit and then begun to load that log again. */
+    if (error == ERROR_COORDINATOR_LOAD_IN_PROGRESS && request->broker->foreign != NULL)
+        transaction_of(request)->is_in_doubt = true;
+    return error;
 }
 
 static void replicas_await(struct client_transaction *transaction);

@@ -81,7 +81,7 @@ struct client_transaction {
 
     /* The implementation's own. */
     struct transaction_batch batch;
-    struct client_halves *halves; /* Of the batch; may be NULL. */
+    struct client_halves *halves; /* NULL unless the batch is sent in parts. */
     struct transaction_offset offset;
     bool is_before_kip_890;
     struct text added_group; /* The last one that was added to this transaction. */

@@ -112,6 +112,9 @@ static struct slice reason_of(const struct producing *producing, struct arena *a
     case ERROR_INVALID_TIMESTAMP:
         return slice_of("the broker refuses a timestamp as too far from its own clock: check this "
                         "machine's clock, and the topic's message.timestamp settings");
+    case ERROR_UNKNOWN_PRODUCER_ID:
+    case ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER:
+        return slice_of("the leader has forgotten the mount's producer, or lacks an earlier batch");
     case ERROR_UNSUPPORTED_FOR_MESSAGE_FORMAT:
         return slice_of("the topic's message.format.version is below 0.11, which writing needs");
     case ERROR_UNSUPPORTED_COMPRESSION_TYPE:

@@ -105,6 +105,47 @@ static void a_topic_is_checked_after_other_uses(void **state)
     scene_end(s);
 }
 
+static void writers_learn_of_new_partitions(void **state)
+{
+    for (int kind = 0; kind < 2; kind++) {
+        struct scene *s = scene_begin(state, KAFKA_2_8, kind == 0 ? "orders/.all" : ".tx");
+        fake_topic_find(&s->f->truth, slice_of("orders"))->partition_count = 2;
+        simulated_executor_run_for(s->f->executor, 60000);
+        assert_int_equal(put(s, RECORD), 0);
+        assert_int_equal(kernel_append(&s->kernel, "orders/0", "b\n"), 0);
+        simulated_executor_run_for(s->f->executor, 1000);
+        assert_int_equal(
+            catalog_topic_find(s->f->broker->catalog, slice_of("orders"))->partition_count, 2);
+        scene_end(s);
+    }
+}
+
+/* The kernel answers such a write(2) with the size of its first piece, and no error. */
+static void the_rest_of_a_large_write_is_not_stored_again(void **state)
+{
+    struct text piece = {0};
+    for (int i = 0; i < 16; i++)
+        text_add(&piece, "{\"topic\":\"orders\",\"payload\":\"%65504d\"}\n", i);
+    assert_int_equal(piece.size, 1 << 20);
+    for (int kind = 0; kind < 2; kind++) {
+        const char *rest = kind == 0 ? "a\n" : RECORD "commit\n";
+        struct scene *s = scene_begin(state, KAFKA_2_8, kind == 0 ? "orders/0" : ".tx");
+        assert_int_equal(put(s, piece.bytes), 0);
+        script(s, ANSWER_LOST, refusal(ERROR_UNKNOWN_PRODUCER_ID));
+        int error = put(s, rest);
+        assert_int_not_equal(error, 0);
+        assert_said(s, "forgotten the mount's producer");
+        size_t stored = s->log.size;
+        assert_int_equal(put(s, rest), error);
+        assert_said(s, kind == 0 ? "may be stored" : "aborted");
+        assert_int_equal(s->log.size, stored);
+        assert_int_equal(put(s, rest), 0);
+        assert_int_equal(s->log.size, stored + 2);
+        scene_end(s);
+    }
+    text_done(&piece);
+}
+
 static void passing_errors_store_each_line_once(void **state)
 {
     const struct line lines[] = {
@@ -373,6 +414,10 @@ static void a_failed_transaction_is_aborted(void **state)
     script(s, ANSWER_LOST, refusal(ERROR_DUPLICATE_SEQUENCE_NUMBER));
     assert_int_equal(put(s, RECORD RECORD), 0);
     assert_text(&s->log, "a\na\n");
+    s->end_error = ERROR_COORDINATOR_LOAD_IN_PROGRESS;
+    assert_int_equal(put(s, "commit\n"), ETIMEDOUT);
+    assert_said(s, "may be stored");
+    assert_int_equal(put(s, RECORD), 0);
     s->end_error = ERROR_REQUEST_TIMED_OUT;
     assert_int_equal(put(s, "commit\n"), ETIMEDOUT);
     assert_said(s, "may be stored");
@@ -460,6 +505,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CLUSTER_TEST(echo_is_one_request_in_every_release),
         CLUSTER_TEST(a_topic_is_checked_after_other_uses),
+        CLUSTER_TEST(writers_learn_of_new_partitions),
+        CLUSTER_TEST(the_rest_of_a_large_write_is_not_stored_again),
         CLUSTER_TEST(passing_errors_store_each_line_once),
         CLUSTER_TEST(a_leader_forgets_the_producer),
         CLUSTER_TEST(failures_name_their_cause_and_later_lines_go_on),

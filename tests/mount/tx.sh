@@ -75,5 +75,21 @@ for number in range(5000):
     print("{\"topic\":\"orders\",\"payload\":\"%d\"}" % number)
 print("commit")' > .tx
 check_equal 'a large one is whole' "$(seq 0 4999 | md5sum)" "$(tail -n 5000 orders/0 | md5sum)"
+
+# The kernel cuts this write behind the 16th line, and hides the failure of the second piece.
+check 'the rest of a failed write is not committed by itself' python3 -c '
+import mmap, os
+text = (b"{\"topic\":\"orders\",\"payload\":\"%65504d\"}\n" % 0) * 16 + b"{\"topic\":\"late\",\"payload\":\"half\"}\ncommit\n"
+pages = mmap.mmap(-1, len(text))
+pages.write(text)
+tx = os.open(".tx", os.O_WRONLY)
+assert os.write(tx, pages) == 1 << 20
+os.mkdir("late")
+try:
+    os.write(tx, text[1 << 20:])
+except FileNotFoundError:
+    assert open("late/0").read() == ""
+else:
+    raise SystemExit("half of it is committed")'
 cd / && stop_node
 finish

@@ -6,6 +6,8 @@
 #include "base/crc32c.h"
 #include "fs/kinds/records/line_record.h"
 
+#include <stdio.h>
+
 /* ---- a line whose rest was refused; under the `writing` lock ---- */
 
 static struct line_rest rest_of(const struct open_file *file, struct slice bytes)
@@ -50,6 +52,7 @@ static void write_accept(struct append_op *op)
     struct appender *appender = appender_of(op->file);
     lines_done(&op->previous);
     appender->refused = (struct line_rest){0};
+    appender->follows_piece = append_may_be_cut(op->accepted);
     atomic_store(&appender->written_to, op->position + op->accepted);
     atomic_fetch_add_explicit(&appender->line_count, op->line_count, memory_order_relaxed);
     appender_save(op->op.tree, op->file, op->id, op->accepted);
@@ -74,6 +77,9 @@ static void write_finish(struct append_op *op, const struct append_outcome *outc
     if (error == ERROR_NONE) {
         write_accept(op);
     } else {
+        if (appender->follows_piece && outcome->has_stored)
+            appender->hidden_error = error;
+        appender->follows_piece = false;
         lines_done(&op->previous);
         rest_refuse(appender, op->rest);
         appender_save_failure(op->op.tree, op->file, op->id, error);
@@ -89,6 +95,21 @@ static bool write_reply(struct op *op)
     if (op->error != ERROR_NONE)
         return op_reply_status(op);
     return reply_written(op->tree, op->fuse, container_of(op, struct append_op, op)->accepted);
+}
+
+/* When a later piece of a write(2) fails, the kernel returns the count of the earlier ones, and the
+ * writer repeats the rest. So that write gets the error. Under the `writing` lock. */
+static enum error write_build(struct append_op *op)
+{
+    struct appender *appender = appender_of(op->file);
+    enum error error = appender->hidden_error;
+    if (error == ERROR_NONE)
+        return append_build(op);
+    appender->hidden_error = ERROR_NONE;
+    (void)snprintf(op->reason, sizeof op->reason,
+                   "the write before this one failed, and its records may be stored: read the "
+                   "topic before you write again");
+    return error;
 }
 
 /* False: the topic's settings have changed, and the batches have to be built again. Inside the
@@ -130,7 +151,7 @@ static void rebuild_run(struct work *work)
     struct append_op *op = container_of(work, struct append_op, work);
     struct appender *appender = appender_of(op->file);
     (void)pthread_mutex_lock(&appender->writing);
-    op->build_error = append_build(op);
+    op->build_error = write_build(op);
     (void)pthread_mutex_unlock(&appender->writing);
 }
 
@@ -218,7 +239,7 @@ static void write_run(struct append_op *op, pid_t thread)
     do {
         (void)pthread_mutex_lock(&appender->writing);
         appender->cut_writer = append_may_be_cut(op->bytes.size) ? thread : 0;
-        error = append_build(op);
+        error = write_build(op);
         bool has_no_record = error == ERROR_NONE && op->batches == NULL;
         if (has_no_record)
             write_accept(op);

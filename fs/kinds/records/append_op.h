@@ -26,6 +26,7 @@ struct append_outcome {
     /* With an error, these bytes of the request are stored and the rest is certainly not. 0 if the
      * stored records are no such prefix. */
     size_t prefix_bytes;
+    bool has_stored;           /* With an error: some records are stored, or may be. */
     char reason[REASON_BYTES]; /* Set with an error: the cause, and which records are stored. */
 };
 

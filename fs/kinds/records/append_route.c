@@ -42,7 +42,7 @@ void append_route(struct append_op *op, size_t size, pid_t thread)
     op->route = (struct kept_route){.partition = inode->index < 0 ? 0 : inode->index};
     if (topic == NULL) /* The producer refuses the batches of a deleted topic. */
         return;
-    topic_check_soon(tree, topic); /* A file that stays open gets new partitions too. */
+    topic_check_now(tree, topic);
     (void)pthread_mutex_lock(&appender->writing);
     bool is_blob = inode_is_blob(inode);
     bool is_same_write = !is_blob && thread != 0 && appender->cut_writer == thread;

@@ -94,6 +94,7 @@ static void failure_describe(struct append_op *op, const struct tally *tally,
     (void)snprintf(outcome->reason, sizeof outcome->reason, "%s%.*s; %s", place, (int)CAUSE_BYTES,
                    cause != NULL ? cause : error_text(error), fate);
     outcome->error = error;
+    outcome->has_stored = tally->stored + tally->in_doubt > 0;
     outcome->prefix_bytes = tally->is_prefix ? tally->prefix_bytes : 0;
 }
 
@@ -178,8 +179,7 @@ void append_send(struct append_op *op)
     int64_t deadline_ms = op->deadline_ms != 0 ? op->deadline_ms
                                                : executor_monotonic_ms(tree_executor(tree)) +
                                                      tree->options.write_timeout_ms;
-    /* The answer does not tell a writer of the whole topic of new partitions. */
-    if (op->batches != NULL && op->op.inode->index >= 0)
+    if (op->batches != NULL)
         topic_check_drop(tree, &op->topic_id);
     if (op->route.partition_count > 0 && op->batches != NULL)
         kept_route(tree->kept, op->id, &op->route);

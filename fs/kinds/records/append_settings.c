@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a topic wants of the batches that are appended to it. */
+/* A topic's rules for the batches that are appended to it. */
 #include "fs/kinds/records/append.h"
 
 #include "fs/kinds/records/foreign_settings.h"

@@ -298,6 +298,7 @@ void appender_resume(struct tree *tree, struct open_file *file)
         lines->refusing = ERROR_MESSAGE_TOO_LARGE;
     appender->refused = (struct line_rest){was.refused_size, was.refused_checksum};
     appender->cut_writer = was.cut_writer;
+    appender->follows_piece = append_may_be_cut(was.accepted);
     appender->restored_to = was.restored_to;
     appender->blob.begin = was.blob_begin;
     appender->failed_request = was.failed_request;

@@ -56,7 +56,9 @@ struct appender {
     /* The thread whose write(2) left the line begun; 0 unless the kernel may have cut that write in
      * pieces and this was not its last. For blobs the last thread that wrote. */
     pid_t cut_writer;
-    uint32_t kept_turn; /* How much of the line begun is in the hand-over store. */
+    bool follows_piece;      /* The next write may belong to the same write(2) as the last. */
+    enum error hidden_error; /* The kernel may have turned this failure into a short count. */
+    uint32_t kept_turn;      /* How much of the line begun is in the hand-over store. */
     size_t kept_size;
     uint64_t failed_request; /* The last call that failed, in case a restart loses its answer. */
     enum error failure;

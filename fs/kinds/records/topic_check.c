@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One question waits at a time; the next has it asked at once. */
+/* One check waits at a time. It starts at once when another topic needs one. */
 #include "fs/kinds/records/topic_check.h"
 
 #include "fs/kinds/records/kinds_state.h"
@@ -8,13 +8,18 @@
 
 enum { TOPIC_AGE_MS = 10000, DELAY_MS = 200 };
 
+void topic_check_now(struct tree *tree, const struct catalog_topic *topic)
+{
+    tree_refresh_soon(tree, FOREIGN_TOPIC, slice_of(topic->name), TOPIC_AGE_MS);
+}
+
 static void check_ask(struct timer *timer)
 {
     struct topic_check *check = container_of(timer, struct topic_check, timer);
     const struct catalog_topic *topic =
         catalog_topic_find_id(check->tree->broker->catalog, &check->topic_id);
     if (topic != NULL)
-        tree_refresh_soon(check->tree, FOREIGN_TOPIC, slice_of(topic->name), TOPIC_AGE_MS);
+        topic_check_now(check->tree, topic);
 }
 
 void topic_check_soon(struct tree *tree, const struct catalog_topic *topic)

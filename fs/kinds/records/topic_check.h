@@ -16,6 +16,10 @@ struct topic_check {
 /* Does nothing on a node, or if the cluster has described the topic lately. */
 void topic_check_soon(struct tree *tree, const struct catalog_topic *topic);
 
+/* Asks without the wait, for a writer that chooses partitions: no answer to an append names new
+ * ones. */
+void topic_check_now(struct tree *tree, const struct catalog_topic *topic);
+
 /* Drops the question, if it is about that topic. NULL: about any. */
 void topic_check_drop(struct tree *tree, const struct uuid *topic_id);
 

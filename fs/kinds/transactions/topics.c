@@ -2,6 +2,7 @@
 /* Finds the topics that the lines of a write name. The catalog of a foreign cluster may lack a new
  * topic or partition: the write is then cut again after a refresh. */
 #include "fs/kinds/records/foreign_settings.h"
+#include "fs/kinds/records/topic_check.h"
 #include "fs/kinds/transactions/tx_state.h"
 #include "handle/broker.h"
 
@@ -44,8 +45,10 @@ static bool topic_find(struct step_topics *topics, struct slice name, struct ste
         const struct catalog_topic *topic = catalog_topic_find(tree->broker->catalog, name);
         bool is_there =
             topic != NULL && !topic->internal && guard_sees_topic(tree, finder->caller, topic);
-        if (is_there)
+        if (is_there) {
             finder->last = step_topic_of(tree, topic);
+            topic_check_now(tree, topic);
+        }
         monitor_leave(tree->monitor);
         if (!is_there)
             return false;

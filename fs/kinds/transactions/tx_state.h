@@ -63,8 +63,9 @@ struct write_op {
     struct tx *tx;
     struct steps steps;
     struct tx_result result;
-    bool is_repeated; /* The previous program carried it out: its result is tx->last. */
-    struct text copy; /* These three are for cutting it again. */
+    bool is_repeated;   /* The previous program carried it out: its result is tx->last. */
+    bool follows_piece; /* It may belong to the same write(2) as the write before it. */
+    struct text copy;   /* These three are for cutting it again. */
     struct foreign_refresh refresh;
     struct work work;
 };

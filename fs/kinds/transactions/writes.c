@@ -2,6 +2,7 @@
 /* The writes of one open `.tx`, in their order: their steps, what a failure means, the end. */
 #include "base/memory.h"
 #include "client/member.h"
+#include "fs/kinds/records/append.h"
 #include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/transactions/tx_state.h"
 #include "fs/kinds/work/worker.h"
@@ -80,8 +81,11 @@ static void fail(struct tx *tx, enum error error, const char *reason)
 {
     struct write_op *write = first_write(tx);
     bool is_in_doubt = tx->last.outcome == KEPT_TX_COMMITTING && tx->producer.is_in_doubt;
-    tx->broken = write->steps.ends ? ERROR_NONE : error;
-    tx->broken_reason = "the transaction was aborted for an earlier reason";
+    /* The kernel turns the failure of a later piece into a short count. The writer then repeats
+     * that piece, which must not be committed as a transaction of its own. */
+    tx->broken = write->steps.ends && !write->follows_piece ? ERROR_NONE : error;
+    tx->broken_reason =
+        is_in_doubt ? TX_DOUBT_REASON : "the transaction was aborted for an earlier reason";
     tx->has_late_line = tx->has_late_line && write->op.fuse != NULL;
     atomic_store(&tx->drops_line, true);
     result_note(tx, is_in_doubt ? KEPT_TX_IN_DOUBT : KEPT_TX_FAILED);
@@ -249,6 +253,7 @@ static void first_step_start(struct tx *tx)
         repeat(tx);
         return;
     }
+    write->follows_piece = tx->last.outcome == KEPT_TX_DONE && append_may_be_cut(tx->last.accepted);
     tx->is_cutting_again = steps->error == ERROR_PENDING && write_op_cut_again(write);
     if (tx->is_cutting_again)
         return;
