@@ -32,6 +32,7 @@ struct change {
     /* Topics. */
     struct foreign_refresh refresh;
     bool (*is_shown)(struct change *change);
+    void (*repeat)(struct change *change); /* Runs in place of another look. May be NULL. */
     uint32_t partition_count;
     union {
         struct create_topics_request create;
@@ -111,7 +112,7 @@ static void topic_refreshed(struct foreign_refresh *refresh, enum error error)
     if (is_refused || change->is_shown(change))
         exchange_pass(change->exchange, change->answer);
     else
-        look_later(change, topic_look);
+        look_later(change, change->repeat != NULL ? change->repeat : topic_look);
 }
 
 static void topic_look(struct change *change)
@@ -186,6 +187,26 @@ static bool may_have_partitions(struct change *change)
     return has_partitions(change) || !waits_for_signs(change);
 }
 
+static void create_answered(struct exchange *exchange, struct call *sent);
+
+static void create_send(struct change *change)
+{
+    body_send(change, create_answered);
+}
+
+/* With ZooKeeper a deleted topic also keeps its name for a while after it has left Metadata. So
+ * the request is repeated while the name is taken and no topic is shown. */
+static void name_await(struct change *change, struct call *answer)
+{
+    if (change->repeat == NULL)
+        change->signs_until_ms =
+            cluster_now_ms(change->exchange->cluster) + exchange_time_left_ms(change->exchange) / 2;
+    change->repeat = create_send;
+    change->answer = answer;
+    change->is_shown = may_have_partitions;
+    topic_look(change);
+}
+
 static void create_answered(struct exchange *exchange, struct call *sent)
 {
     const struct create_topics_response *response = sent->response;
@@ -201,9 +222,13 @@ static void create_answered(struct exchange *exchange, struct call *sent)
     } else if (change->body.create.validate_only ||
                (error != ERROR_NONE && error != ERROR_TOPIC_ALREADY_EXISTS)) {
         exchange_pass(exchange, sent);
+    } else if (error == ERROR_TOPIC_ALREADY_EXISTS) {
+        topic_note_created(exchange->cluster, change->name, &result->topic_id);
+        name_await(change, sent);
     } else {
         topic_note_created(exchange->cluster, change->name, &result->topic_id);
-        topic_await(change, sent, error == ERROR_NONE ? has_partitions : may_have_partitions);
+        change->repeat = NULL;
+        topic_await(change, sent, has_partitions);
     }
 }
 
@@ -227,7 +252,7 @@ static void create_start(struct exchange *exchange)
         if (change->topic.replication_factor < 0)
             change->topic.replication_factor = (int16_t)(brokers < 3 ? brokers : 3);
     }
-    body_send(change, create_answered);
+    create_send(change);
 }
 
 static bool is_gone(struct change *change)

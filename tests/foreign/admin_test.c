@@ -172,6 +172,21 @@ static void a_deleted_topic_does_not_come_back_from_a_lagging_broker(void **stat
     }
 }
 
+/* As with ZooKeeper, where Metadata lacks a deleted topic before its name is free. */
+static void a_name_that_is_still_taken_is_waited_for(void **state)
+{
+    struct cluster_fixture *f = *state;
+    assert_ok(cluster_fixture_open(f, KAFKA_2_1));
+    assert_ok(create(f));
+    assert_ok(erase(f));
+    f->name_refusals = 8;
+    assert_ok(create(f));
+    assert_non_null(shown(f));
+    assert_ok(erase(f));
+    f->name_refusals = UINT32_MAX;
+    assert_int_equal(create(f), ERROR_TOPIC_ALREADY_EXISTS);
+}
+
 static void a_topic_comes_back_from_the_trash_at_once(void **state)
 {
     struct cluster_fixture *f = *state;
@@ -326,6 +341,7 @@ int main(void)
         CLUSTER_TEST(changes_are_shown_when_they_are_answered),
         CLUSTER_TEST(kafka_0_11_makes_and_deletes_topics_and_no_more),
         CLUSTER_TEST(a_deleted_topic_does_not_come_back_from_a_lagging_broker),
+        CLUSTER_TEST(a_name_that_is_still_taken_is_waited_for),
         CLUSTER_TEST(a_topic_comes_back_from_the_trash_at_once),
         CLUSTER_TEST(a_lost_answer_is_no_refusal),
         CLUSTER_TEST(a_repeated_deletion_spares_a_new_topic_of_that_name),

@@ -52,7 +52,8 @@ struct cluster_fixture {
 
     struct fake_broker brokers[FAKE_BROKERS];
     struct fake_view truth;
-    uint32_t bulk_topics; /* A list of all topics has so many more. */
+    uint32_t bulk_topics;   /* A list of all topics has so many more. */
+    uint32_t name_refusals; /* So many CreateTopics find the name of a deleted topic taken. */
     int32_t controller_id, coordinator_id;
     enum error coordinator_error;
     int16_t transaction_version; /* The finalized feature. */

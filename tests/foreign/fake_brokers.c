@@ -212,6 +212,10 @@ static void create_serve(const struct serving *s, const struct create_topics_req
     enum error error = fake_topic_find(&s->f->truth, asked->name) ? ERROR_TOPIC_ALREADY_EXISTS
                        : lacks_counts && s->call->version < 4     ? ERROR_INVALID_PARTITIONS
                                                                   : ERROR_NONE;
+    if (s->f->name_refusals > 0) {
+        s->f->name_refusals--;
+        error = ERROR_TOPIC_ALREADY_EXISTS;
+    }
     ONE(response->topics)->name = asked->name;
     response->topics->error_code = controller_code(s, error);
     if (response->topics->error_code == 0)
