@@ -131,8 +131,12 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     monitor_leave(tree->monitor);
     if (must_wait) {
         struct node_op *op = stat_op_new(request, inode, info, NULL);
-        if (op != NULL)
-            node_op_run(op, NEED_SEE, stat_start);
+        if (op == NULL)
+            return;
+        /* A size of 0 misleads some programs, which are known by their names. */
+        if (tree->broker->foreign != NULL && !tree->options.counts_sizes)
+            (void)writer_describe(op->thread, fuse_req_ctx(request)->uid, op->program);
+        node_op_run(op, NEED_SEE, stat_start);
     } else if (!alive || !is_seen) {
         (void)fuse_reply_err(request, alive ? ENOENT : ESTALE);
     } else {

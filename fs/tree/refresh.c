@@ -68,8 +68,8 @@ static void refresh_failed(struct op_refresh *wait, enum error error)
     /* Kafka refuses alike whether the topic exists or not. With EACCES no mkdir would follow, to
      * which the user may have the right. */
     node_op_fail(op, is_lookup && is_topic ? ERROR_NOT_FOUND : error,
-                 "the mount's user lacks the right %s on the %s %.*s",
-                 is_topic ? "Describe" : "DescribeConfigs",
+                 "the mount's user lacks %s on the %s %.*s",
+                 is_topic ? "DESCRIBE" : "DESCRIBE_CONFIGS",
                  error == ERROR_TOPIC_AUTHORIZATION_FAILED ? "topic" : "group",
                  SLICE_PRINT(wait->refresh.name));
 }

@@ -7,6 +7,7 @@
 #include "fs/kinds/all/all_stream.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/counted.h"
+#include "fs/kinds/records/foreign_file.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/schema_fetch.h"
 
@@ -60,6 +61,7 @@ bool all_lookup(struct node_op *op, const char *name, const struct inode_class *
         memory_free(all_inode_of(inode)->counted_range);
         all_inode_of(inode)->counted_range = NULL;
         records_of(inode)->counted_size = 0;
+        records_of(inode)->asks = (struct size_asks){0};
     }
     node_op_found(op, inode);
     return true;
@@ -204,6 +206,8 @@ static void all_getattr(struct node_op *op)
     struct inode *inode = op->op.inode;
     const struct all_inode *all = all_inode_of(inode);
     bool is_hidden = inode_hides_size(op->op.tree, inode) && all->read_range == NULL;
+    if (is_hidden && !all->is_read_through && partition_file_is_read(op->op.tree, inode))
+        is_hidden = !foreign_size_is_polled(op->op.tree, inode, all->reached);
     if (is_hidden && all->is_read_through) {
         stat_end(op, 0, -1);
     } else if (is_hidden || is_appender(op->op.tree, inode, op->thread)) {

@@ -94,6 +94,8 @@ static void keys_list(struct node_op *op)
 
 static void keys_make_file(struct node_op *op)
 {
+    if (config_temporary_is_refused(op))
+        return;
     if (config_find(CONFIG_GROUP, op->name) == NULL)
         node_op_fail(op, ERROR_INVALID_CONFIG, "a group has no such key; the nearest is %s",
                      config_nearest(CONFIG_GROUP, op->name));

@@ -19,7 +19,8 @@ static inline bool inode_is_counted(const struct tree *tree, const struct inode 
     return inode->class->format != NULL || tree_text_is_offsets(tree);
 }
 
-/* Counting would download the file. So its size is 0 until a reader has been at its end. */
+/* Counting would download the file. So its size is 0 until a reader has been at its end, or waits
+ * for a size. */
 static inline bool inode_hides_size(const struct tree *tree, const struct inode *inode)
 {
     return tree->broker->foreign != NULL && inode_is_counted(tree, inode) &&

@@ -2,6 +2,7 @@
 /* Gives readers inodes of their own, decides which marks outlast a reader, and states sizes. */
 #include "fs/kinds/records/foreign_file.h"
 
+#include "base/report.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/foreign_settings.h"
 #include "fs/kinds/records/op_look.h"
@@ -15,6 +16,9 @@ enum {
     /* tar and rsync ask for a size several times. Compaction may change it after that in any case.
      */
     COUNT_HOLDS_MS = 10000,
+    /* Libraries ask for a size several times too before they read, but without a pause. */
+    POLL_ASKS_MIN = 3,
+    POLL_MS_MIN = 200,
 };
 
 static int64_t now_of(struct tree *tree)
@@ -29,21 +33,26 @@ static struct marks_end end_of(const struct inode *inode)
                         inode->class->is_selection ? records->view_from.text : records->text_base);
 }
 
-/* An open file of the same name whose reader has been at the end. NULL: there is none. */
-static struct open_file *follower_find(struct tree *tree, const struct inode *inode)
+/* An open file of the same name whose reader has been at the end. Failing that, one that the thread
+ * `opener` reads, unless that is 0. NULL: there is none. */
+static struct open_file *follower_find(struct tree *tree, const struct inode *inode, pid_t opener)
 {
     if (inode->class->is_selection)
         return NULL; /* Each reader has its own places. */
+    struct open_file *own = NULL;
     list_for_each(link, &tree->open_files)
     {
         struct open_file *file = container_of(link, struct open_file, link);
         const struct inode *other = file->inode;
-        if (other->class == inode->class && other->identity == inode->identity &&
-            uuid_equals(&other->topic_id, &inode->topic_id) && partition_file_of(file)->pins &&
-            end_of(other).state == MARKS_END_REACHED)
+        if (other->class != inode->class || other->identity != inode->identity ||
+            !uuid_equals(&other->topic_id, &inode->topic_id) || !partition_file_of(file)->pins)
+            continue;
+        if (end_of(other).state == MARKS_END_REACHED)
             return file;
+        if (opener != 0 && file->opener == opener)
+            own = file;
     }
-    return NULL;
+    return own;
 }
 
 /* The positions of `.decoded` hold for the schemas of one inode only. */
@@ -173,7 +182,7 @@ static void renewal_looked(struct node_op *op)
         view_looked(inode, &op_look_of(op)->remote);
     else
         partition_file_rebase(tree, inode);
-    const struct open_file *follower = follower_find(tree, inode);
+    const struct open_file *follower = follower_find(tree, inode, 0);
     if (follower != NULL && end_of(inode).state == MARKS_END_UNKNOWN)
         marks_inherit(inode, follower->inode);
     renewal->wait.done = renewal_end;
@@ -202,6 +211,8 @@ void foreign_file_pin(struct tree *tree, struct open_file *file)
 {
     partition_file_of(file)->pins =
         tree->broker->foreign != NULL && file->keeps_positions && !file->inode->class->follows;
+    if (records_of(file->inode)->pins == 0)
+        records_of(file->inode)->asks = (struct size_asks){0};
     records_of(file->inode)->pins += partition_file_of(file)->pins;
 }
 
@@ -280,37 +291,73 @@ static void shown_looked(struct node_op *op)
         shown_counted(&look->count);
 }
 
+bool foreign_size_is_polled(struct tree *tree, struct inode *inode, uint64_t reach)
+{
+    struct size_asks *asks = &records_of(inode)->asks;
+    if (asks->is_polled)
+        return true;
+    if (asks->count == 0 || asks->reach != reach)
+        *asks = (struct size_asks){.reach = reach, .first_ms = now_of(tree)};
+    if (asks->count < POLL_ASKS_MIN)
+        asks->count++;
+    asks->is_polled = asks->count == POLL_ASKS_MIN && now_of(tree) - asks->first_ms >= POLL_MS_MIN;
+    return asks->is_polled;
+}
+
+/* The inode that the caller of stat(2) reads, or that of a follower. NULL: there is none. */
+static struct inode *read_inode(struct node_op *op, bool *ret_is_own)
+{
+    *ret_is_own = true;
+    if (records_of(op->op.inode)->pins > 0)
+        return op->op.inode;
+    const struct open_file *file = follower_find(op->op.tree, op->op.inode, op->thread);
+    *ret_is_own = file != NULL && file->opener == op->thread;
+    return file == NULL ? NULL : file->inode;
+}
+
 /* The inode whose marks give a hidden size: the reader's own, or for a stat(2) by name that of a
  * program that follows the file. NULL: the size is 0. */
 static struct inode *sizing_inode(struct node_op *op, bool *ret_is_followed)
 {
-    struct tree *tree = op->op.tree;
-    struct inode *inode = op->op.inode;
-    if (records_of(inode)->pins > 0) {
-        *ret_is_followed = end_of(inode).state == MARKS_END_REACHED;
-        return end_of(inode).state == MARKS_END_UNKNOWN ? NULL : inode;
-    }
-    const struct open_file *follower = follower_find(tree, inode);
-    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
-    if (follower == NULL || known == NULL)
+    bool is_own;
+    struct inode *read = read_inode(op, &is_own);
+    if (read == NULL)
         return NULL;
-    *ret_is_followed = follower->opener == op->thread;
-    bool has_moved = records_of(follower->inode)->text_base != known->text_start;
-    return has_moved && !*ret_is_followed ? NULL : follower->inode;
+    enum marks_end_state state = end_of(read).state;
+    *ret_is_followed = is_own && (state == MARKS_END_REACHED || records_of(read)->asks.is_polled);
+    if (read == op->op.inode)
+        return *ret_is_followed || state != MARKS_END_UNKNOWN ? read : NULL;
+    const struct remote_partition *known = remote_find(op->op.tree, &read->topic_id, read->index);
+    if (known == NULL)
+        return NULL;
+    bool has_moved = records_of(read)->text_base != known->text_start;
+    return *ret_is_followed || (state == MARKS_END_REACHED && !has_moved) ? read : NULL;
+}
+
+/* Kafka tells no time of a partition, and some followers look only at that. */
+static void hidden_size_state(struct node_op *op, struct inode *sizing)
+{
+    struct inode_records *records = records_of(sizing);
+    uint64_t size = end_of(sizing).size;
+    if (tree_text_is_offsets(op->op.tree) && size != records->counted_size)
+        records->modified_ms = executor_wall_clock_ms(tree_executor(op->op.tree));
+    if (tree_text_is_offsets(op->op.tree) && records->modified_ms > 0)
+        stat_set_time(&op->found_stat, records->modified_ms);
+    records->counted_size = records_of(op->op.inode)->counted_size = size;
+    stat_set_size(&op->found_stat, size);
 }
 
 static void hidden_counted(struct file_count *count)
 {
     struct node_op *op = container_of(count, struct op_look, count)->op;
     bool is_followed = false;
-    const struct inode *sizing = sizing_inode(op, &is_followed);
+    struct inode *sizing = sizing_inode(op, &is_followed);
     enum error error =
         count->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : count->error;
     stat_fill(op);
-    if (sizing != NULL && (error == ERROR_NONE || is_followed)) {
-        stat_set_size(&op->found_stat, end_of(sizing).size);
-        records_of(op->op.inode)->counted_size = end_of(sizing).size;
-    }
+    if (sizing != NULL &&
+        (error == ERROR_NONE || (is_followed && end_of(sizing).state == MARKS_END_REACHED)))
+        hidden_size_state(op, sizing);
     node_op_done(op, is_followed ? unless_passing(error) : ERROR_NONE);
 }
 
@@ -344,20 +391,40 @@ static bool is_for_appender(struct node_op *op)
     return !is_by_name && is_appender(op->op.tree, op->op.inode, op->thread);
 }
 
+/* These programs copy as many bytes as the size says, and report nothing. */
+static void copier_warn(const struct node_op *op)
+{
+    if (strstr(op->program, "(tar)") != NULL || strstr(op->program, "(rsync)") != NULL)
+        report(REPORT_WARNING, "size_unknown", "",
+               "reason=\"tar or rsync was told the size 0 for a partition, so a copy that it makes "
+               "of it is empty\" do=\"mount with -o sizes, or copy with cp\"");
+}
+
+static void hidden_getattr(struct node_op *op, int64_t wait_ms)
+{
+    bool is_own, is_followed;
+    struct inode *read = read_inode(op, &is_own);
+    if (is_own && end_of(read).state != MARKS_END_REACHED)
+        (void)foreign_size_is_polled(op->op.tree, read, end_of(read).size); /* See sizing_inode. */
+    if (sizing_inode(op, &is_followed) != NULL) {
+        node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, wait_ms, hidden_looked);
+        return;
+    }
+    copier_warn(op);
+    stat_end(op, ERROR_NONE);
+}
+
 void foreign_file_getattr(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     struct inode *inode = op->op.inode;
-    bool is_followed;
     int64_t wait_ms = tree->options.answer_timeout_ms;
     if (!tree->options.counts_sizes && wait_ms > PARTITION_STAT_WAIT_MS)
         wait_ms = PARTITION_STAT_WAIT_MS;
-    bool is_hidden = inode_hides_size(tree, inode);
-    if (is_for_appender(op) || inode->class->follows ||
-        (is_hidden && sizing_inode(op, &is_followed) == NULL))
+    if (is_for_appender(op) || inode->class->follows)
         stat_end(op, ERROR_NONE);
-    else if (is_hidden)
-        node_op_look(op, inode, PARTITION_STAT_AGE_MS, wait_ms, hidden_looked);
+    else if (inode_hides_size(tree, inode))
+        hidden_getattr(op, wait_ms);
     else
         renewal_start(op, inode, PARTITION_STAT_AGE_MS, wait_ms, shown_looked);
 }

@@ -19,6 +19,12 @@
 void foreign_file_found(struct node_op *op);
 void foreign_file_getattr(struct node_op *op);
 
+/* Notes a stat(2) of an open file whose size is hidden, and which was read up to `reach`. True from
+ * the moment that its reader is seen to wait for a size: it asks again and again, and reads
+ * nothing. `tail -F` does so in a file that it has opened anew. A new time would not help, since
+ * tail reads only as many bytes as the size has grown. So such a file has to be counted. */
+bool foreign_size_is_polled(struct tree *tree, struct inode *inode, uint64_t reach);
+
 /* In place of node_op_look, for open(2) of a reader. */
 void foreign_file_renew(struct node_op *op, void (*looked)(struct node_op *op));
 

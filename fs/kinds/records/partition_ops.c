@@ -40,7 +40,10 @@ static bool emptiness_take(struct node_op *op, bool must_be_empty, bool *ret_is_
     else if (*ret_is_empty || !must_be_empty)
         return true;
     else if (op->flags & O_EXCL)
-        node_op_fail(op, ERROR_EXISTS, "the partition has records already");
+        node_op_fail(
+            op, ERROR_EXISTS,
+            "the partition has records already. A copy from a read-only mount has each record in "
+            "several files: restore it into a new topic with cp SAVED/.json/* TOPIC/.json/");
     else
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "append only: write with >>, not with > (O_TRUNC); records are removed by "
@@ -66,6 +69,10 @@ static void truncate_looked(struct node_op *op)
     if (inode_is_counted(op->op.tree, inode))
         size = file != NULL ? atomic_load(&appender_of(file)->written_to)
                             : records_of(inode)->counted_size;
+    /* rsync --inplace has written the stored bytes again, and the comparison has found their end.
+     */
+    if (tree_text_is_offsets(op->op.tree) && file != NULL && size == UINT64_MAX)
+        size = atomic_load(&file->end_told);
     if (op->number > 0 && op->number == size) {
         op->truncated(op);
         return;

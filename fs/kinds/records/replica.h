@@ -17,6 +17,14 @@ struct view_edge {
 };
 #define VIEW_OPEN ((struct view_edge){UINT64_MAX, INT64_MAX}) /* It follows the partition. */
 
+/* See foreign_size_is_polled. */
+struct size_asks {
+    uint64_t reach; /* How far the file had been read at the first of them. */
+    int64_t first_ms;
+    uint32_t count;
+    bool is_polled;
+};
+
 struct inode_records {
     /* Counted; NULL: this node has no replica, or none to go by yet. Looked up with inode_replica
      * whenever it is used: replicas come and go. */
@@ -48,6 +56,7 @@ struct inode_records {
     uint32_t pins;      /* The readers that have it open. */
     pid_t looked_up_by; /* The thread of the last look-up, until its stat(2) or open(2). */
     int64_t counted_ms; /* Monotonic: when stat(2) counted all of the file; 0: it has not. */
+    struct size_asks asks;
     /* Files of `.decoded`: see schema_fetch.h. Any thread may use the set. */
     struct schema_set schemas;
 

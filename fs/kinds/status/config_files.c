@@ -384,6 +384,20 @@ static void topic_config_list(struct node_op *op)
     topic_refresh(op, FOREIGN_TOPIC_CONFIG, keys_list);
 }
 
+bool config_temporary_is_refused(struct node_op *op)
+{
+    /* No key is like sedAb12Cd, XXab12cd, 4913, .KEY.swp, #KEY# or KEY~. */
+    const char *name = op->name;
+    bool is_of_sed = strncmp(name, "sed", 3) == 0 && strlen(name) == strlen("sedXXXXXX");
+    if (!is_of_sed && strncmp(name, "XX", 2) != 0 && strspn(name, ".#0123456789") == 0 &&
+        strchr(name, '~') == NULL)
+        return false;
+    node_op_fail(op, ERROR_INVALID_CONFIG,
+                 "sed -i and editors cannot make their temporary files here: change a setting with "
+                 "echo VALUE > KEY");
+    return true;
+}
+
 /* One that is there is made only by who made the topic (fs/tree/restore.h). A copy from a node has
  * keys that a foreign cluster lacks: they are taken while they hold their defaults. */
 static void topic_config_make_file(struct node_op *op)
@@ -393,7 +407,7 @@ static void topic_config_make_file(struct node_op *op)
     if (key_exists(op->op.tree, op->op.inode, op->name) ||
         config_find(CONFIG_TOPIC, op->name) != NULL)
         node_op_found(op, inode_fixed(op->op.tree, op->op.inode, &key_class, op->name));
-    else
+    else if (!config_temporary_is_refused(op))
         node_op_fail(op, ERROR_INVALID_CONFIG, "no such topic configuration; the nearest is %s",
                      config_nearest(CONFIG_TOPIC, op->name));
 }

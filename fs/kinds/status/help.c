@@ -82,9 +82,17 @@ static const char notes_part[] =
     "only: write with >>; > is refused. Topics whose names begin with '.' are shown as %2E...\n";
 
 /* A mount without a node leaves out the entries that begin so. */
-static const char *const node_entries[] = {
-    "  mv .trash",    "  cp -r orders", "  cp orders/.raw", "  cat FILE > .users", "  cat .health",
-    "  cat .metrics", "  cat .brokers", "  echo drain",     "  cat .cluster",      NULL};
+static const char *const node_entries[] = {"  mv .trash",
+                                           "  cp -r orders",
+                                           "  cp orders/.raw",
+                                           "  cat FILE > .users",
+                                           "  cat .health",
+                                           "  cat .metrics",
+                                           "  cat .brokers",
+                                           "  echo drain",
+                                           "  cat .cluster",
+                                           "  echo 3 > orders/.config/replication.factor",
+                                           NULL};
 
 static const char foreign_part[] =
     "  cat .health                         ok, or which broker is not reached, and why\n"

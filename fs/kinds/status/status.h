@@ -23,4 +23,8 @@ struct config_row;
 /* Sets a key of a topic or a group to op->input, or resets it, and completes the op. */
 void config_key_store(struct node_op *op, const struct config_row *row, struct slice owner);
 
+/* For the making of a file among settings. True: the name is that of an editor's temporary file,
+ * and the op is complete. */
+bool config_temporary_is_refused(struct node_op *op);
+
 #endif
