@@ -7,7 +7,7 @@ import time
 DEADLINE_S = 60 * float(os.environ.get("PATIENCE", "1"))
 
 
-def wait_for_growth(file, position):
+def wait_for_growth(file: int | str, position: int) -> int:
     deadline = time.monotonic() + DEADLINE_S
     while (size := os.stat(file).st_size) == position:
         assert time.monotonic() < deadline, "the file does not grow"
@@ -16,7 +16,7 @@ def wait_for_growth(file, position):
     return size
 
 
-def main():
+def main() -> None:
     descriptor = os.open(sys.argv[1], os.O_RDONLY)
     position = 0
     while True:
