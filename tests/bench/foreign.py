@@ -11,7 +11,6 @@ import pathlib
 import resource
 import socket
 import struct
-import subprocess
 import typing
 
 import contenders
@@ -149,7 +148,7 @@ def measure_listing(bench: Bench, mount: Mount) -> None:
         mount.restart()
         return {"ms": 1000 * table.seconds_of("ls", *options, mount.folder)}
 
-    for options in [], ["-l"]:
+    for options in (), ("-l",):
         (results,) = turns(bench, mount=lambda: listed(*options))
         table.print_cells(f"{mount.broker.name}: the first `{' '.join(['ls', *options])}` of {TOPICS:,} topics",
                           table.MILLISECONDS.text(min(result["ms"] for result in results)), "", "",
