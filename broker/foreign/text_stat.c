@@ -271,7 +271,7 @@ static bool timestamp_of(const struct slot *slot, enum question question, int64_
     return true;
 }
 
-/* Its topics stay empty if no partition has the question. False: out of memory. */
+/* The request has no topics if no partition has the question. False: out of memory. */
 static bool question_make(struct exchange *exchange, enum question question)
 {
     struct stating *stat = exchange->state;

@@ -17,9 +17,9 @@ struct edge {
 };
 
 struct range {
-    uint64_t
-        text_bytes; /* Of values with a '\n' each; too many with `skip`. Not for counted files. */
-    uint64_t skip;  /* Records to pass over first. */
+    /* Values with a '\n' each; too many with `skip`. Counted files do not use it. */
+    uint64_t text_bytes;
+    uint64_t skip;      /* Records to pass over first. */
     int64_t newest_ms;  /* Of the newest record; -1: there is none. */
     bool has_end;       /* It was named, and is not where the partitions end now. */
     bool skips_offsets; /* Offsets instead: a leader of an older release did not count records. */

@@ -263,7 +263,7 @@ static void turn_give(struct foreign_readers *readers, struct read_op *read)
 static void turn_due(struct timer *timer)
 {
     struct read_op *read = container_of(timer, struct read_op, poll);
-    if (read->turn == TURN_QUEUED) /* Its deadline: the attempt finds the words for the failure. */
+    if (read->turn == TURN_QUEUED) /* The deadline has come: the attempt names the failure. */
         turn_give(readers_of(read->op.tree), read);
     read_ask(read);
 }

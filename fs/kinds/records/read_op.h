@@ -48,7 +48,7 @@ struct read_op {
     struct list turn_link;
     int32_t node_id;            /* The leader when it began to wait for its turn. */
     struct next_piece *awaited; /* NULL: it waits for none. */
-    bool is_sequel;             /* Its last piece followed the file's piece before. */
+    bool is_sequel;             /* The last piece followed the one before. */
     struct end_wait end_wait;
     int32_t epoch;        /* The leader's that was asked last. */
     int64_t woken_offset; /* The partition reaches so far, as a watch said in that epoch. */

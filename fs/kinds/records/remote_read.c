@@ -473,7 +473,7 @@ void read_ask(struct read_op *read)
     else if (foreign_end_is_known(read))
         end_give(read);
     else if (is_foreign(read) && read->used > 0 && open_file_follows(read->file))
-        read_end(read, ERROR_NONE); /* Its records do not wait for a round trip. */
+        read_end(read, ERROR_NONE); /* Records in hand do not wait for a round trip. */
     else if (!is_foreign(read) || (!next_piece_take(read) && foreign_read_begin(read)))
         read_elsewhere(read);
 }
