@@ -11,11 +11,7 @@
 #include "foreign/fetched.h"
 #include "foreign/watch.h"
 
-enum {
-    FETCH_BY_NAME = 12,
-    FETCH_BY_ID = 13,
-    IDLE_WAKE_MS = 100, /* The pause after a watch was woken for nothing. */
-};
+enum { IDLE_WAKE_MS = 100 }; /* The pause after a watch was woken for nothing. */
 
 struct fetching {
     struct exchange *exchange;
@@ -35,6 +31,7 @@ static void fetch_answered(struct exchange *exchange, struct call *sent);
 
 static void fetch_send(struct fetching *fetching)
 {
+    fetching->fetch.body.max_wait_ms = 0;
     fetch_one_send(fetching->exchange, &fetching->fetch, fetching->watch.offset, fetch_answered);
 }
 
@@ -109,7 +106,8 @@ static void fetch_answered(struct exchange *exchange, struct call *sent)
         answer_without_records(fetching, error);
     else if (data->records.data.size > 0 || wait_left_ms(fetching) <= 0)
         exchange_pass(exchange, sent);
-    else
+    else if (!fetch_one_lacks_records(&fetching->fetch, data) ||
+             !fetch_one_insist(exchange, &fetching->fetch, fetch_answered))
         fetch_wait(fetching);
 }
 
@@ -117,9 +115,7 @@ static void fetch_start(struct exchange *exchange)
 {
     const struct fetch_request *body = exchange->asked->body;
     if (exchange->lane != 0) {
-        int16_t most = exchange_has_topic_ids(exchange) ? FETCH_BY_ID : FETCH_BY_NAME;
-        exchange_send(exchange, API_FETCH, exchange_version(exchange, API_FETCH, most), body,
-                      exchange_pass);
+        exchange_send(exchange, API_FETCH, fetch_version(exchange), body, exchange_pass);
         return;
     }
     ASSERT(body->topics_count == 1 && body->topics[0].partitions_count == 1);

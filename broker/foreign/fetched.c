@@ -8,6 +8,8 @@
 enum {
     FETCH_BY_NAME = 12,
     FETCH_BY_ID = 13,
+    /* For records that exist and were not sent at once: they may lie in remote storage. */
+    SECOND_WAIT_MS = 500,
     /* Converted records are not compressed. The reader fetches those behind this much again. */
     CONVERTED_BYTES = 16 << 20,
 };
@@ -87,6 +89,23 @@ void fetched_convert(struct call *call)
     text_done(&out);
 }
 
+/* ---- requests ---- */
+
+int16_t fetch_version(const struct exchange *exchange)
+{
+    return exchange_version(exchange, API_FETCH,
+                            exchange_has_topic_ids(exchange) ? FETCH_BY_ID : FETCH_BY_NAME);
+}
+
+int32_t fetch_epoch(struct broker *broker, struct client_target target, int32_t node_id)
+{
+    struct client_route route;
+    if (client_target_find(broker, &target, &route) != ERROR_NONE || route.leader_epoch < 0)
+        return -1;
+    /* A broker that has lost the lead since the call began would accept the present epoch. */
+    return route.node_id == node_id ? route.leader_epoch : route.leader_epoch - 1;
+}
+
 /* ---- one partition ---- */
 
 void fetch_one_init(struct fetch_one *fetch, struct uuid topic_id, struct slice name,
@@ -111,10 +130,29 @@ void fetch_one_init(struct fetch_one *fetch, struct uuid topic_id, struct slice 
 void fetch_one_send(struct exchange *exchange, struct fetch_one *fetch, int64_t offset,
                     void (*answered)(struct exchange *exchange, struct call *sent))
 {
-    int16_t most = exchange_has_topic_ids(exchange) ? FETCH_BY_ID : FETCH_BY_NAME;
+    struct client_target target =
+        client_to_leader(fetch->topic.topic_id, fetch->partition.partition);
     fetch->partition.fetch_offset = offset;
-    exchange_send(exchange, API_FETCH, exchange_version(exchange, API_FETCH, most), &fetch->body,
-                  answered);
+    fetch->partition.current_leader_epoch =
+        fetch_epoch(exchange->broker, target, exchange->asked->node_id);
+    exchange_send(exchange, API_FETCH, fetch_version(exchange), &fetch->body, answered);
+}
+
+bool fetch_one_lacks_records(const struct fetch_one *fetch, const partition_data *data)
+{
+    bool is_stable = fetch->body.isolation_level != 0 && data->last_stable_offset >= 0;
+    int64_t end = is_stable ? data->last_stable_offset : data->high_watermark;
+    return data->records.data.size == 0 && fetch->partition.fetch_offset < end;
+}
+
+bool fetch_one_insist(struct exchange *exchange, struct fetch_one *fetch,
+                      void (*answered)(struct exchange *exchange, struct call *sent))
+{
+    if (fetch->body.max_wait_ms != 0)
+        return false;
+    fetch->body.max_wait_ms = SECOND_WAIT_MS;
+    fetch_one_send(exchange, fetch, fetch->partition.fetch_offset, answered);
+    return true;
 }
 
 enum error fetched_error(int16_t code)

@@ -4,6 +4,7 @@
 #ifndef BROKER_FOREIGN_FETCHED_H
 #define BROKER_FOREIGN_FETCHED_H
 
+#include "client/request.h"
 #include "foreign/exchange.h"
 #include "record/batch.h"
 #include "wire/api_fetch.h"
@@ -12,6 +13,13 @@
  * messages of magic 0 or 1. A partition whose first message is damaged gets CORRUPT_MESSAGE.
  * Outside the monitor. */
 void fetched_convert(struct call *call);
+
+/* The newest version that names topics as the cluster does. */
+int16_t fetch_version(const struct exchange *exchange);
+
+/* The leader epoch for a Fetch to this broker; -1: the cluster has none. From Kafka 2.4 on a
+ * follower answers a Fetch too, with its own end. Only the epoch makes a former leader refuse. */
+int32_t fetch_epoch(struct broker *broker, struct client_target target, int32_t node_id);
 
 /* It must not move after fetch_one_init, which sets it to ask without a wait. */
 struct fetch_one {
@@ -25,6 +33,14 @@ void fetch_one_init(struct fetch_one *fetch, struct uuid topic_id, struct slice 
 
 void fetch_one_send(struct exchange *exchange, struct fetch_one *fetch, int64_t offset,
                     void (*answered)(struct exchange *exchange, struct call *sent));
+
+/* Whether the response is empty although it names an end behind the offset. */
+bool fetch_one_lacks_records(const struct fetch_one *fetch,
+                             const struct fetch_response_partition_data *data);
+
+/* Sends the Fetch again with a short wait. False: it had one already. */
+bool fetch_one_insist(struct exchange *exchange, struct fetch_one *fetch,
+                      void (*answered)(struct exchange *exchange, struct call *sent));
 
 /* The partition's part of the response; NULL with an error. */
 enum error fetch_one_data(const struct call *sent,

@@ -3,6 +3,7 @@
 #include "foreign/poller.h"
 
 #include "base/assertion.h"
+#include "foreign/fetched.h"
 #include "handle/broker.h"
 
 enum {
@@ -99,11 +100,23 @@ void poller_schedule(struct poller *poller)
                              poller->paused_until_ms - poller_now_ms(poller));
 }
 
+static void route_doubt(const struct tail *tail, enum error error)
+{
+    struct foreign *foreign = tail->poller->watches->broker->foreign;
+    struct client_target target = tail_target(tail);
+    foreign->ops->target_doubt(foreign, &target, error);
+    foreign->ops->target_provide(foreign, &target);
+}
+
 /* True: it has grown, or has ended. */
 static bool partition_take(struct tail *tail, const struct fetch_response_partition_data *data)
 {
     bool is_stable = !tail->poller->read_uncommitted && data->last_stable_offset >= 0;
     int64_t end_offset = is_stable ? data->last_stable_offset : data->high_watermark;
+    enum error error = error_from_kafka(data->error_code);
+    /* The owner may look with a ListOffsets, which names no epoch and so meets no such error. */
+    if (error == ERROR_FENCED_LEADER_EPOCH || error == ERROR_UNKNOWN_LEADER_EPOCH)
+        route_doubt(tail, error);
     if (data->error_code != 0 || end_offset < 0) {
         tail_end(tail);
         return true;
@@ -137,13 +150,9 @@ static bool response_take(struct poller *poller, const struct fetch_response *re
  * for the batch that would wake them. */
 static void tail_fail(struct tail *tail, enum error error)
 {
-    struct foreign *foreign = tail->poller->watches->broker->foreign;
-    struct client_target target = tail_target(tail);
     tail->is_end = false;
-    if (error_is_retriable(error)) {
-        foreign->ops->target_doubt(foreign, &target, error);
-        foreign->ops->target_provide(foreign, &target);
-    }
+    if (error_is_retriable(error))
+        route_doubt(tail, error);
     if (error == ERROR_REQUEST_TIMED_OUT || !error_is_retriable(error))
         tail_end(tail);
 }
@@ -218,6 +227,8 @@ static enum error body_add(struct lane *lane, const struct tail *tail,
     fetch_request_fetch_partition_init(partition);
     partition->partition = tail->key.partition;
     partition->fetch_offset = tail->offset;
+    partition->current_leader_epoch =
+        fetch_epoch(lane->poller->watches->broker, tail_target(tail), lane->poller->node_id);
     partition->partition_max_bytes = 1;
     body->topics[body->topics_count - 1].partitions_count++;
     return ERROR_NONE;

@@ -9,9 +9,6 @@
 #include "wire/api_list_offsets.h"
 #include "wire/api_text_read.h"
 
-/* For records that exist and were not sent at once: a broker gets them from its remote storage. */
-enum { SECOND_WAIT_MS = 500 };
-
 typedef struct fetch_response_partition_data partition_data;
 
 struct reading {
@@ -128,31 +125,24 @@ static void earliest_ask(struct exchange *exchange)
                   &read->earliest, earliest_answered);
 }
 
-static bool lacks_records(const struct fetch_one *fetch, const partition_data *data)
-{
-    bool is_stable = fetch->body.isolation_level != 0 && data->last_stable_offset >= 0;
-    int64_t end = is_stable ? data->last_stable_offset : data->high_watermark;
-    return data->records.data.size == 0 && fetch->partition.fetch_offset < end;
-}
-
 static void fetch_answered(struct exchange *exchange, struct call *sent)
 {
     struct reading *read = exchange->state;
     struct fetch_one *fetch = &read->fetch;
     const partition_data *data;
     enum error error = fetch_one_data(sent, &data);
-    if (error == ERROR_OFFSET_OUT_OF_RANGE) {
+    /* A new leader's high watermark may trail the one that the reader has seen. */
+    if (error == ERROR_NONE && data->records.data.size == 0 && data->high_watermark >= 0 &&
+        data->high_watermark < fetch->partition.fetch_offset)
+        error = ERROR_OFFSET_NOT_AVAILABLE;
+    if (error == ERROR_OFFSET_OUT_OF_RANGE)
         earliest_ask(exchange);
-    } else if (error != ERROR_NONE) {
+    else if (error != ERROR_NONE)
         read_refuse(exchange, error);
-    } else if (!lacks_records(fetch, data)) {
+    else if (!fetch_one_lacks_records(fetch, data))
         read_answer(exchange, sent, data);
-    } else if (fetch->body.max_wait_ms == 0) {
-        fetch->body.max_wait_ms = SECOND_WAIT_MS;
-        fetch_one_send(exchange, fetch, fetch->partition.fetch_offset, fetch_answered);
-    } else {
+    else if (!fetch_one_insist(exchange, fetch, fetch_answered))
         read_refuse(exchange, ERROR_OFFSET_NOT_AVAILABLE);
-    }
 }
 
 void text_read_translate(struct exchange *exchange)

@@ -14,6 +14,7 @@ static struct partition_state {
     enum error error;
     int32_t throttle_ms; /* For the next response. */
     int shared_fetches;
+    bool needs_wait; /* The records lie in remote storage. */
 } partition;
 
 struct fetch {
@@ -29,13 +30,12 @@ static enum error serve(struct cluster_fixture *f, struct fake_broker *broker, s
     static const uint8_t batch[] = "................\2 and the rest of a batch";
     const struct fetch_request *body = request;
     struct fetch_response *answer = response;
-    (void)broker;
     if (call->api->key != API_FETCH)
         return ERROR_NONE;
     const struct fetch_request_fetch_topic *asked = body->topics;
     assert_true(call->version < 13 ? slice_equals(asked->topic, slice_of("orders"))
                                    : uuid_equals(&asked->topic_id, &f->truth.topics[0].id));
-    assert_true(call->lane != 0 || body->max_wait_ms == 0);
+    assert_true(call->lane != 0 || body->max_wait_ms == 0 || partition.needs_wait);
     partition.shared_fetches += call->lane == 0;
     answer->throttle_time_ms = partition.throttle_ms;
     partition.throttle_ms = 0;
@@ -52,8 +52,14 @@ static enum error serve(struct cluster_fixture *f, struct fake_broker *broker, s
     answer->responses->topic_id = asked->topic_id;
     answer->responses->partitions = data;
     data->error_code = error_to_kafka(partition.error);
-    data->high_watermark = data->last_stable_offset = partition.end;
-    if (asked->partitions[0].fetch_offset < partition.end)
+    int32_t epoch = asked->partitions[0].current_leader_epoch;
+    if (epoch >= 0 && epoch < f->truth.topics[0].leader_epoch)
+        data->error_code = error_to_kafka(ERROR_FENCED_LEADER_EPOCH);
+    /* A follower answers too, and has stopped copying. */
+    data->high_watermark = broker->id == f->truth.topics[0].leader ? partition.end : START_OFFSET;
+    data->last_stable_offset = data->high_watermark;
+    if (asked->partitions[0].fetch_offset < data->high_watermark && data->error_code == 0 &&
+        (!partition.needs_wait || body->max_wait_ms > 0))
         data->records.data = slice_from(batch, sizeof batch);
     return ERROR_NONE;
 }
@@ -154,6 +160,31 @@ static void a_throttled_fetch_is_sent_again_after_the_pause(void **state)
     fetch_expect(f, &fetch, 50, ERROR_NONE, true);
 }
 
+static void a_former_leader_is_not_waited_at(void **state)
+{
+    struct cluster_fixture *f = *state;
+    struct fetch fetch;
+    struct uuid topic_id = cluster_open(f, KAFKA_NEWEST);
+    struct fake_topic *topic = &f->truth.topics[0];
+    fetch_start(f, &fetch, topic_id);
+    simulated_executor_run_for(f->executor, 100);
+    topic->leader = f->brokers[topic->leader == f->brokers[0].id].id;
+    topic->leader_epoch++;
+    partition.end++;
+    fetch_expect(f, &fetch, 1100, ERROR_NONE, true);
+}
+
+static void records_that_need_a_wait_get_one(void **state)
+{
+    struct cluster_fixture *f = *state;
+    struct fetch fetch;
+    struct uuid topic_id = cluster_open(f, KAFKA_NEWEST);
+    partition.end++;
+    partition.needs_wait = true;
+    fetch_start(f, &fetch, topic_id);
+    fetch_expect(f, &fetch, 100, ERROR_NONE, true);
+}
+
 static void a_fetch_that_waits_can_be_cancelled(void **state)
 {
     struct cluster_fixture *f = *state;
@@ -175,6 +206,8 @@ int main(void)
         CLUSTER_TEST(a_fetch_waits_through_a_watch_in_every_release),
         CLUSTER_TEST(a_quiet_partition_is_fetched_once),
         CLUSTER_TEST(a_throttled_fetch_is_sent_again_after_the_pause),
+        CLUSTER_TEST(a_former_leader_is_not_waited_at),
+        CLUSTER_TEST(records_that_need_a_wait_get_one),
         CLUSTER_TEST(a_fetch_that_waits_can_be_cancelled),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -161,7 +161,7 @@ static void fetch_serve(struct script *s, struct call *call, const struct fetch_
     bool is_outside = asked->fetch_offset < s->start || asked->fetch_offset > s->end;
     fetch_response_partition_data_init(data);
     data->error_code = error_to_kafka(is_outside ? ERROR_OFFSET_OUT_OF_RANGE : s->error);
-    data->high_watermark = s->end;
+    data->high_watermark = s->end - (s->habit == WITHHOLDS);
     data->last_stable_offset = end_of(s, 1);
     if (data->error_code != 0 || s->habit == WITHHOLDS ||
         (s->habit == NEEDS_WAIT && body->max_wait_ms == 0))
@@ -440,6 +440,7 @@ static void a_read_ends_only_where_the_partition_does(void **state)
     read_at(s, 0, ERROR_REQUEST_TIMED_OUT);
     s->habit = WITHHOLDS;
     read_at(s, 0, ERROR_OFFSET_NOT_AVAILABLE);
+    read_at(s, 6, ERROR_OFFSET_NOT_AVAILABLE); /* Above the high watermark. */
     s->habit = NEEDS_WAIT;
     assert_batches(read_at(s, 4, ERROR_NONE), "4 ");
     s->habit = AS_USUAL;
