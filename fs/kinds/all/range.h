@@ -20,7 +20,7 @@ struct range {
     /* Values with a '\n' each; too many with `skip`. Counted files do not use it. */
     uint64_t text_bytes;
     uint64_t skip;      /* Records to pass over first. */
-    int64_t newest_ms;  /* Of the newest record; -1: there is none. */
+    int64_t newest_ms;  /* The newest record's time; -1: there is none. */
     bool has_end;       /* It was named, and is not where the partitions end now. */
     bool skips_offsets; /* Offsets instead: a leader of an older release did not count records. */
     uint32_t count;

@@ -13,7 +13,7 @@ struct tree;
 /* Zero-initialised. */
 struct end_wait {
     struct tree *tree;
-    struct foreign_watch watch; /* Its end_offset is the result. */
+    struct foreign_watch watch; /* The result is its end_offset. */
     struct timer timer;
     bool was_woken;
     int64_t delay_ms;

@@ -15,7 +15,7 @@ struct next_piece {
     bool is_dropped; /* It is freed when its request ends. */
     struct read_op *waiter;
     int64_t shift;
-    int64_t end_offset; /* Of the partition, as it was known. */
+    int64_t end_offset; /* The partition's end, as it was known. */
     int64_t asked_ms;
     int64_t took_ms;
 };

@@ -34,12 +34,12 @@ struct read_op {
     struct log_lookup lookup; /* For the log of a replica here. */
     struct rewrite *rewrite;  /* Owned: compared with what was read. NULL: read(2). */
     bool waits;               /* At the end of a file that is followed. */
-    bool needs_all;           /* Its caller takes fewer bytes for the end of the file. */
+    bool needs_all;           /* The caller takes fewer bytes for the end of the file. */
     int64_t asked_ms;         /* Monotonic: when the last request was sent. */
     struct partition_wait wait;
     struct partition *waited; /* Counted, while it is waited for. */
     int64_t follow_ms;        /* Until a leader elsewhere is asked next. */
-    struct file_count *count; /* Who wants to know where the file ends; NULL: nobody. */
+    struct file_count *count; /* It waits to know where the file ends. May be NULL. */
     struct schema_fetch fetch;
     struct failure miss; /* The piece that the last attempt lacked, here or at the leader. */
 
