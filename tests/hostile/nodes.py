@@ -13,6 +13,7 @@ suite = Suite()
 case = suite.case
 
 PEER_HELLO, PEER_PROOF = 10000, 10001
+TEXT_READ, TEXT_STAT = 10007, 10008
 ORDERED, RAFT = 0, 2
 CLUSTER_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION, INVALID_REQUEST = 31, 35, 42
 
@@ -113,6 +114,8 @@ def requests_of_nodes():
                 try:
                     code = error_code(connection.answer(flexible=True))
                 except kafka.Closed:
+                    continue
+                if api in (TEXT_READ, TEXT_STAT):  # `topicfs mount` sends these as a client.
                     continue
                 if code != CLUSTER_AUTHORIZATION_FAILED:
                     return f"{api} is answered with {code}"
