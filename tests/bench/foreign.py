@@ -10,6 +10,7 @@ import os
 import pathlib
 import resource
 import socket
+import statistics
 import struct
 import typing
 
@@ -108,7 +109,11 @@ def measure_echo(bench: Bench, mount: Mount) -> None:
 
     with table.stopped_afterwards(bare):
         bare.start(1)
-        results = turns(bench, mount=lambda: {"ms": echo(mount.folder / topic / "0")}, allowed=allowed)
+        # A round whose threads happen to share a processor is three times as fast, so the best would mislead.
+        rounds = [turns(bench, mount=lambda: {"ms": echo(mount.folder / topic / "0")}, allowed=allowed)
+                  for _ in range(3)]
+    results: list[list[Result]] = [[{"ms": statistics.median(result["ms"] for each in rounds for result in each[side])}]
+                                   for side in (0, 1)]
     table.print_row(f"{mount.broker.name}: `echo >>`, beside a Produce and 1.5 bare FUSE appends", results,
                     lambda result: result["ms"], table.MILLISECONDS, 1)
 

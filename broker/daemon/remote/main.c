@@ -7,7 +7,10 @@
 #include "base/report_output.h"
 #include "daemon/process.h"
 
+#include <malloc.h>
 #include <stdlib.h>
+
+enum { TRIM_BYTES = 8 << 20 };
 
 static enum error run(struct command *command, struct remote_properties *properties,
                       struct background *background, struct failure *failure)
@@ -32,6 +35,8 @@ int main(int argc, char **argv)
     struct background background = {.descriptor = -1};
     command_parse(argc, argv, &command);
     process_prepare();
+    /* With a node's threshold the batches of every large write would be on new pages. */
+    (void)mallopt(M_TRIM_THRESHOLD, TRIM_BYTES);
     struct remote_properties *properties = memory_allocate(sizeof *properties);
     enum error error =
         properties == NULL ? ERROR_OUT_OF_MEMORY : run(&command, properties, &background, &failure);
