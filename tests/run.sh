@@ -20,7 +20,8 @@ script_suites=(package node mount foreign programs hostile crash backup readme s
 first_scripts=(container/build package/package sim/planted node/quickstart)
 # These only compute and have no deadline: they run on the processor time that the other scripts leave.
 spare_scripts=(sim/cluster_seeds sim/run_seeds)
-sanitized_scripts=(kafka/wire mount/append mount/groups mount/topics cluster/forming cluster/groups cluster/remote_files)
+sanitized_scripts=(kafka/wire mount/append mount/groups mount/topics cluster/forming cluster/groups cluster/remote_files
+    foreign/reads foreign/writes foreign/groups)
 all_suites=(tidy unit asan tsan fuzz "${script_suites[@]}")
 logs=$PWD/build-logs
 . tests/outcomes.sh
