@@ -89,7 +89,7 @@ struct foreign {
     const char *transactional_prefix;
     /* Rises when another cluster has taken the address. Ids that the former gave are void then. */
     uint32_t replacements;
-    struct client_lane *lanes; /* Those that are taken, by number: client/afar.h. */
+    struct client_lane *lanes; /* The taken lanes, by number: client/afar.h. */
 };
 
 #endif

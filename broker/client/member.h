@@ -15,7 +15,7 @@
 
 enum {
     MEMBER_ID_BYTES_MAX = 512,
-    /* Of one group of a foreign cluster. A rebalance needs a connection for each at the same time,
+    /* The limit for one foreign group. A rebalance needs a connection for each at the same time,
      * so a further one fails with TOO_MANY_OPEN_FILES. */
     MEMBERS_AFAR_MAX = 100,
 };

@@ -68,7 +68,7 @@ struct client_batch {
     bool may_be_stored;  /* With an error. False: the batch is certainly not in the log. */
     struct text refusal; /* The leader's reason for `error`, or empty. The caller frees it. */
     /* Both are 0 unless it was sent in parts. */
-    int32_t stored_count; /* Its first records are stored, whatever `error` says. */
+    int32_t stored_count; /* So many first records are stored, whatever `error` says. */
     size_t part_bytes;    /* The largest part that was stored. */
 
     /* The producer's own. */

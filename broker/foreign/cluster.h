@@ -29,7 +29,7 @@ struct foreign_node {
     struct foreign_address address;
     struct foreign_cluster *cluster;
     uint32_t users;      /* Exchanges and questions that point to it. */
-    uint64_t list_round; /* Of the last list of brokers that had it. */
+    uint64_t list_round; /* The last list of brokers that had it. */
     /* Another number after each lost connection. Answers of one view never go back in time. */
     uint64_t view;
 
@@ -103,7 +103,7 @@ struct foreign_metadata {
     struct list confirming; /* and until `urgent` is empty. */
     struct list urgent;     /* struct foreign_topic: asked for at once, */
     struct list wanted;     /* or after a pause. */
-    uint64_t view;          /* Of the node that is being asked. */
+    uint64_t view;          /* The view of the node that is being asked. */
     int64_t sent_ms, ended_ms;
     int64_t patience_ms;
     uint32_t failures; /* In a row. */
@@ -152,8 +152,8 @@ struct foreign_cluster {
     struct list buried;           /* struct foreign_topic, the oldest first. */
     uint64_t topic_round;
     uint32_t made_up_count;
-    struct foreign_coordinator *coordinators[2]; /* Of groups, and of transactional ids. */
-    struct foreign_settings *settings[2];        /* Of topics, and of groups. */
+    struct foreign_coordinator *coordinators[2]; /* For groups, and for transactional ids. */
+    struct foreign_settings *settings[2];        /* For topics, and for groups. */
     uint64_t settings_order;
 };
 
@@ -209,7 +209,7 @@ void node_call_init(struct foreign_node *node, struct call *call, struct caller 
 /* Starts a call on the link; node_call_ended follows in its `done`. */
 void node_call_start(struct foreign_node *node, struct call *call);
 void node_call_ended(struct foreign_node *node, const struct call *call);
-/* Its connections are gone, or are of no use. */
+/* The node's connections are gone, or are of no use. */
 void node_lose(struct foreign_node *node, const char *reason);
 bool node_trouble_add(const struct foreign_node *node, struct text *reason);
 /* The same for the first few nodes that have trouble. */
@@ -230,7 +230,7 @@ void exchanges_stop(struct foreign_cluster *cluster);
 
 /* ---- refresh.c ---- */
 
-void refreshes_release(struct foreign_cluster *cluster); /* Those that came early. */
+void refreshes_release(struct foreign_cluster *cluster); /* Starts the early ones. */
 enum error refresh_start(struct foreign *foreign, struct foreign_refresh *refresh);
 void refresh_stop(struct foreign *foreign, struct foreign_refresh *refresh);
 void refresh_soon(struct foreign *foreign, enum foreign_subject subject, struct slice name);

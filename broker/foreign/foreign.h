@@ -38,7 +38,7 @@ struct foreign_options {
 
 struct foreign_cluster;
 
-/* What the options point to is borrowed until foreign_free. OUT_OF_MEMORY. */
+/* The options' pointers are borrowed until foreign_free. OUT_OF_MEMORY. */
 enum error foreign_open(const struct foreign_options *options,
                         struct foreign_cluster **ret_cluster);
 

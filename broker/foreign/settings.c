@@ -8,7 +8,7 @@
 #include "wire/api_describe_configs.h"
 
 enum {
-    RESOURCES_MAX = 4096, /* Of each type. Beyond it the settings of the oldest are dropped. */
+    RESOURCES_MAX = 4096, /* For each type. Beyond it the oldest settings are dropped. */
     KEYS_MAX = 1000,
     KEY_BYTES_MAX = 255, /* A key is the name of a file. */
     VALUE_BYTES_MAX = 1 << 20,

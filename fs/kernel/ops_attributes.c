@@ -5,8 +5,6 @@
 
 #include "handle/broker.h"
 
-#include "handle/broker.h"
-
 enum { PERMISSION_BITS = 07777 };
 
 /* How long the kernel may believe attributes: see describe_entry. */
@@ -74,7 +72,7 @@ static bool is_sized_by_text(const struct inode *inode)
     return inode->class->render != NULL && inode->class->size == NULL;
 }
 
-/* A read-only `topicfs mount` says 0, as release 0.1 did: `ls -l` must not wait for leaders. */
+/* A read-only `topicfs mount` says 0, as scripts expect: `ls -l` must not wait for leaders. */
 static bool tells_text_sizes(const struct tree *tree)
 {
     return tree->broker->foreign == NULL || !tree->options.read_only || tree->options.counts_sizes;

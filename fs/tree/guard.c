@@ -218,7 +218,7 @@ static struct slice name_asked(const struct op *op, enum acl_resource resource, 
     return SLICE_NULL;
 }
 
-/* What the op's last request needs, of the kind that its error is about. False: nothing. */
+/* The right that the op's last request needs, of the kind that its error names. False: none. */
 static bool demand_asked(const struct op *op, struct guard_demand *ret_demand)
 {
     for (uint32_t i = 0; i < access_row_count && op->asked != NULL; i++) {

@@ -19,10 +19,10 @@ struct fake_topic {
     char name[64]; /* "": the slot is free. */
     struct uuid id;
     uint32_t partition_count;
-    int32_t leader, leader_epoch; /* Of every partition. */
+    int32_t leader, leader_epoch; /* The same for every partition. */
     uint32_t replica_count;
     enum error error;
-    char retention_ms[24], segment_ms[24]; /* Its own settings; "": the default. */
+    char retention_ms[24], segment_ms[24]; /* The topic's settings; "": the default. */
 };
 
 struct fake_view {
@@ -30,7 +30,7 @@ struct fake_view {
 };
 
 struct fake_broker {
-    int32_t id;    /* Its index plus 1. */
+    int32_t id;    /* The index plus 1. */
     uint16_t port; /* The first broker is at the bootstrap address. */
     const char *cluster_id;
     enum fake_release release;
@@ -66,8 +66,8 @@ struct cluster_fixture {
                         const void *request, void *response);
     void *context;
 
-    uint32_t requests[FAKE_KEYS]; /* Of each API below FAKE_KEYS. */
-    int16_t versions[FAKE_KEYS];  /* Of the last such request. */
+    uint32_t requests[FAKE_KEYS]; /* A count for each API below FAKE_KEYS. */
+    int16_t versions[FAKE_KEYS];  /* The version of the last such request. */
     uint32_t request_count;
     bool has_started;
     enum error start_error;

@@ -216,7 +216,7 @@ static enum error type_of(struct cluster_fixture *f, const char *group, enum gro
     return error;
 }
 
-/* Of one partition, or with -1 the first of all. `ret_offset` is -1 if there is none. */
+/* The offset of one partition, or with -1 of the first. `ret_offset` is -1 if there is none. */
 static enum error position_of(struct cluster_fixture *f, const char *group, int32_t partition,
                               int64_t *ret_offset)
 {

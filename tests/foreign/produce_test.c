@@ -161,7 +161,7 @@ static void passing_errors_store_each_line_once(void **state)
         refusal(ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER),
         refusal(ERROR_UNKNOWN_PRODUCER_ID),
         refusal(ERROR_INVALID_PRODUCER_EPOCH),
-        refusal(ERROR_DUPLICATE_SEQUENCE_NUMBER), /* Of a batch that was never sent before. */
+        refusal(ERROR_DUPLICATE_SEQUENCE_NUMBER), /* The batch was never sent before. */
         {.code = 9 /* REPLICA_NOT_AVAILABLE */},
     };
     struct text all = {0};

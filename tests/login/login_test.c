@@ -35,7 +35,7 @@ struct peer {
     bool forges_signature;
     bool has_long_salt;  /* It speaks SCRAM with 130 bytes of salt, as Redpanda does. */
     int endpoint;        /* Not 0: after SaslHandshake it leaves once this listener has a caller. */
-    const char *refusal; /* Its answer to the first message of another mechanism. */
+    const char *refusal; /* The answer to the first message of another mechanism. */
     int64_t timeout_ms;
 
     /* Results. */
@@ -356,7 +356,7 @@ static void a_token_is_renewed_without_a_refusal(void **state)
     heard_check(login, 0, "n,,|auth=Bearer one||");
     script_write("two\n");
     heard_check(login, 0, "n,,|auth=Bearer two||");
-    script_write(""); /* Its writer has not finished. */
+    script_write(""); /* The writer has not finished. */
     heard_check(login, 0, "n,,|auth=Bearer two||");
     login_free(login);
 }

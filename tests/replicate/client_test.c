@@ -379,7 +379,7 @@ static void a_silent_broker_is_noticed(void **state)
     end_await(descriptor);
 
     descriptor = connection_make(&world);
-    beat_start(&world, &beat, 2, 0); /* Its own time is far from over. */
+    beat_start(&world, &beat, 2, 0); /* This call's time is far from over. */
     (void)request_read(descriptor, 2);
     assert_int_equal(asked_wait(&beat.asked), ERROR_NETWORK);
     end_await(descriptor);

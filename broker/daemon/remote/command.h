@@ -8,7 +8,7 @@
 
 enum { COMMAND_PROPERTIES_MAX = 64 };
 
-/* Its strings point into argv. */
+/* The strings point into argv. */
 struct command {
     const char *brokers; /* Empty: bootstrap.servers names them. */
     const char *directory;

@@ -21,7 +21,7 @@ struct partition_file {
     bool pins;             /* See foreign_file.h. */
     struct polled *polled; /* See poll.h. NULL: it was not polled. */
     int32_t ask_bytes;     /* The fetch size for a remote leader; grows while reading goes on. */
-    int64_t round_trip_ms; /* Of the last fetch. */
+    int64_t round_trip_ms; /* The last fetch took so long. */
     struct foreign_reader foreign;
 
     /* Around the reader; the monitor may be entered while it is held. */

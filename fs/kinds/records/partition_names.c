@@ -101,7 +101,7 @@ static void partition_added(struct node_op *op)
 {
     if (topic_growth_refused(op))
         return;
-    op->flags &= ~O_EXCL; /* Nobody else can have made it. */
+    op->flags &= ~O_EXCL; /* No other caller can have made it. */
     partition_found(op, op->makes, (int32_t)op->number);
 }
 
