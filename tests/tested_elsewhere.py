@@ -279,6 +279,7 @@ TESTED_ELSEWHERE = {
     "broker/daemon/remote/life.c": REMOTE,
     "broker/daemon/remote/main.c": REMOTE,
     "broker/daemon/remote/properties.c": REMOTE,
+    "broker/daemon/remote/run.c": REMOTE,
     "fs/kinds/foreign_rows.c": REMOTE,
     "fs/kinds/status/foreign_health.c": REMOTE,
     "fs/tree/foreign.c": REMOTE,

@@ -12,11 +12,10 @@
 #include "daemon/reaper.h"
 #include "daemon/recover_command.h"
 #include "daemon/registry_port.h"
+#include "daemon/remote/run.h"
 #include "daemon/settings_file.h"
 #include "s3/open.h"
 
-#include <errno.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,7 +26,7 @@ static bool are_operands(char **words)
     return words[0][0] != '-' && words[1][0] != '-';
 }
 
-/* `topicfs mount BROKERS DIRECTORY` is a program of its own, beside this one. A node at a mount
+/* `topicfs mount BROKERS DIRECTORY` starts no node. A node at a mount
  * point called "mount" has no such two words, neither first nor last. */
 static bool is_mount_command(int argc, char **argv)
 {
@@ -40,24 +39,6 @@ static bool is_fuse_helper_call(int argc, char **argv)
 {
     return argc == 5 && are_operands(argv + 1) && strchr("/.", argv[1][0]) == NULL &&
            argv[2][0] == '/' && strcmp(argv[3], "-o") == 0 && strcmp(argv[1], "recover") != 0;
-}
-
-/* argv[0] is replaced. */
-static int run_mount_command(char **argv)
-{
-    static const char name[] = "/topicfs-mount";
-    static char shown[] = "topicfs mount"; /* In what it says of its command line. */
-    char program[PATH_MAX + sizeof name];
-    ssize_t size = readlink("/proc/self/exe", program, PATH_MAX);
-    char *slash = size <= 0 ? NULL : memrchr(program, '/', (size_t)size);
-    if (slash != NULL) {
-        memcpy(slash, name, sizeof name);
-        argv[0] = shown;
-        (void)execv(program, argv);
-    }
-    (void)fprintf(stderr, "topicfs: cannot start topicfs-mount beside this program: %s\n",
-                  strerror(errno));
-    return EXIT_FAILURE;
 }
 
 /* The node's exit status, unless it is refused before it begins. */
@@ -89,16 +70,18 @@ int main(int argc, char **argv)
     struct options options;
     char foreground[] = "-f";
     bool is_reaped = reaper_start(argc, argv);
+    if (argc > 0 && strcmp(argv[0], REMOTE_COMMAND) == 0)
+        return remote_run(argc, argv);
     if (backup_command_is_meant(argc, argv))
         return backup_command_run(argc, argv);
     if (backup_files_is_meant(argc, argv))
         return backup_files_run(argc, argv, is_reaped);
     if (is_mount_command(argc, argv)) {
         argv[1] = foreground; /* A container ends with its first process. */
-        return run_mount_command(is_reaped ? argv : argv + 1);
+        return is_reaped ? remote_run(argc, argv) : remote_run(argc - 1, argv + 1);
     }
     if (is_fuse_helper_call(argc, argv))
-        return run_mount_command(
+        return remote_run(6,
             (char *[]){NULL, (char[]){"--fstab"}, argv[3], argv[4], argv[1], argv[2], NULL});
     if (options_parse(argc, argv, &options) != ERROR_NONE) {
         (void)fprintf(stderr, "topicfs: out of memory\n");

@@ -60,18 +60,18 @@ daemon_library = static_library('daemon', daemon_sources,
     include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, admin_dep, seccomp, uv, threads])
 daemon_dep = declare_dependency(link_with: daemon_library, include_directories: root_include,
     dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, admin_dep, seccomp, uv, threads])
+# `topicfs mount`: any Kafka cluster, without a node.
+remote_library = static_library('remote', files('remote/brokers.c', 'remote/command.c', 'remote/life.c', 'remote/properties.c', 'remote/run.c'),
+    include_directories: root_include, dependencies: [daemon_dep, foreign_dep, login_dep, peer_dep, remote_registry_dep])
+remote_dep = declare_dependency(link_with: remote_library, dependencies: [daemon_dep, foreign_dep, login_dep, peer_dep, remote_registry_dep])
 if is_variable('engine_dep')
     topicfs = executable('topicfs', 'main.c', install: true, pie: true,
         link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
-        dependencies: [protobuf_static, daemon_dep, engine_dep, recovery_dep, transport_dep, peer_dep])
+        dependencies: [protobuf_static, remote_dep, daemon_dep, engine_dep, recovery_dep, transport_dep, peer_dep])
 endif
 
-# Beside it, because `topicfs mount` starts it: the mount of any Kafka cluster, without a node.
-remote_library = static_library('remote', files('remote/brokers.c', 'remote/command.c', 'remote/life.c', 'remote/properties.c'),
-    include_directories: root_include, dependencies: [daemon_dep, foreign_dep, login_dep, peer_dep, remote_registry_dep])
-remote_dep = declare_dependency(link_with: remote_library, dependencies: [daemon_dep, foreign_dep, login_dep, peer_dep, remote_registry_dep])
-executable('topicfs-mount', 'remote/main.c', install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
-    dependencies: [protobuf_static, remote_dep])
+executable('topicfs-mount', 'remote/main.c', include_directories: root_include, install: true, pie: true,
+    link_args: ['-Wl,-z,relro', '-Wl,-z,now'])
 
 # Only this name is installed. The names of Kafka's commands are links that the container's image adds.
 executable('topicfs-tools', tools_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
