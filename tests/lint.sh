@@ -62,12 +62,14 @@ prepare_build() {
 
 # Writes a compile command for each of the files $@. Headers, fuzz targets and programs that a script compiles have none in
 # the build directory: they get the include paths of the whole tree, and the headers that the build puts before each file.
+# The tree's paths serve only quoted names, or base/regex.h would hide <regex.h>.
 write_compile_commands() {
     jq --arg root "$root" --arg build "$(realpath "$build")" '
         def absolute: if .file | startswith("/") then .file else .directory + "/" + .file end
             | reduce (split("/")[]) as $name ([]; if $name == ".." then .[:-1] else . + [$name] end) | join("/");
         (map({key: (absolute | ltrimstr($root + "/")), value: .}) | from_entries) as $known
-        | ([.[].command | scan(" (-I[^ ]+|-isystem[^ ]+)")[0] | select(endswith(".p") | not)] | unique | join(" ")) as $paths
+        | ([.[].command | scan(" (-I[^ ]+|-isystem[^ ]+)")[0] | select(endswith(".p") | not)
+            | sub("^-I(?=[^/])"; "-iquote")] | unique | join(" ")) as $paths
         | $ARGS.positional | map($known[.] // {
             directory: $build, file: ($root + "/" + .),
             command: ("cc -x \(if endswith(".cc") then "c++ -std=gnu++17" else "c -std=gnu11" end) -D_GNU_SOURCE \($paths) -include stdarg.h -include stddef.h -include stdint.h"
