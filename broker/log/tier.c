@@ -328,6 +328,20 @@ static enum error log_begin_behind(struct log *log, struct beginning *beginning)
     return ERROR_NONE;
 }
 
+/* A full disk half way would leave the log failed until a restart. The present segments make room.
+ */
+static enum error room_check(struct log *log, uint32_t count, struct slice last_payload)
+{
+    enum { SMALL_FILES_BYTES = 64 << 10 };
+    struct storage_space space;
+    uint64_t needed =
+        2 * (last_payload.size + (uint64_t)count * LOG_PIECE_BYTES) + SMALL_FILES_BYTES;
+    enum error error = storage_space(log->storage, &space);
+    if (error == ERROR_NONE && space.free_bytes + log_local_bytes(log) < needed)
+        return ERROR_DISK_FULL;
+    return error;
+}
+
 enum error log_pieces_adopt(struct log *log, const struct log_piece *pieces, uint32_t count,
                             int64_t start_offset, struct slice last_payload)
 {
@@ -348,6 +362,8 @@ enum error log_pieces_adopt(struct log *log, const struct log_piece *pieces, uin
         first < count && start == pieces[first].base_offset && (first > 0 || start == 0);
     enum error error =
         piece_end_read(&pieces[count - 1], last_payload, &beginning.producers, &beginning.epochs);
+    if (error == ERROR_NONE)
+        error = room_check(log, count, last_payload);
     if (error == ERROR_NONE)
         error = log_begin_behind(log, &beginning);
     producer_state_done(&beginning.producers);

@@ -69,7 +69,8 @@ enum error log_pieces_offer(struct log *log, const struct log_piece *pieces, uin
 /* Like log_reset to the end of the last piece, with the pieces below it (blocks; on stable storage
  * when it returns). `last_payload` gives the producers and leader epochs there. The log starts at
  * `start_offset`, or at the nearer end of the pieces. At least one piece; each begins where the
- * last ended. CORRUPT_MESSAGE, UNSUPPORTED_VERSION: the log is as before. */
+ * last ended. CORRUPT_MESSAGE, UNSUPPORTED_VERSION, and DISK_FULL unless it fills meanwhile: the
+ * log is as before. */
 enum error log_pieces_adopt(struct log *log, const struct log_piece *pieces, uint32_t count,
                             int64_t start_offset, struct slice last_payload);
 

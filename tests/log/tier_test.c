@@ -354,6 +354,21 @@ static void test_a_new_replica_begins_behind_any_piece(void **state)
     twins_free(twins);
 }
 
+static void test_a_full_disk_only_delays_the_beginning_behind_pieces(void **state)
+{
+    (void)state;
+    struct twins *twins = tiered_new(7);
+    struct log *log = twins->tiered.log;
+    struct slice payload = twins_payload(twins, 1);
+    assert_int_equal(log_pieces_adopt(log, twins->pieces, 2, 0, payload), ERROR_NONE);
+    simulated_storage_limit(twins->tiered.disk, 0);
+    assert_int_equal(log_pieces_adopt(log, twins->pieces, 2, 0, payload), ERROR_DISK_FULL);
+    assert_false(log_has_failed(log));
+    simulated_storage_limit(twins->tiered.disk, UINT64_MAX);
+    assert_int_equal(log_pieces_adopt(log, twins->pieces, 2, 0, payload), ERROR_NONE);
+    twins_free(twins);
+}
+
 static void test_a_truncation_into_the_pieces_keeps_the_whole_ones(void **state)
 {
     (void)state;
@@ -389,6 +404,7 @@ int main(void)
         cmocka_unit_test(test_pieces_of_another_history_replace_nothing),
         cmocka_unit_test(test_a_log_with_pieces_is_not_compacted),
         cmocka_unit_test(test_a_new_replica_begins_behind_any_piece),
+        cmocka_unit_test(test_a_full_disk_only_delays_the_beginning_behind_pieces),
         cmocka_unit_test(test_a_truncation_into_the_pieces_keeps_the_whole_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
