@@ -81,8 +81,8 @@ int main(int argc, char **argv)
         return is_reaped ? remote_run(argc, argv) : remote_run(argc - 1, argv + 1);
     }
     if (is_fuse_helper_call(argc, argv))
-        return remote_run(6,
-            (char *[]){NULL, (char[]){"--fstab"}, argv[3], argv[4], argv[1], argv[2], NULL});
+        return remote_run(
+            6, (char *[]){NULL, (char[]){"--fstab"}, argv[3], argv[4], argv[1], argv[2], NULL});
     if (options_parse(argc, argv, &options) != ERROR_NONE) {
         (void)fprintf(stderr, "topicfs: out of memory\n");
         return EXIT_FAILURE;
