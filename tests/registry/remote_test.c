@@ -151,7 +151,6 @@ static void listings_are_paged_sorted_and_checked(void **state)
            ROUTE("GET /subjects?offset=20000", 200, page.bytes));
     assert_int_equal(ASK(SUBJECTS, .number = 0), ERROR_NONE);
     assert_int_equal(f->items_size, 7 * 20000);
-    text_done(&page);
     ROUTES(ROUTE("GET /subjects/s/versions", 200, "[3,1,3]"),
            ROUTE("GET /subjects/s/versions/1", ABSENT),
            ROUTE("GET /subjects/s/versions/3", 200,
@@ -164,6 +163,8 @@ static void listings_are_paged_sorted_and_checked(void **state)
     assert_int_equal(ASK(NUMBERS, .subject = slice_of("t")), ERROR_UNKNOWN_SERVER);
     assert_string_equal(f->items, "");
     assert_int_equal(ASK(SUBJECTS, .number = 0), ERROR_UNKNOWN_SERVER);
+    routes_set(f, NULL); /* The server has taken later requests, so it no longer reads the page. */
+    text_done(&page);
 }
 
 static void a_subject_without_settings_has_those_of_the_registry(void **state)
