@@ -80,8 +80,7 @@ while not out.endswith(b"\nlast\n") and time.monotonic() < deadline:
         out = (out + os.read(reader, count)) if len(out) < 1 << 22 else out
 whole = os.pread(file, 1 << 23, 0)
 wrong = [at for at, (got, stored) in enumerate(zip(out, whole)) if got != stored]
-# topicfs-files(7) allows zeros for a record that arrives during the call, rarely: here for one record of 600.
-if len(out) != len(whole) or any(out[at] for at in wrong) or len(wrong) > len("beside a follower: 300\n"):
+if out != whole:
     sys.exit("it saw %d of %d bytes, and these wrong: %r" % (len(out), len(whole), [(at, out[at]) for at in wrong[:60]]))
 PYTHON
 follower=$!
