@@ -10,9 +10,9 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/thread.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <sys/mman.h>
 
 enum {
@@ -252,16 +252,9 @@ static void *worker_thread(void *argument)
 /* If the system refuses a thread, the others do its work. */
 static void thread_add(struct lane *lane)
 {
-    pthread_attr_t attributes;
-    sigset_t all, before;
-    (void)pthread_attr_init(&attributes);
-    (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    if (pthread_create(&lane->threads[lane->thread_count], &attributes, worker_thread, lane) == 0)
+    if (thread_start_without_signals(&lane->threads[lane->thread_count], STACK_BYTES, worker_thread,
+                                     lane))
         lane->thread_count++;
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    (void)pthread_attr_destroy(&attributes);
 }
 
 /* ---- inside the monitor ---- */

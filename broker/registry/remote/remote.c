@@ -4,9 +4,8 @@
  *
  * Jobs are taken in order and have the same time. So a job gets a thread before its deadline. */
 #include "base/assertion.h"
+#include "base/thread.h"
 #include "registry/remote/job.h"
-
-#include <signal.h>
 
 enum {
     STACK_BYTES = 8 << 20, /* These threads parse schemas, and run the monitor's tasks. */
@@ -65,17 +64,9 @@ static void *thread_run(void *argument)
 /* If the system refuses a thread, the others do its work. */
 static void thread_add(struct remote *remote)
 {
-    pthread_attr_t attributes;
-    sigset_t all, before;
-    (void)pthread_attr_init(&attributes);
-    (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    if (pthread_create(&remote->threads[remote->thread_count], &attributes, thread_run, remote) ==
-        0)
+    if (thread_start_without_signals(&remote->threads[remote->thread_count], STACK_BYTES,
+                                     thread_run, remote))
         remote->thread_count++;
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    (void)pthread_attr_destroy(&attributes);
 }
 
 static void job_deliver(struct task *task)
