@@ -60,6 +60,12 @@ struct mount_options mount_options_default(bool is_root)
         .acks = -1, .allow_other = is_root, .write_timeout_ms = 30000, .answer_timeout_ms = 30000};
 }
 
+char *mount_option_value(char *option, const char *name)
+{
+    size_t size = strlen(name);
+    return strncmp(option, name, size) == 0 && option[size] == '=' ? option + size + 1 : NULL;
+}
+
 static bool timeout_parse(const char *text, struct mount_options *options)
 {
     char *end;

@@ -37,6 +37,9 @@ struct mount_options {
 
 struct mount_options mount_options_default(bool is_root);
 
+/* The value of "name=value"; NULL: it is another option. */
+char *mount_option_value(char *option, const char *name);
+
 /* Reads a comma-separated list over what `options` holds. INVALID_CONFIG names the option that is
  * unknown or has a value that it cannot have; `options` is then as before. */
 enum error mount_options_parse(const char *text, struct mount_options *options,

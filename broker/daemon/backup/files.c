@@ -154,26 +154,19 @@ static void append(struct backup_files *files, char ***list, size_t *count, char
     *list = longer;
 }
 
-/* The value of "name=value"; NULL: it is another option. */
-static const char *value_of(const char *option, const char *name)
-{
-    size_t size = strlen(name);
-    return strncmp(option, name, size) == 0 && option[size] == '=' ? option + size + 1 : NULL;
-}
-
 static void mount_options_take(struct backup_files *files, char *list, struct argp_state *state)
 {
     struct options *options = &files->options;
     char *rest;
     for (char *option = strtok_r(list, ",", &rest); option != NULL;
          option = strtok_r(NULL, ",", &rest)) {
-        const char *checkpoint = value_of(option, "checkpoint");
+        const char *checkpoint = mount_option_value(option, "checkpoint");
         if (strcmp(option, "rw") == 0)
             argp_error(state, "a backup is mounted read-only");
         else if (checkpoint != NULL)
             files->order.checkpoint = backup_command_checkpoint(&files->tool, checkpoint);
-        else if (value_of(option, "generation") != NULL)
-            files->order.generation = value_of(option, "generation");
+        else if (mount_option_value(option, "generation") != NULL)
+            files->order.generation = mount_option_value(option, "generation");
         else if (strcmp(option, "skip_damaged") == 0)
             files->order.skips_damage = true;
         else

@@ -44,13 +44,6 @@ static bool is_among(const char *option, const char *const *names)
     return false;
 }
 
-/* The value of "name=value"; NULL: it is another option. */
-static char *value_of(char *option, const char *name)
-{
-    size_t size = strlen(name);
-    return strncmp(option, name, size) == 0 && option[size] == '=' ? option + size + 1 : NULL;
-}
-
 static bool own_option_take(struct parsing *parsing, char *option)
 {
     struct command *command = parsing->command;
@@ -66,10 +59,10 @@ static bool own_option_take(struct parsing *parsing, char *option)
             return true;
         }
     }
-    if (value_of(option, "config") != NULL)
-        command->properties_file = value_of(option, "config");
-    else if (value_of(option, "registry") != NULL)
-        command->registry = value_of(option, "registry");
+    if (mount_option_value(option, "config") != NULL)
+        command->properties_file = mount_option_value(option, "config");
+    else if (mount_option_value(option, "registry") != NULL)
+        command->registry = mount_option_value(option, "registry");
     else
         return is_among(option, without_effect);
     return true;
@@ -89,10 +82,10 @@ static void option_take(struct parsing *parsing, char *option, struct argp_state
             argp_error(state, "the options for FUSE are too long");
         return;
     }
-    command->names_isolation |= value_of(option, "isolation") != NULL;
+    command->names_isolation |= mount_option_value(option, "isolation") != NULL;
     if (mount_options_parse(option, &command->options, &failure) == ERROR_NONE)
         return;
-    if (value_of(option, "timeo") != NULL)
+    if (mount_option_value(option, "timeo") != NULL)
         argp_error(state, "%s: timeo takes whole seconds, from 1 to 86400", option);
     argp_failure(state, EXIT_FAILURE, 0, "%s", failure.where);
 }
@@ -101,7 +94,7 @@ static void option_take(struct parsing *parsing, char *option, struct argp_state
 static char *option_next(char **list)
 {
     char *option = strsep(list, ",");
-    while (*list != NULL && value_of(option, "registry") != NULL &&
+    while (*list != NULL && mount_option_value(option, "registry") != NULL &&
            (strncmp(*list, "http://", 7) == 0 || strncmp(*list, "https://", 8) == 0))
         strsep(list, ",")[-1] = ',';
     return option;
