@@ -65,7 +65,7 @@ struct foreign_ops {
     /* The answer is to a request that is sent after this call. Callers share requests.
      * OUT_OF_MEMORY: `done` does not come. */
     enum error (*refresh_start)(struct foreign *, struct foreign_refresh *);
-    /* The same in the background: nobody waits, and a failure is not told. */
+    /* The same in the background: there is no callback, and a failure is ignored. */
     void (*refresh_soon)(struct foreign *, enum foreign_subject, struct slice name);
     /* Whether the cluster no longer lets this user describe a topic of the catalog. */
     bool (*topic_is_denied)(struct foreign *, struct slice name);

@@ -24,7 +24,7 @@ bool producer_epochs_are_left(const struct producer_epochs *epochs);
 /* Asks for an id, unless epochs are left or it is being asked for. */
 void producer_epochs_prepare(struct producer_epochs *epochs);
 
-/* The first sequence number of an epoch that nobody has used. False: an id is being asked for, and
+/* The first sequence number of an unused epoch. False: an id is being asked for, and
  * `reason` is replaced by the broker's last answer, if there is one. */
 bool producer_epochs_take(struct producer_epochs *epochs, struct client_sequence *ret_first,
                           struct text *reason);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sends Metadata requests. Only one is under way at a time, so no answer overtakes another, and all
- * who come meanwhile share the next. None is sent unless somebody wants it. */
+/* Sends Metadata requests. Only one is under way at a time, so no answer overtakes another, and
+ * callers that arrive meanwhile share the next. No request is sent on a schedule. */
 #include "base/assertion.h"
 #include "catalog/mirror.h"
 #include "foreign/cluster.h"
@@ -190,8 +190,8 @@ static void succeeded(struct foreign_metadata *metadata, int64_t took_ms)
     }
 }
 
-/* Wishes are dropped, so that a mount without a network falls silent. Whoever still needs a route
- * asks again with the next attempt. */
+/* Queued topics are dropped, so that a mount without a network stops sending. A request that still
+ * lacks its route queues the topic again at its next attempt. */
 static void failed(struct foreign_metadata *metadata, enum error error, int64_t took_ms)
 {
     metadata->failures++;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Mirrors the settings of topics and groups: every key that the cluster reports, with its value in
- * force. They are asked for one resource at a time, and only when somebody wants them. */
+ * force. Each DescribeConfigs names one resource, and is sent only when a caller needs it. */
 #include "base/assertion.h"
 #include "catalog/mirror.h"
 #include "client/request.h"

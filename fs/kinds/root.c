@@ -314,7 +314,7 @@ static void root_remove_directory(struct node_op *op)
                      "internal topics cannot be deleted: groups would lose their offsets");
         return;
     }
-    /* Somebody may have added a partition, and records to it. */
+    /* Another client may have added a partition with records. */
     if (op->op.tree->options.removes_empty_only)
         node_op_refresh(op, FOREIGN_TOPIC, slice_of(name), REFRESH_ALWAYS, topic_delete_empty);
     else

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* How large a counted file is (fs/kinds/records/counted.h). Nobody knows before its records have
- * been gone through, wherever they are: that is a read of what lies behind the end. Marks make the
+/* How large a counted file is (fs/kinds/records/counted.h). The size is known only after its
+ * records were read, so a count is a read behind the end. Marks make the
  * next count begin near the last one's end. */
 #ifndef FS_FILE_COUNT_H
 #define FS_FILE_COUNT_H
