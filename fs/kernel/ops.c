@@ -297,18 +297,6 @@ static void ops_opendir(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     }
 }
 
-static void ops_releasedir(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
-{
-    (void)number;
-    struct tree *tree = tree_of(request);
-    struct open_file *file = file_of(tree, info);
-    monitor_enter(tree->monitor);
-    if (file->kernel_number == info->fh) /* Else the one that stands for all that were lost. */
-        open_file_free(tree, file);
-    monitor_leave(tree->monitor);
-    (void)fuse_reply_err(request, 0);
-}
-
 /* Whether the attributes can be told without asking a leader elsewhere or rendering the file. */
 static bool is_known_at_once(struct tree *tree, struct inode *inode)
 {
@@ -523,7 +511,6 @@ void ops_fill(struct fuse_lowlevel_ops *ops)
         .opendir = ops_opendir,
         .readdir = ops_readdir,
         .readdirplus = ops_readdirplus,
-        .releasedir = ops_releasedir,
         .statfs = ops_statfs,
         .access = ops_access,
     };

@@ -261,14 +261,20 @@ static void ops_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     (void)number;
     struct tree *tree = tree_of(request);
     struct open_file *file = file_of(tree, info);
-    if (file->kernel_number == info->fh) { /* Else the one that stands for all that were lost. */
-        if (file->ops->release != NULL)
-            file->ops->release(tree, file);
-        monitor_enter(tree->monitor);
-        open_file_free(tree, file);
-        monitor_leave(tree->monitor);
+    if (file->kernel_number != info->fh) { /* It stands for all files that were lost. */
+        (void)fuse_reply_err(request, 0);
+        return;
     }
+    if (file->ops->release != NULL)
+        file->ops->release(tree, file);
+    /* The number is the file's address, so no new file may get it before the reply. After kill -9
+     * the kernel repeats an unanswered release, and the next program would close that new file. */
+    open_file_hold(file);
+    monitor_enter(tree->monitor);
+    open_file_free(tree, file);
+    monitor_leave(tree->monitor);
     (void)fuse_reply_err(request, 0);
+    open_file_release_outside(tree, file);
 }
 
 /* `handle` is NULL when the program does not wait. */
@@ -318,6 +324,7 @@ void ops_fill_file(struct fuse_lowlevel_ops *ops)
     ops->fsync = ops_fsync;
     ops->flush = ops_flush;
     ops->release = ops_release;
+    ops->releasedir = ops_release;
     ops->poll = ops_poll;
     ops->flock = ops_flock;
 }

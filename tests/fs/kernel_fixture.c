@@ -46,6 +46,8 @@ void monitor_defer(struct monitor *monitor, struct task *task)
 
 static int answered(struct fuse_req *request)
 {
+    if (request->before_answer != NULL)
+        request->before_answer(request);
     request->answers++;
     return request->unwanted ? -ENOENT : 0;
 }

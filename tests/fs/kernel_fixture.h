@@ -29,6 +29,8 @@ struct fuse_req {
     struct fuse_entry_param entry;
     struct fuse_file_info info;
     struct stat attributes;
+    /* Runs before the kernel has the answer, as other threads do. May be NULL. */
+    void (*before_answer)(struct fuse_req *request);
     fuse_interrupt_func_t interrupted; /* NULL: the op did not wait. */
     void *context;
 };

@@ -73,11 +73,44 @@ static void memory_that_runs_out_counts_nobody(void **state)
     kernel_umount(&kernel);
 }
 
+/* Another thread opens files while a release is being answered. */
+static void open_others(struct fuse_req *release)
+{
+    struct open_file *others[OPEN_MAX + 1];
+    struct tree *tree = &release->kernel->tree;
+    uint32_t count = open_all(tree, 0, others);
+    assert_int_equal(count, OPEN_MAX);
+    for (uint32_t i = 0; i < count; i++) {
+        assert_int_not_equal(others[i]->kernel_number, release->info.fh);
+        open_file_free(tree, others[i]);
+    }
+}
+
+/* After kill -9 the kernel repeats an unanswered release, which must not close a newer file. */
+static void a_number_is_not_reused_before_its_release_is_answered(void **state)
+{
+    struct kernel kernel;
+    struct open_file *file;
+    struct tree *tree = mount(*state, &kernel);
+    for (int i = 0; i < 2 * OPEN_MAX; i++) {
+        assert_int_equal(open_file_new(tree, tree->root, 0, &file), ERROR_NONE);
+        struct fuse_req *release = request_new(&kernel);
+        release->info.fh = file->kernel_number;
+        release->before_answer = open_others;
+        (i % 2 == 0 ? kernel.ops.release : kernel.ops.releasedir)(release, FUSE_ROOT_ID,
+                                                                  &release->info);
+        assert_int_equal(request_finish(release), 0);
+        request_free(release);
+    }
+    kernel_umount(&kernel);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(a_user_has_half_of_them),
         WITH_BROKER(memory_that_runs_out_counts_nobody),
+        WITH_BROKER(a_number_is_not_reused_before_its_release_is_answered),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
