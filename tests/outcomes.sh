@@ -65,6 +65,12 @@ print_failures() {
     done < <(awk -F'\t' -v counted="$counted" '$1 ~ counted && !seen[$2]++ { print $2 }' "$results")
 }
 
+# A CI service may show only the end of the output, so each failed test is named there with its first failed checks.
+print_summary() {
+    printf '\nlogs: %s\n' "$logs"
+    awk -F'\t' '$1 == "failed" && shown[$2]++ < 2 { print "failed " $2 ": " $3 }' "$results" | cut -c 1-200
+}
+
 # Writes down one outcome: passed, failed or skipped; of what; why.
 note() {
     printf '%s\t%s\t%s\n' "$1" "$2" "${3:-}" >> "$results"
@@ -80,7 +86,7 @@ conclude() {
     local passed failed skipped
     passed=$(count passed) failed=$(count failed) skipped=$(count skipped)
     print_failures
-    [ "$failed" -eq 0 ] || echo "logs: $logs"
+    [ "$failed" -eq 0 ] || print_summary
     if [ "${CI:-}" = true ] && [ "$skipped" -gt 0 ]; then
         echo "CI: what was skipped counts as failed"
         failed=$((failed + skipped)) skipped=0

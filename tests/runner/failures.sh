@@ -99,6 +99,7 @@ check 'a fuzz target' reports fuzz/target '^  seed: -seed=7$' 'deadly signal' 'B
 check 'a simulator under meson' reports unit/quorum "^  seed: --seed $seed$" 'BROKEN|broken belief'
 check 'a slice of seeds' reports sim/seeds "^  seed: --seed $seed$" "seed $seed fails"
 check_not 'a test that passed is not reported' grep -q 'FAILED script/good' printed
+check 'the end names each failed test' grep -q '^failed script/bad: the sum' <(tail -n 12 printed)
 check_equal 'the totals stay the last line' '1 passed, 8 failed, 0 skipped' "$(tail -n 1 printed)"
 
 draws() {
