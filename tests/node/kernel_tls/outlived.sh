@@ -14,7 +14,8 @@ tail -n +1 -f "$MOUNT/orders/0" > tailed &
 tail=$!
 cat "$MOUNT/orders/.follow/0" > followed 2>&1 &
 follower=$!
-follows() { [ -e "/proc/$follower/fd/3" ]; }
+# The shell and the loader open other files as number 3 first.
+follows() { [[ $(readlink "/proc/$follower/fd/3") == */.follow/0 ]]; }
 check 'a follower has begun' wait_for 20 follows
 echo >&5
 check 'a follower follows' wait_for 20 grep -q two followed
