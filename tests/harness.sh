@@ -38,6 +38,7 @@
 #   check_equal WORDS EXPECTED ACTUAL
 #   check_same WORDS FILE FILE    passes when both files hold the same bytes
 #   check_error WORDS TEXT COMMAND...  passes when COMMAND fails and says TEXT on standard error
+#   check_disconnected WORDS COMMAND...  passes when COMMAND fails as on a dead mount, with ENOTCONN
 #   pass WORDS, fail WORDS        count one
 #   skip WORDS                    counts one skipped and goes on; WORDS name what is missing
 #   skip_all WORDS                the same, and ends the test
@@ -161,6 +162,18 @@ check_error() {
     else
         pass "$words"
     fi
+}
+
+# A call that is queued in the kernel at the moment the last process closes the device gets ECONNABORTED instead.
+check_disconnected() {
+    local words=$1 said
+    shift
+    is_not_aborted() {
+        said=$("$@" 2>&1 > /dev/null) && said='it succeeded'
+        [[ $said != *'connection abort'* ]]
+    }
+    wait_for 5 is_not_aborted "$@"
+    if [[ $said == *'Transport endpoint is not connected'* ]]; then pass "$words"; else fail "$words (said: $said)"; fi
 }
 
 wait_for() {

@@ -25,7 +25,7 @@ try() {
     check "$who: a neighbour writes to it" podman exec neighbour sh -c 'echo neighbour >> /mnt/kafka/orders/0'
     podman kill kafka > /dev/null
     wait_for 10 container_ended kafka
-    check_error "$who: a killed container leaves a dead mount" 'not connected' ls "$MOUNT"
+    check_disconnected "$who: a killed container leaves a dead mount" ls "$MOUNT"
     podman start kafka > /dev/null
     check "$who: the next start replaces it" wait_for 20 mount_answers
     check_equal "$who: for the neighbour too" $'host\nneighbour' "$(podman exec neighbour cat /mnt/kafka/orders/0)"

@@ -96,7 +96,7 @@ kill -CONT "$NODE_PID"
 check_not 'a write under way fails' wait "$writer"
 check 'with ECONNABORTED' grep -q 'connection abort' "$TEST_DIR/said"
 check 'the log says that it may be stored' wait_for 10 grep -q 'event=mount_killed .*may be stored' "$TEST_DIR/far.log"
-check_error 'an open file fails at once' 'not connected' eval 'echo more >&5'
+check_disconnected 'an open file fails at once' eval 'echo more >&5'
 mount_remote far "$BOOTSTRAP"
 exec 5>&-
 check_equal 'the dead mount is replaced' 1 "$(mount_field 1 | wc -l)"

@@ -34,8 +34,8 @@ fi
 exec 5>> "$MOUNT/orders/0"
 echo two >&5
 kill_node
-check_error 'a killed node: open files' 'Transport endpoint is not connected' bash -c 'echo lost >&5'
-check_error 'a killed node: the path' 'Transport endpoint is not connected' ls "$MOUNT"
+check_disconnected 'a killed node: open files' bash -c 'echo lost >&5'
+check_disconnected 'a killed node: the path' ls "$MOUNT"
 exec 5>&-
 start_node
 check_equal 'its mount is replaced, and every record is there' $'one\ntwo' "$(cat "$MOUNT/orders/0")"

@@ -148,13 +148,13 @@ exec 5>> "$MOUNT/orders/0" 6<&-
 kill_node
 mv data first
 start_node
-check_error 'a node with other data has another mount' 'not connected' bash -c 'echo lost >&5'
+check_disconnected 'a node with other data has another mount' bash -c 'echo lost >&5'
 check_equal 'which is its own' '' "$(ls "$MOUNT")"
 exec 5>&-
 stop_node
 start_node topicfs.mount.keep.ms=0
 kill_node
-check_error 'a mount that is not to wait is dead at once' 'not connected' ls "$MOUNT"
+check_disconnected 'a mount that is not to wait is dead at once' ls "$MOUNT"
 start_node
 stop_node
 finish

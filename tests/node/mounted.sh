@@ -48,7 +48,7 @@ check 'it starts after that' "$TOPICFS" "${daemon[@]}"
 NODE_PID=$(cat "$data/topicfs.pid")
 kill -KILL "$NODE_PID"
 check 'killed, it is gone' wait_for 10 pid_ended "$NODE_PID"
-check_error 'its mount is dead' 'Transport endpoint is not connected' ls "$MOUNT"
+check_disconnected 'its mount is dead' ls "$MOUNT"
 check 'it starts over the dead mount' "$TOPICFS" "${daemon[@]}"
 NODE_PID=$(cat "$data/topicfs.pid")
 check 'and the mount answers' test -e "$MOUNT/.health"
