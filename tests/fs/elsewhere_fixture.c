@@ -15,6 +15,7 @@ struct passage {
     struct timer timer;
     struct timer deadline;
     bool sent;
+    int answer_delay_ms;
     struct exchange exchange;
 };
 
@@ -66,6 +67,11 @@ static void passage_poll(struct timer *timer)
         executor_timer_start(executor_of(e), timer, POLL_MS);
         return;
     }
+    if (passage->answer_delay_ms > 0) {
+        executor_timer_start(executor_of(e), timer, passage->answer_delay_ms);
+        passage->answer_delay_ms = 0;
+        return;
+    }
     long countdown = memory_fault_pause();
     void *answer = exchange_answer(&passage->exchange);
     memory_fault_resume(countdown);
@@ -105,6 +111,7 @@ static void start(struct caller *caller, struct call *call)
     passage->deadline.fire = passage_late;
     call->implementation = passage;
     list_push(&e->under_way, &passage->link);
+    passage->answer_delay_ms = e->answer_delay_ms;
     bool is_slow = e->slow_ms > 0 && e->slow == (int16_t)call->api->key;
     executor_timer_start(executor_of(e), &passage->timer, is_slow ? e->slow_ms : POLL_MS);
     executor_timer_start(executor_of(e), &passage->deadline, call->timeout_ms);

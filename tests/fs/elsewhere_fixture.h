@@ -25,6 +25,8 @@ struct elsewhere {
     int lose_count; /* so often. */
     int16_t slow;   /* Another: calls to it */
     int slow_ms;    /* take so long. */
+    /* Calls that begin now are carried out at once, and answered so much later. */
+    int answer_delay_ms;
     int calls;
     struct list under_way;
     struct list over; /* Answers stay until the end. */

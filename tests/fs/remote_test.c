@@ -42,6 +42,31 @@ static void sizes_are_the_leaders(void **state)
     elsewhere_end(&e);
 }
 
+/* The answer to another program's stat(2) is on its way while the write is acknowledged. */
+static void an_answer_from_before_a_write_is_not_fresh(void **state)
+{
+    struct elsewhere e;
+    fuse_ino_t node;
+    fixture_topic(*state, "orders", 1);
+    elsewhere_start(&e, *state, "timeo=5");
+    assert_int_equal(kernel_path(&e.kernel, "orders/0", &node), 0);
+    assert_int_equal(kernel_append(&e.kernel, "orders/0", "one\n"), 0);
+    struct fuse_req *earlier = request_new(&e.kernel);
+    e.answer_delay_ms = 500;
+    e.kernel.ops.getattr(earlier, node, NULL);
+    simulated_executor_run_for(e.far->executor, 10);
+    e.answer_delay_ms = 0;
+
+    assert_int_equal(kernel_append(&e.kernel, "orders/0", "two\n"), 0);
+    assert_int_equal(earlier->answers, 0);
+    assert_int_equal(request_finish(earlier), 0);
+
+    assert_int_equal(size_of(&e, "orders/0"), strlen("one\ntwo\n"));
+    request_free(earlier);
+    kernel_forget(&e.kernel, node);
+    elsewhere_end(&e);
+}
+
 struct followers_report {
     struct timer timer;
     struct partition *partition;
@@ -156,6 +181,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(sizes_are_the_leaders),
+        WITH_BROKER(an_answer_from_before_a_write_is_not_fresh),
         WITH_BROKER(the_size_waits_until_a_new_leader_knows_its_end),
         WITH_BROKER(many_partitions_are_one_question),
         WITH_BROKER(without_a_leader_the_last_size_stands),

@@ -31,6 +31,7 @@ struct remote_call {
     struct client_request request;
     struct tree *tree;
     struct remote_look *look; /* NULL: it was stopped. */
+    uint64_t number;          /* Of its last attempt, in remotes.request_count. */
     struct text_stat_request_topic topic;
     uint32_t partitions_max;
     struct text_stat_request_place *places;
@@ -151,6 +152,7 @@ struct remote_partition *remote_seed(struct tree *tree, const struct uuid *topic
         .anchor_offset = anchor_offset,
         .anchor_text = anchor_text,
         .looked_ms = INT64_MIN / 2,
+        .outdated_request = found->outdated_request,
         .text_end = anchor_text,
         .high_watermark = anchor_offset,
         .last_stable_offset = anchor_offset,
@@ -168,9 +170,12 @@ bool remote_is_fresh(struct tree *tree, const struct uuid *topic_id, int32_t ind
 
 void remote_forget_age(struct tree *tree, const struct uuid *topic_id, int32_t index)
 {
-    struct remote_partition *known = remote_find(tree, topic_id, index);
-    if (known != NULL)
-        known->looked_ms = INT64_MIN / 2;
+    /* Not remote_find: the first answer about the partition may be on its way. */
+    struct remote_topic *topic = topic_find(&tree->kinds->remotes, topic_id);
+    if (topic == NULL || (uint32_t)index >= topic->count)
+        return;
+    topic->partitions[index].looked_ms = INT64_MIN / 2;
+    topic->partitions[index].outdated_request = tree->kinds->remotes.request_count;
 }
 
 /* ---- what is heard ---- */
@@ -185,9 +190,10 @@ static bool is_settling(struct tree *tree, const struct remote_partition *known)
     return executor_monotonic_ms(tree_executor(tree)) < known->settling_until_ms;
 }
 
-static void partition_heard(struct tree *tree, struct remote_partition *known,
+static void partition_heard(const struct remote_call *call, struct remote_partition *known,
                             const struct text_stat_response_partition_answer *answer)
 {
+    struct tree *tree = call->tree;
     if (!known->known) {
         known->shift = 0;
         known->text_end = 0;
@@ -201,7 +207,8 @@ static void partition_heard(struct tree *tree, struct remote_partition *known,
         known->settling_until_ms = now_ms + SETTLING_WAIT_MS;
     known->known = true;
     known->epoch = answer->leader_epoch;
-    known->looked_ms = is_settling(tree, known) ? INT64_MIN / 2 : now_ms;
+    bool is_fresh = !is_settling(tree, known) && call->number > known->outdated_request;
+    known->looked_ms = is_fresh ? now_ms : INT64_MIN / 2;
     known->text_start = to_ours(known, answer->text_start);
     known->anchor_offset =
         tree_end_offset(tree, answer->high_watermark, answer->last_stable_offset);
@@ -244,7 +251,7 @@ static enum error call_error_of(struct client_request *request)
         if (answer == NULL)
             return ERROR_NETWORK;
         if (answer->error_code == 0)
-            partition_heard(call->tree, &topic->partitions[answer->partition_index], answer);
+            partition_heard(call, &topic->partitions[answer->partition_index], answer);
     }
     const struct text_stat_response_partition_answer *first = answer_at(call, 0);
     if (first->error_code == 0 &&
@@ -324,6 +331,7 @@ static enum error call_prepare(struct client_request *request, int32_t wait_ms)
     struct remote_topic *topic = topic_get(call->tree, &look->topic_id);
     if (topic == NULL)
         return ERROR_OUT_OF_MEMORY;
+    call->number = ++call->tree->kinds->remotes.request_count;
     call->topic.partitions_count = 0;
     call_add_partition(call, topic, look->index);
     struct text_stat_request_partition *asked = &call->topic.partitions[0];

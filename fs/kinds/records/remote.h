@@ -26,6 +26,9 @@ struct remote_partition {
     uint64_t anchor_text;
     int64_t looked_ms;      /* Monotonic; of the last answer. */
     int64_t asked_until_ms; /* Until then other requests do not take it along. */
+    /* Requests up to this number were sent before the mount's last write was acknowledged. Their
+     * answers may lack that write, however late they arrive. */
+    uint64_t outdated_request;
     /* A new leader does not know its end yet, and looks wait for it until then. They wait no
      * longer, because it may need replicas that are down. 0: the end is known. */
     int64_t settling_until_ms;
@@ -45,6 +48,7 @@ struct remote_partition {
 
 struct remotes {
     struct list topics;
+    uint64_t request_count;
     struct catalog_watcher watcher;
 };
 
@@ -95,7 +99,7 @@ void remotes_release_replicas(struct tree *tree);
 /* Whether it was looked at less than `age_ms` ago. */
 bool remote_is_fresh(struct tree *tree, const struct uuid *topic_id, int32_t index, int64_t age_ms);
 
-/* It is looked at anew by whoever looks next. */
+/* For a write of this mount: the next look asks the leader. */
 void remote_forget_age(struct tree *tree, const struct uuid *topic_id, int32_t index);
 
 /* Fill topic_id to timeout_ms and done first. Not from inside: done. */
