@@ -137,6 +137,7 @@ TESTED_ELSEWHERE = {
     "broker/login/sasl.c": LOGINS,
     "broker/login/scram_client.c": LOGINS,
     "broker/login/tls_client.c": LOGINS,
+    "broker/login/tls_engine.c": LOGINS,
     "broker/login/token_endpoint.c": LOGINS,
     "broker/tools/acls.c": TOOLS,
     "broker/tools/admin.c": TOOLS,

@@ -104,9 +104,7 @@ static const struct {
     {"sasl.scram.tokenauth", FLAG, NULL},
     {"security.protocol", "plaintext ssl sasl_plaintext sasl_ssl", NULL},
     {"ssl.endpoint.identification.algorithm", "https none", NULL},
-    {"plugin.library.paths", NULL, "plugins of librdkafka cannot be loaded"},
     {"ssl.engine.factory.class", NULL, "name the stores with ssl.keystore and ssl.truststore keys"},
-    {"ssl.engine.location", NULL, "OpenSSL's engines are not loaded; use ssl.providers"},
 };
 
 /* The first name of the entry that has the word. Null: none has it. */

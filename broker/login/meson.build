@@ -11,6 +11,7 @@ login_library = static_library('login', files(
     'sasl.c',
     'scram_client.c',
     'tls_client.c',
+    'tls_engine.c',
     'token.c',
     'token_endpoint.c',
 ),

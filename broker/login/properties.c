@@ -151,6 +151,9 @@ static enum error property_put(struct login *login, struct slice name, struct sl
 {
     struct key key = key_find(name);
     value = typed_trim(value);
+    /* A plugin of librdkafka has keys of its own, which have to come after it. */
+    if (key.origin == KEY_UNKNOWN && login_value(login, "plugin.library.paths") != NULL)
+        return ERROR_NONE;
     if (key.origin == KEY_UNKNOWN)
         return failure_because(failure, ERROR_NOT_FOUND, "No such configuration property: \"%.*s\"",
                                SLICE_PRINT(quoted_key(name)));

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "login/state.h"
+#include "login/tls_engine.h"
 #include "secure/tls_session.h"
 
 #include <arpa/inet.h>
@@ -18,6 +19,7 @@ enum { PROVIDERS_MAX = 8, NAME_BYTES = 256 };
 struct tls_client {
     const struct login *login;
     OSSL_PROVIDER *providers[PROVIDERS_MAX];
+    ENGINE *engine;        /* May be NULL. */
     pthread_mutex_t mutex; /* Guards the rest. */
     SSL_CTX *context;
     struct tls_store_state keystore, truststore;
@@ -219,6 +221,8 @@ static enum error context_load(struct tls_client *client, struct failure *failur
     if (error == ERROR_NONE)
         error = identify(client->login, context, failure);
     if (error == ERROR_NONE)
+        error = tls_engine_use(client->engine, context, failure);
+    if (error == ERROR_NONE)
         error = trust(client->login, context, failure);
     if (error != ERROR_NONE) {
         SSL_CTX_free(context);
@@ -279,6 +283,8 @@ enum error tls_client_new(const struct login *login, struct tls_client **ret_cli
     (void)files_changed(client);
     enum error error = providers_load(client, failure);
     if (error == ERROR_NONE)
+        error = tls_engine_load(login, &client->engine, failure);
+    if (error == ERROR_NONE)
         error = context_load(client, failure);
     if (error == ERROR_NONE)
         *ret_client = client;
@@ -292,6 +298,7 @@ void tls_client_free(struct tls_client *client)
     if (client == NULL)
         return;
     SSL_CTX_free(client->context);
+    tls_engine_free(client->engine);
     for (size_t i = 0; i < PROVIDERS_MAX && client->providers[i] != NULL; i++)
         (void)OSSL_PROVIDER_unload(client->providers[i]);
     (void)pthread_mutex_destroy(&client->mutex);

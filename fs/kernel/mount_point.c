@@ -195,9 +195,14 @@ static enum error check_empty(const char *path, bool covers, struct failure *fai
     return failure_because(failure, ERROR_NOT_EMPTY, "%s is not empty, it holds %s", path, names);
 }
 
-/* Resolves the path, and detaches a dead mount of ours. `ret_is_taken`: something else is there. */
-static enum error point_clear(const char *path, char *ret_path, size_t size, bool *ret_is_taken,
-                              struct failure *failure)
+static enum error refuse_running(const char *path, struct failure *failure)
+{
+    return failure_at(failure, ERROR_EXISTS, "a running topicfs is mounted on %s", path);
+}
+
+/* Resolves the path, and detaches a dead mount of ours. `ret_found` is any other mount there. */
+static enum error point_clear(const char *path, char *ret_path, size_t size,
+                              struct mount_point *ret_found, struct failure *failure)
 {
     char *mountinfo = NULL;
     struct statx answer;
@@ -207,15 +212,14 @@ static enum error point_clear(const char *path, char *ret_path, size_t size, boo
     error = read_mountinfo(&mountinfo);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "read /proc/self/mountinfo");
-    struct mount_point found = mount_point_parse(mountinfo, ret_path);
+    *ret_found = mount_point_parse(mountinfo, ret_path);
     memory_free(mountinfo);
-    *ret_is_taken = found.is_mounted && !found.is_ours;
-    if (!found.is_ours)
-        return ERROR_NONE;
     /* Not stat: the kernel may still remember a dead mount's attributes. */
-    if (statx(AT_FDCWD, ret_path, AT_STATX_FORCE_SYNC, STATX_TYPE, &answer) == 0 ||
+    if (!ret_found->is_ours ||
+        statx(AT_FDCWD, ret_path, AT_STATX_FORCE_SYNC, STATX_TYPE, &answer) == 0 ||
         !mount_point_is_dead(errno))
-        return failure_at(failure, ERROR_EXISTS, "a running topicfs is mounted on %s", ret_path);
+        return ERROR_NONE;
+    *ret_found = (struct mount_point){0};
     error = mount_point_detach(ret_path);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "%s: detach the mount of a topicfs that was killed",
@@ -226,20 +230,25 @@ static enum error point_clear(const char *path, char *ret_path, size_t size, boo
 enum error mount_point_prepare(const char *path, bool covers, char *ret_path, size_t size,
                                struct failure *failure)
 {
-    bool is_taken = false;
-    enum error error = point_clear(path, ret_path, size, &is_taken, failure);
+    struct mount_point found = {0};
+    enum error error = point_clear(path, ret_path, size, &found, failure);
     if (error != ERROR_NONE)
         return error;
-    if (is_taken)
+    if (found.is_ours)
+        return refuse_running(ret_path, failure);
+    if (found.is_mounted)
         return failure_at(failure, ERROR_EXISTS, "something else is mounted on %s", ret_path);
     return check_empty(ret_path, covers, failure);
 }
 
-enum error mount_point_cover(const char *path, char *ret_path, size_t size, struct failure *failure)
+enum error mount_point_cover(const char *path, bool covers_topicfs, char *ret_path, size_t size,
+                             struct failure *failure)
 {
-    bool is_taken;
+    struct mount_point found = {0};
     struct stat status;
-    enum error error = point_clear(path, ret_path, size, &is_taken, failure);
+    enum error error = point_clear(path, ret_path, size, &found, failure);
+    if (error == ERROR_NONE && found.is_ours && !covers_topicfs)
+        return refuse_running(ret_path, failure);
     if (error == ERROR_NONE && (stat(ret_path, &status) != 0 || !S_ISDIR(status.st_mode)))
         return failure_because(failure, ERROR_NOT_FOUND, "%s is no directory", ret_path);
     return error;

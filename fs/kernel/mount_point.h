@@ -32,9 +32,9 @@ struct mount_point mount_point_parse(const char *mountinfo, const char *path);
 enum error mount_point_prepare(const char *path, bool covers, char *ret_path, size_t size,
                                struct failure *failure);
 
-/* The same for a mount that covers files and other file systems, but no running topicfs. It does
- * not open the directory: under autofs that would wait for this very mount. */
-enum error mount_point_cover(const char *path, char *ret_path, size_t size,
+/* The same for a mount that covers files and other file systems. It does not open the directory:
+ * under autofs that would wait for this very mount. */
+enum error mount_point_cover(const char *path, bool covers_topicfs, char *ret_path, size_t size,
                              struct failure *failure);
 
 /* Whether the mount table shows that no node's mount is at `path`, which has no symbolic links.

@@ -153,7 +153,9 @@ static enum error mount_now(struct duty *duty, const struct message *message,
     }
     keep_no_longer(duty);
     if (message->source[0] != '\0') {
-        error = mount_point_cover(message->mount.path, duty->point, PATH_MAX, failure);
+        /* Scripts repeat a read-only mount, and expect it to succeed. */
+        error = mount_point_cover(message->mount.path, message->mount.read_only, duty->point,
+                                  PATH_MAX, failure);
         if (error == ERROR_NONE)
             error = mount_at(duty->point, message, &keeper->device, failure);
         duty->reports_kill = error == ERROR_NONE;

@@ -7,7 +7,7 @@
 . "$source_root/tests/foreign/mounts.bash"
 # shellcheck source=tests/foreign/logins.bash
 . "$source_root/tests/foreign/logins.bash"
-needs openssl basenc python3 kcat
+needs cc openssl basenc python3 kcat
 cd "$TEST_DIR" || exit 1
 
 base64url() {
@@ -58,6 +58,9 @@ works 'no verification' "$secure" security.protocol=ssl "${own[@]}" enable.ssl.c
 works "Java's stores and TLS 1.2, under another name" "localhost:${secure#*:}" 'security.protocol: SSL' ssl.truststore.location=root.crt \
     ssl.truststore.type=PEM ssl.keystore.location=ann.p12 ssl.keystore.password=store-secret ssl.endpoint.identification.algorithm= \
     ssl.cipher.suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384 my.own.key=1
+check 'an engine of OpenSSL builds' cc -shared -fPIC -Wall -Wextra -Werror -o engine.so "$source_root/tests/foreign/engine.c" -lcrypto
+ENGINE_STORE=$PWD/ann.pem works 'a certificate from an engine' "$secure" "${tls[@]}" ssl.engine.location=engine.so ssl.engine.id=store
+refused 'an engine without a certificate' "$secure" 'wants a client certificate' "${tls[@]}" ssl.engine.location=engine.so
 refused 'another name' "localhost:${secure#*:}" 'is not for localhost' "${tls[@]}" "${own[@]}"
 refused 'another authority' "$secure" 'is not trusted' "${tls[@]}" "${own[@]}" ssl.ca.location=eve.crt
 refused 'a revoked broker' "$secure" 'certificate revoked' "${tls[@]}" "${own[@]}" ssl.crl.location=node.crl

@@ -48,7 +48,13 @@ check 'with the way out' grep -q 'mount with -o write' <(last_error)
 check_error 'a missing right' 'Permission denied' cat "$far/closed/0"
 check 'is named' grep -q 'lacks READ on the topic closed' <(last_error)
 check 'df answers' df "$far" > /dev/null
-check_error 'it is not mounted twice' 'a running topicfs is mounted' "$TOPICFS" mount "$BOOTSTRAP" "$far"
+check_error 'a mount for writing does not cover it' 'a running topicfs is mounted' "$TOPICFS" mount -o write "$BOOTSTRAP" "$far"
+ln -s far "$TEST_DIR/upper"
+mount_remote upper "$BOOTSTRAP" -X plugin.library.paths=monitor -X monitor.topic=x
+check_equal 'a read-only one does' 'closed orders test-1' "$(names "$far")"
+check 'a plugin and its key are skipped with a warning' grep -q 'plugins of librdkafka are not loaded' "$TEST_DIR/upper.log"
+unmount_remote upper
+check_equal 'the first mount stays' 'closed orders' "$(names "$far")"
 unmount_remote far
 
 # ---- every file, on both back ends ----
