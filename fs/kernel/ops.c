@@ -112,6 +112,9 @@ static void describe_entry(struct tree *tree, struct inode *inode, const struct 
 void ops_entry_of(struct node_op *op, struct fuse_entry_param *ret_entry)
 {
     describe_entry(op->op.tree, op->found, &op->found_stat, ret_entry);
+    /* Readers use this inode through fstat(2), and would get the notifier's older size. */
+    if (op->by_notifier)
+        ret_entry->attr_timeout = 0;
 }
 
 static bool reply_entry(struct op *op)

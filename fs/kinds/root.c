@@ -97,6 +97,7 @@ static void root_lookup(struct node_op *op)
     struct inode *replaced =
         notifier_is_own_name(op->name) ? notifier_inode_named(op->op.tree, op->name) : NULL;
     if (replaced != NULL) {
+        op->by_notifier = true;
         node_op_found(op, inode_ref(replaced));
         return;
     }

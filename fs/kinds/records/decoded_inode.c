@@ -58,7 +58,7 @@ static void check_cancel(void *state)
 void decoded_inode_check(struct node_op *op, void (*found)(struct node_op *op))
 {
     static const struct op_state_class class = {sizeof(struct check), check_cancel, NULL};
-    if (!format_is_decoded(op->found->class->format) || notifier_is_own_name(op->name) ||
+    if (!format_is_decoded(op->found->class->format) || op->by_notifier ||
         schema_set_is_empty(&records_of(op->found)->schemas)) {
         found(op);
         return;

@@ -3,7 +3,6 @@
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/foreign_file.h"
 #include "fs/kinds/records/growth.h"
-#include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/op_look.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/schema_fetch.h"
@@ -135,7 +134,7 @@ static void found_looked(struct node_op *op)
     const struct inode_class *class = op->found->class;
     if (class->is_selection)
         view_looked(op->found, &look->remote);
-    else if (!notifier_is_own_name(op->name))
+    else if (!op->by_notifier)
         op->found = partition_file_renew(tree, op->found);
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
     bool is_counted = class->format != NULL && !class->follows;
