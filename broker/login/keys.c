@@ -93,6 +93,7 @@ static const struct {
 static const struct {
     const char *name, *choices, *refusal;
 } rules[] = {
+    {"api.version.request", FLAG, NULL},
     {"auto.offset.reset", "earliest|smallest|beginning latest|largest|end error|none", NULL},
     {"broker.address.family", "any v4 v6", NULL},
     {"compression.codec", "none|inherit gzip snappy lz4 zstd", NULL},

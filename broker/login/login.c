@@ -138,6 +138,14 @@ enum error login_finish(struct login *login, struct failure *failure)
 
 /* ---- a greeting ---- */
 
+bool login_lacks_api_versions(const struct login *login)
+{
+    const char *asks = login_value(login, "api.version.request");
+    const char *release = login_value(login, "broker.version.fallback");
+    return asks != NULL && strcmp(asks, "false") == 0 && release != NULL &&
+           (strncmp(release, "0.8", 3) == 0 || strncmp(release, "0.9", 3) == 0);
+}
+
 /* A listener with SASL answers ApiVersions too, and closes at any other request. */
 static enum error admission_check(const struct login *login, struct conversation *conversation,
                                   const struct api_versions_response *versions)
@@ -157,7 +165,7 @@ static enum error admission_check(const struct login *login, struct conversation
 static enum error greet(struct login *login, struct conversation *conversation,
                         struct greeting *greeting)
 {
-    struct api_versions_response versions;
+    struct api_versions_response versions = {0};
     struct sasl sasl = {.login = login, .conversation = conversation, .host = greeting->host};
     bool has_sasl = login->mechanism != LOGIN_NONE;
     enum error error = ERROR_NONE;
@@ -171,7 +179,7 @@ static enum error greet(struct login *login, struct conversation *conversation,
         return ERROR_NONE;
     }
     /* With TLS 1.3 only this first read shows that the client's certificate is refused. */
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE && !login_lacks_api_versions(login))
         error = conversation_versions(conversation, &versions);
     if (error == ERROR_SASL_AUTHENTICATION_FAILED)
         tls_client_explain(login->tls, conversation->failure);

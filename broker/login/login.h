@@ -36,6 +36,9 @@ enum error login_finish(struct login *login, struct failure *failure);
  */
 const char *login_value(const struct login *login, const char *key);
 
+/* Whether the properties say, as to librdkafka, that the brokers are Kafka 0.8 or 0.9. */
+bool login_lacks_api_versions(const struct login *login);
+
 /* Returns the code of greeting->failure. The process must ignore SIGPIPE. */
 enum error login_greet(struct login *login, struct greeting *greeting);
 

@@ -247,6 +247,25 @@ static void every_version_of_sasl_is_spoken(void **state)
     login_free(plain);
 }
 
+/* This peer leaves its `version` as it is until a request comes. */
+static void kafka_0_9_is_not_asked_for_its_versions(void **state)
+{
+    static const struct {
+        const char *asks, *release;
+        int16_t version;
+    } cases[] = {{"api.version.request=false", "broker.version.fallback=0.9.0", -1},
+                 {"api.version.request=0", "broker.version.fallback=0.8.2.2", -1},
+                 {"api.version.request=true", "broker.version.fallback=0.9.0", 0},
+                 {"api.version.request=false", "broker.version.fallback=0.10.0", 0},
+                 {"api.version.request=false", NULL, 0}};
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct login *login = LOGIN(cases[i].asks, cases[i].release);
+        assert_int_equal(admitted(login, (struct peer){.version = -1}).version, cases[i].version);
+        login_free(login);
+    }
+}
+
 static void scram_doubts_the_broker(void **state)
 {
     struct login *login = LOGIN(SCRAM);
@@ -458,6 +477,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_version_of_sasl_is_spoken),
+        cmocka_unit_test(kafka_0_9_is_not_asked_for_its_versions),
         cmocka_unit_test(scram_doubts_the_broker),
         cmocka_unit_test(a_greeting_ends_whatever_comes),
         cmocka_unit_test(a_token_is_kept_until_it_is_refused_and_replaced),
