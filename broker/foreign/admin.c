@@ -558,8 +558,7 @@ static void alter_start(struct exchange *exchange)
 }
 
 const struct translation admin_translations[] = {
-    /* Older versions cannot forbid that a topic is made by the question. */
-    {.key = API_METADATA, .version_min = 4},
+    {.key = API_METADATA, .start = metadata_translate},
     {.key = API_FIND_COORDINATOR, .version_min = 1},
     {.key = API_DESCRIBE_CONFIGS, .version_min = 1},
     {.key = API_CREATE_TOPICS,

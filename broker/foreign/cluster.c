@@ -223,7 +223,7 @@ static void start_fail(struct foreign_cluster *cluster, enum error error)
 {
     struct text reason = {0};
     if (error == ERROR_UNSUPPORTED_VERSION)
-        text_add(&reason, "the broker is older than Kafka 0.11");
+        text_add(&reason, "the broker offers no version of Metadata that this client has");
     else if (!nodes_trouble_add(cluster, &reason))
         text_add(&reason, "%s",
                  error == ERROR_REQUEST_TIMED_OUT

@@ -4,6 +4,7 @@
 #include "base/assertion.h"
 #include "foreign/cluster.h"
 #include "foreign/fetched.h"
+#include "foreign/old_apis.h"
 
 enum {
     EXCHANGE_ARENA_BYTES_MAX = 256 << 20,
@@ -101,7 +102,7 @@ void exchange_end(struct exchange *exchange, enum error error)
 
 void exchange_pass(struct exchange *exchange, struct call *sent)
 {
-    ASSERT(sent->api == exchange->asked->api);
+    ASSERT(sent->api->key == exchange->asked->api->key);
     if (running_of(exchange)->has_ended)
         return;
     running_of(exchange)->kept = sent;
@@ -164,7 +165,7 @@ static void sent_ended(struct call *call)
     sent->is_under_way = false;
     running->under_way--;
     node_call_ended(running->node, call);
-    if (error == ERROR_LEADER_NOT_AVAILABLE && call->api == running->exchange.asked->api)
+    if (error == ERROR_LEADER_NOT_AVAILABLE && call->api->key == running->exchange.asked->api->key)
         running->carried--;
     if (running->has_ended)
         finish_consider(running);
@@ -190,7 +191,9 @@ void exchange_send(struct exchange *exchange, enum api_key key, int16_t version,
     int64_t left_ms = exchange_time_left_ms(exchange);
     node_call_init(running->node, &sent->call, exchange->cluster->options.link, key,
                    exchange->asked->channel, left_ms > 0 ? left_ms : 1);
-    ASSERT(api_supports(sent->call.api, version));
+    if (version < sent->call.api->version_min)
+        sent->call.api = old_api_find(key);
+    ASSERT(sent->call.api != NULL && api_supports(sent->call.api, version));
     if (key == API_METADATA)
         arena_init(&sent->call.arena, METADATA_ARENA_BYTES_MAX);
     sent->call.version = version;
@@ -203,7 +206,7 @@ void exchange_send(struct exchange *exchange, enum api_key key, int16_t version,
     sent->is_under_way = true;
     list_push(&running->sent, &sent->link);
     running->under_way++;
-    running->carried += sent->call.api == exchange->asked->api;
+    running->carried += key == exchange->asked->api->key;
     node_call_start(running->node, &sent->call);
 }
 

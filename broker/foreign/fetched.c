@@ -6,12 +6,16 @@
 #include "record/old_messages.h"
 
 enum {
+    FETCH_WITH_WHOLE_FIRST = 3, /* Older versions cut even the first message off (KIP-74). */
+    FETCH_WITH_BATCHES = 4,
     FETCH_BY_NAME = 12,
     FETCH_BY_ID = 13,
     /* For records that exist and were not sent at once: they may lie in remote storage. */
     SECOND_WAIT_MS = 500,
     /* Converted records are not compressed. The reader fetches those behind this much again. */
     CONVERTED_BYTES = 16 << 20,
+    WIDENED_BYTES_MIN = 1 << 20,
+    WIDENED_BYTES_MAX = 128 << 20,
 };
 
 typedef struct fetch_response_partition_data partition_data;
@@ -79,7 +83,7 @@ void fetched_convert(struct call *call)
 {
     struct fetch_response *response = call->response;
     struct text out = {0};
-    if (!has_old_messages(response))
+    if (call->version >= FETCH_WITH_BATCHES && !has_old_messages(response))
         return;
     partitions_convert(response, &out);
     if (out.failed || !frame_replace(call, slice_from(out.bytes, out.size))) {
@@ -148,9 +152,15 @@ bool fetch_one_lacks_records(const struct fetch_one *fetch, const partition_data
 bool fetch_one_insist(struct exchange *exchange, struct fetch_one *fetch,
                       void (*answered)(struct exchange *exchange, struct call *sent))
 {
-    if (fetch->body.max_wait_ms != 0)
+    int32_t *bytes = &fetch->partition.partition_max_bytes;
+    if (fetch_version(exchange) < FETCH_WITH_WHOLE_FIRST && *bytes < WIDENED_BYTES_MAX)
+        *bytes = *bytes < WIDENED_BYTES_MIN       ? WIDENED_BYTES_MIN
+                 : *bytes < WIDENED_BYTES_MAX / 2 ? 2 * *bytes
+                                                  : WIDENED_BYTES_MAX;
+    else if (fetch->body.max_wait_ms == 0)
+        fetch->body.max_wait_ms = SECOND_WAIT_MS;
+    else
         return false;
-    fetch->body.max_wait_ms = SECOND_WAIT_MS;
     fetch_one_send(exchange, fetch, fetch->partition.fetch_offset, answered);
     return true;
 }

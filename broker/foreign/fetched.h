@@ -38,7 +38,8 @@ void fetch_one_send(struct exchange *exchange, struct fetch_one *fetch, int64_t 
 bool fetch_one_lacks_records(const struct fetch_one *fetch,
                              const struct fetch_response_partition_data *data);
 
-/* Sends the Fetch again with a short wait. False: it had one already. */
+/* Sends the Fetch again: for more bytes if the broker may have cut its first message off, else with
+ * a short wait. False: it had one already. */
 bool fetch_one_insist(struct exchange *exchange, struct fetch_one *fetch,
                       void (*answered)(struct exchange *exchange, struct call *sent));
 

@@ -8,6 +8,7 @@ foreign_library = static_library('foreign', files(
     'groups.c',
     'metadata.c',
     'nodes.c',
+    'old_apis.c',
     'poller.c',
     'produce.c',
     'refresh.c',

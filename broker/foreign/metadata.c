@@ -16,7 +16,8 @@ enum {
     PATIENCE_FOR_ALL_MS = 3000, /* Added for a list of all topics. */
     STREAK_OF_ONE_BROKER = 4,
     FAILURES_FOR_BOOTSTRAP = 3, /* Each third of the failing requests in a row goes to one. */
-    VERSION_WITH_EPOCHS = 9,    /* Kafka's own client does not trust the epochs of older ones. */
+    VERSION_WITHOUT_CREATION = 4,
+    VERSION_WITH_EPOCHS = 9, /* Kafka's own client does not trust the epochs of older ones. */
 };
 
 static struct foreign_refreshing *refreshing_of(struct list *link)
@@ -330,6 +331,48 @@ static void ask(struct timer *timer)
     metadata->call.done = answered;
     call_start(cluster->broker.executor, &metadata->call);
 }
+
+/* ---- the translation ---- */
+
+/* Leaves the topics that were asked for. The list also lacks those that the user may not see. */
+static void list_answered(struct exchange *exchange, struct call *sent)
+{
+    const struct metadata_request *asked = exchange->asked->body;
+    struct metadata_response *response = sent->response;
+    struct metadata_response_topic *topics =
+        arena_allocate_array(&sent->arena, asked->topics_count, sizeof *topics);
+    if (topics == NULL) {
+        exchange_end(exchange, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    for (uint32_t i = 0; i < asked->topics_count; i++) {
+        metadata_response_topic_init(&topics[i]);
+        topics[i].name = asked->topics[i].name;
+        topics[i].error_code = error_to_kafka(ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+        for (uint32_t k = 0; k < response->topics_count; k++)
+            if (slice_equals(response->topics[k].name, topics[i].name))
+                topics[i] = response->topics[k];
+    }
+    response->topics = topics;
+    response->topics_count = asked->topics_count;
+    exchange_pass(exchange, sent);
+}
+
+/* An old broker makes each topic that it is asked for by name, so it is asked for all topics. In
+ * version 0 an empty list means all topics too. */
+void metadata_translate(struct exchange *exchange)
+{
+    static const struct metadata_request all = {.topics = NULL};
+    const struct metadata_request *asked = exchange->asked->body;
+    int16_t version = exchange_version(exchange, API_METADATA, exchange->asked->version);
+    if (version >= VERSION_WITHOUT_CREATION || asked->topics == NULL ||
+        (asked->topics_count == 0 && version > 0))
+        exchange_send(exchange, API_METADATA, version, asked, exchange_pass);
+    else
+        exchange_send(exchange, API_METADATA, version, &all, list_answered);
+}
+
+/* ---- the start and the end ---- */
 
 void metadata_init(struct foreign_cluster *cluster)
 {

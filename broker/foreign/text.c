@@ -5,8 +5,6 @@
 #include "handle/broker.h"
 #include "wire/api_text_read.h"
 
-enum { LIST_OFFSETS_WITH_ISOLATION = 2 };
-
 static void error_translate(int16_t *code)
 {
     if (fetched_error(*code) == ERROR_NOT_LEADER_OR_FOLLOWER)
@@ -46,6 +44,6 @@ static void text_start(struct exchange *exchange)
 const struct translation text_translations[] = {
     {.key = API_TEXT_STAT, .start = text_start},
     {.key = API_TEXT_READ, .start = text_start},
-    {.key = API_LIST_OFFSETS, .version_min = LIST_OFFSETS_WITH_ISOLATION},
+    {.key = API_LIST_OFFSETS}, /* A broker without its isolation level has no transactions. */
     TRANSLATIONS_END,
 };

@@ -69,6 +69,11 @@ static bool slot_init(struct exchange *exchange, struct slot *slot)
     }
     if (answer->places_count > PLACES_MAX)
         answer->error_code = error_to_kafka(ERROR_INVALID_REQUEST);
+    /* ListOffsets 0 would answer a time with the start of a segment. */
+    for (uint32_t i = 0; i < answer->places_count; i++)
+        if (slot->asked->places[i].kind == PLACE_TIME &&
+            exchange_version(exchange, API_LIST_OFFSETS, LIST_OFFSETS_NEWEST) == 0)
+            answer->error_code = error_to_kafka(ERROR_UNSUPPORTED_VERSION);
     answer->leader_epoch = partition.leader_epoch < 0 ? 0 : partition.leader_epoch;
     slot->name = arena_copy(&exchange->arena, slice_of(topic->name));
     return answer->places != NULL && !slice_is_null(slot->name);

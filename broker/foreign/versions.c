@@ -4,6 +4,7 @@
 #include "foreign/cluster.h"
 
 #include "base/assertion.h"
+#include "foreign/old_apis.h"
 
 enum {
     ASK_MS = 30000, /* It includes the login. Each waiting call has its own deadline. */
@@ -32,7 +33,8 @@ int16_t node_version(const struct foreign_node *node, enum api_key key, int16_t 
     int16_t version = most < api->version_max ? most : api->version_max;
     if (node->versions[slot].max < version)
         version = node->versions[slot].max;
-    return version < api->version_min || version < node->versions[slot].min ? -1 : version;
+    const struct api *oldest = old_api_find(key) != NULL ? old_api_find(key) : api;
+    return version < oldest->version_min || version < node->versions[slot].min ? -1 : version;
 }
 
 static void versions_take(struct foreign_node *node, const struct api_versions_response *response)
@@ -181,6 +183,17 @@ static void versions_answered(struct call *call)
         asking_end(node, ERROR_NONE);
 }
 
+/* Kafka 0.8 and 0.9 have these three, which are all that a reader needs. */
+static void versions_assume(struct foreign_node *node)
+{
+    struct api_versions_response_api_version keys[] = {
+        {.api_key = API_FETCH}, {.api_key = API_LIST_OFFSETS}, {.api_key = API_METADATA}};
+    node->was_asked = true;
+    versions_take(node, &(struct api_versions_response){
+                            .api_keys = keys, .api_keys_count = sizeof keys / sizeof keys[0]});
+    asking_end(node, ERROR_NONE);
+}
+
 void versions_ask(struct foreign_node *node, enum call_channel channel)
 {
     if (node->is_asking)
@@ -188,5 +201,8 @@ void versions_ask(struct foreign_node *node, enum call_channel channel)
     node->is_asking = true;
     node->users++;
     node->cluster->busy++;
-    versions_send(node, channel);
+    if (node->cluster->options.lacks_api_versions)
+        versions_assume(node);
+    else
+        versions_send(node, channel);
 }

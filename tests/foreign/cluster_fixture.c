@@ -58,15 +58,17 @@ static enum error call_serve(struct cluster_fixture *f, struct fake_broker *brok
         f->requests[key]++;
         f->versions[key] = call->version;
     }
+    assert_false(key == API_API_VERSIONS && broker->release == KAFKA_0_9);
     if (key == API_API_VERSIONS && call->version > broker->version_max[key])
         return ERROR_MALFORMED; /* The refusal has the form of version 0. */
     assert_true(key < FAKE_KEYS ? call->version <= broker->version_max[key]
                                 : broker->release == TOPICFS);
     if (broker->hangs)
         return ERROR_PENDING;
-    const void *request = through_wire(call, &call->api->request, call->body);
-    void *response = arena_allocate(&call->arena, call->api->response.size);
-    call->api->response.init(response);
+    const struct api api = fake_api_of(call);
+    const void *request = through_wire(call, &api.request, call->body);
+    void *response = arena_allocate(&call->arena, api.response.size);
+    api.response.init(response);
     fake_broker_serve(f, broker, call, request, response);
     enum error error = f->serve == NULL ? ERROR_NONE : f->serve(f, broker, call, request, response);
     if (key == f->lost_answer_key) {
@@ -74,7 +76,7 @@ static enum error call_serve(struct cluster_fixture *f, struct fake_broker *brok
         return ERROR_NETWORK;
     }
     if (error == ERROR_NONE)
-        call->response = through_wire(call, &call->api->response, response);
+        call->response = through_wire(call, &api.response, response);
     return error;
 }
 

@@ -13,7 +13,16 @@
 
 enum { FAKE_BROKERS = 3, FAKE_TOPICS = 8, FAKE_KEYS = 128, FAKE_LATENCY_MS = 1 };
 
-enum fake_release { KAFKA_0_11, KAFKA_2_1, KAFKA_2_8, KAFKA_NEWEST, TOPICFS };
+enum fake_release {
+    KAFKA_0_9,
+    KAFKA_0_10_0,
+    KAFKA_0_10_2,
+    KAFKA_0_11,
+    KAFKA_2_1,
+    KAFKA_2_8,
+    KAFKA_NEWEST,
+    TOPICFS
+};
 
 struct fake_topic {
     char name[64]; /* "": the slot is free. */
@@ -92,6 +101,8 @@ void fake_broker_install(struct fake_broker *broker, enum fake_release release);
 /* The link's call: fills the response if the API is one that the fixture answers by itself. */
 void fake_broker_serve(struct cluster_fixture *f, struct fake_broker *broker, struct call *call,
                        const void *request, void *response);
+/* The call's API, with the broker's half of a version that the schemas lack. */
+struct api fake_api_of(const struct call *call);
 /* Ends its calls with NETWORK, and tells the cluster that the connections are lost. */
 void fake_broker_disconnect(struct cluster_fixture *f, struct fake_broker *broker);
 /* From now on it shows the cluster as it is at this moment. */

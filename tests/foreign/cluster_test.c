@@ -91,7 +91,7 @@ static void every_release_starts_and_an_idle_mount_sends_nothing(void **state)
         assert_int_equal(catalog_node_count(f->broker->catalog), FAKE_BROKERS);
         assert_string_equal(broker_cluster_id(f->broker).text, "first");
         assert_ok(cluster_fixture_refresh(f, FOREIGN_TOPICS, NULL));
-        assert_int_equal(f->versions[API_METADATA], metadata_versions[release]);
+        assert_int_equal(f->versions[API_METADATA], metadata_versions[release - KAFKA_0_11]);
         assert_int_equal(shown(f, "orders")->partition_count, 3);
         assert_false(uuid_is_zero(&shown(f, "orders")->id));
         assert_int_equal(uuid_equals(&shown(f, "orders")->id, &truth(f, "orders")->id),
@@ -145,7 +145,7 @@ static void a_failed_start_names_its_cause(void **state)
     assert_string_equal(f->start_reason, "localhost:9001: Connection refused");
     cluster_fixture_close(f);
     f->brokers[0].refuses = ERROR_NONE;
-    f->brokers[0].version_max[API_METADATA] = 2;
+    f->brokers[0].version_max[API_METADATA] = -1;
     assert_int_equal(cluster_fixture_start(f), ERROR_UNSUPPORTED_VERSION);
     assert_int_equal(f->requests[API_METADATA], 0);
 }

@@ -15,36 +15,37 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-/* The newest versions of Kafka 0.11, 2.1 and 2.8. An API without a row is in none of them. */
-static const int16_t releases[][4] = {
-    {API_PRODUCE, 3, 7, 9},
-    {API_FETCH, 5, 10, 12},
-    {API_LIST_OFFSETS, 2, 4, 6},
-    {API_METADATA, 4, 7, 11},
-    {API_OFFSET_COMMIT, 3, 6, 8},
-    {API_OFFSET_FETCH, 3, 5, 7},
-    {API_FIND_COORDINATOR, 1, 2, 3},
-    {API_JOIN_GROUP, 2, 3, 7},
-    {API_HEARTBEAT, 1, 2, 4},
-    {API_LEAVE_GROUP, 1, 2, 4},
-    {API_SYNC_GROUP, 1, 2, 5},
-    {API_DESCRIBE_GROUPS, 1, 2, 5},
-    {API_LIST_GROUPS, 1, 2, 4},
-    {API_API_VERSIONS, 1, 2, 3},
-    {API_CREATE_TOPICS, 2, 3, 7},
-    {API_DELETE_TOPICS, 1, 3, 6},
-    {API_INIT_PRODUCER_ID, 0, 1, 4},
-    {API_OFFSET_FOR_LEADER_EPOCH, 0, 2, 4},
-    {API_ADD_PARTITIONS_TO_TXN, 0, 1, 3},
-    {API_ADD_OFFSETS_TO_TXN, 0, 1, 3},
-    {API_END_TXN, 0, 1, 3},
-    {API_TXN_OFFSET_COMMIT, 0, 2, 3},
-    {API_DESCRIBE_CONFIGS, 0, 2, 4},
-    {API_ALTER_CONFIGS, 0, 1, 2},
-    {API_CREATE_PARTITIONS, -1, 1, 3},
-    {API_DELETE_GROUPS, -1, 1, 2},
-    {API_INCREMENTAL_ALTER_CONFIGS, -1, -1, 1},
-    {API_OFFSET_DELETE, -1, -1, 0},
+/* The newest versions of each release before KAFKA_NEWEST. An API without a row is in none of them.
+ */
+static const int16_t releases[][1 + KAFKA_NEWEST] = {
+    {API_PRODUCE, 1, 2, 2, 3, 7, 9},
+    {API_FETCH, 1, 2, 3, 5, 10, 12},
+    {API_LIST_OFFSETS, 0, 0, 1, 2, 4, 6},
+    {API_METADATA, 0, 1, 2, 4, 7, 11},
+    {API_OFFSET_COMMIT, 2, 2, 2, 3, 6, 8},
+    {API_OFFSET_FETCH, 1, 1, 2, 3, 5, 7},
+    {API_FIND_COORDINATOR, 0, 0, 0, 1, 2, 3},
+    {API_JOIN_GROUP, 0, 0, 1, 2, 3, 7},
+    {API_HEARTBEAT, 0, 0, 0, 1, 2, 4},
+    {API_LEAVE_GROUP, 0, 0, 0, 1, 2, 4},
+    {API_SYNC_GROUP, 0, 0, 0, 1, 2, 5},
+    {API_DESCRIBE_GROUPS, 0, 0, 0, 1, 2, 5},
+    {API_LIST_GROUPS, 0, 0, 0, 1, 2, 4},
+    {API_API_VERSIONS, -1, 0, 0, 1, 2, 3},
+    {API_CREATE_TOPICS, -1, -1, 1, 2, 3, 7},
+    {API_DELETE_TOPICS, -1, -1, 0, 1, 3, 6},
+    {API_INIT_PRODUCER_ID, -1, -1, -1, 0, 1, 4},
+    {API_OFFSET_FOR_LEADER_EPOCH, -1, -1, -1, 0, 2, 4},
+    {API_ADD_PARTITIONS_TO_TXN, -1, -1, -1, 0, 1, 3},
+    {API_ADD_OFFSETS_TO_TXN, -1, -1, -1, 0, 1, 3},
+    {API_END_TXN, -1, -1, -1, 0, 1, 3},
+    {API_TXN_OFFSET_COMMIT, -1, -1, -1, 0, 2, 3},
+    {API_DESCRIBE_CONFIGS, -1, -1, -1, 0, 2, 4},
+    {API_ALTER_CONFIGS, -1, -1, -1, 0, 1, 2},
+    {API_CREATE_PARTITIONS, -1, -1, -1, -1, 1, 3},
+    {API_DELETE_GROUPS, -1, -1, -1, -1, 1, 2},
+    {API_INCREMENTAL_ALTER_CONFIGS, -1, -1, -1, -1, -1, 1},
+    {API_OFFSET_DELETE, -1, -1, -1, -1, -1, 0},
 };
 
 void fake_broker_install(struct fake_broker *broker, enum fake_release release)
@@ -168,7 +169,9 @@ static void topics_list(const struct serving *s, struct metadata_response *respo
 static void metadata_serve(const struct serving *s, const struct metadata_request *request,
                            struct metadata_response *response)
 {
-    assert_false(request->allow_auto_topic_creation);
+    /* Before version 4 a broker makes each topic that is named. */
+    assert_false(s->call->version < 4 ? request->topics_count > 0
+                                      : request->allow_auto_topic_creation);
     response->cluster_id = slice_of(s->broker->cluster_id);
     response->controller_id = s->f->controller_id;
     ITEMS(response->brokers, FAKE_BROKERS);
@@ -177,7 +180,7 @@ static void metadata_serve(const struct serving *s, const struct metadata_reques
             (struct metadata_response_broker){.node_id = s->f->brokers[i].id,
                                               .host = slice_of("localhost"),
                                               .port = s->f->brokers[i].port};
-    if (request->topics == NULL) {
+    if (request->topics == NULL || s->call->version == 0) {
         topics_list(s, response);
         return;
     }

@@ -1,4 +1,4 @@
-foreign_fixture = static_library('foreign_fixture', 'cluster_fixture.c', 'fake_brokers.c',
+foreign_fixture = static_library('foreign_fixture', 'cluster_fixture.c', 'fake_brokers.c', 'fake_old_wire.c',
     dependencies: [foreign_dep, simulation_dep])
 foreach name : [
     'admin_test',
@@ -7,6 +7,7 @@ foreach name : [
     'groups_test',
     'fetch_test',
     'watch_test',
+    'old_apis_test',
 ]
     test('foreign_' + name, executable(name, name + '.c', link_with: foreign_fixture,
         dependencies: [foreign_dep, simulation_dep]), suite: 'unit')

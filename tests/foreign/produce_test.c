@@ -73,7 +73,7 @@ static void echo_is_one_request_in_every_release(void **state)
     for (enum fake_release release = KAFKA_0_11; release <= KAFKA_NEWEST; release++) {
         struct scene *s = scene_begin(state, release, "orders/0");
         assert_int_equal(put(s, "a\n"), 0);
-        assert_int_equal(s->f->versions[API_PRODUCE], versions[release]);
+        assert_int_equal(s->f->versions[API_PRODUCE], versions[release - KAFKA_0_11]);
         simulated_executor_run_for(s->f->executor, 20 * 60000);
         uint32_t before = s->f->request_count;
         assert_int_equal(kernel_append(&s->kernel, "orders/0", "b\n"), 0);

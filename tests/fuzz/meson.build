@@ -18,6 +18,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'login_fuzz': login_dep,
         'manifest_fuzz': backup_dep,
         'node_request_fuzz': [handle_fixture_dep, cmocka],
+        'old_apis_fuzz': foreign_dep,
         'old_messages_fuzz': record_dep,
         'pattern_fuzz': base_dep,
         'peer_door_fuzz': [handle_dep, peer_dep],

@@ -192,6 +192,7 @@ static enum error cluster_open(struct life *life, struct failure *failure)
         .transactional_id = login_value(properties->login, "transactional.id"),
         .hides_topic = hides_topic,
         .ignores_text = command->compat,
+        .lacks_api_versions = login_lacks_api_versions(properties->login),
         .warn = cluster_warned,
         .start_timeout_ms =
             command->waits_for_cluster ? NO_LIMIT_MS : command->options.answer_timeout_ms,
