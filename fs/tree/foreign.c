@@ -48,11 +48,14 @@ void foreign_lookup_refuse(struct node_op *op)
                              : "only the mount of a node has this: see topicfs-mount(1)");
 }
 
+const char foreign_too_old[] = "the cluster's brokers are too old for this, or do not offer it";
+
 const char *foreign_verb(const struct op *op)
 {
     int number = error_to_errno(op->error);
     if (op->tree->broker->foreign == NULL ||
-        (number != ETIMEDOUT && number != EACCES && number != EIO))
+        (number != ETIMEDOUT && number != EACCES && number != EIO &&
+         op->error != ERROR_UNSUPPORTED_VERSION))
         return NULL;
     return op->name != NULL ? "lookup" : "stat";
 }

@@ -27,6 +27,9 @@ enum presence foreign_presence(const struct tree *tree, const struct inode *dire
 /* Fails the op's look-up of a name that a node has, and tells `.errors` why it is absent. */
 void foreign_lookup_refuse(struct node_op *op);
 
+/* The reason for UNSUPPORTED_VERSION where no better one is known. */
+extern const char foreign_too_old[];
+
 /* The verb under which a failed look-up or stat(2) is kept. NULL: the failure is no event. */
 const char *foreign_verb(const struct op *op);
 

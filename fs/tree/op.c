@@ -81,6 +81,8 @@ static void op_note(struct op *op, const char *reason)
         return;
     struct tree *tree = op->tree;
     char path[OP_PATH_BYTES], found[REASON_BYTES];
+    if (reason == NULL && tree->broker->foreign != NULL && op->error == ERROR_UNSUPPORTED_VERSION)
+        reason = foreign_too_old;
     if (reason == NULL)
         reason = tree->explain(tree, op->inode, op->error, found);
     size_t size = strlen(inode_path(op->inode, path, sizeof path));

@@ -2,6 +2,7 @@
 /* The wait of an op for a refresh. */
 #include "fs/tree/refresh.h"
 
+#include "fs/tree/foreign.h"
 #include "handle/broker.h"
 
 struct op_refresh {
@@ -35,7 +36,7 @@ void node_op_fail_foreign(struct node_op *op, const struct client_target *target
     if (is_unreached && target->kind == CLIENT_TO_ANY_NODE && !maybe_applied)
         text_add(&reason, "no metadata from the cluster at %s: ", op->op.tree->source);
     if (error == ERROR_UNSUPPORTED_VERSION)
-        text_add(&reason, "the cluster's brokers are too old for this, or do not offer it");
+        text_add(&reason, "%s", foreign_too_old);
     else if (!is_unreached || !foreign->ops->trouble_add(foreign, target, &reason))
         text_add(&reason, "%s",
                  error_is_retriable(error) ? "the cluster has given no usable answer within timeo"

@@ -146,6 +146,19 @@ static void the_rest_of_a_large_write_is_not_stored_again(void **state)
     text_done(&piece);
 }
 
+static void kafka_0_10_refuses_with_a_reason(void **state)
+{
+    struct scene *s = scene_begin(state, KAFKA_0_10_0, "orders/0");
+    assert_int_equal(put(s, "a\n"), EINVAL);
+    assert_said(s, "which writing needs (Kafka 0.11)");
+    assert_int_equal(s->f->requests[API_PRODUCE], 0);
+    assert_int_equal(kernel_cat(&s->kernel, "orders/0@-1h", s->errors, sizeof s->errors), EINVAL);
+    assert_said(s, "orders/0@-1h\tEINVAL\tthe cluster's brokers are too old");
+    assert_int_equal(kernel_mkdir_in(&s->kernel, ".groups", "g"), EINVAL);
+    assert_said(s, ".groups/g\tEINVAL\t");
+    scene_end(s);
+}
+
 static void passing_errors_store_each_line_once(void **state)
 {
     const struct line lines[] = {
@@ -507,6 +520,7 @@ int main(void)
         CLUSTER_TEST(a_topic_is_checked_after_other_uses),
         CLUSTER_TEST(writers_learn_of_new_partitions),
         CLUSTER_TEST(the_rest_of_a_large_write_is_not_stored_again),
+        CLUSTER_TEST(kafka_0_10_refuses_with_a_reason),
         CLUSTER_TEST(passing_errors_store_each_line_once),
         CLUSTER_TEST(a_leader_forgets_the_producer),
         CLUSTER_TEST(failures_name_their_cause_and_later_lines_go_on),
