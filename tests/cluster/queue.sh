@@ -54,7 +54,10 @@ echo ack >&5 2> ack.err || check 'a lost lock is named' grep -q 'lock was lost' 
 all_settled() { [ "$(cat "$(queue_at "$far" jobs)/0" 2> /dev/null)" = 1200 ]; }
 check 'every job is settled' wait_for 60 all_settled
 check_equal 'and none is lost' "$(seq 1200)" "$(sort -nu done.*)"
-check 'few are done twice' test "$(cat done.* | wc -l)" -le 1250
+# A reader goes on while up to 100 of its accepts are being stored (CLAIMS_MAX). The held job may also come again.
+# A leader that lost the stored accepts would repeat at least the 400 jobs before the kill.
+twice=$(($(cat done.* | wc -l) - 1200))
+check "only jobs whose accepts were not stored are done twice ($twice)" test $twice -le $((3 * 100 + 1))
 exec 5>&-
 kill -KILL "${workers[@]}" 2> /dev/null
 wait "${workers[@]}" 2> /dev/null
