@@ -201,6 +201,21 @@ for view in .json/0 .kv/0 .bin/0 .raw/0 .json/all; do
     exec 5<&-
 done
 
+# Python's open asks for the size with fstat(2) and lseek(2). A program that only appends has no use for it.
+mkdir appended
+seq -f '%01023.0f' 20000 >> appended/0
+before=$(bytes_read)
+check 'a view is opened to append' python3 -c 'open("appended/.kv/0", "a").close()'
+check 'and is not counted for that' [ $(($(bytes_read) - before)) -lt 10000000 ]
+for view in .kv/0 .all .kv/all; do
+    topic=sized${view//[.\/]/-}
+    mkdir "$topic"
+    check_equal "stat of $view by the program that appends to it" '4 8' "$(python3 -c '
+import os, sys
+with open(sys.argv[1], "ab", buffering=0) as file:
+    print(*(file.write(b"k\tv\n") and os.stat(sys.argv[1]).st_size for _ in range(2)))' "$topic/$view")"
+done
+
 cd / || exit 1
 stop_node
 finish

@@ -210,7 +210,7 @@ static void all_getattr(struct node_op *op)
         is_hidden = !foreign_size_is_polled(op->op.tree, inode, all->reached);
     if (is_hidden && all->is_read_through) {
         stat_end(op, 0, -1);
-    } else if (is_hidden || is_appender(op->op.tree, inode, op->thread)) {
+    } else if (is_hidden || is_by_appender(op)) {
         guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
         node_op_done(op, ERROR_NONE);
     } else if (all->read_range != NULL) {

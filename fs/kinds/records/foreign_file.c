@@ -385,10 +385,7 @@ static void hidden_looked(struct node_op *op)
 /* stdio asks for the size of a file that it only appends to, and has no use for it. */
 static bool is_for_appender(struct node_op *op)
 {
-    bool is_by_name = op->thread != 0 && records_of(op->op.inode)->looked_up_by == op->thread;
-    if (op->file != NULL)
-        return !op->file->keeps_positions;
-    return !is_by_name && is_appender(op->op.tree, op->op.inode, op->thread);
+    return op->file != NULL ? !op->file->keeps_positions : is_by_appender(op);
 }
 
 /* These programs copy as many bytes as the size says, and report nothing. */

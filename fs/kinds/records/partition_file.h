@@ -64,9 +64,9 @@ enum error partition_file_extent(struct tree *tree, struct inode *inode, uint64_
  * READ. True: the op is complete. */
 bool selection_is_refused(struct node_op *op);
 
-/* Whether the thread has the file open only to append. It need not wait until the file is counted:
- * fopen(3) with "a" asks for the end, which means nothing then. */
-bool is_appender(struct tree *tree, const struct inode *inode, pid_t thread);
+/* Whether a thread asks through a descriptor that it has opened only to append. It need not wait
+ * until the file is counted: fopen(3) with "a" asks for the end, which means nothing then. */
+bool is_by_appender(const struct node_op *op);
 
 /* inode_ops.xattrs of partitions and topics (xattr.c). */
 void records_xattrs(struct tree *tree, struct inode *inode, const struct principal *caller,

@@ -62,15 +62,36 @@ static void partition_describe(const struct inode *inode, struct inode_entry *en
 
 /* ---- stat(2) ---- */
 
-bool is_appender(struct tree *tree, const struct inode *inode, pid_t thread)
+static bool only_appends(const struct open_file *file, const struct inode *inode, pid_t thread)
 {
-    list_for_each(link, &tree->open_files)
+    return file->inode == inode && !file->keeps_positions && file->opener == thread;
+}
+
+bool is_by_appender(const struct node_op *op)
+{
+    list_for_each(link, &op->op.tree->open_files)
     {
         const struct open_file *file = container_of(link, struct open_file, link);
-        if (file->inode == inode && !file->keeps_positions && file->opener == thread)
+        if (only_appends(file, op->op.inode, op->thread) && !file->is_looked_up_again &&
+            (op->file == NULL || op->file == file))
             return true;
     }
     return false;
+}
+
+/* Only the look-up before it tells stat(2) from fstat(2). */
+static void appenders_note_look_up(const struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    if (op->op.fuse == NULL || op->found->open_files == 0 || !inode_is_counted(tree, op->found))
+        return;
+    pid_t thread = request_thread(tree, op->op.fuse);
+    list_for_each(link, &tree->open_files)
+    {
+        struct open_file *file = container_of(link, struct open_file, link);
+        if (only_appends(file, op->found, thread))
+            file->is_looked_up_again = true;
+    }
 }
 
 static void stat_counted(struct file_count *count)
@@ -89,8 +110,7 @@ static void stat_looked(struct node_op *op)
     enum error error = look->remote.error;
     if (inode->class->is_selection)
         view_looked(inode, &look->remote);
-    if (inode->class->format != NULL && error == ERROR_NONE &&
-        !is_appender(op->op.tree, inode, op->thread)) {
+    if (inode->class->format != NULL && error == ERROR_NONE && !is_by_appender(op)) {
         look->count.done = stat_counted;
         file_count_start(op->op.tree, inode, &look->count);
         return;
@@ -170,6 +190,7 @@ static void found_look(struct node_op *op)
 
 static void partition_found(struct node_op *op)
 {
+    appenders_note_look_up(op);
     if (!selection_is_refused(op))
         decoded_inode_check(op,
                             op->op.tree->broker->foreign != NULL ? foreign_file_found : found_look);
