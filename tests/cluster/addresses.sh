@@ -48,12 +48,13 @@ all_is_well() {
 }
 
 cluster_open 3
-cluster_start
+# kcat stores a record twice if the leader moves while it waits for the answer.
+cluster_start auto.leader.rebalance.enable=false
 make_topic old 1
 seq -f 'record %g' 1 500 > "$TEST_DIR/old"
 produce old 0 < "$TEST_DIR/old"
 
-moved=$(controller)
+moved=$(settled controller)
 member_stop "$moved"
 new=(9092 9092 9092)
 new[moved - 1]=9192

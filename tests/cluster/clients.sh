@@ -31,6 +31,14 @@ all_in_sync() {
     done
 }
 
+# Three replicas in sync, and no fourth that is still being copied.
+all_are_placed() {
+    local partition
+    for ((partition = 0; partition < $2; partition++)); do
+        [[ $(info_column "$1" "$partition" 3) =~ ^[0-9]+,[0-9]+,[0-9]+$ ]] && isr_is_full "$1" "$partition" 3 || return 1
+    done
+}
+
 # All nodes know it: a client that asks one that does not yet takes its partitions for unknown.
 known_everywhere() {
     local number
@@ -105,6 +113,14 @@ end_of() {
     kcat -Q -b "$BOOTSTRAP" -t "$1:$2:-1" | grep -o '[0-9]*$'
 }
 
+# As in producers.sh, but leaders move here: kcat -Q gives up when the node that it asks leads no more.
+dump_partition() {
+    local count
+    has_end() { count=$(end_of "$1" "$2"); }
+    wait_for 20 has_end "$1" "$2"
+    [ "${count:-0}" -eq 0 ] || kcat -C -q -c "$count" -b "$BOOTSTRAP" -t "$1" -p "$2" -o beginning -f '%o %s\n'
+}
+
 # True where group $1 has committed the end of partition $2 of its topic, by what its members wrote down.
 group_is_at_end() {
     local end topic=${group_topics[$1]}
@@ -133,7 +149,7 @@ consumers_end() {
 
 replicas_agree() {
     local topic=$1 partitions=$2 number directories=()
-    check "$topic: every replica is in sync" wait_for 30 all_in_sync "$topic" "$partitions" 3
+    check "$topic: every replica is in sync" wait_for 30 all_are_placed "$topic" "$partitions"
     for number in "${NODES[@]}"; do directories+=("$TEST_DIR/$number/data"); done
     "$cluster_dir/check_replicas.py" "$topic" "$partitions" "${directories[@]}" ||
         checks_failed=$((checks_failed + 1))

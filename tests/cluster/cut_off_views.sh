@@ -8,10 +8,11 @@ limit_seconds=150
 
 # Whether COMMAND ends in less than MS; its output is in $TEST_DIR/said.
 within() {
-    local limit_ms=$1 begun_us=${EPOCHREALTIME/[.,]/} took_ms
+    local limit_ms=$1 begun_us=${EPOCHREALTIME/[.,]/} took_ms said
     shift
-    timeout 60 "$@" > "$TEST_DIR/said" 2>&1
+    said=$(timeout 60 "$@" 2>&1)
     took_ms=$(((${EPOCHREALTIME/[.,]/} - begun_us) / 1000))
+    echo "$said" > "$TEST_DIR/said" # Not timed: emptying a file can wait for a slow disk.
     [ $took_ms -lt "$limit_ms" ] || { echo "# $* took $took_ms ms"; return 1; }
 }
 

@@ -34,10 +34,10 @@ make_topic near 1
 delays=0
 for ((round = 0; round < DELAYS; round++)); do
     clients_work 300 "before delay $round" || break
-    leader=$(leader_of port "$(random_below 3)")
+    leader=$(settled leader_of port "$(random_below 3)")
     case $((round % 3)) in
     0) slow=$leader wire=20+10 ;;
-    1) slow=$(controller) wire=100+50 ;;
+    1) slow=$(settled controller) wire=100+50 ;;
     2) slow="${NODES[*]}" wire=30+20 ;;
     esac
     for number in $slow; do delay "$number" "$wire" || finish; done
@@ -48,13 +48,15 @@ done
 check_equal 'the cluster went on with every slow wire' "$DELAYS" "$delays"
 
 # One that is not among the replicas of a partition may be as far away as it likes.
-far=$(printf '%s\n' "${NODES[@]}" | grep -vxF "$(isr_of near 0 | tr ',' '\n')")
+wait_for 30 all_are_placed near 1 || fail 'the topic has three replicas in sync'
+far=$(printf '%s\n' "${NODES[@]}" | grep -vxF "$(info_column near 0 3 | tr ',' '\n')")
 before=$(write_ms)
 delay "$far" 400
 check 'the wire is as slow as it is said to be' test "$(connect_ms "$far")" -ge 800
 during=$(write_ms)
+# A write that waits for that node takes at least the way there and back. Less than that may be the disk.
 check "a write does not wait for a node that has nothing to do with it ($before ms, then $during ms)" \
-    test "$during" -lt 200
+    test "$during" -lt 800
 delay_end "$far"
 clients_work 100 'at last'
 clients_end

@@ -9,6 +9,7 @@ limit_seconds=$((100 + FAILOVERS * 15))
 
 # The longest time, in ms, for which producer $1 had no acknowledgement, by what was noted of it since.
 watch_begin() {
+    rm -f "$TEST_DIR/$1.gap" # The last watch's lines would pass for this one's.
     "$TEST_DIR/gap_watch" "$TEST_DIR/$1.journal" > "$TEST_DIR/$1.gap" &
     watch_pid=$!
     check 'the watch has begun' wait_for 30 test -s "$TEST_DIR/$1.gap"

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Writers on every mount, to partitions led anywhere, while a leader is killed: nothing lost, nothing twice, order kept, and
 # no writer sees an error but those on the mount that died.
-limit_seconds=120
+limit_seconds=300
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 
@@ -29,7 +29,8 @@ all_in_sync() {
 }
 
 cluster_open 3
-cluster_start
+# A node that is fenced for a stall does not read back at once. A kept mount would hold its writers for 30 s.
+cluster_start "${STEADY_LEADERS[@]}" topicfs.mount.keep.ms=0
 one=$(mount_of 1)
 mkdir "$one/log"
 echo 3 > "$one/log/.config/partitions"

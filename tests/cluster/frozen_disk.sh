@@ -39,9 +39,10 @@ hang_and_go_on() {
     check 'other nodes lead its partitions' wait_for 20 leads_nothing "$number"
     check 'it says why in its log' wait_for 10 grep -q event=disk_stalled "$TEST_DIR/$number/node.log"
     check 'and in .health' wait_for 10 health_says "$number" "^disk hangs: node $number"
-    check_not 'no other node was fenced for it' grep -h "event=node_fenced node=[^$number]" <(tail -qn +"$((lines + 1))" "$TEST_DIR/$first/node.log")
     check 'a topic can be made meanwhile' timeout 60 mkdir "$(mount_of $((number % 3 + 1)))/made-$number"
     check 'and written to' eval "echo record | timeout 60 tee -a $(mount_of $((number % 3 + 1)))/made-$number/0 > /dev/null"
+    check 'the hang outlasts a session' wait_for 20 grep -q fenced "$(mount_of $((number % 3 + 1)))/.brokers/$number/state"
+    check_not 'no other node was fenced for it' grep -h "event=node_fenced node=[^$number]" <(tail -qn +"$((lines + 1))" "$TEST_DIR/$first/node.log")
     thaw
     unset "member_hidden[$number]"
     check "$role comes back by itself" wait_for 40 all_in_sync port 3 3
@@ -53,7 +54,8 @@ clients_build
 cluster_open 3
 trap 'thaw; cluster_clean_up; clean_up' EXIT
 disks_make 256M
-cluster_start replica.lag.time.max.ms=3000
+# The other disks may be slow, and that must not fence their nodes.
+cluster_start replica.lag.time.max.ms=3000 "broker.session.timeout.ms=$((2000 * ${PATIENCE:-1}))"
 plain_kind=unordered # journal.h
 clients_begin
 clients_work 300 'at first'

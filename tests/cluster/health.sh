@@ -23,10 +23,12 @@ has_observer() {
     [ -n "$(with_role observer)" ]
 }
 
-node_options=(-o timeo=1)
+node_options=(-o "timeo=${PATIENCE:-1}")
 cluster_open 3
 # The follower that is cut off stays in sync for as long as the test looks.
-cluster_start replica.lag.time.max.ms=120000 topicfs.balance.enable=false num.partitions=3
+# A short stall must not move the controller either: on one side of the cut it would fence the other.
+cluster_start "${STEADY_LEADERS[@]}" "controller.quorum.election.timeout.ms=$((500 * ${PATIENCE:-1}))" \
+    replica.lag.time.max.ms=120000 topicfs.balance.enable=false num.partitions=3
 mkdir "$(mount_of 1)/orders"
 check 'three replicas in sync' wait_for 20 isr_is_full orders 0 3
 member_join 4 "$(address_of 1)"

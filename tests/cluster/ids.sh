@@ -11,12 +11,17 @@ launch_all() {
     for number in "${NODES[@]}"; do member_await "$number" || finish; done
 }
 
+# Node 1 may learn that another node serves later than that node does.
+has_ids() {
+    [ "$(kcat -L -b "$(address_of 1)" | sed -n 's/^  broker \([0-9]*\) at .*/\1/p' | sort | paste -sd ' ')" = '0 1 2' ]
+}
+
 cluster_open 3
 launch_all
-check_equal 'each has the id that it was given' '0 1 2' \
-    "$(kcat -L -b "$(address_of 1)" | sed -n 's/^  broker \([0-9]*\) at .*/\1/p' | sort | paste -sd ' ')"
+check 'each has the id that it was given' wait_for 10 has_ids
 check 'a topic is made with its replicas on 0, 1 and 2' mkdir "$(mount_of 1)/orders"
 check 'all are in sync' wait_for 10 isr_is_full orders 0 3
+check 'another node knows the topic' wait_for 10 test -e "$(mount_of 2)/orders/0"
 check 'a line is written' append_line "$(mount_of 2)/orders/0" first
 check_equal 'and read by a group' first \
     "$(kcat -b "$(address_of 3)" -G readers -X auto.offset.reset=earliest -e -q orders 2> /dev/null)"
