@@ -139,15 +139,19 @@ start_node "${settings[@]}"
 check_said 'a restore can do without damaged records' 3 '^records are missing' \
     "$(ask restore --topic orders --as rest --checkpoint "$second" --skip-damaged)"
 offline verify bucket --checkpoint "$second" > /dev/null
-check_equal 'the log has the offsets and the name of each object' \
-    "$(sed -En 's|^orders/0, offsets ([0-9]+) to ([0-9]+): .*(pieces/[0-9a-f]+).*|\1-\2 \3|p' said | sort)" \
-    "$(sed -En 's|.*restore_damaged topic=rest .*offsets=([0-9-]+) .*(pieces/[0-9a-f]+).*|\1 \2|p' "$NODE_LOG" | sort)"
+damaged=$(sed -En 's|^orders/0, offsets ([0-9]+) to ([0-9]+): .*(pieces/[0-9a-f]+).*|\1-\2 \3|p' said | sort)
+has_logged_all() {
+    logged=$(sed -En 's|.*restore_damaged topic=rest .*offsets=([0-9-]+) .*(pieces/[0-9a-f]+).*|\1 \2|p' "$NODE_LOG" | sort)
+    [ "$logged" = "$damaged" ]
+}
+wait_for 5 has_logged_all
+check_equal 'the log has the offsets and the name of each object' "$damaged" "$logged"
 check_said 'with nothing to skip it succeeds' 0 '^restored topic old' \
     "$(ask restore --topic old --checkpoint "$second" --skip-damaged)"
 check_said 'or gets stuck' 3 '^restored only 0 of 1' "$(ask restore --topic orders --checkpoint "$second")"
 check_said 'until it is cancelled' 0 '^cancelled the restore of topic orders' "$(ask restore --cancel)"
 check 'which names the deleted topic' grep -q 'deleting 1 unfinished topic: orders$' said
-check 'also in the log' grep -q 'restore_deletes_topic topic=orders' "$NODE_LOG"
+check 'also in the log' wait_for 5 grep -q 'restore_deletes_topic topic=orders' "$NODE_LOG"
 stop_node
 rm -r data
 start_node "${settings[@]}" authorizer.class.name=

@@ -7,7 +7,7 @@
 bucket=$TEST_DIR/bucket
 settings=("topicfs.backup.url=$bucket" topicfs.backup.piece.bytes=20000 offsets.topic.num.partitions=3
     transaction.state.log.num.partitions=1 log.retention.check.interval.ms=200
-    auto.leader.rebalance.enable=false group.initial.rebalance.delay.ms=0)
+    "${STEADY_LEADERS[@]}" group.initial.rebalance.delay.ms=0)
 
 backup() {
     timeout $((60 * ${PATIENCE:-1})) "$TOPICFS" backup "$@" --bootstrap-server "$BOOTSTRAP"
@@ -78,7 +78,7 @@ mkdir "$one/orders"
 pieces=$(echo "$bucket"/*/pieces)
 mv "$pieces" "$TEST_DIR/pieces"
 check_error 'a missing object is named' /pieces/ backup restore
-check 'and reported' is_stuck
+check 'and reported' wait_for 5 is_stuck
 check_not 'the mount shows no short log' timeout 0.5 cat "$one/orders/0"
 check_not 'nor does a client see one' timeout 0.7 kcat -C -q -e -X fetch.wait.max.ms=10 -b "$BOOTSTRAP" -t orders -o beginning
 check_not 'or write to it' eval "echo early | timeout 5 kcat -P -b '$BOOTSTRAP' -t orders -p 0 -X message.timeout.ms=500 2> /dev/null"

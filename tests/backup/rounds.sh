@@ -28,10 +28,12 @@ has_checkpoint_since() {
 tails_with() {
     grep -rl "$1" "$bucket"/*/tails | wc -l
 }
+# -m also limits the start of a transaction, for which the first one has to make the coordinator's topic.
 commit() {
     local partition
     for partition in 0 1 2; do
-        echo "$1-$partition" | kcat -P -b "$BOOTSTRAP" -t orders -p "$partition" -X transactional.id=copier 2> /dev/null || return 1
+        echo "$1-$partition" | kcat -P -b "$BOOTSTRAP" -t orders -p "$partition" -X transactional.id=copier \
+            -m $((5 * ${PATIENCE:-1})) 2> /dev/null || return 1
     done
 }
 is_saved() {

@@ -10,8 +10,9 @@ bucket=$TEST_DIR/bucket
 lines=$TEST_DIR/lines
 
 # The records $1 to $2, in batches of 50. A record is its offset, in 99 digits.
+# A leader refuses batches while it has no lease, as when the controller is paused. Only idempotence keeps their order then.
 add_records() {
-    seq -f '%099.0f' "$1" "$2" | tee -a "$lines" | kcat -b "$BOOTSTRAP" -P -t t -p 0 -X batch.num.messages=50
+    seq -f '%099.0f' "$1" "$2" | tee -a "$lines" | kcat -b "$BOOTSTRAP" -P -t t -p 0 -X batch.num.messages=50 -X enable.idempotence=true
 }
 
 consume_all() {
@@ -130,7 +131,7 @@ check 'so does a node without a replica' grep -q 'Input/output error' <(cat "$el
 check 'with the name' grep -q 'read.*single/0.*/pieces/' "$elsewhere/.errors"
 check_error 'a selection is not empty' 'Input/output error' cat "$here/t/0@1234:1236"
 check_equal 'the newest records are read' "$(tail -n 1 "$lines")" "$(tail -n 1 "$here/t/0")"
-check 'the report names the partition' grep -q 'piece_damaged topic=t partition=0 ' "$TEST_DIR/$follower/node.log"
+check 'the report names the partition' wait_for 5 grep -q 'piece_damaged topic=t partition=0 ' "$TEST_DIR/$follower/node.log"
 check 'and so does .health' grep -q '^backup fails: reads.* t/0: .*/pieces/' "$here/.health"
 cp -a "$TEST_DIR/away/." "${pieces[0]}"
 check 'the records are back with the objects' wait_for 20 has_all "$here/t/0"

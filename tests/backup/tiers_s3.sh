@@ -73,7 +73,7 @@ has_ended() { ! kill -0 "$reader" 2> /dev/null; }
 check 'a reader is killed before its time is over' wait_for 10 has_ended
 check_not 'which is no error' grep -q /pieces/ "$MOUNT/.errors"
 stop_node
-node_options=(-o timeo=1)
+node_options=(-o "timeo=${PATIENCE:-1}")
 start
 check_error 'a read fails after timeo' 'Input/output error' cat "$MOUNT/big/0"
 check 'and .errors names the object' grep -q 'big/0.*/pieces/.*has not arrived' "$MOUNT/.errors"

@@ -30,10 +30,11 @@ cluster_open 3
 cluster_start default.replication.factor=3 min.insync.replicas=2 "${STEADY_LEADERS[@]}"
 mount_remote text "$BOOTSTRAP" -o write
 mount_remote compat "$BOOTSTRAP" -o write,compat
-mount_remote brief "$BOOTSTRAP" -o write,compat,timeo=1
+mount_remote brief "$BOOTSTRAP" -o "write,compat,timeo=${PATIENCE:-1}"
 mkdir "$TEST_DIR/text/orders"
 check 'three replicas are in sync' wait_for 20 isr_is_full orders 0 3
 leader=$(settled leader_of orders 0)
+for name in compat brief; do wait_for 10 test -e "$TEST_DIR/$name/orders/0"; done # They may ask a node that lags.
 
 declare -A writes=([a]=0 [b]=0 [c]=0) pids=()
 touch "$TEST_DIR"/{a,b,c}.acknowledged

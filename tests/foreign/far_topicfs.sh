@@ -45,6 +45,10 @@ check 'the owner makes a user' wait_for 10 append_line "$owner/.users/ann/passwo
 printf '%s ALLOW ALL * User:ann\n' 'TOPIC LITERAL *' 'GROUP LITERAL *' 'TRANSACTIONAL_ID PREFIXED topicfs-mount' > "$owner/.acls"
 # Subjects that are not named after a topic need these.
 printf 'CLUSTER LITERAL kafka-cluster ALLOW %s * User:ann\n' DESCRIBE ALTER > "$owner/.acls"
+# A node that lags would refuse the login, which ends the mount's start.
+for number in "${brokers[@]}"; do
+    wait_for 10 grep -q 'ALTER .*User:ann' "$(mount_of "$number")/.acls" || fail "node $number has the rules"
+done
 
 printf '%s\n' "bootstrap.servers=$far_bootstrap" security.protocol=SASL_SSL sasl.mechanisms=SCRAM-SHA-512 sasl.username=ann \
     sasl.password=secret "ssl.ca.location=$TEST_DIR/authority.pem" > "$TEST_DIR/kcat"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # 1,000 files that are read or followed cost a mount little memory and few connections. Followers outlast their broker.
+limit_seconds=300 # 500 appends and new partitions wait for the disk, one after the other.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/mounts.bash"
 needs kcat python3
@@ -25,8 +26,8 @@ done
 
 # A transaction's marker lies at the end of the partition, behind the last record.
 printf '%s\n' '{"topic":"news","partition":0,"payload":"before"}' commit > "$MOUNT/.tx"
-mount_remote any "$BOOTSTRAP" -o compat,timeo=1
-mount_remote far "$BOOTSTRAP" -o timeo=1
+mount_remote any "$BOOTSTRAP" -o "compat,timeo=${PATIENCE:-1}"
+mount_remote far "$BOOTSTRAP" -o "timeo=${PATIENCE:-1}"
 followers=()
 for name in any far; do
     cat "$TEST_DIR/$name/news/.follow/0@start" > "$TEST_DIR/$name.one" &

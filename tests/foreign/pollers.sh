@@ -61,7 +61,7 @@ check_equal 'ls -l causes no warning' 0 "$(grep -c size_unknown "$any/.errors")"
 tar -C "$any" -cf "$TEST_DIR/empty.tar" keyed/0
 check 'tar does' grep -q 'size_unknown.*-o sizes' "$any/.errors"
 rsync "$far/keyed/.kv/0" "$TEST_DIR/empty"
-check 'and rsync, also in the log' grep -q 'size_unknown.*-o sizes' "$TEST_DIR/far.log"
+check 'and rsync, also in the log' wait_for 5 grep -q 'size_unknown.*-o sizes' "$TEST_DIR/far.log"
 
 cp "$any/keyed/0" "$TEST_DIR/same"
 check 'rsync --inplace may write the same bytes again' rsync -I --inplace "$TEST_DIR/same" "$writable/keyed/0"

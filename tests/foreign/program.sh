@@ -93,7 +93,8 @@ mount_remote far "$BOOTSTRAP" -o write
 exec 5>> "$far/orders/0"
 echo connected >&5
 kill -STOP "$NODE_PID"
-cat <<< doubtful >&5 2> "$TEST_DIR/said" &
+wait_for 5 grep -qs '^State:.*stop' /proc/"$NODE_PID"/task/*/status # It answers until one thread has taken the signal.
+echo doubtful >&5 2> "$TEST_DIR/said" & # Not cat, which waits for fstat(2) first.
 writer=$!
 wait_for 10 grep -q request_wait_answer "/proc/$writer/wchan"
 cat "$far/.help" > /dev/null # The kernel passes requests on in order.

@@ -122,7 +122,11 @@ stop_node 3<&-
 rm -r "$TEST_DIR/data"
 mv "$TEST_DIR/older" "$TEST_DIR/data"
 start_node 3<&-
-check_error 'a log that was cut is stale' 'Stale file handle' cat <&3
+# The end that the mount was told holds for three round trips, up to a second. A restart may be quicker.
+: > "$TEST_DIR/read"
+is_refused() { ! cat <&3 >> "$TEST_DIR/read" 2> "$TEST_DIR/error"; }
+wait_for 5 is_refused
+check_equal 'a log that was cut is stale' 'cat: -: Stale file handle' "$(cat "$TEST_DIR/read" "$TEST_DIR/error")"
 check '.errors says so' grep -q 'its log was cut' "$any/.errors"
 check_equal 'and the next reader gets what is left' new "$(tail -n 3 "$any/doomed/0")"
 exec 3<&-

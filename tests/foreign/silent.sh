@@ -49,7 +49,7 @@ mkdir "$prod" "$MOUNT/orders"
 seq 3 >> "$MOUNT/orders/0"
 mount_prod
 check_error 'open fails when the advertised port is closed' 'timed out' in_time cat "$prod/orders/0"
-check 'the log names the address' grep -q "orders/0: .* advertises $closed" "$log"
+check 'the log names the address' wait_for 5 grep -q "orders/0: .* advertises $closed" "$log"
 check_equal '.info waits once for all partitions of that broker' 20 "$(in_time cat "$prod/orders/.info" | grep -c -- '-$')"
 unmount_prod
 stop_node
@@ -61,10 +61,11 @@ for i in {1..5}; do printf '%02000d\n' "$i" >> "$MOUNT/orders/1"; done
 mount_prod -X queued.max.messages.kbytes=1 -X fetch.message.max.bytes=1000
 exec 5< "$prod/orders/1"
 kill -STOP "$NODE_PID"
+wait_for 5 grep -qs '^State:.*stop' /proc/"$NODE_PID"/task/*/status # It answers until one thread has taken the signal.
 check_error 'read fails when the broker is silent' 'timed out' in_time dd bs=64k status=none of="$TEST_DIR/read" <&5
-check 'the log names the address' grep -q "orders/1: .* advertises $BOOTSTRAP" "$log"
+check 'the log names the address' wait_for 5 grep -q "orders/1: .* advertises $BOOTSTRAP" "$log"
 check 'callers do not wait for each other' in_time all_fail
-check 'the log names the cluster' grep -q "no metadata from the cluster at $BOOTSTRAP" "$log"
+check 'the log names the cluster' wait_for 5 grep -q "no metadata from the cluster at $BOOTSTRAP" "$log"
 kill -CONT "$NODE_PID"
 read_on() { dd bs=64k status=none <&5 >> "$TEST_DIR/read"; }
 check 'the reader goes on when the broker does' wait_for 30 read_on
