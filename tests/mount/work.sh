@@ -30,6 +30,7 @@ check_error 'who does not wait is told so' 'Resource temporarily unavailable' \
 
 # Whole records, with their offsets.
 printf 'k|v\n' | kcat -P -b "$BOOTSTRAP" -t jobs -p 0 -K'|' -H trace=1
+wait_for 20 grep -q ^Empty .groups/w/.state # The last reader leaves after its close has returned.
 echo 9 > .groups/w/jobs/0
 check_equal 'next.json gives what .json shows' "$(cat jobs/.json/0@9)" "$(timeout 10 head -n 1 $next.json)"
 check_equal 'take.json too' "$(cat jobs/.json/0@9)" "$(timeout 10 head -n 1 $take.json)"
@@ -74,8 +75,7 @@ check_equal 'none is missing' '' "$( (done_jobs; for p in 0 1 2 3; do seq -f "$p
 cat $next > "$TEST_DIR/last" 2> "$TEST_DIR/stale" &
 reader=$!
 check 'somebody waits for more' wait_for 20 members 2
-has_partitions() { ! cut -f 6 .groups/w/.lag | grep -qx -- -; }
-wait_for 20 has_partitions
+check 'and has the partitions' wait_for 20 grep -q '^many.*topicfs-mount-' .groups/w/.lag
 touch many/4
 echo late >> many/4
 check 'and reads a partition that is added' wait_for 20 grep -qx late "$TEST_DIR/last"
