@@ -51,12 +51,21 @@ check_equal 'numbers and attributes of names are those of the files' 0 $?
 check_equal 'find sees every size' 7 "$(find "$MOUNT" -path '*/topic*/0' -size +0 -printf '%s\n')"
 
 (cd "$MOUNT" && seq -f 'topic%03g' 301 1000 | xargs mkdir)
+# On a busy machine find and the node wait for a processor at each request. That time does not count.
 walk_is_quick() {
-    local begun=${EPOCHREALTIME/[.,]/} found
-    found=$(find "$MOUNT"/topic* -name retention.ms | wc -l)
-    took=$((${EPOCHREALTIME/[.,]/} - begun))
-    echo "  the walk took $took us"
-    [ "$found" -eq 1000 ] && [ $took -lt $((2000000 * ${PATIENCE:-1})) ]
+    python3 - "$NODE_PID" $((2 * ${PATIENCE:-1})) "$MOUNT"/topic* << 'PYTHON'
+import os, pathlib, subprocess, sys, time
+node, limit, *topics = sys.argv[1:]
+def queued(pid):
+    return sum(int(path.read_text().split()[1]) for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
+before, begun = queued(node), time.monotonic()
+find = subprocess.Popen(["find", *topics, "-name", "retention.ms"], stdout=subprocess.PIPE)
+found = len(find.stdout.readlines())
+os.waitid(os.P_PID, find.pid, os.WEXITED | os.WNOWAIT)
+took, waited = time.monotonic() - begun, queued(node) - before + queued(find.pid)
+print(f"  the walk took {took:.2f} s, with {waited:.2f} s of waits for a processor")
+sys.exit(found != 1000 or took - waited >= int(limit))
+PYTHON
 }
 check 'find walks 1,000 topics and their settings within 2 s' wait_for 20 walk_is_quick
 stop_node
