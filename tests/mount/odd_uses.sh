@@ -64,6 +64,11 @@ file = open_handle(handle)
 assert os.read(file, 100) == b"kept\n"
 assert os.fstat(file).st_ino == os.fstat(keep).st_ino
 os.close(file)
+# A remount drops the unused names of this mount only. drop_caches would take those of all tests that run.
+def drop_names():
+    MS_NOSUID, MS_NODEV, MS_NOEXEC, MS_REMOUNT = 2, 4, 8, 32
+    flags = ctypes.c_ulong(MS_REMOUNT | MS_NOSUID | MS_NODEV | MS_NOEXEC)
+    assert libc.mount(None, mount.encode(), None, flags, None) == 0, os.strerror(ctypes.get_errno())
 # Topics deleted and others made at the same addresses: no old handle opens any of them.
 old = []
 for round in range(40):
@@ -72,7 +77,7 @@ for round in range(40):
     with open(path + "/0", "a") as file: file.write("of topic %d\n" % round)
     old.append(handle_of(path + "/0"))
     os.rmdir(path)
-    open("/proc/sys/vm/drop_caches", "w").write("2") if round % 10 == 9 else None
+    if round % 10 == 9: drop_names()
 for number, handle in enumerate(old):
     assert is_stale(handle) is True, (number, is_stale(handle))
 PYTHON
