@@ -37,6 +37,13 @@ is_smaller() { # TOPIC-PARTITION BYTES
     [ "$(log_bytes "$1")" -lt "$2" ]
 }
 
+# Segments are replaced one by one, so the log is small before the last one is done.
+is_compacted() {
+    local segments=("$data"/state-0/*.log) active
+    active=$(basename "${segments[-1]}" .log)
+    [ "$(consume state 0 | wc -l)" -eq $((keys + records - 10#$active)) ]
+}
+
 # A reader that read a part before the compaction and the rest after it.
 read_on() {
     python3 - "$TEST_DIR/before" "$TEST_DIR/after" "$MOUNT/state/0" << 'PYTHON'
@@ -60,16 +67,17 @@ start_node log.cleaner.backoff.ms=200 log.segment.delete.delay.ms=300 log.retent
 mkdir "$MOUNT/state"
 echo compact > "$MOUNT/state/.config/cleanup.policy"
 echo 1048576 > "$MOUNT/state/.config/segment.bytes"
-echo 0.99 > "$MOUNT/state/.config/min.cleanable.dirty.ratio" # Not yet.
+echo 1 > "$MOUNT/state/.config/min.cleanable.dirty.ratio" # Not yet: a log that was never compacted exceeds any lower ratio.
 
 make_records 0 > "$TEST_DIR/records"
 check 'records with keys are taken' produce_keyed state < "$TEST_DIR/records"
 check_error 'a line has no key' 'Invalid argument' append_line "$MOUNT/state/0" 'no key'
 exec 3< "$MOUNT/state/0"
 head -c 1000000 <&3 > "$TEST_DIR/before"
-full=$(stat -c %s "$TEST_DIR/records") # The log itself may have shrunk already.
+full=$(stat -c %s "$TEST_DIR/records")
 echo 0.01 > "$MOUNT/state/.config/min.cleanable.dirty.ratio"
 check 'the log shrinks' wait_for 30 is_smaller state-0 $((full / 3))
+check 'to a record a key, and the active segment' wait_for 30 is_compacted
 cat <&3 > "$TEST_DIR/after"
 exec 3<&-
 check 'a reader half way misses nothing that is left, and meets nothing twice' read_on

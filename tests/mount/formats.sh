@@ -135,13 +135,20 @@ echo 0.01 > state/.config/min.cleanable.dirty.ratio
 check_error 'a record needs a key' 'Invalid argument' bash -c 'printf "\\N\tvalue\n" >> state/.kv/0'
 check_equal 'and the reason says so' $'state/.kv/0\tEINVAL\tline 1: the topic is compacted: its records need a key' "$(last_error)"
 exec 5< state/.kv/0
+first_number=$(stat -c %i state/.kv/0)
 for value in 1 2 3; do printf 'a\t%s\nb\t%s\n' $value $value >> state/.kv/0; done
 is_compacted() { printf 'c\tnew\n' >> state/.kv/0 && [ "$(grep -c '^[ab]' state/.kv/0)" = 2 ]; }
 check 'older records of their keys go' wait_for 30 is_compacted
 check_equal 'the newest stay' $'a\t3 b\t3' "$(grep '^[ab]' state/.kv/0 | xargs -d '\n')"
+# cp gives up if the inode number changes between its stat and its open. It changes with each compaction, and when the
+# node hears of the last close. One record of the key c stays in the active segment, and one before it.
+is_settled() { [ "$(grep -c '^c' state/.kv/0)" -le 2 ]; }
+has_new_number() { [ "$(stat -c %i state/.kv/0)" != "$first_number" ]; }
+wait_for 30 is_settled
 check 'the size is what is left' wait_for 10 size_is_right state/.kv/0
 check_equal 'who had it open misses none of them' 2 "$(grep -c '^[ab].3' <&5)"
 exec 5<&-
+wait_for 10 has_new_number
 check 'it is copied out' cp -r state/.kv "$TEST_DIR/saved"
 mkdir state2
 echo compact > state2/.config/cleanup.policy

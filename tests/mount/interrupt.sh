@@ -15,7 +15,8 @@ strace -qq -f -e trace=fdatasync,fsync,io_submit \
     -e inject=fdatasync,fsync,io_submit:delay_enter=6000000 -p "$NODE_PID" \
     > "$TEST_DIR/strace" 2>&1 &
 tracer=$!
-is_traced() { ! grep -q '^TracerPid:[[:space:]]*0$' "/proc/$NODE_PID/status"; }
+# strace attaches to one thread after the other.
+is_traced() { ! grep -qs '^TracerPid:[[:space:]]*0$' "/proc/$NODE_PID"/task/*/status; }
 if ! wait_for 10 is_traced; then skip_all 'strace cannot attach here'; fi
 
 # Runs a command that has to wait and sends it a signal after half a second: it must be gone soon after.

@@ -31,9 +31,10 @@ slow=$!
 check 'a program that writes in pieces has begun' wait_for 10 grep -q begun slow
 (cd "$MOUNT/orders" && exec tail -n +1 -f 0) > tailed &
 tail=$!
-cat "$MOUNT/orders/.follow/0" > followed &
-cat "$MOUNT/orders/.follow/.json/0" | jq --unbuffered -r .payload > followed.json &
-cat "$MOUNT/wide/.follow/all" > followed.all &
+# A follower begins where the topic ends at its open, so this shell opens the files.
+{ cat <&7 > followed & } 7< "$MOUNT/orders/.follow/0"
+{ cat <&7 | jq --unbuffered -r .payload > followed.json & } 7< "$MOUNT/orders/.follow/.json/0"
+{ cat <&7 > followed.all & } 7< "$MOUNT/wide/.follow/all"
 mkdir -p "$MOUNT/.groups/crew/jobs"
 seq 1 4 | sed 's/^/job /' >> "$MOUNT/jobs/0"
 exec 9< "$MOUNT/.groups/crew/jobs/next"

@@ -10,6 +10,9 @@ cd "$MOUNT/orders" || exit 1
 append_line 0 kept
 tail -n 0 -s 0.1 -f "$MOUNT/.errors" > "$TEST_DIR/told" &
 follower=$!
+# It begins at the end, and says nothing of when it has begun.
+has_begun() { ! mkdir early 2> /dev/null && test -s "$TEST_DIR/told"; }
+wait_for 10 has_begun
 
 check_error '> of a shell' 'Operation not permitted' bash -c 'echo x > 0'
 check_error 'truncate' 'Operation not permitted' truncate -s 0 0

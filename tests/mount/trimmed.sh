@@ -20,6 +20,8 @@ trims() {
 }
 size_is_right() { [ "$(stat -c %s orders/0)" = "$(cat orders/0 | wc -c)" ]; }
 number() { stat -c %i orders/0; }
+# The number stays while somebody reads, and the node hears of a close after it has returned.
+is_not() { [ "$(number)" != "$1" ]; }
 
 append_line orders/0 'the oldest, and a long one'
 first=$(number)
@@ -28,7 +30,7 @@ check_equal 'what is left is what is read' second "$(cat orders/0)"
 check 'the size is what is read' size_is_right
 check 'tar saves it' tar cf "$TEST_DIR/saved.tar" orders
 check_equal 'as it is' second "$(tar xOf "$TEST_DIR/saved.tar" orders/0)"
-check_not 'nobody had it open: its inode number is new' [ "$(number)" = "$first" ]
+check 'nobody had it open: its inode number is new' wait_for 10 is_not "$first"
 second=$(number)
 check_equal 'and stays while positions do' "$second" "$(number)"
 
@@ -54,8 +56,8 @@ fi
 check_equal 'the follower saw each record once, and no other file' $'second\nthird\nfourth\nfifth' "$(cat "$TEST_DIR/followed")"
 kill $follower
 wait $follower 2> /dev/null
-is_new() { [ "$(number)" != "$second" ]; } # The kernel tells of a close when the program has ended.
-check 'once nobody reads it the number is new' wait_for 10 is_new
+check 'once nobody reads it the number is new' wait_for 10 is_not "$second"
+fifth=$(number)
 
 python3 - << 'PYTHON'
 import os
@@ -72,6 +74,7 @@ check 'and .errors explains that' grep -q 'orders.*it can still be read.*Inotify
 
 # Positions that a program remembers over a restart of the node.
 check 'retention removes what they asked for' wait_for 5 trims sixth
+wait_for 10 is_not "$fifth"
 before=$(number)
 ship() { python3 "$source_root/tests/programs/ship.py" orders/0 "$TEST_DIR/registry" 2>&1; }
 check_equal 'a log shipper gets the record' sixth "$(ship)"
@@ -82,8 +85,8 @@ cd "$MOUNT" || exit 1
 check_equal 'after a restart the number is the same when positions are' "$before" "$(number)"
 check_equal 'the shipper sends nothing twice' '' "$(ship)"
 check 'another record goes' turn seventh
+check 'the number is new when positions are' wait_for 10 is_not "$before"
 check_equal 'the shipper gets the new record whole' seventh "$(ship)"
-check_not 'and new when they are not' [ "$(number)" = "$before" ]
 check_equal 'nothing was lost' seventh "$(cat orders/0)"
 cd / || exit 1
 stop_node

@@ -70,6 +70,8 @@ for signal in KILL USR2 KILL KILL USR2 KILL KILL KILL; do
 done
 touch "$TEST_DIR/stop"
 for writer in "${writers[@]}"; do check 'a writer saw no failure that the restart does not explain' wait "$writer"; done
+are_stored() { [ "$(sort "$TEST_DIR"/*.said)" = "$(sort "$MOUNT/busy/0")" ]; }
+wait_for 10 are_stored # Commits stay hidden behind a transaction that the last restart is still aborting.
 check_equal 'exactly the commits that succeeded are stored, once' "$(sort "$TEST_DIR"/*.said)" "$(sort "$MOUNT/busy/0")"
 stop_node
 finish

@@ -137,6 +137,7 @@ check 'a longer word is no commit' reason_has committed
 printf '%s\ncomit' "$record" > .tx
 check 'a close without commit is noted in .errors' wait_for 5 reason_has 'without the line commit'
 printf '%s\ncommit\n' "${record/x/y}" > .tx
+wait_for 10 grep -qx y ends/0 # It stays hidden until the transaction before it is aborted.
 check_equal 'only what was committed is there' $'x\ny' "$(cat ends/0)"
 
 # ---- a refusal reaches the shell ----
