@@ -10,9 +10,9 @@ node_options=(-o timeo=4)
 cluster_open 3
 cluster_start
 one=$(mount_of 1)
-mkdir "$one/orders"
+wait_for 30 mkdir -p "$one/orders" # On a slow disk timeo can pass with a majority, too.
 check 'three replicas in sync' wait_for 20 isr_is_full orders 0 3
-check 'a record is committed' append_line "$one/orders/0" committed
+check 'a record is committed' wait_for 30 append_line "$one/orders/0" committed
 leader=$(leader_of orders 0)
 
 # Once the survivor led the partition, and once it followed.

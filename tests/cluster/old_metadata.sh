@@ -58,7 +58,7 @@ disk_put_back "$old"
 member_start "$old" || finish
 check 'the node with the old disk has the later topic' test -d "$(mount_of "$old")/later"
 check 'it reports its disk' reports "$old" disk_is_old
-check 'and so does the controller' grep -q "event=node_disk_is_old node=$old" "$TEST_DIR"/*/node.log
+check 'and so does the controller' wait_for 10 grep -q "event=node_disk_is_old node=$old" "$TEST_DIR"/*/node.log
 check 'it catches up' wait_for 20 reports "$old" disk_caught_up
 check 'also with the records' wait_for 20 isr_is_full orders 0 3
 
@@ -76,7 +76,7 @@ for number in 1 2 3; do
     check "with all back node $number has the newest topic" wait_for 30 test -d "$(mount_of "$number")/newest"
 done
 check 'all is well' wait_for 30 health_says 1 '^ok'
-check 'no record is lost' holds 1 orders "$(seq 200)"
+check 'no record is lost' wait_for 20 holds 1 orders "$(seq 200)"
 
 # The stale and the old node go on from an earlier state while the third is away. Its restarts raise leader epochs.
 away=$(settled leader_of single 0)
@@ -104,7 +104,7 @@ aside=$(echo "$TEST_DIR/$away"/data/set-aside/conflict-*)
 check 'its metadata is set aside' grep -qa forgotten "$aside/raft/entries"
 check 'and the record that the others lack' grep -qa acknowledged-and-lost "$aside"/orders-0/*.log
 check 'it is in sync again' wait_for 30 isr_is_full orders 0 3
-check 'with the records of the others' holds "$away" orders "$(seq 200; echo other)"
+check 'with the records of the others' wait_for 20 holds "$away" orders "$(seq 200; echo other)"
 check 'its own log has not the lost one' bash -c '! grep -qa acknowledged-and-lost "$@"' - "$TEST_DIR/$away"/data/orders-0/*.log
 # The mount of this node has been given the producer id that wrote the first record.
 check 'the partition without another replica takes records' wait_for 20 append_line "$(mount_of "$stale")/single/0" more
@@ -134,7 +134,7 @@ disk_put_back "$old"
 member_launch "$old" "$cluster_list"
 check 'health names the old disk and the missing node' \
     wait_for 30 health_says "$current" "^no majority: .*The disk of node $old .* is old.*Not reached: node $lost [^,]*\. Start"
-check 'the event names the way out' grep -q 'event=disk_is_old .*topicfs recover' "$TEST_DIR/$old/node.log"
+check 'the event names the way out' wait_for 10 grep -q 'event=disk_is_old .*topicfs recover' "$TEST_DIR/$old/node.log"
 member_stop "$old"
 check_not 'the old disk is not recovered' member_recover "$old"
 check 'the command points to the current one' grep -q "disk is old: .*recover on node $current " "$TEST_DIR/$old/node.log"

@@ -6,8 +6,11 @@ limit_seconds=120
 . "$(dirname "$0")/cluster.sh"
 
 cluster_open 3
-cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1
+cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1
 one=$(mount_of 1)
+# A node gives new partitions only to those that it knows to serve.
+all_are_online() { [ "$(cat "$one"/.brokers/*/state | xargs)" = 'online online online' ]; }
+check 'node 1 knows that all serve' wait_for 20 all_are_online
 mkdir "$one/far"
 check 'three partitions' wait_for 20 test -e "$one/far/2"
 check_equal 'led by three nodes' 3 "$(tail -n +2 "$one/far/.info" | cut -f 3 | sort -u | wc -l)"
@@ -22,8 +25,11 @@ done
 exec 5>> "$one/far/0" 6>> "$one/far/1" 7>> "$one/far/2"
 for file in 5 6 7; do printf begun >&"$file"; done
 lines_are() { [ "$(cat "$1")" = "$2" ]; }
+has_opened() { readlink "/proc/$1"/fd/* | grep -qF "$2"; }
 for partition in 0 1 2; do
     check "partition $partition is followed" wait_for 10 lines_are "$TEST_DIR/tailed.$partition" before
+    # cat begins at the end that it finds when it opens the file.
+    check 'and open below .follow' wait_for 10 has_opened "${followers[2 * partition + 1]}" "$one/far/.follow/$partition"
 done
 
 member_kill 1

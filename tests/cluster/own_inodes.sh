@@ -7,7 +7,7 @@ limit_seconds=180
 
 cluster_open 3
 node_options=(-o timeo=150)
-cluster_start num.partitions=3 default.replication.factor=3
+cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=3
 here=$(mount_of 1)
 mkdir "$here/good" "$here/bad" "$here/.groups/workers"
 echo 1 > "$here/bad/.config/replication.factor"

@@ -44,6 +44,8 @@ pause_late_leader() {
         append_there "after $acks"
         member_resume "$leader"
         wait $!
+        # Until then it takes itself for the leader, and all replicas for in sync.
+        check 'it follows the new leader' wait_for 20 grep -qx "after $acks" "$(mount_of "$leader")/late/0"
         answer=$(cat "$TEST_DIR/late")
         if [ "${answer%% *}" = 0 ]; then
             check "what it acknowledged late is there ($answer)" \

@@ -23,7 +23,8 @@ is_ready() {
 }
 
 cluster_open 3
-cluster_settings=(num.partitions=1 leader.replication.throttled.rate=1 replica.fetch.max.bytes=10000)
+# A node that is alone takes one session to stop, and is probed twice in that time.
+cluster_settings=("${STEADY_LEADERS[@]}" num.partitions=1 leader.replication.throttled.rate=1 replica.fetch.max.bytes=10000)
 member_launch 1 "$cluster_list"
 check 'a node that waits alone names the others' wait_for 20 says 1 readyz "^503 not ready: waiting for .*$cluster_net.2"
 check_equal 'and is alive' '200 alive' "$(probe 1 livez)"
@@ -34,6 +35,7 @@ for number in "${NODES[@]}"; do check "node $number becomes ready" wait_for 30 i
 
 one=$(mount_of 1)
 mkdir "$one/orders"
+check 'all replicas are in sync' wait_for 20 isr_is_full orders 0 3
 echo first >> "$one/orders/0"
 echo '*' > "$one/orders/.config/leader.replication.throttled.replicas"
 member_kill 3

@@ -44,7 +44,7 @@ seq 10 >> "$one/orders/0"
 check 'a rule hides a topic' wait_for 20 append_line "$one/.acls" 'TOPIC LITERAL secret DENY ALL * User:ANONYMOUS'
 check 'node 1 has the records' wait_for 10 reads "$one/orders/0" "$(seq 10)"
 
-check 'and leads a partition' node_1_leads
+check 'and leads a partition' wait_for 20 node_1_leads
 for number in 3 4 5; do member_kill "$number"; done
 member_stop 1
 member_start 1
@@ -54,6 +54,8 @@ check_not 'it claims no leadership' node_1_leads
 exec 5< "$one/orders/0"
 member_start 3
 check 'with the majority back writes go on' wait_for 60 append_line "$one/orders/0" 11
+# Nodes 2 and 3 can acknowledge the record before node 1 is in sync again.
+check 'node 1 gets the record' wait_for 20 reads "$one/orders/0" "$(seq 11)"
 check_equal 'a file that was open all along is read' "$(seq 11)" "$(timeout 10 cat <&5)"
 exec 5<&-
 

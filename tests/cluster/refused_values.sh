@@ -17,6 +17,8 @@ has_rule() { say .acls 'TOPIC LITERAL orders ALLOW READ * User:ann' 2> /dev/null
 check 'a topic is made' wait_for 30 has_topic
 check 'and a rule' wait_for 30 has_rule
 
+reasons() { grep -c 'no controller, so nothing was changed' "$one/.errors"; }
+before=$(reasons) # An attempt above may have met an election.
 member_kill 2
 member_kill 3
 check 'node 1 has no controller' wait_for 30 grep -qx -- -1 "$one/.cluster/controller"
@@ -31,5 +33,5 @@ orders/.config/retention.ms 1000
 orders/.config/partitions 2
 orders/.config/replication.factor 1
 VALUES
-check_equal 'each with the reason' 7 "$(grep -c 'no controller, so nothing was changed' "$one/.errors")"
+check_equal 'each with the reason' 7 $(($(reasons) - before))
 finish

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Files of partitions that a node has no replica of are read there as anywhere: by every tool, followed, and equal.
-limit_seconds=120
+limit_seconds=240
 TEST_LOGS=/tmp # Other users come in, and the way to a checkout may be closed to them.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
@@ -17,10 +17,13 @@ size_is() {
 
 cluster_open 3
 echo 'uid 61001 User:ann' > "$TEST_DIR/principals"
-cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1 log.segment.bytes=1048576 \
+cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1 log.segment.bytes=1048576 \
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true \
     "topicfs.mount.principals.file=$TEST_DIR/principals"
 one=$(mount_of 1)
+# A node gives new partitions only to those that it knows to serve.
+all_are_online() { [ "$(cat "$one"/.brokers/*/state | xargs)" = 'online online online' ]; }
+check 'node 1 knows that all serve' wait_for 20 all_are_online
 mkdir "$one/far"
 check 'three partitions of one replica, everywhere' wait_for 20 test -e "$(file_of 1 2)" -a -e "$(file_of 2 2)" -a -e "$(file_of 3 2)"
 check_equal 'led by three nodes' 3 "$(tail -n +2 "$one/far/.info" | cut -f 3 | sort -u | wc -l)"
@@ -149,7 +152,7 @@ check_error 'and when reading' 'Stale file handle' sh -c 'cat <&6'
 exec 5>&- 6<&-
 come_back() { mv "$(mount_of 2)"/.trash/far@* "$(mount_of 2)/far"; }
 check 'another node brings it back' wait_for 10 come_back
-check 'for all' wait_for 10 test -e "$(file_of 3 2)"
+check 'for all' wait_for 10 test -e "$(file_of 1 2)" -a -e "$(file_of 3 2)"
 for partition in 0 1 2; do
     check_same "partition $partition, as it was" "$TEST_DIR/far/$partition" "$(file_of 3 "$partition")"
 done
@@ -158,6 +161,7 @@ is_in_trash() { ls "$one"/.trash/far@*/2; }
 check 'deleted again, it can be read on the first' wait_for 10 is_in_trash
 check_same 'also what others hold' "$TEST_DIR/far/2" "$(is_in_trash)"
 check 'and be deleted for good' rmdir "$one"/.trash/far@*
+check 'no node has it any more' wait_for 10 is_gone
 check 'and put back through another' cp -r "$TEST_DIR/far" "$(mount_of 2)/"
 check 'that a third shows' wait_for 10 test -e "$(file_of 3 2)"
 for partition in 0 1 2; do

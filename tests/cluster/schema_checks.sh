@@ -21,6 +21,8 @@ lines() { for id; do order "$id" && echo; done; }
 # The same as a record of `.json` and `.tx`.
 object() { echo "{\"topic\":\"orders\",\"partition\":0,\"payload_b64\":\"$(order "$@" | base64)\"}"; }
 send() { timeout 60 kcat -P -b "$BOOTSTRAP" -t orders -p 0 -X linger.ms=200 "$@"; }
+# Sends $1 records as one batch, however slowly kcat gets them.
+send_batch() { send -X linger.ms=50000 -X "batch.num.messages=$1" "${@:2}"; }
 is_refused() { ! lines "$1" | send 2> /dev/null; }
 
 # Writes one order with the id $3 to the file $2 of the mount $1.
@@ -38,7 +40,7 @@ write() {
 }
 
 cluster_open 3
-cluster_start transaction.state.log.num.partitions=3 confluent.value.schema.validation=true auto.leader.rebalance.enable=false
+cluster_start transaction.state.log.num.partitions=3 confluent.value.schema.validation=true "${STEADY_LEADERS[@]}"
 cd "$TEST_DIR" || exit 1
 mkdir "$(mount_of 1)"/{orders,plain1,plain2}
 for topic in orders plain1 plain2; do wait_for 20 is_everywhere "$topic/0"; done
@@ -54,8 +56,8 @@ check 'without any schema a record is refused' is_refused 1
 register orders-value first
 register other-value second
 check 'an id that another node has just given passes' send < <(lines 1)
-check_error 'an id of another subject is refused' 'Broker failed to validate record' send < <(lines 1 2 1)
-check_error 'also in a compressed batch' 'Broker failed to validate record' send -z zstd < <(lines 1 1 1 1 1 1 1 1 1 2)
+check_error 'an id of another subject is refused' 'Broker failed to validate record' send_batch 3 < <(lines 1 2 1)
+check_error 'also in a compressed batch' 'Broker failed to validate record' send_batch 10 -z zstd < <(lines 1 1 1 1 1 1 1 1 1 2)
 check_not 'and in a transaction' send -X transactional.id=checked < <(lines 2) 2> /dev/null
 check 'a transaction of right records commits' send -X transactional.id=checked < <(lines 1) 2> /dev/null
 check 'null passes' send -Z -K : <<< 'key:'

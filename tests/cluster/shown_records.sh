@@ -29,7 +29,7 @@ has_offsets() {
 }
 
 cluster_open 3
-cluster_start num.partitions=2 default.replication.factor=1 min.insync.replicas=1 topicfs.durability=replicated \
+cluster_start "${STEADY_LEADERS[@]}" num.partitions=2 default.replication.factor=1 min.insync.replicas=1 topicfs.durability=replicated \
     log.retention.check.interval.ms=100
 one=$(mount_of 1)
 mkdir "$one/orders"

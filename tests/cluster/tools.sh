@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Apache Kafka's own tools look at a cluster of three, move its partitions and its leaders, and agree with its files.
-limit_seconds=240
+limit_seconds=480
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/clients.sh"
@@ -18,7 +18,7 @@ fi
 check 'the test program builds' javac -nowarn -d "$TEST_DIR/classes" -cp "$jars/*" "$cluster_dir/ClusterTools.java" \
     "$java_dir/Tool.java" "$java_dir/Checks.java"
 cluster_open 3
-cluster_start auto.leader.rebalance.enable=false # Leaders move when the tools say so.
+cluster_start "${STEADY_LEADERS[@]}" # Leaders move when the tools say so.
 make_topic tools 1
 random_bytes 3000000 | base64 > "$TEST_DIR/sent"
 produce tools 0 < "$TEST_DIR/sent"

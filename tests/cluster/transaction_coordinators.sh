@@ -21,6 +21,15 @@ goes_on() {
 has_ended() {
     ! kill -0 "$1" 2> /dev/null
 }
+# Reads partition $1 into the file `read`. True if it has the last commit of both producers.
+reads_last_commits() {
+    local id last
+    kcat -C -b "$BOOTSTRAP" -t pairs -p "$1" -X isolation.level=read_committed -e -q > "$TEST_DIR/read" 2> /dev/null
+    for id in 1 2; do
+        last=$(awk '$1 == "committed" { last = $2 } END { print last }' "$TEST_DIR/told.$id")
+        grep -qx "copier-$id $last" "$TEST_DIR/read" || return 1
+    done
+}
 
 clients_build
 # shellcheck disable=SC2046
@@ -37,7 +46,7 @@ done
 goes_on 'at first'
 for ((cycle = 0; cycle < CYCLES; cycle++)); do
     # In turn who coordinates and who leads the records.
-    if ((cycle % 2)); then victim=$(leader_of pairs 0); else victim=$(leader_of __transaction_state $((cycle / 2 % 2))); fi
+    if ((cycle % 2)); then victim=$(settled leader_of pairs 0); else victim=$(settled leader_of __transaction_state $((cycle / 2 % 2))); fi
     member_kill "$victim"
     goes_on "without node $victim" || break
     member_start "$victim" || break
@@ -50,7 +59,8 @@ for pid in "${pids[@]}"; do
 done
 printf '# transactions committed: %s\n' "$(grep -h committed "$TEST_DIR"/told.[12] | wc -l)"
 for partition in 0 1; do
-    kcat -C -b "$BOOTSTRAP" -t pairs -p "$partition" -X isolation.level=read_committed -e -q > "$TEST_DIR/read" 2> /dev/null
+    # A commit is answered before its markers are written.
+    wait_for 20 reads_last_commits "$partition"
     for id in 1 2; do
         check "partition $partition has what producer $id committed, once, in order, and nothing else" \
             cmp <(awk '$1 == "committed" { print $2 }' "$TEST_DIR/told.$id") <(awk -v id="copier-$id" '$1 == id { print $2 }' "$TEST_DIR/read")

@@ -10,7 +10,7 @@ needs python3 setpriv
 chmod 755 "$TEST_DIR"
 echo 'uid 61001 User:eve' > "$TEST_DIR/principals"
 cluster_open 3
-cluster_start topicfs.audit=false num.partitions=1 auto.leader.rebalance.enable=false "topicfs.mount.principals.file=$TEST_DIR/principals" \
+cluster_start topicfs.audit=false num.partitions=1 "${STEADY_LEADERS[@]}" "topicfs.mount.principals.file=$TEST_DIR/principals" \
     "listeners=PLAINTEXT://:$cluster_port,SASL_PLAINTEXT://:9093" \
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer 'super.users=User:ann;User:bob'
 one=$(mount_of 1)

@@ -30,7 +30,7 @@ info_is() {
 }
 
 cluster_open 3
-cluster_start topicfs.audit=false min.insync.replicas=1 # The audit is a topic, too.
+cluster_start "${STEADY_LEADERS[@]}" topicfs.audit=false min.insync.replicas=1 # The audit is a topic, too.
 one=$(mount_of 1)
 mkdir "$one/orders" "$one/single"
 echo 3 > "$one/orders/.config/partitions"
@@ -52,11 +52,10 @@ check_equal 'its columns' "$(printf '%s\t' partition leader replicas isr start h
 check_equal 'its numbers' $'0 100 100 100\n0 100 100 100\n0 100 100 100' "$(awk -F'\t' 'NR > 1 { print $5, $6, $7, $8 }' "$one/orders/.info")"
 
 for file in id controller features partitions topics version; do check "every mount says the same of .cluster/$file" wait_for 10 same_everywhere ".cluster/$file"; done
-controller=$(cat "$one/.cluster/controller")
 version=$(cat "$one/.cluster/version")
 check_equal 'features have a level' 'feature level min max' "$(head -n 1 "$one/.cluster/features" | tr '\t' ' ')"
 quorum_stands() {
-    awk -F'\t' -v leader="$controller" '
+    awk -F'\t' -v leader="$(cat "$one/.cluster/controller")" '
         NR > 1 { voters++; if ($2 == "leader" && $1 == leader) leads = 1; if ($3 !~ /^[0-9]+$/ || $4 !~ /^[0-9]+$/) unknown = 1 }
         END { exit !(voters == 3 && leads && !unknown) }' "$(mount_of "$1")/.cluster/quorum"
 }

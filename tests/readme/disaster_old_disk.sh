@@ -102,6 +102,7 @@ check 'orders has two replicas' wait_for 60 isr_is_full orders 0 2
 wait_for 30 all_healthy
 IFS=, read -r old other < <(isr_of orders 0)
 third=$((6 - old - other))
+check 'the node without a replica knows the topic' wait_for 20 test -e "$(mount_of "$third")/orders/0"
 
 lose_newer_records() {
     copy_running "$old"
