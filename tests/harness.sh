@@ -6,7 +6,8 @@
 #     #!/usr/bin/env bash
 #     # SPDX-License-Identifier: Apache-2.0
 #     # One sentence: the situation and what is owed.
-#     limit_seconds=60                          # optional, 120 when not said; the whole test is ended then
+#     limit_seconds=60                          # optional, 120 when not said; the whole test is ended then.
+#                                               # Each step of $PATIENCE above 1 adds 120
 #     . "$(dirname "$0")/../harness.sh"
 #
 #     start_node log.retention.ms=1000          # "key=value..." are passed on as --override
@@ -59,7 +60,7 @@ umask 022 # As users have it, whatever runs the tests: other users must get at w
 
 : "${limit_seconds:=120}"
 if [ -z "${HARNESS_LIMITED:-}" ]; then
-    HARNESS_LIMITED=1 exec timeout --kill-after=15 "$limit_seconds" bash "$0" "$@"
+    HARNESS_LIMITED=1 exec timeout --kill-after=15 $((limit_seconds + 120 * (${PATIENCE:-1} - 1))) bash "$0" "$@"
 fi
 unset HARNESS_LIMITED
 
