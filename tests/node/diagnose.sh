@@ -36,6 +36,8 @@ check_error 'a file that is there is not overwritten' 'File exists' \
     "$TOPICFS" --override "log.dirs=$TEST_DIR/data" --diagnose "$archive"
 
 kill -STOP "$NODE_PID"
+# The other threads go on answering until one thread has had the processor and taken the signal.
+wait_for 5 grep -qs '^State:.*stop' /proc/"$NODE_PID"/task/*/status
 check 'a node that is stuck has an archive too' diagnose
 check 'which says what did not answer' grep -q 'no answer within' <(member health)
 check 'and has its threads' [ "$(member threads | grep -c '^thread ')" -ge 5 ]

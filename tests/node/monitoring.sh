@@ -51,14 +51,17 @@ for line in open(sys.argv[2], encoding="utf-8"):
         for name in re.findall(r"\b(?:kafka|topicfs|process)_\w+", line):
             print(name)
 PYTHON
-missing=
-asked=0
-while read -r query; do
-    asked=$((asked + 1))
-    finds "$query" || missing+="$query"$'\n'
-done < <(python3 "$TEST_DIR/queries.py" "$examples/dashboard.json" "$examples/alerts.yml" | sort -u)
-check_equal 'every query finds something' '' "$missing"
-check 'and there were queries' [ "$asked" -gt 20 ]
+mapfile -t missing < <(python3 "$TEST_DIR/queries.py" "$examples/dashboard.json" "$examples/alerts.yml" | sort -u)
+check 'there are queries' [ "${#missing[@]}" -gt 20 ]
+# A scrape that takes longer than its second fails, and hides all series until the next one.
+finds_missing() {
+    local query left=()
+    for query in "${missing[@]}"; do finds "$query" || left+=("$query"); done
+    missing=("${left[@]}")
+    [ "${#missing[@]}" -eq 0 ]
+}
+wait_for 10 finds_missing
+check_equal 'every query finds something' '' "$(printf '%s\n' "${missing[@]}")"
 
 # Of alert $1 in the state "firing".
 fires() {

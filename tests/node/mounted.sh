@@ -2,6 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # A daemon with a mount: when the command returns both doors answer; umount, SIGTERM and kill -9 end it.
 limit_seconds=120
+# A mount namespace that another test makes would keep a copy of the mount, and so the node, after umount.
+if [ -z "${MOUNTED_INSIDE:-}" ] && [ "$(id -u)" -eq 0 ]; then
+    MOUNTED_INSIDE=1 exec unshare --mount "$0" "$@"
+fi
 . "$(dirname "$0")/../harness.sh"
 needs fusermount3 kcat
 [ -c /dev/fuse ] || skip_all 'there is no /dev/fuse here'

@@ -85,6 +85,7 @@ kill $listener
 wait $listener 2> /dev/null
 
 start_node
+wait_for 20 kcat -L -b "$BOOTSTRAP" > /dev/null # The port is bound before the syncs of a start, and kcat waits for only 5 s.
 check_equal 'in the foreground it serves the same' "a b c" "$(consume things 0 | tr '\n' ' ' | sed 's/ $//')"
 stop_node
 finish

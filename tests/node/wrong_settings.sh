@@ -29,11 +29,18 @@ starts() {
     stop_node
 }
 
+# The port is bound before the syncs of a start, and kcat waits for only 5 s.
+await_service() {
+    wait_for 20 kcat -L -b "$BOOTSTRAP" > /dev/null
+}
+
 told() {
+    await_service
     kcat -L -b "$BOOTSTRAP" | sed -n 's/^ *broker [0-9]* at \([^ ]*\).*/\1/p'
 }
 
 cluster_id() {
+    await_service
     kcat -L -b "$BOOTSTRAP" -d metadata 2>&1 | sed -n 's/.*ClusterId: \([^,]*\),.*/\1/p' | tail -n 1
 }
 
@@ -93,6 +100,7 @@ stop_node
 for start in first second; do
     : > "$NODE_LOG"
     start_node "${wrong[@]}"
+    await_service
     check_equal "$start start on the old directory: its records" 'from the last release' "$(consume orders 0)"
     for setting in "${wrong[@]}"; do
         check "$start start: a warning for ${setting%%=*}" wait_for 10 grep -q "warning event=setting_tolerated.*${setting%%=*}" "$NODE_LOG"

@@ -20,6 +20,8 @@ check 'a follower has begun' wait_for 20 follows
 echo >&5
 check 'a follower follows' wait_for 20 grep -q two followed
 check 'so does tail -f' wait_for 20 grep -q two tailed
+# The follower's next read must be with the node at the kill. The write is queued behind it.
+wait_for 20 grep -q '^State:.S' "/proc/$follower/status"
 printf three >&5
 kill_node
 asks_again() { printf '%s\n' 6.9 "$(uname -r)" | sort -VC; }
