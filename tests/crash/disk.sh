@@ -50,6 +50,9 @@ mount_disk() {
     return $status
 }
 
+# Where another mount namespace keeps the file system, the blocks that its device has cached would reach the image
+# later, over those of the next mount.
 unmount_disk() {
+    blockdev --flushbufs "$(findmnt -no SOURCE "$TEST_DIR/data")"
     wait_for 10 umount "$TEST_DIR/data"
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A full disk: producers are told, readers and metadata go on, and writing goes on by itself once space is free.
-limit_seconds=90
+limit_seconds=$((90 * ${PATIENCE:-1})) # Thousands of synced writes fill the disk.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/disk.sh"
 
@@ -32,7 +32,7 @@ read -r filled said <<< "$(fill)"
 check_equal 'write(2) on a full disk' 'No space left on device' "$said"
 check 'after many that were taken' [ "$filled" -gt 1000 ]
 produce_fails() {
-    ! kcat -P -b "$BOOTSTRAP" -t ballast -p 0 -X acks=all -X retries=0 -X message.timeout.ms=3000 \
+    ! kcat -P -b "$BOOTSTRAP" -t ballast -p 0 -X acks=all -X retries=0 -X "message.timeout.ms=$((3000 * ${PATIENCE:-1}))" \
         < <(head -c 100000 /dev/zero | tr '\0' y) > /dev/null 2> "$TEST_DIR/refused"
 }
 check 'a produce is refused' produce_fails
@@ -88,7 +88,8 @@ rm "$TEST_DIR/data/lost+found/reserve" "$TEST_DIR/data/lost+found/rest"
 start_node
 check_equal 'kill -9 on a full disk loses nothing' "$filled" "$(wc -l < "$MOUNT/ballast/0")"
 check_equal 'and the file has the right lines' "$filled" "$(cut -c 1-6 "$MOUNT/ballast/0" | sort -u | wc -l)"
-check_equal 'and the reserve is there again' 1048576 "$(stat -c %s "$TEST_DIR/data/topicfs.reserve")"
+has_reserve() { [ "$(stat -c %s "$TEST_DIR/data/topicfs.reserve")" = 1048576 ]; }
+check 'and the reserve is there again' wait_for 5 has_reserve # The node takes it after it has mounted.
 stop_node
 unmount_disk
 finish

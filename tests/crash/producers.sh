@@ -115,13 +115,19 @@ file_holds() {
     [ ${#producer_pids[@]} -gt 0 ] || [ "$(stat -c %s "$1")" -eq "$size" ]
 }
 
+# A line that is being written across a page boundary may be seen in part, with a shorter number at its end.
+whole_lines() {
+    local line
+    while IFS= read -r line; do echo "$line"; done
+}
+
 # Remembers the last offset each port producer was told, to be looked at after the crash.
 remember_last_acknowledged() {
     local topic journal
     : > "$TEST_DIR/last"
     for topic in "${!journals[@]}"; do
         for journal in ${journals[$topic]}; do
-            tail -n 200 "$journal" | awk -v topic="$topic" -v name="$(basename "$journal" .journal)" '
+            tail -n 200 "$journal" | whole_lines | awk -v topic="$topic" -v name="$(basename "$journal" .journal)" '
                 $1 == "ack" && NF == 4 && $4 >= 0 { last[$2] = $3 " " $4 }
                 END { for (partition in last) print topic, partition, name, last[partition] }' >> "$TEST_DIR/last"
         done

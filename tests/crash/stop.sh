@@ -21,6 +21,14 @@ start_file_writer files 1 f2
 reported() {
     grep "event=$2 " "$NODE_LOG" | tail -n 1 | grep -o "$1=[^ ]*" | cut -d = -f 2
 }
+# The mount answers before the node reports its start.
+has_reported_start() {
+    grep -o 'event=node_st[a-z]*' "$NODE_LOG" | tail -n 1 | grep -q node_started
+}
+start_again() {
+    start_node "${settings[@]}"
+    wait_for 20 has_reported_start || fail 'the node reports its start'
+}
 survived=0
 slowest_ms=0
 for ((round = 1; round <= STOPS; round++)); do
@@ -28,7 +36,7 @@ for ((round = 1; round <= STOPS; round++)); do
     remember_last_acknowledged
     stop_node
     [ "$(reported took_ms node_stopped)" -le "$slowest_ms" ] || slowest_ms=$(reported took_ms node_stopped)
-    start_node "${settings[@]}"
+    start_again
     [ "$(reported clean node_started)" = yes ] || { fail "round $round: the stop was clean"; break; }
     last_acknowledged_are_there || { fail "round $round: what was acknowledged last is there"; break; }
     survived=$round
@@ -39,7 +47,8 @@ stop_producers
 check_topic port 3
 check_topic files 2
 stop_node
-start_node "${settings[@]}"
-check 'the start after a clean stop scans nothing' [ "$(reported took_ms node_started)" -lt 5000 ]
+start_again
+check_equal 'the start after a clean stop scans nothing' yes "$(reported clean node_started)"
+check 'and is quick' [ "$(reported took_ms node_started)" -lt $((5000 * ${PATIENCE:-1})) ] # It has several syncs.
 stop_node
 finish
