@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Sound requests that ask for too much, for what is not theirs, or for nonsense."""
+import contextlib
 import os
+import select
 import sys
 import time
 
@@ -10,7 +12,7 @@ from kafka import (ALTER_CONFIGS, CREATE_TOPICS, DELETE_RECORDS, DESCRIBE_CONFIG
                    INCREMENTAL_ALTER_CONFIGS, INIT_PRODUCER_ID, JOIN_GROUP, METADATA, NO_TAGS, OFFSET_COMMIT,
                    OFFSET_FETCH, SYNC_GROUP, WRITE_TXN_MARKERS, array, batch, blob, compact, compact_array, int8,
                    int16, int32, int64, request, string)
-from suite import Suite, expect
+from suite import PATIENCE, Suite, expect
 
 HUGE = 2**31 - 1
 LOADING, REBALANCE_IN_PROGRESS = 14, 27
@@ -272,7 +274,7 @@ def joined(group, session=10000, member="", protocols=(("range", b""),), version
     mine.send(request(JOIN_GROUP, version, body))
     if not wait:
         return mine
-    deadline = time.monotonic() + 10
+    deadline = time.monotonic() + 10 * PATIENCE
     while True:
         reader = mine.answer()
         if version >= 2:
@@ -290,12 +292,12 @@ def joined(group, session=10000, member="", protocols=(("range", b""),), version
 
 @case("the group coordinator is there")
 def coordinator():
-    deadline = time.monotonic() + 10
+    deadline = time.monotonic() + 10 * PATIENCE
     while time.monotonic() < deadline:
         reader = suite.healthy.ask(FIND_COORDINATOR, 0, string("sessions"))
         if reader.int16() == 0 and joined("sessions", 1)[0] == INVALID_SESSION:
             return None
-    return "not within 10 s"
+    return "not in time"
 
 
 @case("session timeouts outside the limits are INVALID_SESSION_TIMEOUT")
@@ -316,17 +318,13 @@ def fat_member():
 
 @case("more members than group.max.size are GROUP_MAX_SIZE_REACHED")
 def full_group():
-    waiting = [joined("full", connection=suite.connect(), wait=False) for _ in range(30)]
-    errors = []
-    for connection in waiting:
-        connection.socket.settimeout(0.5)
-        try:
-            reader = connection.answer()
-            errors.append(reader.int16())
-        except (kafka.Closed, TimeoutError):
-            continue
-    for connection in waiting:
-        connection.socket.close()
+    with contextlib.ExitStack() as stack:
+        first, *others = (stack.enter_context(suite.connect()) for _ in range(30))
+        errors = [joined("full", connection=first)[0]]  # The group's partition is loaded from now on.
+        waiting = {joined("full", connection=one, wait=False).socket: one for one in others}
+        # The nine that are let in get no answer for now, and they may be any of the others.
+        while errors.count(GROUP_FULL) < 20 and (ready := select.select(list(waiting), [], [], 10 * PATIENCE)[0]):
+            errors += [waiting.pop(one).answer().int16() for one in ready]
     return None if errors.count(GROUP_FULL) >= 20 else f"refused: {errors}"
 
 
@@ -385,7 +383,7 @@ def usurper():
         _, generation, _, first = joined("led", connection=one)
         joined("led", connection=other, wait=False)
         beat = string("led") + int32(generation) + string(first)
-        deadline = time.monotonic() + 10
+        deadline = time.monotonic() + 10 * PATIENCE
         while one.ask(HEARTBEAT, 0, beat).int16() != REBALANCE_IN_PROGRESS and time.monotonic() < deadline:
             pass
         joined("led", connection=one, member=first, wait=False)

@@ -7,6 +7,7 @@ import traceback
 
 import kafka
 
+PATIENCE = int(os.environ.get("PATIENCE", "1"))
 MEBIBYTE = 1 << 20
 MEMORY_MAX = 64 * MEBIBYTE  # An input may cost this much for a moment, unless it says otherwise.
 
@@ -23,8 +24,8 @@ class Suite:
         self.healthy = None
         self.resting_bytes = 0
 
-    def connect(self, **options):
-        return kafka.Connection(self.port, **options)
+    def connect(self, timeout=10):
+        return kafka.Connection(self.port, timeout * PATIENCE)
 
     def case(self, words, memory_max=MEMORY_MAX):
         """Decorates a function that returns None, or says what was wrong."""
