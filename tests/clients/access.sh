@@ -174,8 +174,8 @@ audit_tells() {
 }
 check 'the audit has wrong passwords' wait_for 20 audit_tells '"operation":"SaslAuthenticate","resource_type":"USER","resource":"eve"'
 check 'a user made by a file' audit_tells '"principal":"User:root","host":"mount","operation":"AlterUserScramCredentials",.*"resource":"bob",.*"outcome":"DONE"'
-check 'a rule and who made it' audit_tells '"principal":"User:root","host":"127.0.0.1","operation":"CreateAcls",.*ALLOW READ'
-check 'and a producer that was refused' audit_tells '"principal":"User:ann",.*"Produce",.*"TOPIC_AUTHORIZATION_FAILED"'
+check 'a rule and who made it' wait_for 20 audit_tells '"principal":"User:root","host":"127.0.0.1","operation":"CreateAcls",.*ALLOW READ'
+check 'and a producer that was refused' wait_for 20 audit_tells '"principal":"User:ann",.*"Produce",.*"TOPIC_AUTHORIZATION_FAILED"'
 check 'and the group that is gone' wait_for 20 audit_tells '"operation":"DeleteGroups",.*"resource":"billing",.*"outcome":"DONE"'
 check_not 'nobody writes to it' append_line "$MOUNT/__audit/0" forged
 check_not 'and no password is there' audit_tells 'secret\|rootpw'

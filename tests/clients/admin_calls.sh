@@ -11,6 +11,8 @@ needs kcat
 prepare_java
 prepare_python
 connect
+# Apache Kafka's first retention, 30 s after its start, would take the records, which are of 1970.
+apache_settings=log.initial.task.delay.ms=3600000
 start_apache_kafka
 run_program_beside() {
     "$environment/bin/python" "$suite_dir/beside/admin_calls.py" "$BOOTSTRAP" "$APACHE" "$PREFIX" || fail_quietly $?

@@ -117,9 +117,10 @@ have_consumed() {
     [ "$(cat "$TEST_DIR"/member-[a-z] | wc -l)" -ge "$1" ]
 }
 
+# One request at a time: a leader that has not heard of the topic yet would refuse one batch and take the next.
 produce_round() {
     local partition
-    for partition in 0 1 2; do lines "$1-$partition" 100 | produce_to "$PREFIX.shared" -p "$partition"; done
+    for partition in 0 1 2; do lines "$1-$partition" 100 | produce_to "$PREFIX.shared" -p "$partition" -X max.in.flight=1; done
 }
 
 produce_round first
@@ -159,7 +160,8 @@ wait "${members[3]}"
 check_equal 'goes on where the group had committed' '1 300 last' "$(cat "$TEST_DIR/member-d")"
 
 # Three nodes: records go to leaders on all of them and come back, and a group's members share them.
-connect_cluster
+# A node that is fenced for a short stall would lead nothing, and records in flight would be stored twice.
+connect_cluster "broker.session.timeout.ms=$((2000 * ${PATIENCE:-1}))"
 rm -f "$TEST_DIR"/member-*
 members=()
 topic=$PREFIX.shared

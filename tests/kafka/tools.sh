@@ -76,8 +76,9 @@ records_scenario() {
     input='one\r\n\ntwo\rthree' step console-producer --topic plain --sync
     input='k:v:w\nNIL:NIL\n:\n' step console-producer --topic plain --sync --property parse.key=true \
         --property key.separator=: --property null.marker=NIL --compression-codec
+    # With acks=1 the producer is not idempotent. By default it would repeat a record whose sync takes 1.5 s.
     input='h:1,i:\tk\tv\nbare\n' step console-producer --topic plain --sync --reader-property parse.key=true \
-        --reader-property parse.headers=true --reader-property ignore.error=true --request-required-acks 1
+        --reader-property parse.headers=true --reader-property ignore.error=true --request-required-acks 1 --request-timeout-ms 30000
     input='no key\n' step console-producer --topic plain --sync --property parse.key=true
     input='a\t1\nb\t2\nc\t3\nd\t4\n' step console-producer --topic placed --sync --property parse.key=true
     step get-offsets --topic 'pla.*'

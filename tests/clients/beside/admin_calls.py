@@ -170,6 +170,29 @@ def ask(call: Call, admin: KafkaAdminClient) -> Any:
         return f"raises {type(error).__name__}"
 
 
+def has_retention(admin: KafkaAdminClient) -> bool:
+    """Whether the topic has the value that alter_configs sets."""
+    return "123456" in str(ask(lambda a: a.describe_configs([ConfigResource("topic", TOPIC)]), admin))
+
+
+# Apache Kafka answers these calls before its broker knows of the change. Each has a sign that it does.
+KNOWN: dict[str, Call] = {
+    "create_topics": lambda a: TOPIC in a.list_topics(),
+    "create_partitions": lambda a: len(a.describe_topics([TOPIC])[0]["partitions"]) == 3,
+    "alter_configs": has_retention,
+    "reset_configs": lambda a: not has_retention(a),
+}
+
+
+def wait_until_known(words: str, admin: KafkaAdminClient) -> None:
+    """Waits for the sign of a call, if it has one."""
+    deadline = time.monotonic() + 60
+    while words in KNOWN and ask(KNOWN[words], admin) is not True:
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"Apache Kafka does not show the change of {words}")
+        time.sleep(0.02)
+
+
 def main() -> None:
     """Every call to both."""
     global TOPIC, GROUP  # pylint: disable=global-statement
@@ -182,6 +205,7 @@ def main() -> None:
     for words, call in calls():
         ours_said, theirs_said = (ask(call, client) for client in clients)
         failed += not check_same(words, ours_said, theirs_said, expected)
+        wait_until_known(words, clients[1])
     failed += expected.check_all_used()
     sys.exit(1 if failed else 0)
 

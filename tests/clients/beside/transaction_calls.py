@@ -497,7 +497,7 @@ def listed(one: Broker) -> None:
 
 def marked(one: Broker) -> None:
     """markers written from outside end what hangs"""
-    number, epoch = one.init()
+    number, epoch = one.init(timeout=900000)  # It stays open, and taken_over.py must find it so.
     one.add(0)
     one.produce(0, "hangs")
     for producer_epoch, partition in ((epoch - 1, 0), (epoch, 77), (epoch, 0), (epoch, 0)):
