@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A full disk: producers are told, readers and metadata go on, and writing goes on by itself once space is free.
-limit_seconds=$((90 * ${PATIENCE:-1})) # Thousands of synced writes fill the disk.
+limit_seconds=90
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/disk.sh"
 

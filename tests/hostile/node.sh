@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Runs a suite of hostile inputs against a node of its own.
 
-limit_seconds=$((120 * ${PATIENCE:-1})) # Thousands of exchanges, each of which waits for a processor.
 . "$(dirname "${BASH_SOURCE[0]}")/../harness.sh"
 hostile_dir=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 
