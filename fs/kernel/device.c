@@ -21,6 +21,7 @@ struct device_mark device_mark_of(struct slice request)
     struct fuse_poll_in poll;
     struct fuse_interrupt_in interrupt;
     struct fuse_flush_in flush;
+    uint32_t open_flags; /* The first field of both requests that open a file. */
     struct device_mark mark = {.opcode = 0};
     if (request.size < sizeof header)
         return mark;
@@ -33,6 +34,10 @@ struct device_mark device_mark_of(struct slice request)
                                 .is_again = (header.unique & REQUEST_AGAIN) != 0,
                                 .node = header.nodeid,
                                 .thread = (pid_t)header.pid};
+    if ((header.opcode == FUSE_OPEN || header.opcode == FUSE_CREATE) && size >= sizeof open_flags) {
+        memcpy(&open_flags, body, sizeof open_flags);
+        mark.opens_to_write = (open_flags & O_ACCMODE) != O_RDONLY;
+    }
     if (header.opcode == FUSE_POLL && size >= sizeof poll) {
         memcpy(&poll, body, sizeof poll);
         mark.waits_for_poll = (poll.flags & FUSE_POLL_SCHEDULE_NOTIFY) != 0;

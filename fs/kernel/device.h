@@ -21,6 +21,7 @@ struct device_mark {
     bool is_again;      /* It was asked of another program before. */
     uint64_t node;      /* Whom it is about. */
     pid_t thread;       /* The caller; 0: it is outside this pid namespace. */
+    bool opens_to_write;
     bool waits_for_poll;
     uint64_t poll_file, poll_handle; /* See device_wake_poll. */
     uint64_t flushed_file;           /* The handle that a close(2) is for; else 0. */

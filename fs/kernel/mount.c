@@ -13,6 +13,7 @@
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mounter.h"
 #include "fs/kernel/ops.h"
+#include "fs/kernel/request_buffers.h"
 #include "fs/kinds/kinds.h"
 #include "fs/tree/kept.h"
 #include "handle/broker.h"
@@ -50,6 +51,7 @@ struct mount {
     struct fuse_session *former;
     uint64_t former_last; /* The highest number of a request that it was given. */
     struct mount_worker workers[MOUNT_THREADS_MAX];
+    struct request_buffers buffers; /* Without them each worker gets one from libfuse. */
     uint32_t worker_count;
     atomic_uint running;
     atomic_bool closing;
@@ -71,6 +73,8 @@ static void request_look(struct mount *mount, const struct fuse_buf *buffer, siz
     bool is_here = !(buffer->flags & FUSE_BUF_IS_FD);
     struct device_mark mark = device_mark_of(slice_from(buffer->mem, is_here ? size : 0));
     op_ask(mark.request, mark.is_again);
+    if (mark.opens_to_write)
+        request_buffers_expect_writes(&mount->buffers);
     if (mark.waits_for_poll)
         kept_poll(mount->tree.kept, mark.poll_file, mark.poll_handle);
     /* libfuse looks for an interrupted request only in the session that has it. */
@@ -83,7 +87,8 @@ static void *worker_run(void *context)
 {
     struct mount_worker *worker = context;
     struct mount *mount = worker->mount;
-    struct fuse_buf buffer = {.mem = NULL};
+    uint8_t *ours = request_buffers_at(&mount->buffers, (uint32_t)(worker - mount->workers));
+    struct fuse_buf buffer = {.mem = ours};
     sigset_t wake;
     (void)sigemptyset(&wake);
     (void)sigaddset(&wake, wake_signal());
@@ -97,7 +102,8 @@ static void *worker_run(void *context)
         request_look(mount, &buffer, (size_t)received);
         fuse_session_process_buf(mount->session, &buffer);
     }
-    free(buffer.mem); /* libfuse's own. */
+    if (ours == NULL)
+        free(buffer.mem);
     fuse_session_exit(mount->session);
     bool last = atomic_fetch_sub(&mount->running, 1) == 1;
     if (last && !atomic_load(&mount->closing) && mount->settings.ended != NULL)
@@ -313,8 +319,12 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
     bool is_resumed = !slice_is_null(kept_first_request_left(tree->kept));
     int device = fuse_session_fd(mount->session);
     enum error error = first_request_take(mount, &request, &buffer);
-    if (error == ERROR_NONE && is_resumed)
+    if (error == ERROR_NONE)
+        error = request_buffers_init(&mount->buffers, mount->settings.threads);
+    if (error == ERROR_NONE && is_resumed) {
+        request_buffers_expect_writes(&mount->buffers);
         error = kinds_resume(tree);
+    }
     if (error != ERROR_NONE) {
         free(buffer.mem); /* libfuse's own. */
         return failure_at(failure, error, "mount %s", mount->settings.path);
@@ -525,5 +535,6 @@ void mount_free(struct mount *mount)
     monitor_leave(tree->monitor);
     kept_free(tree->kept);
     principals_free(mount->principals);
+    request_buffers_done(&mount->buffers);
     memory_free(mount);
 }

@@ -3,6 +3,7 @@
 #include "fs/kernel/ops.h"
 
 #include "base/assertion.h"
+#include "fs/kernel/request_buffers.h"
 #include "fs/process/writer.h"
 #include "fs/tree/own_inode.h"
 #include "handle/broker.h"
@@ -443,7 +444,7 @@ static void ops_readdirplus(fuse_req_t request, fuse_ino_t number, size_t size, 
 static void ops_init(void *context, struct fuse_conn_info *connection)
 {
     (void)context;
-    connection->max_write = 1 << 20;
+    connection->max_write = REQUEST_WRITE_BYTES_MAX;
     /* Never: the kernel would turn appends into page writes at stale offsets.
      */
     connection->want &= ~(unsigned)FUSE_CAP_WRITEBACK_CACHE;

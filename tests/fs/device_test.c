@@ -3,6 +3,7 @@
 #include "fs/kernel/device.h"
 
 #include <cmocka.h>
+#include <fcntl.h>
 #include <linux/fuse.h>
 
 #define AGAIN (UINT64_C(1) << 63)
@@ -13,6 +14,7 @@ struct request {
         struct fuse_poll_in poll;
         struct fuse_interrupt_in interrupt;
         struct fuse_init_in init;
+        struct fuse_open_in open;
     } body;
 };
 
@@ -50,6 +52,10 @@ static void what_is_asked_is_told_apart(void **state)
     request =
         (struct request){.header = {.opcode = FUSE_INTERRUPT}, .body.interrupt = {.unique = 9}};
     assert_int_equal(mark_of(&request).interrupts, 9);
+    request = (struct request){.header = {.opcode = FUSE_OPEN}, .body.open = {.flags = O_RDONLY}};
+    assert_false(mark_of(&request).opens_to_write);
+    request.body.open.flags = O_WRONLY | O_APPEND;
+    assert_true(mark_of(&request).opens_to_write);
 }
 
 static void a_kernel_says_whether_it_can_ask_again(void **state)

@@ -53,6 +53,7 @@ foreach name : [
     'raw_test',
     'remote_read_test',
     'remote_test',
+    'request_buffers_test',
     'tx_test',
     'worker_test',
 ]

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The pages of request buffers are resident before a request needs them, and not earlier. */
+#include "fs/kernel/request_buffers.h"
+
+#include <cmocka.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+enum { COUNT = 3, PAGE_BYTES_MIN = 4096 };
+
+/* The bytes from the buffer's start up to its first page that is not resident. */
+static size_t resident_bytes(uint8_t *buffer)
+{
+    unsigned char pages[REQUEST_BUFFER_BYTES / PAGE_BYTES_MIN];
+    size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), bytes = 0;
+    assert_int_equal(mincore(buffer, REQUEST_BUFFER_BYTES, pages), 0);
+    while (bytes < REQUEST_BUFFER_BYTES && (pages[bytes / page_bytes] & 1))
+        bytes += page_bytes;
+    return bytes;
+}
+
+static void all_pages_are_resident_once_writes_are_expected(void **state)
+{
+    (void)state;
+    struct request_buffers buffers;
+    assert_int_equal(request_buffers_init(&buffers, COUNT), ERROR_NONE);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        assert_int_equal(resident_bytes(request_buffers_at(&buffers, i)), REQUEST_OTHER_BYTES_MAX);
+        request_buffers_at(&buffers, i)[0] = (uint8_t)(i + 1);
+    }
+    request_buffers_expect_writes(&buffers);
+    for (uint32_t i = 0; i < COUNT; i++) {
+        assert_int_equal(resident_bytes(request_buffers_at(&buffers, i)), REQUEST_BUFFER_BYTES);
+        assert_int_equal(request_buffers_at(&buffers, i)[0], i + 1);
+    }
+    request_buffers_done(&buffers);
+}
+
+static void a_mount_that_is_not_kept_has_none(void **state)
+{
+    (void)state;
+    struct request_buffers buffers = {0};
+    request_buffers_expect_writes(&buffers);
+    assert_null(request_buffers_at(&buffers, 0));
+    request_buffers_done(&buffers);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(all_pages_are_resident_once_writes_are_expected),
+        cmocka_unit_test(a_mount_that_is_not_kept_has_none),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
