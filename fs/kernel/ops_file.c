@@ -102,9 +102,13 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     struct tree *tree = tree_of(request);
     struct inode *inode = inode_of(tree, number);
     const struct fuse_ctx *caller = fuse_req_ctx(request);
-    /* An inode that the program before looked up gives ESTALE, and the kernel looks again. */
-    if (!tree->guard.holds && !(inode->class->mode & 0077) && inode->class != &lost_class &&
-        caller->uid != tree->uid && caller->uid != 0) {
+    /* The program before has looked it up. That is no event: the kernel looks it up again. */
+    if (inode->class == &lost_class) {
+        (void)ops_reply_error(request, ERROR_STALE);
+        return;
+    }
+    if (!tree->guard.holds && !(inode->class->mode & 0077) && caller->uid != tree->uid &&
+        caller->uid != 0) {
         ops_refuse(request, number, "open", NULL, ERROR_CLUSTER_AUTHORIZATION_FAILED,
                    "only the node's own user may read this");
         return;

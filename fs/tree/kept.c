@@ -9,9 +9,12 @@
 #include "fs/tree/tree.h"
 #include "fs/tree/values.h"
 
+enum { FOUND_FILES_KEPT = 256 };
+
 struct kept {
     struct ledger *ledger;
     uint64_t life;
+    uint32_t found_left; /* See kept_found. */
     struct former_table inodes;
     struct former_table files;
     struct former_table numbers; /* struct numbers, by request. */
@@ -36,6 +39,7 @@ struct kept *kept_new(struct ledger *ledger)
     kept->ledger = ledger;
     kept->life = ledger_life(ledger) & 0x7fff; /* The highest bit is the kernel's. */
     kept->life += kept->life == 0;
+    kept->found_left = slice_is_null(kept_first_request_left(kept)) ? 0 : FOUND_FILES_KEPT;
     return kept;
 }
 
@@ -163,6 +167,15 @@ void kept_directory(struct tree *tree, struct inode *inode)
 {
     if (tree->kept != NULL && inode->parent != NULL && !atomic_exchange(&inode->is_kept, true))
         inode_put(tree, inode);
+}
+
+void kept_found(struct tree *tree, struct inode *inode)
+{
+    struct kept *kept = tree->kept;
+    if (kept == NULL || kept->found_left == 0 || S_ISDIR(inode->class->mode) || inode->is_kept)
+        return;
+    kept->found_left--;
+    kept_directory(tree, inode);
 }
 
 void kept_inode_gone(struct kept *kept, const struct inode *inode)

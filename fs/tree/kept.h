@@ -74,6 +74,12 @@ struct slice kept_first_request_left(const struct kept *kept);
 
 /* A directory that the kernel is being given. */
 void kept_directory(struct tree *tree, struct inode *inode);
+/* A file that a look-up has found. Inside the monitor.
+ *
+ * Files are usually saved only when they are opened. A call that a restart has caught between its
+ * look-up and its next request gets ESTALE, and the kernel repeats it, but only once. So the first
+ * files that are found after a restart are saved at once, in case this program ends, too. */
+void kept_found(struct tree *tree, struct inode *inode);
 /* It is freed. Inside the monitor. */
 void kept_inode_gone(struct kept *kept, const struct inode *inode);
 

@@ -8,6 +8,7 @@
 #include "fs/process/writer.h"
 #include "fs/tree/foreign.h"
 #include "fs/tree/guard.h"
+#include "fs/tree/kept.h"
 #include "fs/tree/own_inode.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
@@ -363,6 +364,7 @@ void node_op_run(struct node_op *op, enum need need, void (*start)(struct node_o
 void node_op_found_end(struct node_op *op)
 {
     op->op.sized = op->found;
+    kept_found(op->op.tree, op->found);
     if (op->opens != NULL)
         op->opens(op, op->found);
     else

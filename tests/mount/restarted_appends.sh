@@ -64,5 +64,21 @@ check_equal 'a copy that was opened before a restart keeps its offsets' 5 "$(cat
 check_equal 'the key of a stored blob is not given to the next' $'first\tone\n\\N\ttwo' "$(cat "$MOUNT/blobs/.kv/0")"
 check 'the unended line of .all is stored at close' wait_for 10 grep -qx unended "$MOUNT/source/0"
 check_not 'a write after a refused truncation is still refused' grep -qx rewritten "$MOUNT/source/0"
+
+# O_PATH stands for an open(2) that has looked its file up. The kernel repeats it once after ESTALE, and not twice.
+restart KILL
+python3 -u - "$MOUNT/source/.kv/0" "$TEST_DIR/go" > "$TEST_DIR/finder.out" << 'PYTHON' &
+import os, sys
+found = os.open(sys.argv[1], os.O_PATH)
+print("found")
+open(sys.argv[2]).close()
+os.write(os.open(f"/proc/self/fd/{found}", os.O_WRONLY | os.O_APPEND), b"key\tlate\n")
+PYTHON
+finder=$!
+wait_for 10 grep -q found "$TEST_DIR/finder.out"
+restart KILL
+: > "$TEST_DIR/go"
+check 'a file that was found right after a restart is opened after the next' wait $finder
+check_not 'an open that the kernel repeats is no error' grep 'open.*ESTALE' "$MOUNT/.errors"
 stop_node
 finish
