@@ -15,7 +15,8 @@ until [ "$(sort -u results/0 | wc -l)" = 200 ]; do sleep 0.1; done
 echo "200 jobs are done"
 kill %1 %2 %3
 wait
-rmdir .groups/workers-demo jobs results
+until rmdir .groups/workers-demo 2> /dev/null; do sleep 0.1; done
+rmdir jobs results
 
 # It prints:
 # 200 jobs are done

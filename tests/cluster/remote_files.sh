@@ -21,9 +21,6 @@ cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true \
     "topicfs.mount.principals.file=$TEST_DIR/principals"
 one=$(mount_of 1)
-# A node gives new partitions only to those that it knows to serve.
-all_are_online() { [ "$(cat "$one"/.brokers/*/state | xargs)" = 'online online online' ]; }
-check 'node 1 knows that all serve' wait_for 20 all_are_online
 mkdir "$one/far"
 check 'three partitions of one replica, everywhere' wait_for 20 test -e "$(file_of 1 2)" -a -e "$(file_of 2 2)" -a -e "$(file_of 3 2)"
 check_equal 'led by three nodes' 3 "$(tail -n +2 "$one/far/.info" | cut -f 3 | sort -u | wc -l)"

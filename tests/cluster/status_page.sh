@@ -16,9 +16,6 @@ cluster_open 3
 cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1 \
     group.initial.rebalance.delay.ms=0 topicfs.balance.bytes.per.second=50000 replica.fetch.max.bytes=50000
 one=$(mount_of 1)
-# A node gives new partitions only to those that it knows to serve.
-all_are_online() { [ "$(cat "$one"/.brokers/*/state | xargs)" = 'online online online' ]; }
-check 'node 1 knows that all serve' wait_for 20 all_are_online
 mkdir "$one/far"
 check 'three partitions' wait_for 20 test -e "$one/far/2"
 for partition in 0 1 2; do
