@@ -126,9 +126,8 @@ import pathlib
 import re
 import sys
 
-for path in sorted(pathlib.Path(sys.argv[1]).glob("*/**/*.c")):
-    if path.parts[len(pathlib.Path(sys.argv[1]).parts)] not in ("broker", "fs", "replicate"):
-        continue
+# Not the whole tree: the mounts of other tests come and go below build-logs.
+for path in sorted(path for top in ("broker", "fs", "replicate") for path in pathlib.Path(sys.argv[1], top).rglob("*.c")):
     for call in re.findall(r"REPORT_(?:WARNING|ERROR),(.*?);", path.read_text(encoding="utf-8"), re.DOTALL):
         event = re.search(r'"([a-z]+(?:_[a-z]+)+)"', call)
         if event:
