@@ -275,6 +275,7 @@ static void call_send(struct client_request *request, int64_t limit_ms)
               request->channel, limit_ms);
     attempt->call.version = request->version;
     attempt->call.lane = request->lane;
+    attempt->call.ends_lane = request->ends_lane;
     attempt->call.user = request->user;
     attempt->call.body = request->body;
     attempt->call.done = call_answered;

@@ -263,7 +263,9 @@ static void turn(struct task *task)
     share_peers_go_on(share);
     bool is_over = state->is_ending && list_empty(&state->deliveries);
     bool has_peers = !is_over || share_peers_close(share);
-    if (!share_heartbeat_go_on(share, is_over) && !has_peers)
+    /* Offsets can be set once the group is empty, and by then Kafka must have dropped its state. */
+    bool may_leave = is_over && (state->lane.number == 0 || !has_peers);
+    if (!share_heartbeat_go_on(share, may_leave) && !has_peers)
         finish(share);
     else if (state->next_ms != INT64_MAX)
         executor_timer_start(share->broker->executor, &state->timer,

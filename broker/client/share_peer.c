@@ -154,6 +154,9 @@ bool share_peers_close(struct client_share *share)
             body = acknowledge_make(peer);
         if (body != NULL) {
             body->share_session_epoch = EPOCH_CLOSE;
+            /* Kafka keeps a partition's state until the last member's connection is closed. It
+             * would not see offsets that are set meanwhile. */
+            peer->request.ends_lane = true;
             peer->epoch = 0;
             peer_send(peer, closed);
         }

@@ -198,6 +198,7 @@ void exchange_send(struct exchange *exchange, enum api_key key, int16_t version,
         arena_init(&sent->call.arena, METADATA_ARENA_BYTES_MAX);
     sent->call.version = version;
     sent->call.lane = exchange->lane;
+    sent->call.ends_lane = exchange->asked->ends_lane;
     sent->call.body = body;
     sent->call.done = sent_ended;
     sent->call.arrived = key == API_FETCH ? fetched_convert : NULL;

@@ -43,6 +43,7 @@ struct call {
     /* 0: the channel's shared connection. Calls with another number have a connection of their own,
      * because a Kafka broker answers in order and one request that waits holds up all others. */
     uint32_t lane;
+    bool ends_lane; /* That connection is closed after the answer. */
     const struct api *api;
     int16_t version;
     const void *body;   /* struct <api>_request; what it points to is borrowed until done. */

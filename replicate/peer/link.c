@@ -365,6 +365,8 @@ enum error link_answered(struct link *link, struct buffer *buffer, struct slice 
                                  : call->api->response.decode(&reader, answer_version(call, frame),
                                                               &call->arena, response);
     }
+    if (call->ends_lane && link->lane != 0)
+        link->is_retiring = true;
     if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY)
         client_link_answered(link, outbound->api);
     if (error == ERROR_NONE) {

@@ -87,6 +87,13 @@ check_queue() {
     check_equal "$2: the end and the lag" '6 1' "$(tail -n 1 "$group/.lag" | cut -f 4,5 | tr '\t' ' ')"
     echo start > "$files/0"
     check_equal "$2: the queue is rewound" 1 "$(within head -n 1 "$files/take")"
+    # A leader that kept its state would have no record left, and so no occasion to notice the new offset.
+    wait_for 5 state_is "$group" Empty 0
+    echo 5 > "$files/0"
+    check_equal "$2: or set to its last record" 6 "$(within head -n 1 "$files/take")"
+    wait_for 5 state_is "$group" Empty 0
+    echo start > "$files/0"
+    check_equal "$2: and rewound from its end" 1 "$(within head -n 1 "$files/take")"
     wait_for 5 state_is "$group" Empty 0
     check "$2: rmdir forgets the topic" rmdir "$files"
     check "$2: and the queue" rmdir "$group"

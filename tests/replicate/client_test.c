@@ -251,6 +251,24 @@ static void an_idle_lane_is_closed(void **state)
 }
 
 /* The greetings all wait, so this also sees their bound, and that closing cancels them. */
+static void the_last_call_of_a_lane_closes_its_connection(void **state)
+{
+    (void)state;
+    struct world world;
+    struct beat beat;
+    world_start(&world, 0, 0);
+    for (int32_t number = 1; number <= 2; number++) { /* The lane's next user gets a new one. */
+        beat_init(&world, &beat, number, 9);
+        beat.asked.call.ends_lane = true;
+        asked_begin(&world.asker, &beat.asked);
+        int lane = connection_accept(&world);
+        serve(lane, &beat);
+        end_await(lane);
+    }
+    assert_int_equal(world.troubles, 0);
+    world_stop(&world);
+}
+
 static void lanes_and_greetings_are_bounded(void **state)
 {
     (void)state;
@@ -547,6 +565,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lane_holds_up_no_other_call_and_ends_with_its_own),
         cmocka_unit_test(an_idle_lane_is_closed),
+        cmocka_unit_test(the_last_call_of_a_lane_closes_its_connection),
         cmocka_unit_test(lanes_and_greetings_are_bounded),
         cmocka_unit_test(an_unused_lane_makes_room),
         cmocka_unit_test(a_refused_login_ends_calls_and_is_tried_again_later),
