@@ -229,8 +229,9 @@ node_runs() {
 }
 
 # A dead mount looks like one for as long as the kernel remembers its attributes: only a listing asks the node.
+# A node with other data replaces a kept mount, so the listing may be that of the bare directory in between.
 mount_answers() {
-    mountpoint -q "$MOUNT" && ls "$MOUNT" > /dev/null 2>&1
+    mountpoint -q "$MOUNT" && ls "$MOUNT" > /dev/null 2>&1 && mountpoint -q "$MOUNT"
 }
 
 node_is_up() {

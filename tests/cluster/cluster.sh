@@ -112,7 +112,7 @@ member_wrapper=()
 member_answers() {
     local point
     point=$(mount_of "$1")
-    mountpoint -q "$point" && timeout 5 ls "$point" > /dev/null 2>&1
+    mountpoint -q "$point" && timeout 5 ls "$point" > /dev/null 2>&1 && mountpoint -q "$point" # See mount_answers.
 }
 
 member_runs() {
