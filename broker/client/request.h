@@ -53,8 +53,8 @@ struct client_request {
     /* Set by the caller; zero is a valid default for all but `done`. */
     struct client_target target;
     enum call_channel channel;
-    uint32_t lane;          /* See struct call, */
-    bool ends_lane;         /* also for this. */
+    uint32_t lane;          /* See struct call. */
+    bool ends_lane;         /* See struct call. */
     int64_t attempt_ms;     /* The limit of one attempt. 0: the time left until the deadline. */
     int64_t grace_ms;       /* Added to that limit, where the body tells the node to wait. */
     bool waits_for_handler; /* A handler on this node has no limit but its own. */

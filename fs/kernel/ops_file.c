@@ -102,7 +102,7 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     struct tree *tree = tree_of(request);
     struct inode *inode = inode_of(tree, number);
     const struct fuse_ctx *caller = fuse_req_ctx(request);
-    /* The program before has looked it up. That is no event: the kernel looks it up again. */
+    /* The inode is from before a restart. The kernel repeats the look-up, so this is no error. */
     if (inode->class == &lost_class) {
         (void)ops_reply_error(request, ERROR_STALE);
         return;

@@ -72,7 +72,7 @@ struct slice kept_left(const struct kept *kept, enum kept_kind kind, uint64_t id
 void kept_first_request(struct kept *kept, struct slice request);
 struct slice kept_first_request_left(const struct kept *kept);
 
-/* A directory that the kernel is being given. */
+/* Saves an inode once: a directory that the kernel is being given, or a file for kept_found. */
 void kept_directory(struct tree *tree, struct inode *inode);
 /* A file that a look-up has found. Inside the monitor.
  *

@@ -20,7 +20,7 @@ trims() {
 }
 size_is_right() { [ "$(stat -c %s orders/0)" = "$(cat orders/0 | wc -c)" ]; }
 number() { stat -c %i orders/0; }
-# The number stays while somebody reads, and the node hears of a close after it has returned.
+# A file keeps its inode number while a reader has it open. The kernel sends the release after close(2) has returned.
 is_not() { [ "$(number)" != "$1" ]; }
 
 append_line orders/0 'the oldest, and a long one'
