@@ -14,13 +14,18 @@
 #   heal N                         all of these are over
 #   leader_of TOPIC PARTITION      the node that leads it, as the living see it; -1: none
 #   settled leader_of ...          the same, once there is one; also `settled controller`
-#                                  The controller evens out the leaders 5 s after its start and after a return of a node.
-#                                  A test that relies on a leader for longer sets auto.leader.rebalance.enable=false
-#   "${STEADY_LEADERS[@]}"         that setting, and a session that a short stall does not outlast
 #   isr_of TOPIC PARTITION         "1,2,3"
 #   controller                     who leads the metadata quorum
 #   living                         a node that answers
 #   mount_of N, address_of N, pid_of N
+#
+# Balancing is on, as users have it. At any time it may move a replica or change a partition's first replica. It makes
+# the first replica the leader 5 s after a node's start or return, and after an election of the controller. So ask for a
+# leader when you need it, or place the partition as an operator does: balancing leaves those replicas and their order alone.
+#
+#   make_placed TOPIC REPLICAS...  makes a topic with one partition for each list: `1 2 3`, or `2,3,1`. The first node leads
+#   pin_leaders TOPIC...           places each partition of these topics where it is, with its present leader first
+#   first_replicas_lead TOPIC      whether they do, in every mount that answers. Wait for it after a node has returned
 
 NODES=()
 declare -A member_pids=()
@@ -287,6 +292,48 @@ isr_of() {
 
 isr_is_full() {
     [ "$(isr_of "$1" "$2" | tr ',' '\n' | grep -c .)" -eq "$3" ]
+}
+
+first_replicas_lead() {
+    local number
+    for number in "${NODES[@]}"; do
+        member_runs "$number" && [ -z "${member_hidden[$number]:-}" ] || continue
+        timeout 5 awk 'NR > 1 && index($3 ",", $2 ",") != 1 { other = 1 } END { exit other || NR < 2 }' \
+            "$(mount_of "$number")/$1/.info" 2> /dev/null || return 1
+    done
+}
+
+# placing NODE create|move TOPIC PARTITION=REPLICAS...
+placing() {
+    in_node "$1" python3 "$source_root/tests/cluster/placing.py" "$(address_of "$1")" "${@:2}"
+}
+
+make_placed() {
+    local topic=$1 replicas places=()
+    for replicas in "${@:2}"; do places+=("${#places[@]}=$replicas"); done
+    placing "$(living)" create "$topic" "${places[@]}" && wait_for 20 first_replicas_lead "$topic" ||
+        { fail "topic $topic is made on the nodes ${*:2}"; finish; }
+}
+
+# Prints PARTITION=REPLICAS for the topic in directory $1, each leader first. Fails while a partition has no leader.
+# A partition that balancing is moving lists more replicas than its factor.
+present_places() {
+    awk -v factor="$(cat "$1/.config/replication.factor")" 'NR > 1 {
+        if ($2 !~ /^[0-9]+$/) exit 1
+        list = $2; kept = 1; count = split($3, replicas, ",")
+        for (i = 1; i <= count; i++) if (replicas[i] != $2 && kept++ < factor) list = list "," replicas[i]
+        print $1 "=" list }' "$1/.info"
+}
+
+pin_leaders() {
+    local topic number places
+    number=$(living)
+    has_places() { [ -e "$1" ] && places=$(present_places "$1"); }
+    for topic; do
+        # shellcheck disable=SC2086
+        wait_for 20 has_places "$(mount_of "$number")/$topic" && placing "$number" move "$topic" $places &&
+            wait_for 20 first_replicas_lead "$topic" || { fail "the leaders of $topic are pinned"; finish; }
+    done
 }
 
 # Whether node $1 knows of $2 voters.
