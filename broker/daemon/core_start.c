@@ -492,6 +492,8 @@ static void name_cluster(struct core *core)
         propose(core, &command, "found the cluster", cluster_named);
     } else if (!uuid_equals(&cluster_id, &identity->cluster_id)) {
         tell_started(core, ERROR_INCONSISTENT_CLUSTER_ID, "compare raft and meta.properties");
+    } else if (catalog_node_count(core->options.catalog) == 0) {
+        set_defaults(core); /* The founder that named the cluster may be slow to set them. */
     } else {
         set_denial(core);
     }

@@ -34,6 +34,7 @@ struct session {
     bool too_old;           /* Reported. */
     bool returned;          /* Was unfenced: its preferred leaderships wait for it to catch up. */
     int64_t returned_ms;
+    bool has_started;                                        /* It was told that it serves. */
     enum { IMAGE_UNKNOWN, IMAGE_SAME, IMAGE_DIFFERS } image; /* As last compared. */
     int64_t image_index;                                     /* Then. */
     bool image_is_stale;   /* Most voters agree with the controller: as a node that is behind. */
@@ -149,6 +150,9 @@ void level_keep(struct controller *controller);
  * where it is. One that is too old is reported once. */
 bool level_lets_serve(struct controller *controller, struct session *session,
                       const struct catalog_node *node);
+/* Whether an unfenced node is still told that it is fenced. The nodes of a cluster without topics
+ * start together, because a node places a topic's leaders only on nodes that it knows to serve. */
+bool level_holds_start(struct controller *controller, struct session *session);
 
 /* ---- defaults.c ---- */
 

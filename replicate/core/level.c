@@ -3,6 +3,7 @@
  * upgraded node by node and changes over at once. */
 #include "base/report.h"
 #include "replicate/core/controller_state.h"
+#include "replicate/core/founding.h"
 
 #include <stdio.h>
 
@@ -55,6 +56,17 @@ void level_keep(struct controller *controller)
     controller->levelling = controller_decide(controller, &command, -1, levelled) == ERROR_NONE;
 }
 
+/* upkeep.c registers such a founder after a session. */
+static bool lacks_founder(const struct controller *controller)
+{
+    const struct founding *founding = controller->options.founding;
+    for (uint32_t i = 0; founding != NULL && i < founding->member_count; i++) {
+        if (catalog_node_find(controller->options.catalog, founding->members[i].node_id) == NULL)
+            return true;
+    }
+    return false;
+}
+
 /* A new cluster begins at level 0, where nodes cannot tell their listeners, and leaves it when all
  * founders are heard. A node that served before would name internal addresses to clients, and
  * refuse a topic with a replica on each founder. The wait is bounded: a founder may have died. */
@@ -63,11 +75,40 @@ static bool awaits_founders(struct controller *controller, const struct session 
 {
     const struct catalog *catalog = controller->options.catalog;
     int64_t age_ms = executor_wall_clock_ms(controller->options.executor) - node->registered_ms;
-    if (catalog_level(catalog) > 0 || session->level == 0 || catalog_topic_count(catalog) > 0 ||
-        age_ms < 0 || age_ms >= FOUNDERS_WAIT_MS)
+    if (catalog_level(catalog) > 0 || session->level == 0 || catalog_topic_count(catalog) > 0)
+        return false;
+    int64_t wait_ms = FOUNDERS_WAIT_MS;
+    if (lacks_founder(controller))
+        wait_ms += controller->options.session_timeout_ms;
+    if (age_ms < 0 || age_ms >= wait_ms)
         return false;
     level_keep(controller);
     return true;
+}
+
+/* Whether the node is fenced and asks to serve. */
+static bool is_coming(const struct controller *controller, const struct session *session)
+{
+    const struct catalog_node *node =
+        catalog_node_find(controller->options.catalog, session->node_id);
+    return node != NULL && node->fenced && !node->shutting_down && session->beat_ms > 0 &&
+           controller_now_ms(controller) - session->beat_ms <
+               controller->options.session_timeout_ms;
+}
+
+bool level_holds_start(struct controller *controller, struct session *session)
+{
+    if (!session->has_started && session->returned &&
+        controller_now_ms(controller) - session->returned_ms < FOUNDERS_WAIT_MS &&
+        catalog_topic_count(controller->options.catalog) == 0) {
+        for (const struct session *other = controller->sessions; other != NULL;
+             other = other->hh.next) {
+            if (is_coming(controller, other))
+                return true;
+        }
+    }
+    session->has_started = true;
+    return false;
 }
 
 bool level_lets_serve(struct controller *controller, struct session *session,

@@ -536,7 +536,7 @@ void session_heartbeat(struct controller *controller, const struct node_heartbea
     session_compare_image(controller, session, request);
     compare_clocks(controller, session, request);
     ret_answer->error = ERROR_NONE;
-    ret_answer->fenced = node->fenced || session->fencing;
+    ret_answer->fenced = node->fenced || session->fencing || level_holds_start(controller, session);
     if (request->wants_shutdown)
         heartbeat_shutdown_wanted(controller, session, node, ret_answer);
     else if (node->fenced && !node->shutting_down && request->applied_index >= node->epoch &&

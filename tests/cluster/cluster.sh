@@ -3,7 +3,7 @@
 # them. Source it after harness.sh. Everything of node N is in $TEST_DIR/N: data, mount, node.log.
 #
 #   cluster_open COUNT             the namespaces and the token; sets NODES (1..COUNT), BOOTSTRAP (all of them)
-#   cluster_start [KEY=VALUE...]   all nodes at once; waits until each mount shows all of them online; node_options too
+#   cluster_start [KEY=VALUE...]   all nodes at once; waits until each mount answers; node_options too
 #   member_start N [KEY=VALUE...]  one of them (again), with the settings cluster_start had and these
 #   member_stop N, member_kill N, member_pause N, member_resume N
 #   member_join N ADDRESS...       starts a node that is not among the first COUNT, given these addresses only
@@ -131,17 +131,11 @@ member_await() {
     return 1
 }
 
-# A node gives new partitions only to the nodes that it knows to be online.
-knows_all_online() {
-    [ "$(cat "$(mount_of "$1")"/.brokers/*/state 2> /dev/null | grep -cx online)" -ge ${#NODES[@]} ]
-}
-
 cluster_start() {
     local number
     cluster_settings=("$@")
     for number in "${NODES[@]}"; do member_launch "$number" "$cluster_list"; done
     for number in "${NODES[@]}"; do member_await "$number" || finish; done
-    for number in "${NODES[@]}"; do wait_for 20 knows_all_online "$number" || fail "node $number knows that all are online"; done
 }
 
 member_start() {

@@ -14,9 +14,16 @@ same_everywhere() {
 
 cluster_open 3
 began=${EPOCHREALTIME/[.,]/}
-cluster_start
+for number in "${NODES[@]}"; do member_launch "$number" "$cluster_list" num.partitions=3; done
+some_node_answers() { first=$(living); }
+wait_for 30 some_node_answers || { fail 'a node starts'; finish; }
+mkdir "$(mount_of "$first")/early"
+early=$(cat "$(mount_of "$first")/early/.info")
+for number in "${NODES[@]}"; do member_await "$number" || finish; done
 took_ms=$(((${EPOCHREALTIME/[.,]/} - began) / 1000))
 check "the cluster formed in under 10 s ($took_ms ms)" test "$took_ms" -lt $((10000 * ${PATIENCE:-1}))
+check_equal 'the first topic of the first node has three leaders at once, and all replicas in sync' '1 3 2 3 3 3' \
+    "$(awk 'NR > 1 { print $2, split($4, in_sync, ",") }' <<< "$early" | sort | xargs)"
 longest_silence_ms=$(sed -n 's/.*event=node_registered.*heard_ms_ago=\([0-9]*\).*/\1/p' "$TEST_DIR"/[0-9]*/node.log | sort -n | tail -n 1)
 check 'no founder is reported as silent for longer than it has run' test "$longest_silence_ms" -le "$took_ms"
 check_equal 'every node has the same cluster id' 1 \

@@ -11,14 +11,10 @@ launch_all() {
     for number in "${NODES[@]}"; do member_await "$number" || finish; done
 }
 
-# Node 1 may learn that another node serves later than that node does.
-has_ids() {
-    [ "$(kcat -L -b "$(address_of 1)" | sed -n 's/^  broker \([0-9]*\) at .*/\1/p' | sort | paste -sd ' ')" = '0 1 2' ]
-}
-
 cluster_open 3
 launch_all
-check 'each has the id that it was given' wait_for 10 has_ids
+check_equal 'each has the id that it was given' '0 1 2' \
+    "$(kcat -L -b "$(address_of 1)" | sed -n 's/^  broker \([0-9]*\) at .*/\1/p' | sort | paste -sd ' ')"
 check 'a topic is made with its replicas on 0, 1 and 2' mkdir "$(mount_of 1)/orders"
 check 'all are in sync' wait_for 10 isr_is_full orders 0 3
 check 'another node knows the topic' wait_for 10 test -e "$(mount_of 2)/orders/0"
@@ -27,7 +23,7 @@ check_equal 'and read by a group' first \
     "$(kcat -b "$(address_of 3)" -G readers -X auto.offset.reset=earliest -e -q orders 2> /dev/null)"
 check 'whose place each node knows' wait_for 10 grep -q '^1$' "$(mount_of 1)/.groups/readers/orders/0"
 member_kill 1
-check 'without node 0 writes go on' wait_for 15 append_line "$(mount_of 2)/orders/0" second
+check 'without node 0 writes go on' append_line "$(mount_of 2)/orders/0" second
 member_launch 1 "$cluster_list" node.id=0
 member_await 1 || finish
 check 'and it catches up' wait_for 20 isr_is_full orders 0 3

@@ -103,6 +103,81 @@ static void a_new_cluster_waits_a_while_for_its_founders(void **state)
     assert_int_equal(level(control), 0);
 }
 
+/* Else a topic with a replica on each founder would be refused. */
+static void a_new_cluster_serves_only_once_its_founders_are_registered(void **state)
+{
+    struct control *control = *state;
+    control->founding.members[0] =
+        (struct founding_member){.node_id = 3, .port = 9092, .host = "late", .uuid = {{7, 7}}};
+    control->founding.member_count = 1;
+    control->epochs[1] = cluster_register(&control->cluster, 1, true);
+    for (int second = 0; second < 10 && control_fenced(control, 1); second++) {
+        if (second == 1) /* A controller that was elected late begins to wait for it late. */
+            control->cluster.members[control->cluster.member_count++] =
+                (struct quorum_member){3, QUORUM_VOTER};
+        assert_true(second < 9);
+        bool is_registered = cluster_node_known(&control->cluster, 3) != NULL;
+        beat(control, 1, CATALOG_LEVEL_NEWEST);
+        assert_true(is_registered || control_fenced(control, 1));
+    }
+}
+
+/* Whether node `id` is told that it serves. A node that lags stays fenced. */
+static bool starts(struct control *control, int32_t id, bool lags)
+{
+    struct node_heartbeat_request request = control_beat(control, id);
+    if (lags)
+        request.applied_index = 0;
+    bool fenced = control_send(control, 0, &request).fenced;
+    cluster_run_for(&control->cluster, 100);
+    return !fenced;
+}
+
+/* Node 1 is unfenced, while node 2 sends heartbeats and is not yet. */
+static void one_is_ahead(struct control *control)
+{
+    control->epochs[1] = cluster_register(&control->cluster, 1, true);
+    control->epochs[2] = cluster_register(&control->cluster, 2, true);
+    assert_false(starts(control, 2, true));
+    assert_false(starts(control, 1, false));
+    assert_false(control_fenced(control, 1));
+}
+
+/* Else the first topic would have all its leaders on the first node. */
+static void the_nodes_of_a_new_cluster_start_together(void **state)
+{
+    struct control *control = *state;
+    one_is_ahead(control);
+    assert_false(starts(control, 1, false));
+    assert_false(starts(control, 2, false));
+    assert_true(starts(control, 1, false));
+    assert_true(starts(control, 2, false));
+    control->epochs[2] = cluster_register(&control->cluster, 2, true);
+    assert_false(starts(control, 2, true));
+    assert_true(starts(control, 1, false)); /* A node that has started never waits again. */
+}
+
+static void a_node_that_never_catches_up_holds_the_others_only_a_while(void **state)
+{
+    struct control *control = *state;
+    int rounds = 0;
+    one_is_ahead(control);
+    for (; rounds < 100 && !starts(control, 1, false); rounds++)
+        assert_false(starts(control, 2, true));
+    assert_in_range(rounds, 10, 16);
+}
+
+/* Its partitions wait for it. */
+static void a_node_of_a_cluster_with_topics_starts_alone(void **state)
+{
+    struct control *control = *state;
+    cluster_topic(&control->cluster, "orders", (const char *const[]){"1"}, 1);
+    one_is_ahead(control);
+    assert_true(starts(control, 1, false));
+}
+
+#define LEVEL_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -111,6 +186,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_new_cluster_waits_a_while_for_its_founders, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_node_that_is_too_old_does_not_serve, setup, teardown),
+        LEVEL_TEST(a_new_cluster_serves_only_once_its_founders_are_registered),
+        LEVEL_TEST(the_nodes_of_a_new_cluster_start_together),
+        LEVEL_TEST(a_node_that_never_catches_up_holds_the_others_only_a_while),
+        LEVEL_TEST(a_node_of_a_cluster_with_topics_starts_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
