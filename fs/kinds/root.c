@@ -19,7 +19,6 @@
 enum {
     CREATE_TOPICS_VERSION = 7,
     DELETE_TOPICS_VERSION = 5, /* By name, with a message. */
-    ADMIN_TIMEOUT_MS = 30000,
 };
 
 static const struct fixed_entry entries[] = {
@@ -201,7 +200,7 @@ static void root_make_directory(struct node_op *op)
     body->topics[0].replication_factor = -1;
     body->topics[0].assignments = WIRE_EMPTY;
     body->topics[0].configs = WIRE_EMPTY;
-    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
     node_op_start(op, topic_created);
 }
 
@@ -255,7 +254,7 @@ void topic_delete(struct node_op *op)
     }
     body->topic_names[0] = copy;
     body->topic_names_count = 1;
-    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
     op->request.program = slice_of(op->program);
     node_op_start(op, topic_removed);
 }

@@ -11,8 +11,6 @@
 
 #include <stdio.h>
 
-enum { RESTORE_TIMEOUT_MS = 30000 };
-
 /* ---- .trash/.list ---- */
 
 static bool add_line(void *context, const struct catalog_topic *topic)
@@ -134,7 +132,7 @@ static void trash_move(struct node_op *op)
     struct restore_topic_request *body = op->request.body;
     body->in_trash = arena_copy(&op->request.arena, slice_of(in_trash));
     body->name = arena_copy(&op->request.arena, slice_of(name));
-    body->timeout_ms = RESTORE_TIMEOUT_MS;
+    body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
     op->request.program = slice_of(op->program);
     if (slice_is_null(body->in_trash) || slice_is_null(body->name))
         node_op_done(op, ERROR_OUT_OF_MEMORY);

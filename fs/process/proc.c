@@ -82,6 +82,22 @@ static enum proc_verdict descriptors_verdict(int directory, uint64_t inode_numbe
     return PROC_UNKNOWN;
 }
 
+static bool always_changes(long number)
+{
+    /* The flags of openat2 lie in the caller's memory, so it may be either. */
+    static const long calls[] = {
+        SYS_unlinkat, SYS_truncate, SYS_ftruncate, SYS_openat2,
+#ifdef SYS_open
+        SYS_creat,    SYS_rmdir,    SYS_unlink,
+#endif
+    };
+    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        if (calls[i] == number)
+            return true;
+    }
+    return false;
+}
+
 enum proc_verdict proc_system_call_verdict(const char *syscall)
 {
     char *at;
@@ -100,7 +116,10 @@ enum proc_verdict proc_system_call_verdict(const char *syscall)
 #endif
     if (number == SYS_mkdirat)
         return PROC_CREATES_DIRECTORY;
-    return (flags & O_CREAT) && (flags & O_EXCL) ? PROC_CREATES_FILE : PROC_NO;
+    if ((flags & O_CREAT) && (flags & O_EXCL))
+        return PROC_CREATES_FILE;
+    bool opens_to_change = (flags & O_ACCMODE) != O_RDONLY || (flags & (O_CREAT | O_TRUNC));
+    return opens_to_change || always_changes(number) ? PROC_WRITES : PROC_NO;
 }
 
 enum proc_verdict proc_answer(const struct proc_question *question)

@@ -16,7 +16,7 @@ bool proc_read(pid_t thread, const char *name, char text[PROC_TEXT_BYTES]);
 /* The questions that need the right to trace the thread. */
 enum proc_topic {
     PROC_DESCRIPTORS, /* Does it have the inode open for writing? */
-    PROC_SYSTEM_CALL, /* Is it creating something that must not exist yet? */
+    PROC_SYSTEM_CALL, /* Is it creating something that must not exist yet, or changing a file? */
 };
 
 struct proc_question {

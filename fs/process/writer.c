@@ -170,7 +170,7 @@ enum creation writer_creation(pid_t thread)
         return CREATION_FILE;
     if (verdict == PROC_CREATES_DIRECTORY)
         return CREATION_DIRECTORY;
-    return verdict == PROC_NO ? CREATION_NONE : CREATION_UNKNOWN;
+    return verdict == PROC_NO || verdict == PROC_WRITES ? CREATION_NONE : CREATION_UNKNOWN;
 }
 
 bool writer_is_other_process(pid_t thread, pid_t other)

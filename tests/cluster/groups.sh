@@ -116,13 +116,8 @@ check_not 'it is gone' test -e "$one/.groups/g1/orders/1"
 # The coordinator of g4 goes while the others write.
 coordinator=$(cat "$one/.groups/g4/.coordinator")
 others=$(printf '%s\n' "${NODES[@]}" | grep -vx "$coordinator")
-set_offset() { echo "$2" > "$1/.groups/g4/orders/0"; }
-# The coordinator may be the controller too. Finding the file waits only 2 s for an election (fs/README.md).
-write_offset() {
-    set_offset "$@" || { grep -qE '(lookup|open).*cut off from the controller' "$1/.errors" && wait_for 20 set_offset "$@"; }
-}
 for number in $others; do
-    (root=$(mount_of "$number") && for offset in $(seq 1 40); do write_offset "$root" "$offset" || exit 1; done) &
+    (for offset in $(seq 1 40); do echo "$offset" > "$(mount_of "$number")/.groups/g4/orders/0" || exit 1; done) &
     writers+=("$!")
 done
 member_kill "$coordinator"

@@ -21,10 +21,21 @@ static void only_what_must_not_be_there_is_a_creation(void **state)
     unsigned long path = 0x7ffc0c10;
     assert_int_equal(creation_by_call(SYS_openat, path, O_WRONLY | O_CREAT | O_EXCL),
                      PROC_CREATES_FILE);
-    assert_int_equal(creation_by_call(SYS_openat, path, O_WRONLY | O_CREAT | O_TRUNC), PROC_NO);
+    assert_int_equal(creation_by_call(SYS_openat, path, O_WRONLY | O_CREAT | O_TRUNC), PROC_WRITES);
     assert_int_equal(creation_by_call(SYS_openat, path, O_RDONLY), PROC_NO);
     assert_int_equal(creation_by_call(SYS_mkdirat, path, 0755), PROC_CREATES_DIRECTORY);
-    assert_int_equal(creation_by_call(SYS_unlinkat, path, O_CREAT | O_EXCL), PROC_NO);
+    assert_int_equal(creation_by_call(SYS_unlinkat, path, O_CREAT | O_EXCL), PROC_WRITES);
+}
+
+static void a_call_that_changes_a_file_is_told_from_one_that_reads(void **state)
+{
+    (void)state;
+    unsigned long path = 0x7ffc0c10;
+    assert_int_equal(creation_by_call(SYS_openat, path, O_RDWR), PROC_WRITES);
+    assert_int_equal(creation_by_call(SYS_openat, path, O_WRONLY | O_APPEND), PROC_WRITES);
+    assert_int_equal(creation_by_call(SYS_ftruncate, 0, 0), PROC_WRITES);
+    assert_int_equal(creation_by_call(SYS_openat, path, O_RDONLY | O_DIRECTORY), PROC_NO);
+    assert_int_equal(creation_by_call(SYS_statx, path, O_RDWR), PROC_NO);
 }
 
 static void a_thread_that_is_in_no_call_creates_nothing(void **state)
@@ -39,6 +50,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_what_must_not_be_there_is_a_creation),
+        cmocka_unit_test(a_call_that_changes_a_file_is_told_from_one_that_reads),
         cmocka_unit_test(a_thread_that_is_in_no_call_creates_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

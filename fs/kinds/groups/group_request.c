@@ -2,6 +2,8 @@
 /* Requests to a group's coordinator on behalf of an op. */
 #include "client/afar.h"
 #include "fs/kinds/groups/group_files.h"
+#include "fs/process/inspector.h"
+#include "fs/tree/own_inode.h"
 
 enum { ATTEMPT_MIN_MS = 50, CUT_OFF_WAIT_MS = 2000 };
 
@@ -9,6 +11,10 @@ struct coordinator_wait {
     void (*answered)(struct node_op *op);
     int64_t cut_off_ms; /* Since when the node has no controller; 0: it has one. */
     bool is_cut_off;    /* The request was given up because the node is cut off. */
+    struct node_op *op; /* These four: see caller_ask. */
+    struct work work;
+    struct proc_question question;
+    bool may_write;
 };
 
 static const struct op_state_class wait_class = {.size = sizeof(struct coordinator_wait)};
@@ -23,7 +29,9 @@ struct slice group_id_of(const struct inode *inode)
 static bool only_reads(const struct node_op *op)
 {
     const char *verb = op->op.verb;
-    return verb == NULL || strcmp(verb, "open") == 0 || strcmp(verb, "readdir") == 0;
+    if (verb == NULL) /* A look-up or a stat(2). Each writer has an inode of its own. */
+        return !own_inode_is_taken(op->op.tree, op->op.inode);
+    return strcmp(verb, "open") == 0 ? !node_op_opens_to_change(op) : strcmp(verb, "readdir") == 0;
 }
 
 int64_t group_read_wait_ms(const struct tree *tree)
@@ -49,8 +57,8 @@ static int64_t cut_off_left_ms(struct client_request *request)
     struct node_op *op = container_of(request, struct node_op, request);
     struct coordinator_wait *wait = request->context;
     int64_t now_ms = executor_monotonic_ms(request->broker->executor);
-    if (!only_reads(op) || request->broker->foreign != NULL ||
-        broker_controller_id(request->broker) >= 0) {
+    if (request->broker->foreign != NULL || broker_controller_id(request->broker) >= 0 ||
+        op->op.complete || wait->may_write || !only_reads(op)) {
         wait->cut_off_ms = 0;
         return INT64_MAX;
     }
@@ -99,12 +107,53 @@ static void request_timed_out(struct node_op *op)
     text_done(&why);
 }
 
+static void reader_refuse(struct node_op *op)
+{
+    group_timed_out(op, "this node is cut off from the controller");
+}
+
+static void caller_look(struct work *work)
+{
+    struct coordinator_wait *wait = container_of(work, struct coordinator_wait, work);
+    wait->may_write = inspector_ask(&wait->question) != PROC_NO;
+}
+
+static void caller_looked(struct work *work)
+{
+    node_op_wake(container_of(work, struct coordinator_wait, work)->op);
+}
+
+static void caller_known(struct node_op *op)
+{
+    struct coordinator_wait *wait = op->request.context;
+    wait->is_cut_off = false;
+    if (wait->may_write)
+        group_send(op, wait->answered);
+    else
+        reader_refuse(op);
+}
+
+/* The kernel looks a path up before it opens, makes or removes it, and does not say which follows.
+ * The caller's system call does. A caller that cannot be looked at may be a writer. */
+static void caller_ask(struct node_op *op)
+{
+    struct coordinator_wait *wait = op->request.context;
+    wait->op = op;
+    wait->question = (struct proc_question){.topic = PROC_SYSTEM_CALL,
+                                            .thread = request_thread(op->op.tree, op->op.fuse)};
+    wait->work = (struct work){.run = caller_look, .done = caller_looked};
+    node_op_wait(op, caller_known);
+    executor_work(tree_executor(op->op.tree), &wait->work);
+}
+
 static void request_ended(struct node_op *op)
 {
     const struct coordinator_wait *wait = op->request.context;
     made_group_answer(op->op.tree, &op->request);
-    if (wait->is_cut_off)
-        group_timed_out(op, "this node is cut off from the controller");
+    if (wait->is_cut_off && op->op.verb == NULL && op->op.fuse != NULL)
+        caller_ask(op);
+    else if (wait->is_cut_off)
+        reader_refuse(op);
     else if (op->request.timed_out)
         request_timed_out(op);
     else if (op->request.error == ERROR_UNSUPPORTED_VERSION && op->request.response == NULL)

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum { CREATE_PARTITIONS_VERSION = 3, ADMIN_TIMEOUT_MS = 30000, PARTITION_NAME_BYTES = 16 };
+enum { CREATE_PARTITIONS_VERSION = 3, PARTITION_NAME_BYTES = 16 };
 
 /* The inode of partition `index` seen through `class`; completes the op. */
 static void partition_found(struct node_op *op, const struct inode_class *class, int32_t index)
@@ -122,7 +122,7 @@ bool topic_grow(struct node_op *op, const char *topic, int32_t count,
     body->topics[0].count = count;
     body->topics[0].assignments = NULL; /* Placed by the node. */
     body->topics_count = 1;
-    body->timeout_ms = ADMIN_TIMEOUT_MS;
+    body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
     body->validate_only = op->only_checks;
     node_op_start(op, answered);
     return true;

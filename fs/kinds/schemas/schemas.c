@@ -166,6 +166,7 @@ static const struct inode_class new_class = {.name = "schema-new",
                                              .value_kind = VALUE_DOCUMENT,
                                              .value_bytes_max = SCHEMA_BYTES_MAX,
                                              .allows = new_allows,
+                                             .needs_controller = true,
                                              .store = new_store};
 
 /* ---- compatibility ---- */
@@ -206,6 +207,7 @@ static const struct inode_class level_class = {
     .file = &value_file_ops,
     .allows = level_allows,
     .render = level_render,
+    .needs_controller = true,
     .store = level_store,
 };
 
@@ -232,6 +234,7 @@ static const struct inode_class mode_class = {
     .file = &value_file_ops,
     .allows = reader_allows,
     .render = mode_render,
+    .needs_controller = true,
     .store = mode_store,
 };
 

@@ -227,8 +227,6 @@ static void node_disk_render(struct node_op *op)
 
 /* ---- .brokers/N/.ctl ---- */
 
-enum { CONTROL_TIMEOUT_MS = 30000 };
-
 /* A command that an interrupted writer leaves behind goes on. */
 struct control {
     struct proposal proposal;
@@ -269,7 +267,8 @@ static void control_store(struct node_op *op)
     control->op = op;
     control->proposal.done = control_done;
     atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
-    proposal_start(op->op.tree->broker, &command, CONTROL_TIMEOUT_MS, &control->proposal);
+    proposal_start(op->op.tree->broker, &command, op->op.tree->options.write_timeout_ms,
+                   &control->proposal);
 }
 
 static const struct inode_class control_class = {
