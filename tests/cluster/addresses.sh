@@ -31,6 +31,11 @@ known_at() {
     done
 }
 
+# Without idempotence kcat stores a record twice if the leader moves while it waits for the answer.
+store() {
+    kcat -P -b "$BOOTSTRAP" -t old -p 0 -X enable.idempotence=true
+}
+
 reads_back() {
     consume old 0 | cmp - "$TEST_DIR/old"
 }
@@ -43,16 +48,15 @@ all_is_well() {
     done
     check "$1: all are in sync" wait_for 30 all_in_sync old 1 3
     echo "$1" >> "$TEST_DIR/old"
-    check "$1: a record is taken" produce old 0 <<< "$1"
+    check "$1: a record is taken" store <<< "$1"
     check "$1: all records are there" reads_back
 }
 
 cluster_open 3
-# kcat stores a record twice if the leader moves while it waits for the answer.
-cluster_start auto.leader.rebalance.enable=false
+cluster_start
 make_topic old 1
 seq -f 'record %g' 1 500 > "$TEST_DIR/old"
-produce old 0 < "$TEST_DIR/old"
+store < "$TEST_DIR/old"
 
 moved=$(settled controller)
 member_stop "$moved"

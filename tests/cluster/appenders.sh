@@ -7,7 +7,6 @@ limit_seconds=240
 needs python3
 
 cluster_open 3
-node_options=(-o timeo=150)
 cluster_start default.replication.factor=3
 here=$(mount_of 1)
 appenders() { python3 "$source_root/tests/mount/appenders.py" "$1" "$here" "$TEST_DIR"; }
@@ -34,15 +33,11 @@ else
     skip 'a kernel before 6.9 does not send a request again'
 fi
 
-mkdir "$here/spread"
-echo 1 > "$here/spread/.config/replication.factor"
-echo 12 > "$here/spread/.config/partitions"
+make_placed spread 1 2 3 1 2 3 1 2 3 1 2 3
 for number in $(seq 200); do printf 'k%s\tfirst\n' "$number"; done >> "$here/spread/.kv/all"
-lost_id=$(sed -n 's/^node.id=//p' "$TEST_DIR/3/data/meta.properties")
-partition_where() { awk -v id="$lost_id" '$1 ~ /^[0-9]+$/ && $1 >= 1 && $2 '"$1"' id { print $1; exit }' "$here/spread/.info"; }
-lost=$(partition_where '==')
+lost=2 # It is on node 3.
 lost_key=$(head -n 1 "$here/spread/.kv/$lost" | cut -f 1)
-good_key=$(head -n 1 "$here/spread/.kv/$(partition_where '!=')" | cut -f 1)
+good_key=$(head -n 1 "$here/spread/.kv/1" | cut -f 1)
 member_stop 3
 has_no_leader() { [ "$(leader_of spread "$lost")" = -1 ]; }
 check 'a partition has no leader' wait_for 30 has_no_leader

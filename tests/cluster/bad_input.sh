@@ -47,10 +47,11 @@ refused_at_start() {
 
 needs python3
 cluster_open 3
-cluster_start broker.session.timeout.ms=6000
+cluster_start
 member_open 4
 NODES=(1 2 3)
 make_topic well 1
+pin_leaders well
 well_leader=$(leader_of well 0)
 
 # Papers.

@@ -29,8 +29,7 @@ member_launch_wrapped() {
         FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_DONT_RESET=1)
     member_launch "$@"
 }
-# The smallest jump is one of 30 s: a stalled machine is no reason to fence a node.
-cluster_settings=(log.segment.bytes=1048576 log.retention.check.interval.ms=1000 broker.session.timeout.ms=20000)
+cluster_settings=(log.segment.bytes=1048576 log.retention.check.interval.ms=1000)
 for number in "${NODES[@]}"; do
     jump "$number" +0
     member_launch_wrapped "$number" "$cluster_list"

@@ -15,7 +15,7 @@ lacks_a_replica() {
 }
 
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" group.initial.rebalance.delay.ms=0
+cluster_start group.initial.rebalance.delay.ms=0
 check 'cub finds three brokers' tool "$BOOTSTRAP" cub kafka-ready 3 60
 for number in 1 2 3; do
     at=$(address_of "$number")

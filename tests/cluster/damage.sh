@@ -49,7 +49,7 @@ expect_healed() {
 }
 
 cluster_open 3
-cluster_start log.segment.bytes=1048576 replica.lag.time.max.ms=3000
+cluster_start log.segment.bytes=1048576
 mkdir "$(mount_of 1)/orders"
 seq -f 'record %.0f of those that are to survive everything that happens to a disk' $records > "$TEST_DIR/records"
 written=$(md5sum < "$TEST_DIR/records")

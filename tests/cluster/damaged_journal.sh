@@ -35,6 +35,7 @@ crash() {
     : > "$TEST_DIR/sent"
     mkdir "$(mount_of 1)/$topic"
     check "$topic: all replicas are in sync" wait_for 30 isr_is_full "$topic" 0 3
+    pin_leaders "$topic"
     leader=$(settled leader_of "$topic" 0)
     check "$topic: all use their journals" wait_for 30 all_use_journals
     stale=$((leader % 3 + 1))
@@ -66,7 +67,7 @@ comes_back() {
 }
 
 cluster_open 3
-cluster_start broker.session.timeout.ms=3000 broker.heartbeat.interval.ms=500 topicfs.mount.keep.ms=0
+cluster_start topicfs.mount.keep.ms=0
 
 crash rotten
 # The segment now ends before the entries that are left.

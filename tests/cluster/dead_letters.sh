@@ -18,7 +18,7 @@ letters() { timeout 30 kcat -C -q -e -b "$(address_of "$(living)")" -t dlq.jobs 
 letter() { echo "$1 topic=jobs,partition=0,offset=$(($1 - 1)),group=work,delivery.count=$2,message=Offset $3."; }
 
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
+cluster_start offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
 cd "$TEST_DIR" || exit 1
 one=$(mount_of 1)
 mkdir "$one"/{jobs,dlq.jobs}
@@ -27,6 +27,7 @@ check 'a share group starts at 0' wait_for 30 python3 -B "$worker" make "$BOOTST
 echo dlq.jobs > "$one/.groups/work/.config/errors.deadletterqueue.topic.name"
 echo true > "$one/.groups/work/.config/errors.deadletterqueue.copy.record.enable"
 wait_for 20 isr_is_full jobs 0 3
+pin_leaders jobs
 leader=$(settled leader_of jobs 0)
 wait_for 10 grep -qsx true "$(mount_of "$leader")/.groups/work/.config/errors.deadletterqueue.copy.record.enable"
 seq 100 >> "$one/jobs/0"
@@ -62,10 +63,9 @@ check_equal 'and no job that was given up came again' "$((90 + 10 + 3))" "$(wc -
 
 member_start "$leader"
 wait_for 30 isr_is_full jobs 0 3 && wait_for 30 isr_is_full dlq.jobs 0 3
-leader=$(settled leader_of jobs 0)
 seq 101 3000 >> "$(mount_of "$((leader % 3 + 1))")/jobs/0"
 wait_for 30 has_lines delivered 400
-member_kill "$leader"
+member_kill "$(settled leader_of jobs 0)"
 check 'the group finishes when its leader is killed between letters' wait_for 90 starts_at 3000
 check_equal 'and every rejected job has one' "$(seq 10 10 3000)" "$(letters | cut -d ' ' -f 1 | sort -nu | grep -vx 7)"
 check_equal 'no job is left out' "$(seq 3000)" "$(cut -d ' ' -f 1 delivered | sort -nu)"

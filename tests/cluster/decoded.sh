@@ -11,15 +11,11 @@ orders() { seq "$1" "$2" | sed 's/.*/{"payload":{"id":&}}/'; }
 has_lines() { [ -e "$1" ] && [ "$(wc -l < "$1")" -ge "$2" ]; }
 
 cluster_open 3
-node_options=(-o "timeo=$((2 * ${PATIENCE:-1}))")
-cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1
-mkdir "$(mount_of 1)"/{far,cold}
+cluster_start default.replication.factor=1 min.insync.replicas=1
+make_placed far 1 2 3
+make_placed cold 1 2 3
 order > "$(mount_of 1)/.schemas/far-value/new"
-for node in 2 3; do wait_for 20 test -e "$(mount_of "$node")/cold/2"; done
-owner=$(settled leader_of far 0)
-near=$(mount_of "$owner")
-far=$(mount_of $((owner % 3 + 1)))
-other=$(mount_of $(((owner + 1) % 3 + 1)))
+near=$(mount_of 1) far=$(mount_of 2) other=$(mount_of 3)
 
 cat "$other/far/.follow/.decoded/0@start" > "$TEST_DIR/followed" &
 follower=$!
@@ -41,10 +37,14 @@ echo '"int"' > "$other/.schemas/late-value/new"
 check_equal 'until another node registers it' 1 "$(tail -n 1 "$far/far/.decoded/0" | jq .payload)"
 
 # The node that is left leads a partition, but cannot tell whether it has all schemas.
+pin_leaders _schemas
 left=$(($(settled leader_of _schemas 0) % 3 + 1))
-for partition in 0 1 2; do [ "$(leader_of cold "$partition")" != "$left" ] || break; done
+partition=$((left - 1))
 cold=$(mount_of "$left")/cold
 echo '{"payload_b64":"AAAAAAQC"}' >> "$cold/.json/$partition"
+member_stop "$left"
+node_options=(-o timeo=2) # Tests timeo: a read and a write fail after it.
+member_start "$left" || finish
 # shellcheck disable=SC2094 # One file is read and appended to on purpose.
 exec 3< "$cold/.decoded/$partition" 4< "$cold/.follow/.decoded/$partition@start" 5>> "$cold/.decoded/$partition"
 for node in 1 2 3; do [ "$node" = "$left" ] || member_pause "$node"; done

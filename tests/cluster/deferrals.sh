@@ -6,7 +6,7 @@
 
 needs python3
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" topicfs.audit=false num.partitions=1
+cluster_start topicfs.audit=false num.partitions=1
 mkdir "$(mount_of 1)/orders"
 append_line "$(mount_of 1)/orders/0" first
 member_stop "$(settled leader_of orders 0)"

@@ -49,14 +49,16 @@ check_equal 'the cluster went on with every slow wire' "$DELAYS" "$delays"
 
 # One that is not among the replicas of a partition may be as far away as it likes.
 wait_for 30 all_are_placed near 1 || fail 'the topic has three replicas in sync'
+pin_leaders near
 far=$(printf '%s\n' "${NODES[@]}" | grep -vxF "$(info_column near 0 3 | tr ',' '\n')")
 before=$(write_ms)
 delay "$far" 400
 check 'the wire is as slow as it is said to be' test "$(connect_ms "$far")" -ge 800
 during=$(write_ms)
-# A write that waits for that node takes at least the way there and back. Less than that may be the disk.
+# A busy machine gets longer, but less than the way to that node and back.
+limit_ms=$((${PATIENCE:-1} < 4 ? 200 * ${PATIENCE:-1} : 800))
 check "a write does not wait for a node that has nothing to do with it ($before ms, then $during ms)" \
-    test "$during" -lt 800
+    test "$during" -lt "$limit_ms"
 delay_end "$far"
 clients_work 100 'at last'
 clients_end

@@ -57,7 +57,7 @@ throttle() {
 clients_build
 cluster_open 3
 disks_make 96M
-cluster_start log.segment.bytes=1048576 replica.lag.time.max.ms=3000
+cluster_start log.segment.bytes=1048576
 plain_kind=unordered # journal.h
 clients_begin
 clients_work 300 'at first'

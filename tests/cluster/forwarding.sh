@@ -29,8 +29,8 @@ all_in_sync() {
 }
 
 cluster_open 3
-# A node that is fenced for a stall does not read back at once. A kept mount would hold its writers for 30 s.
-cluster_start "${STEADY_LEADERS[@]}" topicfs.mount.keep.ms=0
+# A kept mount would hold its writers for 30 s.
+cluster_start topicfs.mount.keep.ms=0
 one=$(mount_of 1)
 mkdir "$one/log"
 echo 3 > "$one/log/.config/partitions"

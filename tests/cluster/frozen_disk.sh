@@ -54,8 +54,7 @@ clients_build
 cluster_open 3
 trap 'thaw; cluster_clean_up; clean_up' EXIT
 disks_make 256M
-# The other disks may be slow, and that must not fence their nodes.
-cluster_start replica.lag.time.max.ms=3000 "broker.session.timeout.ms=$((2000 * ${PATIENCE:-1}))"
+cluster_start
 plain_kind=unordered # journal.h
 clients_begin
 clients_work 300 'at first'

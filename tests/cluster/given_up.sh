@@ -14,7 +14,7 @@ check 'three replicas in sync' wait_for 20 isr_is_full orders 0 3
 check 'a record is committed' append_line "$one/orders/0" before
 member_stop 1
 cut_off 1
-check 'the old majority takes a write' wait_for 20 append_line "$(mount_of 2)/orders/0" old
+check 'the old majority takes a write' append_line "$(mount_of 2)/orders/0" old
 check 'node 1 is recovered' member_recover 1
 member_start 1
 check 'and takes a write too' append_line "$one/orders/0" new

@@ -25,7 +25,7 @@ lag_samples_are() {
 
 needs curl
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1 \
+cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1 \
     offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
 one=$(mount_of 1)
 mkdir "$one/jobs" "$one/.groups/queue"

@@ -23,13 +23,9 @@ has_observer() {
     [ -n "$(with_role observer)" ]
 }
 
-node_options=(-o "timeo=${PATIENCE:-1}")
 cluster_open 3
-# The follower that is cut off stays in sync for as long as the test looks.
-# A short stall must not move the controller either: on one side of the cut it would fence the other.
-cluster_start "${STEADY_LEADERS[@]}" "controller.quorum.election.timeout.ms=$((500 * ${PATIENCE:-1}))" \
-    replica.lag.time.max.ms=120000 topicfs.balance.enable=false num.partitions=3
-mkdir "$(mount_of 1)/orders"
+cluster_start topicfs.audit=false # The audit is a topic, and balancing would give the fourth node a replica of it.
+make_placed orders 1,2,3 2,3,1 3,1,2
 check 'three replicas in sync' wait_for 20 isr_is_full orders 0 3
 member_join 4 "$(address_of 1)"
 check 'the fourth node is no voter' wait_for 20 has_observer
@@ -39,11 +35,13 @@ check 'all is well' wait_for 20 all_say '^ok$' 1 2 3 4
 controller=$(settled controller)
 leader=$((controller % 3 + 1))
 follower=$((leader % 3 + 1))
-for partition in 0 1 2; do [ "$(leader_of orders "$partition")" != "$leader" ] || break; done
 cut_between "$leader" "$follower"
-check_not 'a write waits for a follower that is cut off from its leader' append_line "$(mount_of "$leader")/orders/$partition" waits
-check 'every node says so' wait_for 20 all_say "^writes refused: by partitions that node $leader .* not committed" 1 2 3 4
+append_line "$(mount_of "$leader")/orders/$((leader - 1))" waits &
+writer=$!
+check 'every node says that a leader cannot commit' wait_for 20 all_say "^writes refused: by partitions that node $leader .* not committed" 1 2 3 4
+check 'a write waits for the follower that is cut off from its leader' kill -0 "$writer"
 heal "$leader"
+check 'it ends when the follower is back' wait "$writer"
 check 'and all is well again' wait_for 60 all_say '^ok$' 1 2 3 4
 
 echo 3 > "$(mount_of 4)/orders/.config/min.insync.replicas"

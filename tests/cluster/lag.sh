@@ -17,7 +17,7 @@ samples_are() {
 }
 
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1
+cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1
 one=$(mount_of 1)
 mkdir "$one/far"
 check 'three partitions' wait_for 20 test -e "$one/far/2"
