@@ -132,6 +132,54 @@ static void the_size_waits_until_a_new_leader_knows_its_end(void **state)
     elsewhere_end(&e);
 }
 
+static struct fuse_req *slow_stat_begin(struct elsewhere *e, fuse_ino_t node)
+{
+    struct fuse_req *request = request_new(&e->kernel);
+    e->answer_delay_ms = 500;
+    e->kernel.ops.getattr(request, node, NULL);
+    simulated_executor_run_for(e->far->executor, 10);
+    e->answer_delay_ms = 0;
+    return request;
+}
+
+/* The old epoch's answer brings a later end while the question to the new epoch is under way. */
+static void answers_from_two_epochs_move_no_position(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct elsewhere e;
+    struct partition *partition;
+    fuse_ino_t node;
+    struct uuid topic_id = fixture_topic(f, "orders", 1)->id;
+    struct partition_config config = broker_partition_config(&f->broker, NULL);
+    struct partition_assignment next = {.leader = 1,
+                                        .leader_epoch = 2,
+                                        .partition_epoch = 2,
+                                        .replica_count = 1,
+                                        .isr_count = 1,
+                                        .replicas = {1},
+                                        .isr = {1}};
+    elsewhere_start(&e, f, "");
+    assert_int_equal(kernel_append(&e.kernel, "orders/0", "one\n"), 0);
+    assert_int_equal(kernel_path(&e.kernel, "orders/0", &node), 0);
+    assert_int_equal(size_of(&e, "orders/0"), strlen("one\n"));
+    assert_int_equal(kernel_append(&e.kernel, "orders/0", "two\n"), 0);
+    struct fuse_req *earlier = slow_stat_begin(&e, node);
+    assert_int_equal(partition_table_assign(f->broker.partitions, "orders", &topic_id, 0, &config,
+                                            &next, &partition, NULL),
+                     ERROR_NONE);
+    struct fuse_req *later = slow_stat_begin(&e, node);
+    assert_int_equal(request_finish(earlier), 0);
+    assert_int_equal(request_finish(later), 0);
+
+    assert_int_equal(later->attributes.st_size, strlen("one\ntwo\n"));
+    assert_int_equal(kernel_cat(&e.kernel, "orders/0", text, sizeof text), 0);
+    assert_string_equal(text, "one\ntwo\n");
+    request_free(earlier);
+    request_free(later);
+    kernel_forget(&e.kernel, node);
+    elsewhere_end(&e);
+}
+
 /* ls -l of many partitions is one question to a leader, not one each. */
 static void many_partitions_are_one_question(void **state)
 {
@@ -212,6 +260,7 @@ int main(void)
         WITH_BROKER(an_answer_from_before_a_write_is_not_fresh),
         WITH_BROKER(the_kernel_keeps_no_size_from_the_notifiers_look_up),
         WITH_BROKER(the_size_waits_until_a_new_leader_knows_its_end),
+        WITH_BROKER(answers_from_two_epochs_move_no_position),
         WITH_BROKER(many_partitions_are_one_question),
         WITH_BROKER(without_a_leader_the_last_size_stands),
         WITH_BROKER(views_are_found_by_the_leader),

@@ -25,6 +25,12 @@ struct remote_topic {
     struct remote_partition *partitions;
 };
 
+/* A partition's anchor when the request was sent. Another answer may move the anchor meanwhile. */
+struct asked_anchor {
+    bool is_known;
+    uint64_t text;
+};
+
 /* The request of a look. Its first partition is the look's. Each partition has the anchor as its
  * first place. */
 struct remote_call {
@@ -35,6 +41,7 @@ struct remote_call {
     struct text_stat_request_topic topic;
     uint32_t partitions_max;
     struct text_stat_request_place *places;
+    struct asked_anchor *anchors; /* One for each of topic.partitions. */
 };
 
 /* ---- what is known ---- */
@@ -190,7 +197,9 @@ static bool is_settling(struct tree *tree, const struct remote_partition *known)
     return executor_monotonic_ms(tree_executor(tree)) < known->settling_until_ms;
 }
 
-static void partition_heard(const struct remote_call *call, struct remote_partition *known,
+/* False: the answer is from another epoch, and its request had no anchor to translate it by. */
+static bool partition_heard(const struct remote_call *call, struct remote_partition *known,
+                            const struct asked_anchor *anchor,
                             const struct text_stat_response_partition_answer *answer)
 {
     struct tree *tree = call->tree;
@@ -198,7 +207,9 @@ static void partition_heard(const struct remote_call *call, struct remote_partit
         known->shift = 0;
         known->text_end = 0;
     } else if (known->epoch != answer->leader_epoch) {
-        known->shift = answer->places[0].position - (int64_t)known->anchor_text;
+        if (!anchor->is_known)
+            return false;
+        known->shift = answer->places[0].position - (int64_t)anchor->text;
     }
     int64_t now_ms = executor_monotonic_ms(tree_executor(tree));
     if (!answer->unsettled)
@@ -221,6 +232,7 @@ static void partition_heard(const struct remote_call *call, struct remote_partit
     known->log_end_offset = answer->log_end_offset;
     known->log_size_bytes = answer->log_size_bytes;
     known->max_timestamp = answer->max_timestamp;
+    return true;
 }
 
 /* The answer for the request's partition at `position`; NULL: the response has another shape. */
@@ -246,16 +258,18 @@ static enum error call_error_of(struct client_request *request)
     struct remote_topic *topic = topic_find(&call->tree->kinds->remotes, &call->topic.topic_id);
     if (topic == NULL)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    bool must_ask_again = false;
     for (uint32_t i = 0; i < call->topic.partitions_count; i++) {
         const struct text_stat_response_partition_answer *answer = answer_at(call, i);
         if (answer == NULL)
             return ERROR_NETWORK;
-        if (answer->error_code == 0)
-            partition_heard(call, &topic->partitions[answer->partition_index], answer);
+        struct remote_partition *known = &topic->partitions[answer->partition_index];
+        if (answer->error_code == 0 && !partition_heard(call, known, &call->anchors[i], answer))
+            must_ask_again = must_ask_again || i == 0;
     }
     const struct text_stat_response_partition_answer *first = answer_at(call, 0);
     if (first->error_code == 0 &&
-        is_settling(call->tree, &topic->partitions[first->partition_index]))
+        (must_ask_again || is_settling(call->tree, &topic->partitions[first->partition_index])))
         return ERROR_OFFSET_NOT_AVAILABLE;
     return error_from_kafka(first->error_code);
 }
@@ -296,6 +310,8 @@ static void call_add_partition(struct remote_call *call, struct remote_topic *to
         &call->topic.partitions[call->topic.partitions_count];
     text_stat_request_partition_init(asked);
     asked->partition_index = index;
+    call->anchors[call->topic.partitions_count] =
+        (struct asked_anchor){known->known, known->anchor_text};
     asked->places = &call->places[call->topic.partitions_count++];
     asked->places_count = 1;
     asked->places[0] = (struct text_stat_request_place){
@@ -363,6 +379,8 @@ static enum error call_init_for(struct remote_call *call, struct remote_look *lo
         arena_allocate_array(&request->arena, call->partitions_max, sizeof *call->topic.partitions);
     call->places = arena_allocate_array(&request->arena, call->partitions_max + REMOTE_PLACES_MAX,
                                         sizeof *call->places);
+    call->anchors =
+        arena_allocate_array(&request->arena, call->partitions_max, sizeof *call->anchors);
     struct text_stat_request *body = request->body;
     body->read_uncommitted = tree->options.read_uncommitted;
     body->topics = &call->topic;
@@ -375,8 +393,8 @@ static enum error call_init_for(struct remote_call *call, struct remote_look *lo
     request->prepare = call_prepare;
     request->error_of = call_error_of;
     request->done = call_ended;
-    return call->topic.partitions == NULL || call->places == NULL ? ERROR_OUT_OF_MEMORY
-                                                                  : ERROR_NONE;
+    bool is_made = call->topic.partitions != NULL && call->places != NULL && call->anchors != NULL;
+    return is_made ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
 }
 
 static void look_begin(struct timer *timer)
