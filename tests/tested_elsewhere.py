@@ -262,6 +262,7 @@ TESTED_ELSEWHERE = {
                     "foreign/refresh", "foreign/settings", "foreign/topics", "foreign/versions")},
     "fs/tree/refresh.c": "needs a mount of a cluster: tests/foreign/topics.sh",
     "broker/foreign/poller.c": "through watches: tests/foreign/watch_test.c",
+    "fs/kinds/records/read_damage.c": "over scripted brokers: tests/foreign/read_test.c",
     **{f"fs/kinds/records/{name}.c": "needs a mount of a cluster: tests/foreign/many_files.sh and reads.sh"
        for name in ("end_wait", "foreign_read", "next_piece")},
     "replicate/peer/greeter.c": "through a client's calls: tests/replicate/client_test.c",

@@ -361,6 +361,12 @@ static void go_on(struct client_consumer *consumer)
     }
 }
 
+static void damage_note(struct client_consumer *consumer, enum client_damage_kind kind)
+{
+    consumer->damage = (struct client_damage){kind, consumer->request.route.node_id,
+                                              consumer->partition, consumer->next};
+}
+
 static void decode_done(struct work *work)
 {
     struct client_consumer *consumer = container_of(work, struct client_consumer, work);
@@ -371,6 +377,8 @@ static void decode_done(struct work *work)
     /* After records, the next Fetch meets the error again. */
     if (consumer->is_held || !list_empty(&consumer->records))
         consumer->decode_error = ERROR_NONE;
+    if (client_error_is_damage(consumer->decode_error))
+        damage_note(consumer, CLIENT_DAMAGE_RECEIVED);
     go_on(consumer);
 }
 
@@ -387,6 +395,8 @@ static void start_found(struct client_consumer *consumer, int64_t start)
 static void answered(struct client_request *request)
 {
     struct client_consumer *consumer = container_of(request, struct client_consumer, request);
+    if (request->error == ERROR_CORRUPT_MESSAGE && consumer->damage.kind == CLIENT_DAMAGE_NONE)
+        damage_note(consumer, CLIENT_DAMAGE_REPORTED);
     if (request->error == ERROR_OFFSET_OUT_OF_RANGE) {
         consumer->lost = consumer->next;
         consumer->next = -1; /* Retention was faster: go on at the log's start. */

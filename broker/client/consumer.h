@@ -10,6 +10,7 @@
 #define BROKER_CLIENT_CONSUMER_H
 
 #include "base/text.h"
+#include "client/damage.h"
 #include "client/request.h"
 #include "record/record.h"
 #include "wire/records.h"
@@ -67,6 +68,7 @@ struct client_consumer {
     struct list records; /* struct client_record: fetched, and not taken by the owner yet. */
     enum error error;    /* Final. STALE: the topic was deleted. */
     bool is_held;        /* It fetches nothing until the owner clears this. */
+    struct client_damage damage; /* Explains `error`, if the records are damaged. */
 
     /* The implementation's own. */
     struct client_request request;

@@ -52,6 +52,8 @@ static void fetch_end(struct client_share *share, enum error error)
         *run = part->run;
         list_move(&part->run.records, &run->records);
     }
+    if (client_error_is_damage(error) && share->error == ERROR_NONE)
+        share->damage = fetching->damage;
     if (error == ERROR_CORRUPT_MESSAGE) /* Retrying would use up the record's deliveries. */
         share_fail(share, error);
     else if (error != ERROR_NONE)
@@ -64,17 +66,28 @@ static void fetch_end(struct client_share *share, enum error error)
     fetching->empty_runs = fetching->part_count > 0 ? 0 : fetching->empty_runs + 1;
     fetching->part_count = 0;
     fetching->decode_error = ERROR_NONE;
+    fetching->damage.kind = CLIENT_DAMAGE_NONE;
     fetching->on = NULL;
     client_request_done(&fetching->request);
     share_wake(share);
+}
+
+static void damage_note(struct share_fetching *fetching, enum client_damage_kind kind,
+                        int32_t partition, int64_t offset)
+{
+    fetching->damage =
+        (struct client_damage){kind, fetching->request.route.node_id, partition, offset};
 }
 
 static void decode_run(struct work *work)
 {
     struct share_fetching *fetching = container_of(work, struct share_fetching, work);
     for (uint32_t i = 0; i < fetching->part_count && fetching->decode_error == ERROR_NONE; i++) {
-        if (fetching->parts[i].must_decode)
-            fetching->decode_error = share_fetched_decode(&fetching->parts[i]);
+        struct share_fetched *part = &fetching->parts[i];
+        if (part->must_decode)
+            fetching->decode_error = share_fetched_decode(part);
+        if (client_error_is_damage(fetching->decode_error))
+            damage_note(fetching, CLIENT_DAMAGE_RECEIVED, part->run.partition, part->decoded_to);
     }
 }
 
@@ -128,6 +141,9 @@ static void fetched(struct client_request *request)
             must_decode = part_add(fetching, data) || must_decode;
         else if (data->error_code != 0)
             error = error_from_kafka(data->error_code);
+        /* The leader chooses the records, and its refusal names no offset. */
+        if (error_from_kafka(data->error_code) == ERROR_CORRUPT_MESSAGE)
+            damage_note(fetching, CLIENT_DAMAGE_REPORTED, data->partition_index, -1);
     }
     fetching->work = (struct work){.run = decode_run, .done = decode_done};
     if (must_decode)

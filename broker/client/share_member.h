@@ -11,6 +11,7 @@
 #ifndef BROKER_CLIENT_SHARE_MEMBER_H
 #define BROKER_CLIENT_SHARE_MEMBER_H
 
+#include "client/damage.h"
 #include "client/request.h"
 #include "record/record.h"
 
@@ -89,6 +90,7 @@ struct client_share {
     bool has_joined; /* The coordinator has confirmed that the group is a share group. */
     /* Final. STALE: the topic was deleted. GROUP_ID_NOT_FOUND: the group has another type. */
     enum error error;
+    struct client_damage damage; /* Explains `error`, if the records are damaged. */
 
     struct share_member_state *state; /* The implementation's own. */
 };

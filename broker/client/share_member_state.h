@@ -49,6 +49,7 @@ struct share_fetched {
     const struct share_fetch_response_partition_data *data;
     struct share_run run;
     bool must_decode;
+    int64_t decoded_to; /* The first acquired offset behind the batches that were decoded. */
 };
 
 struct share_fetching {
@@ -65,6 +66,7 @@ struct share_fetching {
     struct share_fetched *parts;
     uint32_t part_count;
     enum error decode_error;
+    struct client_damage damage;
     struct share_run runs[SHARE_RUNS];
 };
 

@@ -30,6 +30,7 @@ struct decoder {
     const acquired_range *range; /* The first that does not end before the next record. */
     const acquired_range *end;
     size_t ahead_bytes;
+    int64_t reached; /* The last offset of the batches that were decoded. */
     struct codec_context codecs;
 };
 
@@ -90,15 +91,16 @@ static enum error batch_decode(struct decoder *decoder, const struct batch_heade
 static enum error batches_decode(struct decoder *decoder, struct slice bytes)
 {
     enum error error = ERROR_NONE;
-    int64_t reached = -1;
-    while (error == ERROR_NONE && bytes.size > 0 && reached < decoder->end[-1].last_offset) {
+    while (error == ERROR_NONE && bytes.size > 0 &&
+           decoder->reached < decoder->end[-1].last_offset) {
         struct batch_header header;
         if (batch_header_peek(bytes.data, bytes.size, &header) != ERROR_NONE ||
             header.size > bytes.size || !batch_crc_valid(bytes.data, header.size))
             return ERROR_CORRUPT_MESSAGE;
         if (!batch_is_control(&header))
             error = batch_decode(decoder, &header);
-        reached = batch_last_offset(&header);
+        if (error == ERROR_NONE)
+            decoder->reached = batch_last_offset(&header);
         bytes = slice_from(bytes.data + header.size, bytes.size - header.size);
     }
     return error;
@@ -107,8 +109,10 @@ static enum error batches_decode(struct decoder *decoder, struct slice bytes)
 enum error share_fetched_decode(struct share_fetched *part)
 {
     const acquired_range *ranges = part->data->acquired_records;
-    struct decoder decoder = {
-        .run = &part->run, .range = ranges, .end = ranges + part->data->acquired_records_count};
+    struct decoder decoder = {.run = &part->run,
+                              .range = ranges,
+                              .end = ranges + part->data->acquired_records_count,
+                              .reached = -1};
     struct buffer *buffer;
     struct slice bytes;
     codec_context_init(&decoder.codecs);
@@ -116,6 +120,8 @@ enum error share_fetched_decode(struct share_fetched *part)
     if (error == ERROR_NONE)
         error = batches_decode(&decoder, bytes);
     part->run.from = decoder.end[-1].last_offset + 1;
+    part->decoded_to =
+        decoder.reached < ranges->first_offset ? ranges->first_offset : decoder.reached + 1;
     buffer_unref(buffer);
     codec_context_done(&decoder.codecs);
     return error;

@@ -20,6 +20,8 @@ enum {
 
 typedef struct fetch_response_partition_data partition_data;
 
+const uint8_t fetched_damaged_batch[BATCH_HEADER_BYTES] = {[BATCH_MAGIC_AT] = UINT8_MAX};
+
 /* ---- old messages ---- */
 
 static bool has_old_messages(const struct fetch_response *response)
@@ -43,7 +45,9 @@ static void partitions_convert(struct fetch_response *response, struct text *out
             partition_data *data = &response->responses[i].partitions[k];
             size_t begin = out->size, room = begin < CONVERTED_BYTES ? CONVERTED_BYTES - begin : 0;
             enum error error = old_messages_convert(data->records.data, room, &codecs, out);
-            if (error != ERROR_NONE)
+            if (error == ERROR_CORRUPT_MESSAGE)
+                text_add_bytes(out, fetched_damaged_batch, sizeof fetched_damaged_batch);
+            else if (error != ERROR_NONE)
                 data->error_code = error_to_kafka(error);
             data->records = (struct records){.data = {.size = out->size - begin}};
         }

@@ -9,8 +9,12 @@
 #include "record/batch.h"
 #include "wire/api_fetch.h"
 
+/* Replaces records that a translation finds damaged, so that the reader finds the damage too.
+ * CORRUPT_MESSAGE in a response then always comes from the broker. */
+extern const uint8_t fetched_damaged_batch[BATCH_HEADER_BYTES];
+
 /* For call.arrived of every Fetch: its response then holds batches only, also where the broker sent
- * messages of magic 0 or 1. A partition whose first message is damaged gets CORRUPT_MESSAGE.
+ * messages of magic 0 or 1. A first message that is damaged becomes fetched_damaged_batch.
  * Outside the monitor. */
 void fetched_convert(struct call *call);
 

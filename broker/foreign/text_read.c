@@ -61,8 +61,10 @@ static enum error records_fill(struct text_read_response *response, const partit
         size += header.size;
     }
     client_aborted_done(&aborted);
+    if (error == ERROR_CORRUPT_MESSAGE)
+        rest = slice_from(fetched_damaged_batch, sizeof fetched_damaged_batch);
     response->records.data = size > 0 ? slice_from(data->records.data.data, size) : rest;
-    return size > 0 || error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    return error == ERROR_OUT_OF_MEMORY ? error : ERROR_NONE;
 }
 
 static void read_answer(struct exchange *exchange, struct call *sent, const partition_data *data)
@@ -71,11 +73,10 @@ static void read_answer(struct exchange *exchange, struct call *sent, const part
     struct text_read_response *response = exchange_answer(exchange, sent);
     enum error error = response == NULL ? ERROR_OUT_OF_MEMORY
                                         : records_fill(response, data, &exchange->asked->arena);
-    if (error == ERROR_OUT_OF_MEMORY) {
+    if (error != ERROR_NONE) {
         exchange_end(exchange, error);
         return;
     }
-    response->error_code = error_to_kafka(error);
     response->batch_position = read->fetch.partition.fetch_offset;
     response->text_start = read->start;
     exchange_end(exchange, ERROR_NONE);

@@ -34,7 +34,9 @@ static void travel_end(struct travelling *travelling, enum error error)
     memory_free(travelling);
 }
 
-static void *through_wire(struct call *call, const struct api_message *message, const void *sent)
+/* With `ret_frame` the bytes lie in a buffer, which readers of records hold beyond the call. */
+static void *through_wire(struct call *call, const struct api_message *message, const void *sent,
+                          struct buffer **ret_frame)
 {
     struct writer writer;
     struct reader reader;
@@ -43,6 +45,14 @@ static void *through_wire(struct call *call, const struct api_message *message, 
     writer_init(&writer);
     message->encode(&writer, call->version, sent);
     assert_int_equal(writer_finish_slice(&writer, &call->arena, &bytes), ERROR_NONE);
+    if (ret_frame != NULL) {
+        struct buffer *frame = *ret_frame = buffer_new(bytes.size);
+        assert_non_null(frame);
+        if (bytes.size > 0)
+            memcpy(frame->data, bytes.data, bytes.size);
+        frame->size = bytes.size;
+        bytes = slice_from(frame->data, frame->size);
+    }
     reader_init(&reader, bytes);
     assert_int_equal(message->decode(&reader, call->version, &call->arena, received), ERROR_NONE);
     return received;
@@ -66,7 +76,7 @@ static enum error call_serve(struct cluster_fixture *f, struct fake_broker *brok
     if (broker->hangs)
         return ERROR_PENDING;
     const struct api api = fake_api_of(call);
-    const void *request = through_wire(call, &api.request, call->body);
+    const void *request = through_wire(call, &api.request, call->body, NULL);
     void *response = arena_allocate(&call->arena, api.response.size);
     api.response.init(response);
     fake_broker_serve(f, broker, call, request, response);
@@ -76,7 +86,7 @@ static enum error call_serve(struct cluster_fixture *f, struct fake_broker *brok
         return ERROR_NETWORK;
     }
     if (error == ERROR_NONE)
-        call->response = through_wire(call, &api.response, response);
+        call->response = through_wire(call, &api.response, response, &call->frame);
     return error;
 }
 
@@ -122,7 +132,9 @@ static void link_start(struct caller *caller, struct call *call)
             travelling->broker = &f->brokers[i];
     call->implementation = travelling;
     list_push(&f->calls, &travelling->link);
-    executor_timer_start(f->options.executor, &travelling->arrival, FAKE_LATENCY_MS);
+    executor_timer_start(f->options.executor, &travelling->arrival,
+                         FAKE_LATENCY_MS +
+                             (travelling->broker == NULL ? 0 : travelling->broker->delay_ms));
     executor_timer_start(f->options.executor, &travelling->deadline, call->timeout_ms);
 }
 

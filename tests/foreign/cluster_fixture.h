@@ -46,6 +46,7 @@ struct fake_broker {
     int16_t version_max[FAKE_KEYS]; /* -1: it lacks the API. */
     enum error refuses;             /* Every call ends with it, and is not sent. */
     bool hangs;                     /* Calls are sent and time out. */
+    int32_t delay_ms;               /* Calls that begin now arrive so much later. */
     bool lags;                      /* It shows `view` in place of the cluster's. */
     struct fake_view view;
     uint32_t requests;

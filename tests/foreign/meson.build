@@ -16,3 +16,6 @@ endforeach
 test('foreign_produce_test', executable('produce_test', 'produce_test.c', 'writer_fixture.c', '../fs/kernel_fixture.c',
     link_with: foreign_fixture, include_directories: include_directories('..'),
     dependencies: [fs_dep, foreign_dep, simulation_dep]), suite: 'unit')
+test('foreign_read_test', executable('read_test', 'read_test.c', '../fs/kernel_fixture.c',
+    link_with: foreign_fixture, include_directories: include_directories('..'),
+    dependencies: [fs_dep, foreign_dep, simulation_dep]), suite: 'unit')

@@ -454,7 +454,6 @@ static void a_read_ends_only_where_the_partition_does(void **state)
     s->start = 0;
     batch_set_base_offset((uint8_t *)s->log.bytes + s->entries[1].position, -3);
     assert_batches(read_at(s, 0, ERROR_NONE), "0 ");
-    read_at(s, 2, ERROR_CORRUPT_MESSAGE);
     script_free(s);
 }
 
@@ -474,8 +473,6 @@ static void old_messages_arrive_as_batches(void **state)
     assert_batches(response, "0 1 2 ");
     assert_ptr_equal(response->records.data.data, s->request.frame->data);
     assert_last(s, 3, 1, 3);
-    s->log.bytes[s->entries[1].position - 1] ^= 1;
-    read_at(s, 0, ERROR_CORRUPT_MESSAGE);
     script_free(s);
 }
 

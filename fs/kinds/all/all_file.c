@@ -12,6 +12,7 @@
 #include "fs/kinds/records/schema_fetch.h"
 
 #include <fcntl.h>
+#include <stdio.h>
 
 struct all_inode {
     struct inode_records records;
@@ -132,7 +133,9 @@ static void counted(struct all_stream_owner *owner, size_t got, enum error error
         all_inode_of(inode)->counted_range = count->range;
         count->range = NULL;
     }
-    const char *reason = owner->reason;
+    char text[REASON_BYTES]; /* count_stop clears the owner's. */
+    (void)snprintf(text, sizeof text, "%s", owner->reason == NULL ? "" : owner->reason);
+    const char *reason = owner->reason == NULL ? NULL : text;
     count_stop(count);
     if (reason != NULL)
         op->op.verb = "stat"; /* So that .errors has it. */

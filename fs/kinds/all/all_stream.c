@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/replica.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/tree/principals.h"
@@ -182,9 +183,9 @@ static void consumer_arrived(struct client_consumer *consumer)
         stream->error = consumer->error;
     if (stream->closing)
         return;
-    if (consumer->error == ERROR_CORRUPT_MESSAGE)
-        stream->owner->reason = "records are damaged, or missing in the bucket: see .health of "
-                                "the leaders, or read the partitions one by one";
+    if (client_error_is_damage(consumer->error))
+        stream->owner->reason = reason_of_damage(stream->tree, &consumer->topic_id,
+                                                 &consumer->damage, stream->owner->text);
     step_soon(stream);
 }
 

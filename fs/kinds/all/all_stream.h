@@ -22,7 +22,8 @@ struct all_stream_owner {
      * they come there are no more just now, or `error` says why. Never from inside all_stream_read.
      */
     void (*read)(struct all_stream_owner *owner, size_t got, enum error error);
-    const char *reason; /* Set by the stream where it knows more than the error says. */
+    const char *reason;      /* Set by the stream where it knows more than the error says. */
+    char text[REASON_BYTES]; /* `reason` may point to it. */
     /* Records have come. May be NULL. */
     void (*arrived)(struct all_stream_owner *owner);
 };

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "fs/formats/selector.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/reason.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
 
@@ -81,11 +82,18 @@ void range_ask_end(struct node_op *op, struct inode *inode, int64_t timeout_ms,
     places_ask(op, inode, false, timeout_ms, done);
 }
 
-static enum error answer_error(struct node_op *op, const struct client_stat *stat)
+static enum error answer_error(struct node_op *op, const struct inode *inode,
+                               const struct client_stat *stat)
 {
     enum error error = stat->error;
     if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION || error == ERROR_UNKNOWN_TOPIC_ID)
         return ERROR_STALE;
+    char reason[REASON_BYTES];
+    if (error == ERROR_CORRUPT_MESSAGE &&
+        reason_of_records(op->op.tree, inode, stat->index, error, reason) != NULL) {
+        (void)snprintf(op->reason, sizeof op->reason, "%.*s", (int)sizeof op->reason - 1, reason);
+        return error;
+    }
     if (error == ERROR_NONE || error_is_retriable(error))
         error = ERROR_REQUEST_TIMED_OUT;
     (void)snprintf(
@@ -113,7 +121,7 @@ struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret
         const struct text_stat_response_partition_answer *answer =
             leader_stats_of(op)->each[i].answer;
         if (answer == NULL || answer->places_count != 2) {
-            *ret_error = answer_error(op, &leader_stats_of(op)->each[i]);
+            *ret_error = answer_error(op, inode, &leader_stats_of(op)->each[i]);
             memory_free(range);
             return NULL;
         }

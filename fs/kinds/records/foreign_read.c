@@ -228,7 +228,8 @@ void foreign_read_arrived(struct read_op *read, int64_t took_ms)
     if (batch_header_peek(piece->bytes.data, piece->bytes.size, &header) == ERROR_NONE)
         reader->batch_bytes = (int32_t)header.size;
     size_adapt(read, took_ms);
-    if (read->is_sequel)
+    /* A piece that ends before the reader's place would be fetched ahead again and again. */
+    if (read->is_sequel && piece->end_offset > read->from.wanted_anchor.offset)
         next_piece_ask(read);
 }
 

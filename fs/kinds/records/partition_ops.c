@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The kind "partition": an open file of one partition, in any format. */
 #include "base/report.h"
+#include "client/damage.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/foreign_file.h"
@@ -237,6 +238,10 @@ static void file_read(struct tree *tree, struct fuse_req *request, struct open_f
     struct partition_source from;
     partition_source_init(&from, tree, file);
     enum error error = partition_source_read(&from, file, position, block, size, &got);
+    /* The batch may have come from the leader. A second attempt then fetches it again, so that the
+     * failure names the sender and not this node's disk. */
+    if (client_error_is_damage(error))
+        error = partition_source_read(&from, file, position, block, size, &got);
     bool waits = got == 0 && open_file_follows(file);
     if (error == ERROR_NONE && (from.starved || from.source.paused || waits)) {
         remote_read(tree, request, file, position, block, got, size, &from, io);

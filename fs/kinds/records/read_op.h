@@ -4,6 +4,7 @@
 #ifndef FS_READ_OP_H
 #define FS_READ_OP_H
 
+#include "client/damage.h"
 #include "client/request.h"
 #include "fs/kinds/records/end_wait.h"
 #include "fs/kinds/records/file_count.h"
@@ -42,6 +43,7 @@ struct read_op {
     struct file_count *count; /* It waits to know where the file ends. May be NULL. */
     struct schema_fetch fetch;
     struct failure miss; /* The piece that the last attempt lacked, here or at the leader. */
+    struct client_damage damage; /* The sender and the place of the last answer. */
 
     /* From a foreign cluster: see foreign_read.h. */
     enum { TURN_NONE, TURN_QUEUED, TURN_TAKEN } turn;
@@ -67,6 +69,14 @@ void read_ask(struct read_op *read);
 
 /* Goes on after a TextRead, and frees its response. */
 void read_answered(struct read_op *read, struct client_request *request, enum error error);
+
+/* Notes the sender and the place of a TextRead that has ended, and which side has found damage if
+ * there is any. */
+void read_damage_note(struct read_op *read, const struct client_request *request);
+
+/* Returns `out`, or NULL if `error` is no damage that the read has met. */
+const char *read_damage_reason(const struct read_op *read, enum error error,
+                               char out[REASON_BYTES]);
 
 void read_body_fill(const struct read_op *read, struct text_read_request *body,
                     const struct remote_partition *known, uint64_t text_position, int64_t offset,

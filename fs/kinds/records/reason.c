@@ -143,6 +143,54 @@ static const char *reason_of_silence(struct tree *tree, const struct inode *inod
 
 /* ---- both ---- */
 
+static void finding_add(const struct client_damage *damage, bool is_foreign, struct text *text)
+{
+    const char *sender = is_foreign ? "broker" : "node";
+    if (damage->kind == CLIENT_DAMAGE_REPORTED && is_foreign)
+        text_add(text, "broker %d found the records damaged (CORRUPT_MESSAGE): see its log",
+                 damage->node_id);
+    else if (damage->kind == CLIENT_DAMAGE_REPORTED)
+        text_add(text,
+                 "node %d found the records damaged, or missing in the bucket: see its .health",
+                 damage->node_id);
+    else if (damage->kind == CLIENT_DAMAGE_RECEIVED)
+        text_add(text, "this mount found a damaged batch among the records from %s %d", sender,
+                 damage->node_id);
+    else
+        text_add(text, "this mount found only earlier records in the answers of %s %d", sender,
+                 damage->node_id);
+}
+
+const char *reason_of_damage(struct tree *tree, const struct uuid *topic_id,
+                             const struct client_damage *damage, char out[REASON_BYTES])
+{
+    struct text text = {0};
+    const struct catalog_topic *topic = catalog_held_find_id(tree->broker->catalog, topic_id);
+    if (damage->kind == CLIENT_DAMAGE_NONE || topic == NULL)
+        return NULL;
+    text_add(&text, "%s/%d, ", topic->name, damage->partition);
+    if (damage->offset >= 0)
+        text_add(&text, "offset %lld: ", (long long)damage->offset);
+    else
+        text_add(&text, "offset not known: ");
+    finding_add(damage, tree->broker->foreign != NULL, &text);
+    (void)snprintf(out, REASON_BYTES, "%s",
+                   text.failed ? error_text(ERROR_CORRUPT_MESSAGE) : text.bytes);
+    text_done(&text);
+    return out;
+}
+
+/* A read explains damage itself. Here the leader has refused to look up an offset or a time. */
+static const char *reason_of_look(struct tree *tree, const struct inode *inode, int32_t index,
+                                  char out[REASON_BYTES])
+{
+    struct catalog_partition partition = {.leader = -1};
+    (void)catalog_partition_find(tree->broker->catalog, inode_topic(tree, inode), index,
+                                 &partition);
+    struct client_damage damage = {CLIENT_DAMAGE_REPORTED, partition.leader, index, -1};
+    return reason_of_damage(tree, &inode->topic_id, &damage, out);
+}
+
 const char *reason_of_records(struct tree *tree, const struct inode *inode, int32_t index,
                               enum error error, char out[REASON_BYTES])
 {
@@ -170,6 +218,8 @@ const char *reason_of_records(struct tree *tree, const struct inode *inode, int3
                            topic_around(inode)->file_name);
         return out;
     }
+    if (broker->foreign != NULL && error == ERROR_CORRUPT_MESSAGE && is_partition)
+        return reason_of_look(tree, inode, index, out);
     if (broker->foreign != NULL)
         return error == ERROR_CLOSING ? "the mount is ending" : NULL;
     /* As another node answered: of its own disk this one knows more. */

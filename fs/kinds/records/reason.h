@@ -4,6 +4,7 @@
 #ifndef FS_REASON_H
 #define FS_REASON_H
 
+#include "client/damage.h"
 #include "fs/tree/tree.h"
 
 /* NULL: the error's own text says it all. Returns `out` else. */
@@ -13,5 +14,9 @@ const char *reason_of(struct tree *tree, const struct inode *inode, enum error e
 /* The same for an append to, or a sync of, one partition of the inode's topic. */
 const char *reason_of_records(struct tree *tree, const struct inode *inode, int32_t index,
                               enum error error, char out[REASON_BYTES]);
+
+/* Names the partition, the offset and the side that found the damage. NULL: there is no damage. */
+const char *reason_of_damage(struct tree *tree, const struct uuid *topic_id,
+                             const struct client_damage *damage, char out[REASON_BYTES]);
 
 #endif

@@ -38,8 +38,17 @@ static bool is_foreign(const struct read_op *read)
     return read->op.tree->broker->foreign != NULL;
 }
 
+/* The bytes before the failure are given out first. The next read meets it again. */
+static void read_fail(struct read_op *read, enum error error, const char *reason)
+{
+    if (read->count != NULL)
+        read->op.verb = "stat"; /* So that .errors has the reason. */
+    op_complete(&read->op, read->used > 0 && !read->needs_all ? ERROR_NONE : error, reason);
+}
+
 static void read_end(struct read_op *read, enum error error)
 {
+    char reason[REASON_BYTES];
     struct rewrite *rewrite = read->rewrite;
     foreign_read_end(read);
     if (foreign_read_is_patient(read, error)) {
@@ -56,20 +65,16 @@ static void read_end(struct read_op *read, enum error error)
         op_complete(&read->op, ERROR_STORAGE, read->miss.where);
         return;
     }
+    if (read_damage_reason(read, error, reason) != NULL) {
+        read_fail(read, error, reason);
+        return;
+    }
     if (read->used > 0 && !read->needs_all)
         error = ERROR_NONE;
     if (error == ERROR_NONE && rewrite != NULL)
         error = rewrite_compare(read->file, rewrite, rewrite->bytes,
                                 slice_from(read->block, read->used));
     op_complete(&read->op, error, error == ERROR_NOT_PERMITTED ? REWRITE_REASON : NULL);
-}
-
-/* The bytes before the failure are given out first. The next read meets it again. */
-static void read_fail(struct read_op *read, enum error error, const char *reason)
-{
-    if (read->count != NULL)
-        read->op.verb = "stat"; /* So that .errors has the reason. */
-    op_complete(&read->op, read->used > 0 && !read->needs_all ? ERROR_NONE : error, reason);
 }
 
 /* ---- walking ---- */
@@ -98,8 +103,10 @@ static void walk_run(struct work *work)
 /* What was sent held no text (control batches, emptied ones): more is asked for. */
 static bool read_widen(struct read_op *read)
 {
-    if (read->max_bytes > BATCH_BYTES_MAX / 2)
+    if (read->max_bytes > BATCH_BYTES_MAX / 2) {
+        read->damage.kind = CLIENT_DAMAGE_NO_PROGRESS;
         return false;
+    }
     read->ask_bytes = read->max_bytes * 2;
     return true;
 }
@@ -235,6 +242,7 @@ static int64_t time_left_ms(const struct read_op *read)
 static void read_look(struct read_op *read)
 {
     const struct inode *inode = read->op.inode;
+    read->damage.kind = CLIENT_DAMAGE_NONE;
     read->look = (struct remote_look){.topic_id = inode->topic_id,
                                       .index = inode->index,
                                       .timeout_ms = time_left_ms(read),
@@ -371,6 +379,8 @@ static void refusal_check(struct read_op *read, enum error error)
 void read_answered(struct read_op *read, struct client_request *request, enum error error)
 {
     bool again = false;
+    if (!read->op.complete)
+        read_damage_note(read, request);
     if (error == ERROR_NONE && !read->op.complete)
         error = answer_take(read, request, &again);
     client_request_done(request);

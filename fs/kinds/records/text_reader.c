@@ -538,6 +538,8 @@ static enum error records_read(struct text_reader *reader, struct text_source *s
     reader->next_position = position + used;
     if (source->format != NULL && !reader->measures)
         marks_update(reader, source, error == ERROR_NOT_FOUND);
+    source->failed_offset =
+        reader->next_offset > reader->anchor.offset ? reader->next_offset : reader->anchor.offset;
     if (error != ERROR_NONE)
         text_reader_unlocate(reader,
                              source->pool); /* The end too: an idle reader holds no block. */

@@ -89,6 +89,7 @@ struct text_source {
     /* Result: there is much to drop before `position`, or `schemas` wants some. The same read goes
      * on afterwards. */
     bool paused;
+    int64_t failed_offset; /* Result, with an error: the first offset not read. -1: not known. */
     /* For `locate`: what text_position was among the records. It sets `moves`. */
     struct text_anchor *anchor;
     /* Set by `locate` when the slice lies in it: the reader takes it over. */

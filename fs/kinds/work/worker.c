@@ -41,9 +41,12 @@ struct assigned *worker_partition_find(const struct worker *worker, int32_t inde
 
 static void records_arrived(struct client_consumer *consumer)
 {
+    struct worker *worker = consumer->owner;
+    if (consumer->error != ERROR_NONE && worker->error == ERROR_NONE)
+        worker->damage = consumer->damage;
     if (consumer->error != ERROR_NONE)
-        worker_fail(consumer->owner, consumer->error);
-    worker_serve(consumer->owner);
+        worker_fail(worker, consumer->error);
+    worker_serve(worker);
 }
 
 client_line_writer worker_line_writer(const struct worker *worker)

@@ -245,8 +245,10 @@ static void failed(struct client_share *share)
     list_for_each(link, &queue->workers)
     {
         struct worker *worker = container_of(link, struct worker, shared.link);
-        if (worker->error == ERROR_NONE)
+        if (worker->error == ERROR_NONE) {
             worker->error = error;
+            worker->damage = share->damage;
+        }
         worker_serve(worker);
     }
 }

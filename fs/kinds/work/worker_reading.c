@@ -2,6 +2,7 @@
 /* Records handed to readers one by one. */
 #include "base/memory.h"
 #include "base/typed_text.h"
+#include "fs/kinds/records/reason.h"
 #include "fs/kinds/work/worker_state.h"
 #include "handle/broker.h"
 
@@ -255,10 +256,12 @@ static void line_apply(struct worker *worker, struct worker_op *line)
 }
 
 /* NULL: the error's own text says it. */
-static const char *failure_reason(const struct worker *worker)
+static const char *failure_reason(const struct worker *worker, char out[REASON_BYTES])
 {
     bool is_refused = worker->error == ERROR_INCONSISTENT_GROUP_PROTOCOL;
     _Static_assert(MEMBERS_AFAR_MAX == 100, "the reason names it");
+    if (client_error_is_damage(worker->error))
+        return reason_of_damage(worker->tree, &worker->topic_id, &worker->damage, out);
     if (is_refused && worker->mode == WORKER_TX)
         return "a queue cannot be used in a transaction, nor can another group that is not one of "
                "consumers";
@@ -276,6 +279,7 @@ static const char *failure_reason(const struct worker *worker)
 
 void worker_serve(struct worker *worker)
 {
+    char reason[REASON_BYTES];
     if (worker->is_closing || (!current_is_back(worker) && worker->error == ERROR_NONE))
         return;
     for (struct worker_op *ack; (ack = first_of(&worker->acks)) != NULL;) {
@@ -288,7 +292,7 @@ void worker_serve(struct worker *worker)
             break;
         list_remove(&read->wait.link);
         if (worker->error != ERROR_NONE)
-            op_complete(&read->op, worker->error, failure_reason(worker));
+            op_complete(&read->op, worker->error, failure_reason(worker, reason));
         else
             give(worker, read);
     }

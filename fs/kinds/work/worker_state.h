@@ -70,14 +70,15 @@ struct worker {
     struct current current;
     struct record_id claims[CLAIMS_MAX]; /* Given by `claim`, and not acknowledged. */
     uint32_t claim_count;
-    struct list reads;        /* struct worker_op, in their order. */
-    struct list acks;         /* struct worker_op: they wait for current.fetching. */
-    struct list commit_waits; /* struct commit_wait, oldest first. */
-    struct timer waits_timer; /* From afar they end after timeo. */
-    struct open_file *polled; /* NULL: poll(2) was never called. */
-    enum error error;         /* Final. */
-    bool has_lost;            /* See worker_has_all. */
-    bool is_resumed;          /* Until the first assignment: `partitions` are those of before. */
+    struct list reads;           /* struct worker_op, in their order. */
+    struct list acks;            /* struct worker_op: they wait for current.fetching. */
+    struct list commit_waits;    /* struct commit_wait, oldest first. */
+    struct timer waits_timer;    /* From afar they end after timeo. */
+    struct open_file *polled;    /* NULL: poll(2) was never called. */
+    enum error error;            /* Final. */
+    struct client_damage damage; /* Explains `error`, if the records are damaged. */
+    bool has_lost;               /* See worker_has_all. */
+    bool is_resumed;             /* Until the first assignment: `partitions` are those of before. */
 
     struct client_request request; /* OffsetFetch after an assignment, else OffsetCommit. */
     struct timer timer;            /* Runs while there is no memory for a request. */
