@@ -28,6 +28,7 @@ fs_sources = files(
     'kernel/ops_numbers.c',
     'kernel/ops_refused.c',
     'kernel/ops_xattr.c',
+    'kernel/receivers.c',
     'kernel/request_buffers.c',
     'kinds/acls.c',
     'kinds/all/all_file.c',

@@ -32,6 +32,7 @@ struct device_mark device_mark_of(struct slice request)
                                 .request = header.unique & ~REQUEST_AGAIN,
                                 .answer_to = header.unique,
                                 .is_again = (header.unique & REQUEST_AGAIN) != 0,
+                                .is_release = header.opcode == FUSE_RELEASE,
                                 .node = header.nodeid,
                                 .thread = (pid_t)header.pid};
     if ((header.opcode == FUSE_OPEN || header.opcode == FUSE_CREATE) && size >= sizeof open_flags) {

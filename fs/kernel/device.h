@@ -22,6 +22,7 @@ struct device_mark {
     uint64_t node;      /* Whom it is about. */
     pid_t thread;       /* The caller; 0: it is outside this pid namespace. */
     bool opens_to_write;
+    bool is_release;
     bool waits_for_poll;
     uint64_t poll_file, poll_handle; /* See device_wake_poll. */
     uint64_t flushed_file;           /* The handle that a close(2) is for; else 0. */

@@ -13,6 +13,7 @@
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mounter.h"
 #include "fs/kernel/ops.h"
+#include "fs/kernel/receivers.h"
 #include "fs/kernel/request_buffers.h"
 #include "fs/kinds/kinds.h"
 #include "fs/tree/kept.h"
@@ -38,6 +39,7 @@ enum {
 struct mount_worker {
     struct mount *mount;
     pthread_t thread;
+    struct receiver receiver;
     atomic_bool ended;
 };
 
@@ -51,6 +53,7 @@ struct mount {
     struct fuse_session *former;
     uint64_t former_last; /* The highest number of a request that it was given. */
     struct mount_worker workers[MOUNT_THREADS_MAX];
+    struct receivers receivers;
     struct request_buffers buffers; /* Without them each worker gets one from libfuse. */
     uint32_t worker_count;
     atomic_uint running;
@@ -68,10 +71,12 @@ static void on_wake(int number)
 }
 
 /* Takes the marks off a request that libfuse keeps to itself. */
-static void request_look(struct mount *mount, const struct fuse_buf *buffer, size_t size)
+static void request_look(struct mount_worker *worker, const struct fuse_buf *buffer, size_t size)
 {
+    struct mount *mount = worker->mount;
     bool is_here = !(buffer->flags & FUSE_BUF_IS_FD);
     struct device_mark mark = device_mark_of(slice_from(buffer->mem, is_here ? size : 0));
+    receiver_got(&worker->receiver, &mark);
     op_ask(mark.request, mark.is_again);
     if (mark.opens_to_write)
         request_buffers_expect_writes(&mount->buffers);
@@ -93,15 +98,20 @@ static void *worker_run(void *context)
     (void)sigemptyset(&wake);
     (void)sigaddset(&wake, wake_signal());
     (void)pthread_sigmask(SIG_UNBLOCK, &wake, NULL);
+    receiver_join(&mount->receivers, &worker->receiver);
     while (!fuse_session_exited(mount->session)) {
+        receiver_begin(&worker->receiver);
         int received = fuse_session_receive_buf(mount->session, &buffer);
+        if (received <= 0)
+            receiver_got(&worker->receiver, &(struct device_mark){0});
         if (received == -EINTR || received == -EAGAIN)
             continue;
         if (received <= 0)
             break;
-        request_look(mount, &buffer, (size_t)received);
+        request_look(worker, &buffer, (size_t)received);
         fuse_session_process_buf(mount->session, &buffer);
     }
+    receiver_leave(&worker->receiver);
     if (ours == NULL)
         free(buffer.mem);
     fuse_session_exit(mount->session);
@@ -122,6 +132,7 @@ static enum error workers_start(struct mount *mount, struct failure *failure)
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     mount->tree.session = mount->session;
+    mount->tree.receivers = &mount->receivers;
     int status = kinds_start(&mount->tree, mount->settings.notifier) == ERROR_NONE ? 0 : ENOMEM;
     for (uint32_t i = 0; i < mount->settings.threads && status == 0; i++) {
         struct mount_worker *worker = &mount->workers[i];
@@ -376,11 +387,13 @@ static enum error mount_new(const struct mount_settings *settings, struct princi
         errors_keep(&mount->tree.errors, kept, "", SLICE_EMPTY);
     }
     monitor_leave(settings->monitor);
-    if (error != ERROR_NONE)
+    if (error != ERROR_NONE) {
         memory_free(mount);
-    else
-        *ret_mount = mount;
-    return error;
+        return error;
+    }
+    receivers_init(&mount->receivers, wake_signal());
+    *ret_mount = mount;
+    return ERROR_NONE;
 }
 
 static struct principals_file principals_file_of(const struct mount_settings *settings)
@@ -535,6 +548,7 @@ void mount_free(struct mount *mount)
     monitor_leave(tree->monitor);
     kept_free(tree->kept);
     principals_free(mount->principals);
+    receivers_done(&mount->receivers);
     request_buffers_done(&mount->buffers);
     memory_free(mount);
 }

@@ -455,6 +455,9 @@ static void ops_init(void *context, struct fuse_conn_info *connection)
      * counted it would take the first such answer for the end, and of several at once that may be
      * one behind the end: zeros would follow the records. */
     connection->want &= ~(unsigned)FUSE_CAP_ASYNC_READ;
+    /* The kernel holds further releases back while this many are unanswered, and later requests
+     * would overtake them. Its default is 12. */
+    connection->max_background = UINT16_MAX;
     /* O_TRUNC is refused at open(2) rather than after it. */
     connection->want |= connection->capable & FUSE_CAP_ATOMIC_O_TRUNC;
 }

@@ -2,12 +2,26 @@
 /* Operations on files: each is checked against the access rules, and passed to the file_ops. */
 #include "fs/kernel/ops.h"
 
+#include "fs/kernel/receivers.h"
 #include "fs/process/writer.h"
 #include "fs/tree/flock.h"
 #include "handle/broker.h"
 
 #include <fcntl.h>
 #include <poll.h>
+
+/* Waits for the releases that came before this request, if one of them may store something that
+ * concerns `inode`. */
+static void closes_await(struct tree *tree, const struct inode *inode)
+{
+    if (atomic_load(&tree->unended_files) == 0)
+        return;
+    monitor_enter(tree->monitor);
+    bool may_store = late_has_unended(tree, inode);
+    monitor_leave(tree->monitor);
+    if (may_store)
+        receivers_await_releases(tree->receivers);
+}
 
 /* ---- opening ---- */
 
@@ -33,12 +47,17 @@ static void open_keep(struct op *op, struct open_file *file)
         monitor_leave(op->tree->monitor);
 }
 
+static bool has_flush(const struct open_file *file)
+{
+    return file->is_writable && file->ops->flush != NULL && !file->skips_flush;
+}
+
 static void open_info(struct node_op *op, struct fuse_file_info *ret_info)
 {
     *ret_info = (struct fuse_file_info){
         .flags = op->flags,
         .direct_io = 1,
-        .noflush = !op->file->is_writable || op->file->ops->flush == NULL || op->file->skips_flush,
+        .noflush = !has_flush(op->file),
         .fh = op->file->kernel_number,
     };
     op->file->text = op->text;
@@ -76,6 +95,14 @@ static bool open_forbidden(struct node_op *op, const struct inode *inode)
     return error != ERROR_NONE;
 }
 
+static bool open_changes(const struct node_op *op, const struct inode *inode)
+{
+    const struct file_ops *ops = inode->class->file;
+    return node_op_opens_to_change(op) || (ops != NULL && ops->changes_by_reading);
+}
+
+static void open_start(struct node_op *op);
+
 /* Opens `inode` on behalf of the op, which completes. Inside the monitor. */
 static void open_inode(struct node_op *op, struct inode *inode)
 {
@@ -88,13 +115,15 @@ static void open_inode(struct node_op *op, struct inode *inode)
     else if (inode->class->file->changes_by_reading && op->op.tree->options.read_only &&
              op->op.tree->broker->foreign != NULL)
         node_op_fail(op, ERROR_READ_ONLY, "%s", read_only_reason(op->op.tree));
+    else if (open_changes(op, inode) && late_holds_open(&op->op, inode))
+        node_op_again(op, LATE_LOOK_MS, open_start);
     else
         inode->class->file->open(op, inode);
 }
 
 static void open_start(struct node_op *op)
 {
-    open_inode(op, op->op.inode);
+    open_inode(op, op->found != NULL ? op->found : op->op.inode);
 }
 
 static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
@@ -120,6 +149,8 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     op->uid = caller->uid;
     op->thread = caller->pid;
     restore_note_open(inode);
+    if (open_changes(op, inode))
+        closes_await(tree, inode);
     node_op_run(op, NEED_SEE, open_start);
 }
 
@@ -173,6 +204,7 @@ static void ops_create(fuse_req_t request, fuse_ino_t parent, const char *name, 
     op->thread = fuse_req_ctx(request)->pid;
     op->by_maker = restore_is_by_maker(directory, fuse_req_ctx(request)->pid);
     op->opens = open_inode;
+    closes_await(tree, directory);
     ops_run(op, directory->class->make_file);
 }
 
@@ -200,7 +232,7 @@ static void ops_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t p
 /* The mounter must know the writer's close, also when the thread that wrote has ended. */
 static void writer_save(struct tree *tree, const struct open_file *file, pid_t thread)
 {
-    if (file->ops->flush == NULL || file->skips_flush || thread == file->opener)
+    if (!has_flush(file) || thread == file->opener)
         return;
     pid_t process = writer_process(thread);
     kept_put(tree->kept, KEPT_WRITER, file->kernel_number, process != 0 ? &process : &thread,
@@ -225,6 +257,8 @@ static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, 
     if (ops_file_forbidden(request, number, file, "write", NEED_WRITE))
         return;
     writer_save(tree, file, fuse_req_ctx(request)->pid);
+    /* A file with a flush holds one value, whatever it ends in. */
+    open_file_set_unended(tree, file, has_flush(file) || size == 0 || bytes[size - 1] != '\n');
     if (kept_was_written(file, op_asked(), &accepted))
         (void)fuse_reply_write(request, accepted);
     else if (file->ops->write == NULL)
@@ -254,7 +288,7 @@ static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_in
 {
     struct tree *tree = tree_of(request);
     struct open_file *file = file_of(tree, info);
-    if (!file->is_writable || file->ops->flush == NULL || file->skips_flush)
+    if (!has_flush(file))
         (void)fuse_reply_err(request, 0);
     else if (!ops_file_forbidden(request, number, file, NULL, NEED_WRITE))
         file->ops->flush(tree, request, file);
@@ -269,6 +303,8 @@ static void ops_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_
         (void)fuse_reply_err(request, 0);
         return;
     }
+    if (file->ops->changes_by_reading) /* It gives up records that an `ack` may have settled. */
+        closes_await(tree, file->inode);
     if (file->ops->release != NULL)
         file->ops->release(tree, file);
     /* The number is the file's address, so no new file may get it before the reply. After kill -9

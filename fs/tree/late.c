@@ -2,7 +2,13 @@
 /* Which operations wait for a store that follows close(2). */
 #include "fs/tree/late.h"
 
+#include "fs/tree/op.h"
 #include "fs/tree/tree.h"
+
+/* After a restart the kernel repeats its requests in any order, so an open may come before the
+ * release that it followed. The release is then in the queue already, and comes within this time.
+ */
+enum { REPEATED_RELEASE_MS = 1000 };
 
 void late_begin(struct tree *tree, struct late_store *store, const struct inode *inode,
                 int64_t wait_ms)
@@ -36,6 +42,52 @@ bool late_is_pending(struct tree *tree, const struct inode *inode)
         const struct late_store *store = container_of(link, struct late_store, link);
         if (is_near(inode, store->inode) &&
             executor_monotonic_ms(tree_executor(tree)) < store->until_ms)
+            return true;
+    }
+    return false;
+}
+
+bool late_has_unended(struct tree *tree, const struct inode *inode)
+{
+    list_for_each(link, &tree->open_files)
+    {
+        struct open_file *file = container_of(link, struct open_file, link);
+        /* `.tx` belongs to no topic, and writes to all. */
+        if (atomic_load(&file->is_unended) &&
+            (uuid_is_zero(&inode->topic_id) ||
+             uuid_equals(&inode->topic_id, &file->inode->topic_id)))
+            return true;
+    }
+    return false;
+}
+
+static bool is_for(const struct op *line, const struct uuid *topic_id, int32_t partition)
+{
+    return uuid_equals(&line->inode->topic_id, topic_id) &&
+           (partition < 0 || line->inode->index < 0 || line->inode->index == partition);
+}
+
+bool late_holds_open(const struct op *op, const struct inode *inode)
+{
+    struct tree *tree = op->tree;
+    list_for_each(link, &tree->after_close)
+    {
+        const struct op *line = container_of(link, struct op, after_close);
+        if (!line->is_in_line && is_for(line, &inode->topic_id, inode->index))
+            return true;
+    }
+    return op->is_again &&
+           executor_monotonic_ns(tree_executor(tree)) - op->started_ns <
+               REPEATED_RELEASE_MS * INT64_C(1000000) &&
+           late_has_unended(tree, inode);
+}
+
+bool late_line_precedes(const struct op *op, const struct uuid *topic_id, int32_t partition)
+{
+    list_for_each(link, &op->tree->after_close)
+    {
+        const struct op *line = container_of(link, struct op, after_close);
+        if (line->started_ns <= op->started_ns && is_for(line, topic_id, partition))
             return true;
     }
     return false;

@@ -17,7 +17,7 @@
 #include <stdio.h>
 
 enum { OP_COMPLETE = 1, OP_LEFT = 2 };
-enum { OP_PATH_BYTES = 1024, SIGNALS_LOOK_MS = 200, LATE_LOOK_MS = 1 };
+enum { OP_PATH_BYTES = 1024, SIGNALS_LOOK_MS = 200 };
 
 static _Thread_local uint64_t asked;
 static _Thread_local bool asked_again;
@@ -43,6 +43,7 @@ void op_begin(struct op *op, struct tree *tree, struct fuse_req *fuse, struct in
 {
     list_init(&op->link);
     list_init(&op->late.link);
+    list_init(&op->after_close);
     op->tree = tree;
     op->fuse = fuse;
     op->request = fuse == NULL ? 0 : asked;
@@ -60,6 +61,8 @@ void op_enter(struct op *op)
 {
     list_push(&op->tree->parked, &op->link);
     (void)inode_ref(op->inode);
+    if (op->follows_close)
+        list_push(&op->tree->after_close, &op->after_close);
     if (op->is_late)
         late_begin(op->tree, &op->late, op->inode, LATE_WAIT_MS);
 }
@@ -153,6 +156,7 @@ void op_complete(struct op *op, enum error error, const char *reason)
         op_note(op, reason);
     list_remove(&op->link);
     list_remove(&op->late.link);
+    list_remove(&op->after_close);
     executor_timer_stop(tree_executor(op->tree), &op->interrupt);
     bool (*defers)(struct op *) = NULL;
     if (error == ERROR_NONE && op->sized != NULL && op->fuse != NULL)

@@ -46,7 +46,10 @@ struct op {
     bool inside;                  /* `reply` is being called inside the monitor. */
     bool replies_outside;         /* Its `reply` needs no monitor, so it is deferred. */
     bool is_late;                 /* It stores after close(2) has returned; set before op_enter. */
+    bool follows_close;           /* A release began it; set before op_enter. */
+    bool is_in_line;              /* Appends of files that are opened now come behind it anyway. */
     struct late_store late;
+    struct list after_close; /* In tree->after_close, if it follows a close. */
     struct task replying;
     struct timer interrupt; /* Runs when a signal came that is no reason to end. */
     atomic_uint state;      /* OP_COMPLETE, OP_LEFT. */

@@ -111,6 +111,16 @@ bool open_file_refuses_writing(struct node_op *op)
     return true;
 }
 
+void open_file_set_unended(struct tree *tree, struct open_file *file, bool is_unended)
+{
+    if (atomic_exchange(&file->is_unended, is_unended) == is_unended)
+        return;
+    if (is_unended)
+        atomic_fetch_add(&tree->unended_files, 1);
+    else
+        atomic_fetch_sub(&tree->unended_files, 1);
+}
+
 void open_file_wake(struct tree *tree, struct open_file *file)
 {
     if (file->poll_handle != NULL)
@@ -137,6 +147,7 @@ void open_file_free(struct tree *tree, struct open_file *file)
     open_file_wake(tree, file);
     list_remove(&file->link);
     list_remove(&file->late.link);
+    open_file_set_unended(tree, file, false);
     if (file->ops->close != NULL)
         file->ops->close(tree, file);
     owner_give(tree, file->owner);

@@ -35,6 +35,9 @@ struct open_file {
     uint64_t written_bytes;    /* and its result. */
     _Atomic uint64_t end_told; /* The size that this file was last told. Any thread. */
 
+    /* Its release may store something, such as a last line without a newline. Any thread. */
+    atomic_bool is_unended;
+
     /* One for the kernel, and one for each interrupted read that still runs. Any thread. */
     atomic_uint holds;
 
@@ -74,6 +77,9 @@ struct open_file *open_file_begin(struct node_op *op, struct inode *inode);
 
 /* For file_ops.open of a file that can only be read. True: the op was refused and is complete. */
 bool open_file_refuses_writing(struct node_op *op);
+
+/* Any thread, while the kernel has the file. */
+void open_file_set_unended(struct tree *tree, struct open_file *file, bool is_unended);
 
 /* Wakes the programs that wait for the file in poll(2). Inside the monitor. */
 void open_file_wake(struct tree *tree, struct open_file *file);

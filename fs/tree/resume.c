@@ -184,6 +184,7 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
     file->kernel_number = id;
     file->opener = was->opener;
     file->is_writable = was->is_writable;
+    open_file_set_unended(tree, file, was->is_writable); /* Its next write tells. */
     file->keeps_positions = was->keeps_positions;
     file->is_rendered = was->is_rendered;
     file->caller = caller[0] == '\0' ? NULL : principals_named(tree->guard.principals, caller);

@@ -47,6 +47,7 @@ enum error tree_init(struct tree *tree, struct monitor *monitor, struct broker *
     };
     list_init(&tree->parked);
     list_init(&tree->late_stores);
+    list_init(&tree->after_close);
     list_init(&tree->open_files);
     list_init(&tree->file_owners);
     tree->open_files_max =

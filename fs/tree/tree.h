@@ -37,6 +37,7 @@ struct tree_setup {
 struct tree {
     const struct kernel_ops *kernel;
     struct fuse_session *session;
+    struct receivers *receivers; /* Private to fs/kernel/. NULL: no thread reads requests. */
     const char *(*explain)(struct tree *, const struct inode *, enum error, char[REASON_BYTES]);
     const struct foreign_row *foreign_rows;
     struct kinds_state *kinds; /* Private to fs/kinds/. */
@@ -49,6 +50,8 @@ struct tree {
     atomic_uint replies_deferred; /* Not sent yet: they need the session and their open files. */
     struct list parked;           /* struct op. */
     struct list late_stores;      /* See fs/tree/late.h. */
+    struct list after_close;      /* struct op: see op.follows_close. */
+    atomic_uint unended_files;    /* See open_file.is_unended. */
     struct list open_files;       /* struct open_file. */
     uint32_t open_file_count;
     uint32_t open_files_max; /* topicfs.mount.open.files.max. */

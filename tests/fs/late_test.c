@@ -52,10 +52,48 @@ static void only_the_release_stores_and_readers_wait_for_it(void **state)
     kernel_umount(&kernel);
 }
 
+static void an_open_that_is_asked_again_waits_for_the_release(void **state)
+{
+    struct kernel kernel;
+    struct fuse_file_info closed, opened = {.flags = O_WRONLY | O_APPEND};
+    fuse_ino_t node;
+    size_t count;
+    kernel_mount(&kernel, *state, "");
+    assert_int_equal(kernel_mkdir(&kernel, "orders"), 0);
+    assert_int_equal(kernel_path(&kernel, "orders/0", &node), 0);
+    assert_int_equal(kernel_open(&kernel, node, O_WRONLY | O_APPEND, &closed), 0);
+    assert_int_equal(kernel_write(&kernel, node, &closed, "first", &count), 0);
+
+    /* A file that is still open delays no other open. */
+    int64_t begun_ms = now_ms(&kernel);
+    assert_int_equal(kernel_open(&kernel, node, O_WRONLY | O_APPEND, &opened), 0);
+    kernel_release(&kernel, node, &opened);
+    assert_int_equal(now_ms(&kernel), begun_ms);
+
+    /* After a restart the kernel repeats its requests in any order. */
+    struct fuse_req *request = request_new(&kernel);
+    op_ask(7, true);
+    kernel.ops.open(request, node, &opened);
+    op_ask(0, false);
+    simulated_executor_run_for(kernel.broker->executor, 100);
+    assert_int_equal(request->answers, 0);
+    kernel_release(&kernel, node, &closed);
+    assert_int_equal(request_finish(request), 0);
+    assert_in_range(now_ms(&kernel) - begun_ms, 100, 200);
+    assert_int_equal(kernel_write(&kernel, node, &request->info, "second\n", &count), 0);
+    kernel_release(&kernel, node, &request->info);
+    request_free(request);
+    assert_reads(&kernel, "orders/0", "first\nsecond\n");
+    assert_int_equal(atomic_load(&kernel.tree.unended_files), 0);
+    kernel_forget(&kernel, node);
+    kernel_umount(&kernel);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(only_the_release_stores_and_readers_wait_for_it),
+        WITH_BROKER(an_open_that_is_asked_again_waits_for_the_release),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,6 +23,7 @@ foreach name : [
     'principals_test',
     'proc_test',
     'read_ahead_test',
+    'receivers_test',
     'selector_test',
     'steps_test',
     'text_cache_test',

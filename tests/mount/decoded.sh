@@ -73,7 +73,6 @@ check 'with its number and the path of the field' grep -q '^line 3: payload does
 check_equal 'and the lines before it are stored' '10 11' "$(jq .payload.id orders/.decoded/0@6 | paste -sd ' ')"
 printf '\xef\xbb\xbf{"payload":{"id":20}}\r\n\r\n{"payload":{"id":21}}' >> orders/.decoded/0
 has_ids() { [ "$(jq .payload.id "$1" | paste -sd ' ')" = "$2" ]; }
-wait_for 5 has_ids orders/.decoded/0@8 '20 21' # It is stored after the close, and the next file could overtake it.
 { printf '{"payload":' && printf '{"id":22}}'; } >> orders/.decoded/0
 check 'a file from Windows and a line in pieces are taken' wait_for 5 has_ids orders/.decoded/0@8 '20 21 22'
 check_error 'a wrong line without a newline is refused at once' 'Bad message' \

@@ -25,6 +25,6 @@ kill_node
 start_node 6>&-
 check_not 'a lock outlives the program' flock -n "$MOUNT/.tx" true
 exec 6>&-
-check 'and ends with its file' flock -w 30 "$MOUNT/.tx" true
+check 'and ends with its file' flock -n "$MOUNT/.tx" true
 stop_node
 finish

@@ -179,6 +179,7 @@ void append_send(struct append_op *op)
     int64_t deadline_ms = op->deadline_ms != 0 ? op->deadline_ms
                                                : executor_monotonic_ms(tree_executor(tree)) +
                                                      tree->options.write_timeout_ms;
+    op->op.is_in_line = true; /* The producer keeps the order of a partition's batches. */
     if (op->batches != NULL)
         topic_check_drop(tree, &op->topic_id);
     if (op->route.partition_count > 0 && op->batches != NULL)

@@ -75,13 +75,14 @@ static bool tail_reply(struct op *op)
 
 /* The op is entered. NULL: out of memory. */
 static struct append_op *tail_new(struct tree *tree, struct inode *inode, struct open_file *file,
-                                  bool is_late)
+                                  bool is_late, bool follows_close)
 {
     struct append_op *op = append_op_new(tree, NULL, inode, "close");
     if (op == NULL)
         return NULL;
     op->op.reply = tail_reply;
     op->op.is_late = is_late;
+    op->op.follows_close = follows_close;
     op->finish = tail_finish;
     op->file = file;
     if (file != NULL) {
@@ -156,7 +157,7 @@ void append_tail(struct tree *tree, struct open_file *file, uint64_t request)
     if (!appender_has_tail(appender))
         return;
     struct append_op *op =
-        tail_new(tree, file->inode, file, request == 0 && file->late.inode != NULL);
+        tail_new(tree, file->inode, file, request == 0 && file->late.inode != NULL, request == 0);
     if (op == NULL) {
         if (!waiters_tell(appender, ERROR_OUT_OF_MEMORY, NULL))
             appender_note(tree, file, ERROR_OUT_OF_MEMORY, "the last record is not stored");
@@ -191,7 +192,7 @@ static enum error tail_resume(struct tree *tree, uint64_t id, const struct kept_
         append.buffer == NULL
             ? NULL
             : tail_new(tree, kept_inode_of(tree->kept, was->inode),
-                       file->kernel_number == was->file ? file : NULL, was->is_late);
+                       file->kernel_number == was->file ? file : NULL, was->is_late, true);
     if (op == NULL) {
         buffer_unref(append.buffer);
         return ERROR_OUT_OF_MEMORY;

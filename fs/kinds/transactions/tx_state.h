@@ -42,6 +42,8 @@ struct tx {
     const char *broken_reason; /* Static. */
     bool is_aborting;          /* By itself, for no write. */
     bool is_cutting_again;     /* The first write's steps are not to be looked at. */
+    bool is_paused;            /* The first step waits for the last line of a closed file. */
+    struct timer pause;
     bool is_closing;
     bool is_used;            /* Something may have been sent with its transactional id. */
     bool has_late_line;      /* The last line is carried out after the last close(2). */

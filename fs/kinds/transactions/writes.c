@@ -243,6 +243,28 @@ static void step_send(struct tx *tx, const struct step *step, int64_t timeout_ms
         client_transaction_commit(&tx->producer, timeout_ms);
 }
 
+/* A transaction has a producer of its own, which would overtake the last line of a closed file. */
+static bool follows_late_line(const struct write_op *write, const struct step *step)
+{
+    return step->kind == STEP_BATCH &&
+           late_line_precedes(&write->op, &step->topic_id, step->partition);
+}
+
+static void pause_over(struct timer *timer)
+{
+    struct tx *tx = container_of(timer, struct tx, pause);
+    executor_timer_stop(tree_executor(tx->tree), timer);
+    tx->is_paused = false;
+    go_on(tx);
+}
+
+static void pause_begin(struct tx *tx)
+{
+    tx->is_paused = true;
+    tx->pause.fire = pause_over;
+    executor_timer_start(tree_executor(tx->tree), &tx->pause, LATE_LOOK_MS);
+}
+
 static void first_step_start(struct tx *tx)
 {
     struct client_transaction *producer = &tx->producer;
@@ -272,6 +294,8 @@ static void first_step_start(struct tx *tx)
         fail(tx, ERROR_INTERRUPTED, NULL);
     else if (tx->broken != ERROR_NONE)
         fail(tx, tx->broken, tx->broken_reason);
+    else if (follows_late_line(write, step))
+        pause_begin(tx);
     else if (step->kind == STEP_READ)
         reader_open(tx, step);
     else if (step->kind == STEP_COMMIT && reader_add_offsets(tx))
@@ -287,11 +311,16 @@ static void first_step_start(struct tx *tx)
         step_send(tx, step, timeout_ms);
 }
 
+static bool is_waiting(const struct tx *tx)
+{
+    return tx->producer.is_busy || tx->is_cutting_again || tx->is_paused;
+}
+
 static void go_on(struct tx *tx)
 {
-    while (!tx->producer.is_busy && !tx->is_cutting_again && !list_empty(&tx->writes))
+    while (!is_waiting(tx) && !list_empty(&tx->writes))
         first_step_start(tx);
-    if (tx->producer.is_busy || tx->is_cutting_again || !tx->is_closing)
+    if (is_waiting(tx) || !tx->is_closing)
         return;
     if (must_abort(tx))
         tx_abort(tx);
@@ -321,6 +350,8 @@ static void write_cancel(struct op *op)
     op_complete(op, ERROR_INTERRUPTED, NULL);
     if (is_first && tx->is_cutting_again)
         write_op_cut_cancel(write_op_of(op));
+    else if (is_first && tx->is_paused)
+        pause_over(&tx->pause);
     else if (is_first && !tx->is_aborting && producer->call != TRANSACTION_COMMIT &&
              producer->call != TRANSACTION_ABORT)
         client_transaction_cancel(producer);

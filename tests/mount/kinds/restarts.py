@@ -90,7 +90,7 @@ class Stream:
         if self.problems:
             return []
         problems = untruth(self.node, self.writer, self.place, self.done)
-        # The release of a file can be overtaken by the next item, so the lost one need not be the last.
+        # The next item may have begun while the lost one was being stored, and it ends after the restart.
         for lost in self.done[self.first:][-2:] if problems and may_lose else []:
             rest = [number for number in self.done if number != lost]
             if not untruth(self.node, self.writer, self.place, rest):
