@@ -8,18 +8,18 @@ limit_seconds=180
 . "$(dirname "$0")/cluster.sh"
 
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
+cluster_start offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3
 cd "$TEST_DIR" || exit 1
 one=$(mount_of 1)
 queue_at() { echo "$(mount_of "$1")/.groups/work/$2"; }
-is_everywhere() { for number in 1 2 3; do [ -e "$(mount_of "$number")/$1" ] || return 1; done; }
 has_lines() { [ "$(sort -u done.* | wc -l)" -ge "$1" ]; }
 make_queue() { echo share 2> /dev/null > "$one/.groups/work/.type"; }
 
-mkdir "$one"/{wide,jobs} "$one/.groups/work"
-echo 3 > "$one/wide/.config/partitions"
+# An election ends the locks, and then a job can be done twice. So these leaders stay until one is killed.
+make_placed wide 1,2,3 2,3,1 3,1,2
+make_placed jobs "$(printf '%s\n' 1 2 3 | shuffled | paste -sd ,)"
+mkdir "$one/.groups/work"
 check 'a group becomes a queue' wait_for 30 make_queue
-wait_for 10 is_everywhere wide/2 && wait_for 10 is_everywhere jobs/0
 
 # With two deliveries a record, acquiring one too many at each leader would soon drop records.
 echo 2 > "$one/.groups/work/.config/share.delivery.count.limit"
@@ -45,6 +45,8 @@ for number in 1 2 3; do
 done
 check 'readers on all nodes share one partition' wait_for 30 has_lines 299
 check_equal 'each job goes to one' "$(seq 2 300)" "$(sort -n done.*)"
+only_held_is_left() { [ "$(awk '$1 == "jobs" { print $5 }' "$one/.groups/work/.lag")" = 1 ]; }
+check 'their accepts are stored' wait_for 30 only_held_is_left
 seq 301 1200 >> "$(mount_of "$near")/jobs/0"
 wait_for 30 has_lines 400
 member_kill "$leader"
@@ -54,10 +56,10 @@ echo ack >&5 2> ack.err || check 'a lost lock is named' grep -q 'lock was lost' 
 all_settled() { [ "$(cat "$(queue_at "$far" jobs)/0" 2> /dev/null)" = 1200 ]; }
 check 'every job is settled' wait_for 60 all_settled
 check_equal 'and none is lost' "$(seq 1200)" "$(sort -nu done.*)"
+check_equal 'no job whose accept was stored is done again' '' "$(sort -n done.* | uniq -d | awk '$1 > 1 && $1 <= 300')"
 # A reader goes on while up to 100 of its accepts are being stored (CLAIMS_MAX). The held job may also come again.
-# A leader that lost the stored accepts would repeat at least the 400 jobs before the kill.
 twice=$(($(cat done.* | wc -l) - 1200))
-check "only jobs whose accepts were not stored are done twice ($twice)" test $twice -le $((3 * 100 + 1))
+check "at most 100 jobs of each reader are done twice ($twice)" test $twice -le $((3 * 100 + 1))
 exec 5>&-
 kill -KILL "${workers[@]}" 2> /dev/null
 wait "${workers[@]}" 2> /dev/null
