@@ -11,7 +11,7 @@ at() {
 
 mkdir "$TEST_DIR/bucket"
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" "topicfs.backup.url=$TEST_DIR/bucket" topicfs.backup.interval.ms=3600000
+cluster_start "topicfs.backup.url=$TEST_DIR/bucket" topicfs.backup.interval.ms=3600000
 mkdir "$(mount_of 1)/orders"
 for number in 1 2 3; do
     echo "$number" >> "$(mount_of 1)/orders/0"

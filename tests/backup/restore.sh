@@ -6,8 +6,7 @@
 
 bucket=$TEST_DIR/bucket
 settings=("topicfs.backup.url=$bucket" topicfs.backup.piece.bytes=20000 offsets.topic.num.partitions=3
-    transaction.state.log.num.partitions=1 log.retention.check.interval.ms=200
-    "${STEADY_LEADERS[@]}" group.initial.rebalance.delay.ms=0)
+    transaction.state.log.num.partitions=1 log.retention.check.interval.ms=200 group.initial.rebalance.delay.ms=0)
 
 backup() {
     timeout $((60 * ${PATIENCE:-1})) "$TOPICFS" backup "$@" --bootstrap-server "$BOOTSTRAP"
@@ -51,7 +50,7 @@ printf 'a:two\nlines;b:kept;a:;' | kcat -P -Z -b "$BOOTSTRAP" -t state -p 0 -K: 
 for number in {1..20}; do printf '{"topic":"paid","payload":"%d"}\ncommit\n' "$number"; done > "$one/.tx"
 printf '{"topic":"paid","payload":"never"}\nabort\n' > "$one/.tx"
 echo 20 > "$one/.groups/readers/paid/0"
-seq 5 | produce emptied 0
+seq 5 >> "$one/emptied/0" # Not by produce, which may repeat records when a leader moves.
 echo 1 > "$one/emptied/.config/retention.ms"
 wait_for 20 eval "kcat -Q -b '$BOOTSTRAP' -t emptied:0:-2 | grep -q 'offset 5'"
 echo -1 > "$one/emptied/.config/retention.ms"
@@ -95,7 +94,7 @@ check_same 'records, settings, schemas, rules, offsets and users are back' "$TES
 check 'the node that was away has the records too' wait_for 10 eval "cmp -s '$(mount_of "$victim")/orders/0' <(consume orders 0)"
 check 'and those of the tiered topic' wait_for 10 eval "cmp -s '$(mount_of "$victim")/tiered/0' <(consume tiered 0)"
 check_equal 'a group goes on where it was' 11 "$(timeout $((20 * ${PATIENCE:-1})) kcat -q -b "$BOOTSTRAP" -G readers -c 1 paid)"
-echo next | produce emptied 0
+echo next >> "$one/emptied/0"
 check_equal 'an emptied partition goes on at its offset' 5 "$(records emptied | cut -d' ' -f2)"
 echo '"string"' > "$one/.schemas/other/new"
 check_equal 'schema ids of the lost cluster are skipped' 100002 "$(last_schema_id)"

@@ -43,7 +43,7 @@ is_saved() {
 
 cluster_open 3
 cluster_start "topicfs.backup.url=$bucket" topicfs.backup.interval.ms=100 topicfs.backup.age.max.ms=1500 \
-    transaction.state.log.num.partitions=3 "${STEADY_LEADERS[@]}"
+    transaction.state.log.num.partitions=3
 make_topic orders 3
 check 'transactions are committed' commit first
 check 'a whole checkpoint has them' is_saved first

@@ -38,24 +38,23 @@ make_tiered() {
 
 mkdir "$bucket"
 cluster_open 3
-cluster_start topicfs.audit=false min.insync.replicas=1 "${STEADY_LEADERS[@]}" "topicfs.backup.url=$bucket" \
+cluster_start topicfs.audit=false min.insync.replicas=1 "topicfs.backup.url=$bucket" \
     topicfs.backup.interval.ms=200 topicfs.backup.piece.bytes=30000 topicfs.backup.cache.bytes=200000 \
-    log.retention.check.interval.ms=100 topicfs.balance.enable=false
+    log.retention.check.interval.ms=100
 one=$(mount_of 1)
-mkdir "$one/t" "$one/single"
+leader=1 follower=2 holder=3 # The follower is the next to lead.
+make_placed t "$leader,$follower,3"
+make_placed single "$holder"
 check 'a topic becomes tiered' wait_for 20 make_tiered t
 check_not 'it cannot be compacted' bash -c "echo compact > $one/t/.config/cleanup.policy" 2> /dev/null
 check_not 'nor stop being tiered without consent' bash -c "echo false > $one/t/.config/remote.storage.enable" 2> /dev/null
 check 'the reason has the key that gives it' grep -q 'set remote.log.delete.on.disable=true as well' "$one/.errors"
-echo 1 > "$one/single/.config/replication.factor"
 make_tiered single
 
 # ---- records leave the disks under an open file ----
 
 add_records 0 4999
 cat "$lines" >> "$one/single/0"
-leader=$(settled leader_of t 0)
-follower=$(info_column t 0 3 | tr , '\n' | grep -vx "$leader" | head -n 1) # The next to lead.
 here=$(mount_of "$follower")
 wait_for 20 has_all "$here/t/0"
 inode=$(stat -c %i "$here/t/0")
@@ -92,7 +91,6 @@ check_equal 'and its size' "$(cksum < "$here/t/.json/0" | cut -d ' ' -f 2)" "$(s
 check 'all partitions as one file' has_all "$here/t/.all"
 is_cache_small() { [ "$(cat "$TEST_DIR/$follower"/data/bucket.cache/* | wc -c)" -le 200000 ]; }
 check 'the cache keeps its limit' wait_for 10 is_cache_small
-holder=$(settled leader_of single 0)
 check 'a topic of one replica sheds too' wait_for 30 has_shed "$holder" single 1
 elsewhere=$(mount_of $((holder % 3 + 1)))
 check 'a node without a replica reads it' cmp "$elsewhere/single/0" <(head -n 5000 "$lines")
@@ -139,6 +137,7 @@ check 'the records are back with the objects' wait_for 20 has_all "$here/t/0"
 # ---- the new replica leads ----
 
 leads() { [ "$(leader_of t 0)" = "$1" ]; }
+wait_for 30 first_replicas_lead t
 member_stop "$leader"
 check 'it leads' wait_for 20 leads "$follower"
 check 'and serves everything' has_all <(consume_all)
@@ -168,7 +167,8 @@ check 'the old leader follows it' wait_for 30 isr_is_full t 0 2
 
 # ---- a node without the bucket, which leads nothing after its stop ----
 
-spare=$((holder % 3 + 1))
+first=$(info_column t 0 3 | cut -d , -f 1)
+spare=$(printf '%s\n' "${NODES[@]}" | grep -vx -e "$holder" -e "$first" | head -n 1) # No leadership returns to it.
 # Whether .health of $1 nodes names it.
 is_named_by() {
     [ "$(grep -l "^backup fails.*node $spare.*without topicfs.backup.url" "$TEST_DIR"/[123]/mount/.health | wc -l)" = "$1" ]

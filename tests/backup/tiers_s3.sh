@@ -60,7 +60,6 @@ stop_node
 
 # ---- the server hangs ----
 
-node_options=(-o timeo=600)
 start
 s3_proxy 'hang?method=GET&match=pieces' > /dev/null
 has_asked() { [ "$(s3_proxy faults)" -gt 0 ]; }
@@ -68,15 +67,15 @@ s3_proxy count > /dev/null
 cat "$MOUNT/big/0" > /dev/null &
 reader=$!
 wait_for 10 has_asked
+check 'records are taken meanwhile' append_line "$MOUNT/big/0" newest
 kill "$reader"
 has_ended() { ! kill -0 "$reader" 2> /dev/null; }
 check 'a reader is killed before its time is over' wait_for 10 has_ended
 check_not 'which is no error' grep -q /pieces/ "$MOUNT/.errors"
 stop_node
-node_options=(-o "timeo=${PATIENCE:-1}")
+node_options=(-o timeo=1) # Tests timeo: a read of a piece fails after it.
 start
 check_error 'a read fails after timeo' 'Input/output error' cat "$MOUNT/big/0"
 check 'and .errors names the object' grep -q 'big/0.*/pieces/.*has not arrived' "$MOUNT/.errors"
-check 'records are taken meanwhile' append_line "$MOUNT/big/0" newest
 stop_node
 finish

@@ -316,20 +316,31 @@ public final class ClusterTools {
                      "leader-election of a leader that is gone is refused", preferred.said);
     }
 
-    private static boolean firstLeads() {
+    private static boolean leads(String node) {
         try {
-            return tool(TOPICS, "--describe", "--topic", topic).tells("Partition: 0", "Leader: 1");
+            return tool(TOPICS, "--describe", "--topic", topic).tells("Partition: 0", "Leader: " + node);
         } catch (Exception error) {
             return false;
         }
     }
 
+    private static Tool electPreferred() throws Exception {
+        return tool("org.apache.kafka.tools.LeaderElectionCommand", "--election-type", "preferred", "--topic", topic,
+                    "--partition", "0");
+    }
+
     private static void elect() throws Exception {
-        Tool tool = tool("org.apache.kafka.tools.LeaderElectionCommand", "--election-type", "preferred", "--topic", topic,
-                         "--partition", "0");
+        Tool tool = electPreferred();
+        // The controller holds this election by itself every five minutes. If it was first, node 2 becomes preferred.
+        String first = tool.said.contains("Valid replica already elected") ? "2" : "1";
+        if (first.equals("2")) {
+            String plan = file("second.json", moveTo("2,1,3"));
+            tool(REASSIGN, "--execute", "--reassignment-json-file", plan);
+            tool = electPreferred();
+        }
         says(tool, "leader-election preferred", "Successfully completed leader election");
         // Any node may be the one that is asked: it has heard of it a little later.
-        Checks.check(Checks.waitFor(5, ClusterTools::firstLeads), "the first replica leads", tool.said);
+        Checks.check(Checks.waitFor(5, () -> leads(first)), "the first replica leads", tool.said);
         Tool unclean = tool("org.apache.kafka.tools.LeaderElectionCommand", "--election-type", "unclean", "--topic", topic,
                             "--partition", "0");
         Checks.check(unclean.said.contains("Valid replica already elected") || unclean.said.contains("not needed"),

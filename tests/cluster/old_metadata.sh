@@ -33,8 +33,7 @@ health_says() {
 }
 
 cluster_open 3
-cluster_start broker.session.timeout.ms=3000 broker.heartbeat.interval.ms=500 controller.quorum.election.timeout.ms=500 \
-    topicfs.mount.keep.ms=0 controlled.shutdown.enable=false
+cluster_start topicfs.mount.keep.ms=0 controlled.shutdown.enable=false
 mkdir "$(mount_of 1)/orders"
 mkdir "$(mount_of 1)/single"
 echo 1 > "$(mount_of 1)/single/.config/replication.factor"

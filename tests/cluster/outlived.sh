@@ -6,11 +6,12 @@ limit_seconds=120
 . "$(dirname "$0")/cluster.sh"
 
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1
+cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1
 one=$(mount_of 1)
 mkdir "$one/far"
 check 'three partitions' wait_for 20 test -e "$one/far/2"
-check_equal 'led by three nodes' 3 "$(tail -n +2 "$one/far/.info" | cut -f 3 | sort -u | wc -l)"
+is_spread() { [ "$(tail -n +2 "$one/far/.info" | cut -f 3 | sort | xargs)" = '1 2 3' ]; }
+check 'one on each node, so balancing moves none' wait_for 20 is_spread
 followers=()
 for partition in 0 1 2; do
     echo before >> "$one/far/$partition"

@@ -7,17 +7,15 @@ limit_seconds=360
 needs python3
 
 cluster_open 3
-cluster_start topicfs.balance.enable=false default.replication.factor=2 min.insync.replicas=1 topicfs.trash.retention.ms=0 \
+cluster_start default.replication.factor=2 min.insync.replicas=1 topicfs.trash.retention.ms=0 \
     log.retention.check.interval.ms=20 log.cleaner.backoff.ms=20
 for view in . .kv; do
     for how in retention compaction; do
         for seed in $(seq "${SEEDS:-1}"); do
             for role in follower elsewhere; do
                 topic=$role-$how$view$seed
-                mkdir "$(mount_of 1)/$topic"
-                for number in "${NODES[@]}"; do wait_for 20 test -e "$(mount_of "$number")/$topic/0"; done
-                replicas=$(info_column "$topic" 0 3)
-                if [ $role = follower ]; then number=${replicas#*,}; else number=$((6 - ${replicas/,/-})); fi
+                make_placed "$topic" 1,2
+                if [ $role = follower ]; then number=2; else number=3; fi
                 check "$role: $view/0 under $how, seed $seed" \
                     python3 "$source_root/tests/mount/overtaken.py" "$(mount_of "$number")/$topic" $view $how "$seed"
                 rmdir "$(mount_of 1)/$topic"
@@ -35,11 +33,12 @@ move_replica() {
     echo drain > "$1/../.brokers/$drained/.ctl" && wait_for 30 has_left "$1" && echo undrain > "$1/../.brokers/$drained/.ctl"
 }
 export -f move_replica wait_for
+two_nodes() { printf '%s\n' "${NODES[@]}" | shuffled | head -n 2 | paste -sd ,; }
 for view in . .kv; do
     for how in retention compaction; do
         for seed in $(seq "${SEEDS:-1}"); do
             topic=$(mount_of 1)/moved-$how$view$seed
-            mkdir "$topic"
+            make_placed "${topic##*/}" "$(two_nodes)"
             check "moved: $view/0 under $how, seed $seed" \
                 python3 "$source_root/tests/mount/overtaken.py" "$topic" $view $how "$seed" "move_replica '$topic'"
             rmdir "$topic"
@@ -49,9 +48,8 @@ done
 
 # Nobody has the file open, or looks at it, while records are removed and its replica leaves.
 topic=$(mount_of 1)/unseen
-mkdir "$topic"
+make_placed unseen 2,3
 echo 1 > "$topic/.config/segment.ms"
-[[ $(info_column unseen 0 3) != *1* ]] || move_replica "$topic"
 cat "$topic/.kv/0"
 move_replica "$topic"
 seq 1000 >> "$topic/0"
@@ -68,10 +66,9 @@ check 'and its number is new' test "$(stat -c %i "$topic/.kv/0")" != "$number"
 rmdir "$topic"
 
 # The next leader has not compacted yet: its text begins before that of the first.
-mkdir "$(mount_of 1)/behind"
-replicas=$(info_column behind 0 3)
-first=${replicas%,*} next=${replicas#*,}
-there=$(mount_of $((6 - first - next)))/behind
+first=1 next=2
+make_placed behind "$first,$next"
+there=$(mount_of 3)/behind
 restart() { member_stop "$1" && member_start "$@" && wait_for 30 isr_is_full behind 0 2; }
 restart "$next" log.cleaner.backoff.ms=3600000
 own=$(mount_of "$first")/behind
@@ -82,7 +79,7 @@ is_compacted() { printf 'key\tlast\n' >> "$own/.kv/0" && [ "$(head -n 1 "$own/0"
 check 'one replica is compacted' wait_for 30 is_compacted
 restart "$first"
 restart "$next" log.cleaner.backoff.ms=3600000
-member_stop $((6 - first - next)) && member_start $((6 - first - next))
+member_stop 3 && member_start 3
 is_like() { cmp -s "$there/0" "$(mount_of "$1")/behind/0"; }
 check 'a node without a replica reads that one' wait_for 20 is_like "$first"
 member_stop "$first"

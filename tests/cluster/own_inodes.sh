@@ -6,18 +6,10 @@ limit_seconds=180
 . "$(dirname "$0")/cluster.sh"
 
 cluster_open 3
-node_options=(-o timeo=150)
-cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=3
+cluster_start num.partitions=3 default.replication.factor=3
 here=$(mount_of 1)
-mkdir "$here/good" "$here/bad" "$here/.groups/workers"
-echo 1 > "$here/bad/.config/replication.factor"
-echo 12 > "$here/bad/.config/partitions"
-lost_id=$(sed -n 's/^node.id=//p' "$TEST_DIR/3/data/meta.properties")
-find_lost() {
-    lost=$(awk -v id="$lost_id" '$1 ~ /^[0-9]+$/ && $1 >= 3 && $2 == id { print $1; exit }' "$here/bad/.info")
-    [ -n "$lost" ]
-}
-check 'a partition lives on node 3 alone' wait_for 20 find_lost
+mkdir "$here/good" "$here/.groups/workers"
+make_placed bad 3
 record() { echo "{\"topic\":\"$1\",\"partition\":$2,\"payload\":\"$3\"}"; }
 commit() { printf '%s\ncommit\n' "$(record "$@")" >> "$here/.tx"; }
 check 'a first transaction' commit good 0 first
@@ -33,13 +25,13 @@ member_stop 3
 
 waits() { [ "$(cat "/proc/$1/wchan")" = request_wait_answer ]; }
 has_ended() { ! kill -0 "$1" 2> /dev/null; }
-commit bad "$lost" never 2> /dev/null &
+commit bad 0 never 2> /dev/null &
 stuck=$!
 check 'a writer of .tx waits for the partition' wait_for 10 waits $stuck
 commit good 0 beside &
 check 'another one commits meanwhile' wait_for 20 has_ended $!
 check 'and is seen' wait_for 10 grep -qx beside "$here/good/0"
-commit bad "$lost" never 2> /dev/null &
+commit bad 0 never 2> /dev/null &
 second=$!
 check 'a second writer waits too' wait_for 10 waits $second
 disown $second

@@ -15,12 +15,12 @@ another_than() {
 # writers go on meanwhile: goes_on says so.
 break_network() {
     local leader other number
-    leader=$(leader_of port "$(random_below 3)")
+    leader=$(settled leader_of port "$(random_below 3)")
     other=$(another_than "$leader")
     goes_on=no
     case $1 in
     leader) cut_off "$leader" && goes_on=yes ;;
-    controller) cut_off "$(controller)" && goes_on=yes ;;
+    controller) cut_off "$(settled controller)" && goes_on=yes ;;
     follower) cut_off "$other" && goes_on=yes ;;
     inward) cut_in "$leader" ;;
     outward) cut_out "$leader" ;;

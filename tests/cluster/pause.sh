@@ -37,7 +37,7 @@ pause_late_leader() {
     local leader answer acks
     for acks in "$@"; do
         wait_for 20 all_in_sync late 1 3 || { fail 'replicas of the topic come back'; return 1; }
-        leader=$(leader_of late 0)
+        leader=$(settled leader_of late 0)
         member_pause "$leader"
         late_request "$leader" "late with acks $acks" "$acks" > "$TEST_DIR/late" &
         check "a paused leader is replaced (acks=$acks)" is_fenced_and_replaced "$leader"
@@ -65,7 +65,7 @@ append_there() {
 }
 
 write_beside() {
-    BOOTSTRAP=$(address_of "$(leader_of late 0)") produce late 0 <<< "$1"
+    BOOTSTRAP=$(address_of "$(settled leader_of late 0)") produce late 0 <<< "$1"
 }
 
 clients_build

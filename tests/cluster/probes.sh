@@ -23,8 +23,7 @@ is_ready() {
 }
 
 cluster_open 3
-# A node that is alone takes one session to stop, and is probed twice in that time.
-cluster_settings=("${STEADY_LEADERS[@]}" num.partitions=1 leader.replication.throttled.rate=1 replica.fetch.max.bytes=10000)
+cluster_settings=(num.partitions=1 leader.replication.throttled.rate=1 replica.fetch.max.bytes=10000)
 member_launch 1 "$cluster_list"
 check 'a node that waits alone names the others' wait_for 20 says 1 readyz "^503 not ready: waiting for .*$cluster_net.2"
 check_equal 'and is alive' '200 alive' "$(probe 1 livez)"
@@ -37,9 +36,10 @@ one=$(mount_of 1)
 mkdir "$one/orders"
 check 'all replicas are in sync' wait_for 20 isr_is_full orders 0 3
 echo first >> "$one/orders/0"
-echo '*' > "$one/orders/.config/leader.replication.throttled.replicas"
+check 'node 3 has a record to recover' wait_for 20 grep -qs first "$(mount_of 3)/orders/0"
 member_kill 3
 for _ in 1 2 3 4 5; do seq 20000 >> "$one/orders/0"; done
+echo '*' > "$one/orders/.config/leader.replication.throttled.replicas"
 
 # Reads of the segment wait until strace ends.
 member_wrapper=(strace -D -f -o /dev/null -P "$TEST_DIR/3/data/orders-0/00000000000000000000.log"
@@ -61,9 +61,14 @@ member_pause 3
 is_unwell() { grep -qi 'controller\|majority' "$one/.health"; }
 check 'the last node notices that it is alone' wait_for 30 is_unwell
 check 'and stays ready' is_ready 1
+# A node that is alone stops after one session. One curl asks for both probes, so that they fall into that time.
+is_stopping() {
+    both=$(in_node 1 curl -s --max-time 20 -w '%{http_code} ' http://127.0.0.1:9644/{readyz,livez} | xargs)
+    [[ $both == 'not ready: stopping 503 '* ]]
+}
 kill -TERM "$(pid_of 1)"
-check 'while it stops it is not ready' wait_for 10 says 1 readyz '^503 not ready: stopping$'
-check_equal 'but alive' '200 alive' "$(probe 1 livez)"
+check 'while it stops it is not ready' wait_for 10 is_stopping
+check_equal 'but alive' 'alive 200' "${both#* 503 }"
 for number in "${NODES[@]}"; do member_kill "$number"; done 2> /dev/null
 
 member_launch 1 "$cluster_list"

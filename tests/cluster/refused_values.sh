@@ -8,7 +8,7 @@
 . "$(dirname "$0")/cluster.sh"
 
 cluster_open 3
-node_options=(-o timeo=1)
+node_options=(-o timeo=1) # Tests timeo: without a controller a change fails after it.
 cluster_start authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 one=$(mount_of 1)
 say() { echo "$2" > "$one/$1"; }

@@ -17,13 +17,14 @@ size_is() {
 
 cluster_open 3
 echo 'uid 61001 User:ann' > "$TEST_DIR/principals"
-cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1 log.segment.bytes=1048576 \
+cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1 log.segment.bytes=1048576 \
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true \
     "topicfs.mount.principals.file=$TEST_DIR/principals"
 one=$(mount_of 1)
 mkdir "$one/far"
 check 'three partitions of one replica, everywhere' wait_for 20 test -e "$(file_of 1 2)" -a -e "$(file_of 2 2)" -a -e "$(file_of 3 2)"
-check_equal 'led by three nodes' 3 "$(tail -n +2 "$one/far/.info" | cut -f 3 | sort -u | wc -l)"
+is_spread() { [ "$(tail -n +2 "$one/far/.info" | cut -f 3 | sort | xargs)" = '1 2 3' ]; }
+check 'one on each node, so balancing moves none' wait_for 20 is_spread
 
 # Lines of many lengths, empty ones and large ones among them, in more than one segment.
 awk 'BEGIN { srand(7); for (i = 1; i <= 30000; i++) { n = i % 97; line = i " "; while (n-- > 0) line = line "x"; if (i % 1000 == 0) for (n = 0; n < 2000; n++) line = line "0123456789"; if (i % 50 == 0) line = ""; print line } }' > "$TEST_DIR/lines"

@@ -8,7 +8,6 @@ limit_seconds=240
 # shellcheck source=tests/cluster/cluster.sh
 . "$(dirname "$0")/cluster.sh"
 
-is_everywhere() { for number in 1 2 3; do [ -e "$(mount_of "$number")/$1" ] || return 1; done; }
 is_set() { for number in 1 2 3; do [ "$(cat "$(mount_of "$number")/orders/.config/$1")" = "$2" ] || return 1; done; }
 try_set() { { echo "$2" > "$(mount_of "$leader")/orders/.config/$1"; } 2> /dev/null; }
 configure() { wait_for 20 try_set "$1" "$2" && wait_for 20 is_set "$1" "$2"; }
@@ -40,14 +39,11 @@ write() {
 }
 
 cluster_open 3
-cluster_start transaction.state.log.num.partitions=3 confluent.value.schema.validation=true "${STEADY_LEADERS[@]}"
+cluster_start transaction.state.log.num.partitions=3 confluent.value.schema.validation=true
 cd "$TEST_DIR" || exit 1
-mkdir "$(mount_of 1)"/{orders,plain1,plain2}
-for topic in orders plain1 plain2; do wait_for 20 is_everywhere "$topic/0"; done
-wait_for 20 isr_is_full orders 0 3
-leader=$(settled leader_of orders 0)
-other=$((leader % 3 + 1))
-third=$((other % 3 + 1))
+leader=1 other=2 third=3
+make_placed orders "$leader,$other,$third"
+mkdir "$(mount_of "$leader")"/{plain1,plain2}
 for id in 1 2; do lines "$id" >> "$(mount_of "$leader")/plain$id/0"; done
 check 'the key has no effect in the configuration of a node' append_line "$(mount_of "$leader")/orders/0" free
 
@@ -76,7 +72,8 @@ for number in "$leader" "$other"; do
     done
 done
 check 'the files have stored only those' wait_for 10 has_records "$count"
-check 'the metrics count the refusals' grep -qx 'topicfs_schema_refused_records_total 28' "$(mount_of "$leader")/.metrics"
+check_equal 'the metrics count the refusals' 28 \
+    "$(awk '$1 == "topicfs_schema_refused_records_total" { sum += $2 } END { print sum }' "$TEST_DIR"/[123]/mount/.metrics)"
 
 register orders-value third
 for number in $(seq 1000 1199); do printf '\0\0\0\0%b\010%d\n' "\\0$((number % 50 == 0 ? 3 : 1))" "$number"; done > mixed
@@ -91,7 +88,7 @@ check 'a sound one passes' send < <(lines 1 3)
 rm "$(mount_of "$third")/.schemas/orders-value/1"
 check 'a deleted version stops counting' wait_for 10 is_refused 1
 wait_for 20 isr_is_full orders 0 3
-member_kill "$leader"
+member_kill "$(settled leader_of orders 0)"
 check 'the next leader takes the id that is left' send < <(lines 3) 2> /dev/null
 check 'and refuses the deleted one' is_refused 1
 finish

@@ -29,7 +29,7 @@ check_equal 'the versions have no gap' "$(seq 30)" "$(find "$one/.schemas/all" -
 check_equal 'each has an id of its own' 30 "$(kcat -C -b "$BOOTSTRAP" -t _schemas -e -q | grep -o '"id":[0-9]*' | sort -u | wc -l)"
 check_equal 'every node shows the same' "$(names_at 2)" "$(names_at 3)"
 
-victim=$(leader_of _schemas 0)
+victim=$(settled leader_of _schemas 0)
 other=$((victim % 3 + 1))
 member_kill "$victim"
 check 'a schema is registered after the leader was killed' \

@@ -29,11 +29,11 @@ lag_is() {
 }
 
 cluster_open 3
-cluster_start share.coordinator.state.topic.num.partitions=2 offsets.topic.num.partitions=2 auto.leader.rebalance.enable=false \
+cluster_start share.coordinator.state.topic.num.partitions=2 offsets.topic.num.partitions=2 \
     share.coordinator.state.topic.prune.interval.ms=300 share.coordinator.snapshot.update.records.per.snapshot=7
 make_topic jobs 6
 for partition in 0 1 2 3 4 5; do
-    seq "$((partition + 1))" | kcat -P -b "$BOOTSTRAP" -t jobs -p "$partition"
+    seq "$((partition + 1))" | kcat -P -b "$BOOTSTRAP" -t jobs -p "$partition" -X enable.idempotence=true
 done
 check 'the group is made by setting its offsets' ask reset
 check 'the lag comes from the leaders on all nodes' wait_for 20 lag_is '1 2 3 4 5 6'

@@ -29,11 +29,11 @@ has_offsets() {
 }
 
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" num.partitions=2 default.replication.factor=1 min.insync.replicas=1 topicfs.durability=replicated \
+cluster_start num.partitions=2 default.replication.factor=1 min.insync.replicas=1 topicfs.durability=replicated \
     log.retention.check.interval.ms=100
 one=$(mount_of 1)
-mkdir "$one/orders"
-check 'the topic is everywhere' wait_for 20 is_everywhere orders/1
+leader=2 # Its reads are counted, so the partition must stay there.
+make_placed orders "$leader" 3
 
 # Odd numbers are committed, even ones aborted. The last two transactions go to partition 1.
 for ((number = 1; number <= TRANSACTIONS + 2; number++)); do
@@ -43,7 +43,6 @@ done > "$TEST_DIR/steps"
 check 'transactions are written' bash -c "while read -r line; do echo \"\$line\"; done < '$TEST_DIR/steps' > '$one/.tx'"
 check 'the aborted ones are in the log' wait_for 10 has_offsets "$one/orders" $'start\tend\n0\t'$((2 * TRANSACTIONS))$'\n0\t4'
 committed=$(seq 1 2 $TRANSACTIONS)
-leader=$(leader_of orders 0)
 
 for number in "$leader" $((leader % 3 + 1)); do
     topic=$(mount_of "$number")/orders
@@ -72,7 +71,9 @@ echo 1 > "$one/old/.config/retention.ms"
 echo expired | tee -a "$one/old/0" >> "$one/old/1"
 check 'its records expire' wait_for 20 has_offsets "$one/old" $'start\tend\n1\t1\n1\t1'
 echo -1 > "$one/old/.config/retention.ms"
-check 'retention is off at the leader' wait_for 10 shows "$(mount_of "$(leader_of old 0)")/old/.config/retention.ms" -1
+for number in "${NODES[@]}"; do
+    check "retention is off on node $number" wait_for 10 shows "$(mount_of "$number")/old/.config/retention.ms" -1
+done
 append_line "$one/old/0" kept
 for number in "${NODES[@]}"; do
     mount=$(mount_of "$number")
@@ -83,7 +84,7 @@ for number in "${NODES[@]}"; do
     check 'with its start and end offsets' wait_for 10 has_offsets "$mount/copy$number" $'start\tend\n1\t2\n1\t1'
     check 'and its record' wait_for 10 shows "$mount/copy$number/0" kept
 done
-leader=$(leader_of copy1 1)
+leader=$(settled leader_of copy1 1)
 member_kill "$leader"
 member_start "$leader"
 check 'the start outlives a crash' wait_for 30 has_offsets "$(mount_of "$leader")/copy1" $'start\tend\n1\t2\n1\t1'

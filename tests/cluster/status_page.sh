@@ -13,13 +13,16 @@ shows() {
 
 needs curl
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" num.partitions=3 default.replication.factor=1 min.insync.replicas=1 \
-    group.initial.rebalance.delay.ms=0 topicfs.balance.bytes.per.second=50000 replica.fetch.max.bytes=50000
+# Tests topicfs.balance.bytes.per.second: the page shows the progress of a slow move.
+slow_moves=(topicfs.balance.bytes.per.second=50000 replica.fetch.max.bytes=50000)
+cluster_start num.partitions=3 default.replication.factor=1 min.insync.replicas=1 group.initial.rebalance.delay.ms=0 "${slow_moves[@]}"
 one=$(mount_of 1)
 mkdir "$one/far"
 check 'three partitions' wait_for 20 test -e "$one/far/2"
+is_spread() { [ "$(tail -n +2 "$one/far/.info" | cut -f 3 | sort | xargs)" = '1 2 3' ]; }
+check 'one on each node, so balancing moves none' wait_for 20 is_spread
 for partition in 0 1 2; do
-    yes "$(printf '%0999d' 0)" | head -n 8000 | kcat -b "$BOOTSTRAP" -P -t far -p $partition -X batch.num.messages=20
+    yes "$(printf '%0999d' 0)" | head -n 8000 | kcat -b "$BOOTSTRAP" -P -t far -p $partition -X batch.num.messages=20 -X enable.idempotence=true
 done
 kcat -b "$BOOTSTRAP" -G reader -X client.id=me -X enable.auto.offset.store=false -q far > /dev/null 2> "$TEST_DIR/kcat.err" &
 member=$!

@@ -22,7 +22,7 @@ everywhere() {
 }
 
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" num.partitions=1 default.replication.factor=2 min.insync.replicas=1
+cluster_start num.partitions=1 default.replication.factor=2 min.insync.replicas=1
 mkdir "$(mount_of 1)/orders"
 check 'the topic is everywhere' wait_for 20 test -e "$(file_of 1)" -a -e "$(file_of 2)" -a -e "$(file_of 3)"
 echo plain >> "$(file_of 1)"
@@ -65,8 +65,9 @@ done
 kill "${followers[@]}"
 
 # The leader dies: positions are another replica's now.
+pin_leaders orders
 check 'the follower can take over' wait_for 30 isr_is_full orders 0 2
-leader=$(leader_of orders 0)
+leader=$(settled leader_of orders 0)
 survivor=$(mount_of $((leader % 3 + 1)))
 "$source_root/examples/exactly_once.sh" "$survivor" 2>> "$TEST_DIR/said" &
 processor=$!

@@ -10,43 +10,34 @@ needs python3 setpriv
 chmod 755 "$TEST_DIR"
 echo 'uid 61001 User:eve' > "$TEST_DIR/principals"
 cluster_open 3
-cluster_start topicfs.audit=false num.partitions=1 "${STEADY_LEADERS[@]}" "topicfs.mount.principals.file=$TEST_DIR/principals" \
+cluster_start topicfs.audit=false "topicfs.mount.principals.file=$TEST_DIR/principals" \
     "listeners=PLAINTEXT://:$cluster_port,SASL_PLAINTEXT://:9093" \
-    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer 'super.users=User:ann;User:bob'
+    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer 'super.users=User:ann;User:bob;User:ANONYMOUS'
 one=$(mount_of 1)
 
 set_password() { # USER PASSWORD
     echo "$2" > "$one/.users/$1/password"
 }
-# Nodes apply metadata in order: a node that has the topic has everything before it.
-is_everywhere() { # TOPIC
-    test -e "$(mount_of 1)/$1/0" -a -e "$(mount_of 2)/$1/0" -a -e "$(mount_of 3)/$1/0"
-}
 start_reader() { # USER NODE TOPIC
     python3 "$(dirname "$0")/by_hand.py" "$cluster_net.$2:9093" wait "$1" secret "$3" > "$TEST_DIR/$1-$2" &
     wait_for 30 grep -qs waiting "$TEST_DIR/$1-$2" || fail "$1 logs in on node $2"
 }
-declare -A topic_led_by=()
-each_node_leads_a_topic() {
-    local topic=t$((++topics))
-    mkdir "$one/$topic" && wait_for 30 is_everywhere "$topic" || return 1
-    topic_led_by[$(settled leader_of "$topic" 0)]=$topic
-    [ ${#topic_led_by[@]} -eq 3 ]
-}
 
 check 'ann gets a password' wait_for 60 set_password ann secret
 set_password bob secret
-topics=0
-check 'each node leads a topic' wait_for 60 each_node_leads_a_topic
+# Nodes apply metadata in order: a node that has these topics has the passwords.
+make_placed t1 1,2,3
+make_placed t2 2,3,1
+make_placed t3 3,1,2
 for node in 1 2 3; do
-    start_reader ann "$node" "${topic_led_by[$node]}"
-    start_reader bob "$node" "${topic_led_by[$node]}"
+    start_reader ann "$node" "t$node"
+    start_reader bob "$node" "t$node"
 done
 set_password bob changed
 rmdir "$(mount_of 2)/.users/ann"
 for node in 1 2 3; do
     check "the removed user's fetch ends on node $node" wait_for 10 grep -q closed "$TEST_DIR/ann-$node"
-    append_line "$one/${topic_led_by[$node]}/0" later
+    append_line "$one/t$node/0" later
     check "a changed password ends nothing on node $node" wait_for 30 grep -q record "$TEST_DIR/bob-$node"
 done
 

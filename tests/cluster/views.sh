@@ -30,7 +30,7 @@ info_is() {
 }
 
 cluster_open 3
-cluster_start "${STEADY_LEADERS[@]}" topicfs.audit=false min.insync.replicas=1 # The audit is a topic, too.
+cluster_start topicfs.audit=false min.insync.replicas=1 # The audit is a topic, too.
 one=$(mount_of 1)
 mkdir "$one/orders" "$one/single"
 echo 3 > "$one/orders/.config/partitions"
@@ -40,6 +40,7 @@ for partition in 0 1 2; do seq 100 >> "$(mount_of $((partition + 1)))/orders/$pa
 seq 10 >> "$one/single/0"
 has_one_replica() { info_is 1 single "$(info_column single 0 2)" 3; }
 check 'it has one' wait_for 20 has_one_replica
+pin_leaders orders single # While a leader moves, a file may lack its numbers, and two files may count it twice.
 is_caught_up() { [ "$(awk -F'\t' 'NR > 1 { print $11 }' "$one/orders/.info" | sort -u)" = 0,0,0 ]; }
 check 'no replica lags' wait_for 20 is_caught_up
 

@@ -61,6 +61,10 @@ in_sync_count() {
     client -b "${addresses[$1]}:9092" -L -J -t orders | jq "[.topics[0].partitions[].isrs[] | select(.id == $1)] | length"
 }
 
+all_are_in_sync() {
+    [ "$(client -L -J -t orders | jq '[.topics[0].partitions[].isrs[]] | length')" = 18 ]
+}
+
 # Whether every pod lists these ids. A ready pod may not have heard yet of one that came after it.
 all_list() {
     local address
@@ -123,6 +127,7 @@ for pod in 2 1 0; do
     check "pod $pod comes back" pod_await $pod
     check_equal 'and is ready only when all its replicas are in sync' 6 "$(in_sync_count $pod)"
 done
+check 'in the end every replica is in sync' wait_for 20 all_are_in_sync
 echo >&"$stop"
 check 'no write failed' wait "$producer"
 printf 'without %d\n' 0 1 2 >> "$TEST_DIR/written"

@@ -14,7 +14,18 @@ import node_tls
 from kafka import NO_TAGS, int8, int16, int32, int64, request, uvarint
 from suite import Suite
 
-suite = Suite()
+
+class MembersSuite(Suite):
+    def check_health(self):
+        """A stall of the machine ends the node's lease for a moment. No peer may get the node fenced."""
+        await_lease()
+        with open(os.environ["NODE_LOG"], "rb") as log:
+            if b"event=node_fenced" in log.read():
+                return "the node was fenced"
+        return super().check_health()
+
+
+suite = MembersSuite()
 case = suite.case
 
 PEER_HELLO, PEER_PROOF, FIRST, LAST = 10000, 10001, 10002, 10008
@@ -180,5 +191,4 @@ def await_lease():
 
 
 if __name__ == "__main__":
-    await_lease()
     sys.exit(suite.run())

@@ -5,6 +5,4 @@
 choose_port
 export TOKEN=$TEST_DIR/token
 (umask 077 && head -c 32 /dev/urandom | base64 > "$TOKEN")
-# A stall must end neither a handshake nor the node's lease.
-run_hostile members.py "topicfs.nodes=127.0.0.1:$PORT" "topicfs.token.file=$TOKEN" \
-    {topicfs.connection.receive,broker.session}.timeout.ms=$((2000 * ${PATIENCE:-1}))
+run_hostile members.py "topicfs.nodes=127.0.0.1:$PORT" "topicfs.token.file=$TOKEN"

@@ -24,7 +24,7 @@ holds_all() {
 }
 
 scene_open 'A disk is lost' 3
-cluster_settings=(broker.session.timeout.ms=3000 broker.heartbeat.interval.ms=500 topicfs.mount.keep.ms=0)
+cluster_settings=(topicfs.mount.keep.ms=0)
 for number in 1 2 3; do member_launch "$number" "$cluster_list" "node.id=$number"; done
 for number in 1 2 3; do member_await "$number" || finish; done
 mkdir "$(mount_of 1)/kept"

@@ -61,7 +61,7 @@ nothing_is_set_aside() {
 }
 
 scene_open 'An old disk is restored' 3
-cluster_start "${STEADY_LEADERS[@]}"
+cluster_start
 mkdir "$(mount_of 1)/t"
 touch "$(mount_of 1)"/t/{1,2}
 spread=(t/0 t/1 t/2)
@@ -113,14 +113,11 @@ lose_newer_records() {
     for number in "${NODES[@]}"; do member_pause "$number"; done
     for number in "${NODES[@]}"; do member_kill "$number"; done
     member_hidden=()
-    # Only the records are to be old. An election since the copy would make the node an old voter, which waits for all.
-    rm -r "$TEST_DIR/old/raft"
-    mv "$TEST_DIR/$old/data/raft" "$TEST_DIR/old"
-    put_back "$old"
 }
 
 write "$third" 1 100 orders/0
 lose_newer_records 101 200
+put_back "$old"
 launch "$other" "$third" "$old"
 await 1 2 3
 check 'the more complete log leads' wait_for 60 holds "$old" 200 orders/0
@@ -129,6 +126,10 @@ check 'and nothing was set aside' nothing_is_set_aside
 
 # The other replica stays away until the cluster has gone on from the old copy.
 lose_newer_records 201 300
+# In the worst case the metadata has not changed since the copy. Else the node is an old voter, which waits for all.
+rm -r "$TEST_DIR/old/raft"
+mv "$TEST_DIR/$old/data/raft" "$TEST_DIR/old"
+put_back "$old"
 launch "$third" "$old"
 await "$third" "$old"
 check 'without the newer replica the old log is served' wait_for 60 eval "BOOTSTRAP=$(address_of "$old") consume orders 0 > /dev/null"

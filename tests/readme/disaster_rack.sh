@@ -37,7 +37,7 @@ commits_an_offset() {
 }
 
 scene_open 'A rack is lost' 3
-cluster_start "${STEADY_LEADERS[@]}" broker.rack=a
+cluster_start broker.rack=a
 one=$(mount_of 1)
 mkdir "$one/orders"
 echo "$partitions" > "$one/orders/.config/partitions"
@@ -45,8 +45,8 @@ check 'every partition is written' write_all 1 first
 check 'a group commits an offset' commits_an_offset 1 0
 check 'a cluster in one rack is well' wait_for "$patience" health_says 1 '^ok$'
 
-# The first new node takes one byte a second, so that the moves cannot end before health is read.
-cluster_settings=("${STEADY_LEADERS[@]}")
+cluster_settings=()
+# Tests topicfs.balance.bytes.per.second: at one byte a second the moves do not end, and health says so.
 member_join 4 "$cluster_list" broker.rack=b topicfs.balance.bytes.per.second=1
 check 'health says that rack a cannot be lost yet' wait_for 20 health_says 1 '^rack a cannot be lost yet'
 member_stop 4
