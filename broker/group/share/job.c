@@ -33,6 +33,7 @@ bool share_job_initialize(struct share_job *job, struct share_topic *topic, int3
 {
     ASSERT((uint32_t)partition < topic->slot_count && !topic->slots[partition].is_planned);
     struct share_slot *slot = &topic->slots[partition];
+    job->resumes = job->resumes || (job->outer == NULL && slot->status == SHARE_INITIALIZING);
     /* One that is ready stays so: after a crash it has the old start offset or the new one. */
     if (slot->status == SHARE_NONE)
         slot->status = SHARE_INITIALIZING;
@@ -164,9 +165,29 @@ static void state_answered(struct state_call *state)
     epoch_group_commit(core, &job->call, error != ERROR_NONE ? error : reported);
 }
 
+/* A mount reads a partition as soon as it has state, and a higher state epoch would reset that. So
+ * state that an earlier job has made is initialized with its own epoch, which changes nothing. */
+static void epochs_answered(struct state_call *state)
+{
+    struct share_job *job = container_of(state, struct share_job, state);
+    bool goes_on = job->group != NULL;
+    for (uint32_t i = 0; i < state->count; i++) {
+        goes_on = goes_on && state->items[i].error == ERROR_NONE;
+        state->items[i].error = ERROR_COORDINATOR_NOT_AVAILABLE;
+    }
+    state->kind = STATE_CALL_INITIALIZE;
+    state->done = state_answered;
+    if (!goes_on || job->service->start(job->service, state) != ERROR_NONE)
+        state_answered(state);
+}
+
 static void intent_stored(struct group_call *call)
 {
     struct share_job *job = container_of(call, struct share_job, call);
+    if (job->resumes) {
+        job->state.kind = STATE_CALL_EPOCH;
+        job->state.done = epochs_answered;
+    }
     if (call->error != ERROR_NONE) {
         job_end(call);
     } else if (job->state.count == 0) {

@@ -90,6 +90,7 @@ struct share_job {
     struct arena arena;
     struct state_call state;
     uint32_t item_capacity;
+    bool resumes; /* It finishes an initialization that an earlier job began. */
 };
 
 /* Copies `model`, of which the fields up to `response` count. */

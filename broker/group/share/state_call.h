@@ -12,6 +12,7 @@ enum state_call_kind {
     STATE_CALL_INITIALIZE,
     STATE_CALL_DELETE,
     STATE_CALL_SUMMARIZE,
+    STATE_CALL_EPOCH,
     STATE_CALL_END_OFFSET, /* This one goes to the partition's leader. */
 };
 
@@ -20,7 +21,9 @@ struct state_item {
     int32_t partition;
     int64_t start_offset; /* The argument of INITIALIZE, and the result of SUMMARIZE. */
     int32_t leader_epoch, completed_count; /* Results of SUMMARIZE. */
-    int64_t end_offset;                    /* The result of END_OFFSET. */
+    /* The result of EPOCH; 0: there is no state. INITIALIZE sends it in place of the call's. */
+    int32_t state_epoch;
+    int64_t end_offset; /* The result of END_OFFSET. */
     enum error error;
     void *context; /* The caller's. */
 };

@@ -72,7 +72,8 @@ static void *initialize_body(const struct lane *lane, struct arena *arena)
 {
     STATE_BODY(initialize_share_group_state);
     for (uint32_t i = 0; i < lane->count; i++) {
-        parts[i].state_epoch = lane->rounds->call->state_epoch;
+        int32_t own_epoch = lane->items[i]->state_epoch;
+        parts[i].state_epoch = own_epoch > 0 ? own_epoch : lane->rounds->call->state_epoch;
         parts[i].start_offset = lane->items[i]->start_offset;
     }
     return body;
@@ -136,6 +137,13 @@ static enum error summarize_answer(const void *response, uint32_t i, struct stat
     return error_from_kafka(part->error_code);
 }
 
+static enum error epoch_answer(const void *response, uint32_t i, struct state_item *item)
+{
+    PART(read_share_group_state_summary, results);
+    item->state_epoch = part->state_epoch;
+    return error_from_kafka(part->error_code);
+}
+
 static enum error end_offset_answer(const void *response, uint32_t i, struct state_item *item)
 {
     PART(list_offsets, topics);
@@ -154,6 +162,7 @@ static const struct {
     [STATE_CALL_DELETE] = {API_DELETE_SHARE_GROUP_STATE, 0, delete_body, delete_answer},
     [STATE_CALL_SUMMARIZE] = {API_READ_SHARE_GROUP_STATE_SUMMARY, 1, summarize_body,
                               summarize_answer},
+    [STATE_CALL_EPOCH] = {API_READ_SHARE_GROUP_STATE_SUMMARY, 1, summarize_body, epoch_answer},
     [STATE_CALL_END_OFFSET] = {API_LIST_OFFSETS, 6, end_offset_body, end_offset_answer},
 };
 
