@@ -124,8 +124,9 @@ static bool regain(struct client_share *share, struct client_delivery *known,
     known->count = fresh->count;
     known->locked_ms = fresh->locked_ms;
     known->leader_epoch = fresh->leader_epoch;
-    known->is_sure = true;
-    known->is_doubted = known->goes_alone = known->may_be_stored = false;
+    known->is_sure = fresh->is_sure;
+    known->is_doubted = fresh->is_doubted;
+    known->goes_alone = known->may_be_stored = false;
     return true;
 }
 

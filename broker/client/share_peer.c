@@ -279,6 +279,29 @@ static void acknowledged(struct client_request *request)
 
 /* ---- sending acknowledgements ---- */
 
+/* If the lock is lost, a fetch may acquire the record again. The release would then end the new
+ * lock unnoticed, so the two never run at the same time. */
+static bool is_unsure_release(const struct client_share *share,
+                              const struct client_delivery *delivery)
+{
+    const struct share_member_state *state = share->state;
+    return delivery->outcome == CLIENT_RELEASE && !state->is_ending &&
+           (!delivery->is_sure ||
+            state->now_ms >= delivery->locked_ms + state->settings.lock_duration_ms);
+}
+
+bool share_peer_has_unsure_release(const struct share_peer *peer)
+{
+    list_for_each(each, &peer->share->state->deliveries)
+    {
+        const struct client_delivery *delivery = delivery_of(each);
+        if (is_unsure_release(peer->share, delivery) &&
+            share_route(peer->share, delivery->partition).node_id == peer->node_id)
+            return true;
+    }
+    return false;
+}
+
 static bool is_due(struct client_share *share, const struct client_delivery *delivery)
 {
     const struct share_settings *settings = &share->state->settings;
@@ -309,7 +332,8 @@ static uint32_t due_at(struct share_peer *peer, struct client_delivery **out)
     {
         struct client_delivery *delivery = delivery_of(each);
         if (!is_due(peer->share, delivery) ||
-            share_route(peer->share, delivery->partition).node_id != peer->node_id)
+            share_route(peer->share, delivery->partition).node_id != peer->node_id ||
+            (peer->share->state->fetching.on == peer && is_unsure_release(peer->share, delivery)))
             continue;
         if (out != NULL)
             out[count] = delivery;

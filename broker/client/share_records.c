@@ -162,7 +162,8 @@ enum error share_fetched_deliver(struct client_share *share, struct share_fetche
             delivery->count = range->delivery_count;
             delivery->locked_ms = fetching->sent_ms;
             delivery->leader_epoch = route.leader_epoch;
-            delivery->is_sure = route.node_id == fetching->on->node_id;
+            /* The session may have failed since the fetch was sent, and its locks with it. */
+            delivery->is_sure = route.node_id == fetching->on->node_id && fetching->on->epoch != 0;
             delivery->is_doubted = !delivery->is_sure;
             share_delivery_add(share, delivery);
         }
