@@ -31,12 +31,7 @@ bool cluster_backups_reached_all(void)
 #define X(name, text) text,
     static const char *const texts[] = {BACKUPS_SITUATIONS(X)};
 #undef X
-    bool all = true;
-    for (int i = 0; i < BACKUPS_SITUATION_COUNT; i++) {
-        printf("%s%8" PRIu64 " times %s\n", met[i] == 0 ? "BROKEN " : "", met[i], texts[i]);
-        all = all && met[i] > 0;
-    }
-    return all;
+    return cluster_reached_all(met, texts, BACKUPS_SITUATION_COUNT);
 }
 
 int64_t backups_wall_ms(const struct backups *backups)

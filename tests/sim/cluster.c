@@ -4,7 +4,8 @@
  *   simulate_cluster --seed N [--nodes 3..7] [--count K] [--steps M] [--twice] [--verbose]
  *                    [--reach]
  *
- * With --reach the seeds together must meet every situation that groups.h or backups.h lists. */
+ * With --reach the seeds together must meet every situation that groups.h, backups.h or mounts.h
+ * lists. */
 #include "sim/cluster.h"
 
 #include "base/assertion.h"
@@ -53,6 +54,16 @@ void cluster_say(const struct cluster *cluster, const char *format, ...)
     printf("\n");
     va_end(arguments);
     (void)fflush(stdout);
+}
+
+bool cluster_reached_all(const uint64_t *met, const char *const *texts, int count)
+{
+    bool all = true;
+    for (int i = 0; i < count; i++) {
+        printf("%s%8" PRIu64 " times %s\n", met[i] == 0 ? "BROKEN " : "", met[i], texts[i]);
+        all = all && met[i] > 0;
+    }
+    return all;
 }
 
 /* ---- what the callers ask ---- */
@@ -165,8 +176,10 @@ static bool cluster_step(struct cluster *cluster)
         uint32_t before = process_memory_select(process);
         (void)simulated_executor_step(next > CLUSTER_NODES ? cluster->client_events
                                                            : cluster->nodes[next].events);
-        if (next < CLUSTER_NODES)
+        if (next < CLUSTER_NODES) {
             cluster_backups_stepped(&cluster->nodes[next]);
+            cluster_mount_stepped(&cluster->nodes[next]);
+        }
         (void)process_memory_select(before);
     }
     deaths_look(cluster);
@@ -227,7 +240,13 @@ static void step(struct cluster *cluster)
         cluster_check(cluster);
 }
 
-/* Without `otherwise` the groups say what is missing. */
+static const char *unfinished(struct cluster *cluster)
+{
+    return cluster_has_mounts(cluster) ? cluster_mounts_unfinished(cluster)
+                                       : cluster_groups_unfinished(cluster);
+}
+
+/* Without `otherwise` the groups or the mounts say what is missing. */
 void cluster_settle(struct cluster *cluster, bool (*ended)(struct cluster *cluster),
                     const char *otherwise)
 {
@@ -236,8 +255,7 @@ void cluster_settle(struct cluster *cluster, bool (*ended)(struct cluster *clust
         if (cluster_now_ms(cluster) > end_ms) {
             if (cluster->verbose)
                 cluster_tell(cluster);
-            cluster_fail(cluster, "%s",
-                         otherwise != NULL ? otherwise : cluster_groups_unfinished(cluster));
+            cluster_fail(cluster, "%s", otherwise != NULL ? otherwise : unfinished(cluster));
         }
         cluster_clients_act(cluster, true);
         cluster_run_for(cluster, 20);
@@ -256,9 +274,9 @@ static void lose_rack(struct cluster *cluster)
     cluster_settle(cluster, cluster_clients_idle, "without a rack not everything is answered");
 }
 
-static bool groups_finished(struct cluster *cluster)
+static bool is_finished(struct cluster *cluster)
 {
-    return cluster_groups_unfinished(cluster) == NULL;
+    return unfinished(cluster) == NULL;
 }
 
 static void finish_classic_groups(struct cluster *cluster)
@@ -281,10 +299,10 @@ static void finish(struct cluster *cluster)
     if (cluster->disaster == DISASTER_RACK)
         lose_rack(cluster);
     cluster_settle(cluster, cluster_clients_quiet, "a reader has no answer");
-    if (cluster_has_groups(cluster))
-        cluster_settle(cluster, groups_finished, NULL);
-    else
+    if (cluster_has_classic_clients(cluster))
         finish_classic_groups(cluster);
+    else
+        cluster_settle(cluster, is_finished, NULL);
     cluster_settle(cluster, cluster_copies_finished, "not every record is copied and committed");
     cluster_copies_read_all(cluster);
     cluster_settle(cluster, cluster_copies_finished, "not every committed copy can be read");
@@ -304,7 +322,8 @@ static enum cluster_disaster disaster_of(uint64_t seed)
 {
     static const enum cluster_disaster kinds[] = {
         DISASTER_OLD_DISK, DISASTER_OLD_DISK, DISASTER_OLD_DISK, DISASTER_MAJORITY, DISASTER_RACK};
-    if (seed_has_backup(seed) || (seed >= CLUSTER_GROUP_SEEDS && seed % 13 != 0))
+    if (seed_has_backup(seed) || seed >= CLUSTER_MOUNT_SEEDS ||
+        (seed >= CLUSTER_GROUP_SEEDS && seed % 13 != 0))
         return DISASTER_NONE;
     return seed < CLUSTER_DISASTER_SEEDS ? DISASTER_NONE : kinds[seed % 5];
 }
@@ -408,7 +427,7 @@ static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verb
     (void)fflush(stdout);
     cluster_prepare(cluster, seed, nodes, verbose);
     nodes_start(cluster);
-    if (cluster_has_groups(cluster)) /* Their clients do more in a step. */
+    if (!cluster_has_classic_clients(cluster)) /* The others do more in a step. */
         steps = steps * 2 / 3;
     for (cluster->step = 0; cluster->step < steps; cluster->step++)
         step(cluster);
@@ -471,6 +490,8 @@ int main(int count, char **words)
             return 1;
         }
     }
+    if (reach && seed >= CLUSTER_MOUNT_SEEDS)
+        return !cluster_mounts_reached_all();
     return reach &&
            !(seed_has_backup(seed) ? cluster_backups_reached_all() : cluster_groups_reached_all());
 }

@@ -36,8 +36,11 @@ enum {
     CLUSTER_FIXED_ID_SEEDS = 90000, /* Up to the next: a node keeps its id when its disk is lost. */
     CLUSTER_DISASTER_SEEDS = 100000,
     CLUSTER_BACKUP_SEEDS = 5000000, /* Up to the next: the cluster has a backup (backups.h). */
-    CLUSTER_GROUP_SEEDS = 10000000, /* From here on the clients are those of groups.h. */
+    CLUSTER_GROUP_SEEDS = 10000000, /* Up to the next: the clients are those of groups.h. */
+    CLUSTER_MOUNT_SEEDS = 30000000, /* From here on the clients are in the nodes (mounts.h). */
 };
+
+#define CLUSTER_MOUNTS_TOPIC "files"
 
 struct backups;
 struct client_call;
@@ -54,6 +57,7 @@ struct client_steward;
 struct client_copies;
 struct client_identities;
 struct cluster_facts;
+struct mounts;
 struct record;
 
 enum cluster_node_state { NODE_DOWN, NODE_FINDING, NODE_JOINING, NODE_STARTING, NODE_SERVING };
@@ -70,13 +74,13 @@ struct cluster_node {
     struct simulated_bucket *bucket; /* NULL: there is no backup. */
     enum cluster_node_state state;
     bool dead, disk_is_full;
-    int32_t fixed_id;            /* The configured node.id; -1: none. */
-    bool removed;                /* The cluster does not know it any more: it stays down. */
-    bool disk_failed;            /* It may have been: partitions may be offline. */
-    bool spared;                 /* It did, and is left as it is at the end. */
-    bool sync_armed;             /* A sync of its disk is about to fail. */
-    bool fresh;                  /* Its disk holds no partition. */
-    bool has_handed_over;        /* In a clean stop. */
+    int32_t fixed_id; /* The configured node.id; -1: none. */
+    bool removed;     /* The cluster does not know it any more: it stays down. */
+    bool disk_failed; /* It may have been: partitions may be offline. */
+    bool spared;      /* It did, and is left as it is at the end. */
+    bool sync_armed;  /* A sync of its disk is about to fail. */
+    bool fresh;       /* Its disk holds no partition. */
+    bool has_handed_over, has_closed_engine; /* In a clean stop. */
     bool given_up;               /* It has learnt that the cluster was recovered without it. */
     struct sightings *sightings; /* NULL but in seeds that lose a majority. */
     uint8_t lineage_bytes[LINEAGE_BYTES_MAX];
@@ -200,7 +204,8 @@ struct cluster {
     struct client_admin *admin;
     struct client_committer *committers;
     struct client_group *group;
-    struct client_groups *groups; /* NULL below CLUSTER_GROUP_SEEDS. */
+    struct client_groups *groups; /* NULL in seeds without groups. */
+    struct mounts *mounts;        /* NULL below CLUSTER_MOUNT_SEEDS. */
     struct client_steward *steward;
     struct client_copies *copies; /* NULL in most seeds. */
     struct cluster_facts *facts;
@@ -230,7 +235,18 @@ static inline bool cluster_has_fixed_ids(const struct cluster *cluster)
 
 static inline bool cluster_has_groups(const struct cluster *cluster)
 {
-    return cluster->seed >= CLUSTER_GROUP_SEEDS;
+    return cluster->seed >= CLUSTER_GROUP_SEEDS && cluster->seed < CLUSTER_MOUNT_SEEDS;
+}
+
+static inline bool cluster_has_mounts(const struct cluster *cluster)
+{
+    return cluster->seed >= CLUSTER_MOUNT_SEEDS;
+}
+
+/* Groups and mounts take the place of committers, classic members and copiers. */
+static inline bool cluster_has_classic_clients(const struct cluster *cluster)
+{
+    return cluster->seed < CLUSTER_GROUP_SEEDS;
 }
 
 static inline bool seed_has_backup(uint64_t seed)
@@ -245,6 +261,8 @@ void cluster_disturb(struct cluster *cluster);
 /* Lets the clients finish until `ended`, or fails with the text. */
 void cluster_settle(struct cluster *cluster, bool (*ended)(struct cluster *cluster),
                     const char *otherwise);
+/* Prints how often the seeds so far have met each situation. False: one was never met. */
+bool cluster_reached_all(const uint64_t *met, const char *const *texts, int count);
 /* Every node dies. */
 void cluster_lose(struct cluster *cluster);
 /* After that: empty nodes found another cluster. It has the same clock, faults and bucket. */
@@ -271,7 +289,6 @@ int64_t cluster_local_start(const struct cluster_node *node, const struct uuid *
 /* These two end a run. */
 void cluster_backups_finish(struct cluster *cluster);
 void cluster_backups_restore(struct cluster *cluster);
-/* As cluster_groups_reached_all. */
 bool cluster_backups_reached_all(void);
 
 /* ---- cluster_old_disk.c ---- */
@@ -439,8 +456,24 @@ void cluster_groups_limit_reported(struct cluster_node *node, const char *topic,
                                    const char *detail);
 /* The work that is left after the faults have ended. NULL: nothing, and the clients stop. */
 const char *cluster_groups_unfinished(struct cluster *cluster);
-/* Prints how often the seeds so far have met each situation. False: one was never met. */
 bool cluster_groups_reached_all(void);
+
+/* ---- mounts.c: the client inside the nodes ---- */
+
+void cluster_mounts_init(struct cluster *cluster);
+void cluster_mounts_done(struct cluster *cluster);
+void cluster_mounts_act(struct cluster *cluster, bool finish);
+/* As cluster_groups_unfinished. */
+const char *cluster_mounts_unfinished(struct cluster *cluster);
+bool cluster_mounts_reached_all(void);
+/* After each event of the node. */
+void cluster_mount_stepped(struct cluster_node *node);
+/* A clean stop takes these three steps. They accept a node without a mount. */
+void cluster_mount_close(struct cluster_node *node);
+bool cluster_mount_is_closed(const struct cluster_node *node);
+void cluster_mount_free(struct cluster_node *node);
+/* The node's process has ended. */
+void cluster_mount_forget(const struct cluster_node *node);
 
 /* ---- cluster_copies.c: transactional copiers and the readers of what they write ---- */
 

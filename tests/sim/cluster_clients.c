@@ -171,7 +171,7 @@ static void produce_ended(struct client_call *call)
     struct client_producer *producer = container_of(call, struct client_producer, call);
     struct cluster *cluster = call->cluster;
     producer->next_ms = client_soon(cluster);
-    if (cluster_has_groups(cluster))
+    if (!cluster_has_classic_clients(cluster))
         producer->next_ms += random_between(&cluster->random, 0, GROUPS_PAUSE_MS_MAX);
     if (call->call.error != ERROR_NONE)
         return; /* Sent again, the same. */
@@ -429,6 +429,7 @@ void cluster_clients_init(struct cluster *cluster)
     cluster_steward_init(cluster);
     cluster_copies_init(cluster);
     cluster_groups_init(cluster);
+    cluster_mounts_init(cluster);
     for (int32_t i = 0; i < CLUSTER_PARTITIONS; i++) {
         cluster->readers[i].call.cluster = cluster;
         cluster->readers[i].partition = i;
@@ -448,6 +449,7 @@ void cluster_clients_done(struct cluster *cluster)
     cluster_steward_done(cluster);
     cluster_copies_done(cluster);
     cluster_groups_done(cluster);
+    cluster_mounts_done(cluster);
 }
 
 void cluster_clients_act(struct cluster *cluster, bool finish)
@@ -456,15 +458,16 @@ void cluster_clients_act(struct cluster *cluster, bool finish)
     admin_act(cluster->admin);
     for (int i = 0; i < CLUSTER_PRODUCERS; i++)
         producer_act(&cluster->producers[i], finish);
-    /* The groups take the place of the other clients, and `t` is read only at the end. */
-    bool has_groups = cluster_has_groups(cluster);
+    /* With groups or mounts `t` is read only at the end. */
+    bool is_classic = cluster_has_classic_clients(cluster);
     for (int i = 0; i < CLUSTER_PARTITIONS; i++)
-        if (!has_groups || cluster->readers[i].whole)
+        if (is_classic || cluster->readers[i].whole)
             reader_act(&cluster->readers[i]);
     cluster_groups_act(cluster, finish);
-    if (!has_groups)
+    cluster_mounts_act(cluster, finish);
+    if (is_classic)
         cluster_committers_act(cluster, finish);
-    if (!has_groups && !cluster->majority.gave_up_state) {
+    if (is_classic && !cluster->majority.gave_up_state) {
         cluster_members_act(cluster, finish);
         cluster_copies_act(cluster, finish);
     }

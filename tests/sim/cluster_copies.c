@@ -189,7 +189,7 @@ void cluster_copies_init(struct cluster *cluster)
     /* They do not cope with a topic in the trash. */
     bool has_copiers =
         seed_has_backup(cluster->seed) ? cluster->seed % 8 != 6 : cluster->seed % 4 == 1;
-    if (!has_copiers || cluster_has_groups(cluster))
+    if (!has_copiers || !cluster_has_classic_clients(cluster))
         return;
     struct client_copies *copies = cluster->copies = simulation_allocate(sizeof *copies);
     copies->maker.cluster = cluster;

@@ -105,7 +105,7 @@ void cluster_faults_look(struct cluster *cluster)
     }
 }
 
-/* With groups or a backup a node may also stop cleanly, while their requests wait in it. */
+/* With groups, mounts or a backup a node may also stop cleanly, while their requests wait in it. */
 static void end_process(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;

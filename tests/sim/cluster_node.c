@@ -84,6 +84,14 @@ static const char *const group_rows[][2] = {
     {"transaction.state.log.num.partitions", "1"},
 };
 
+/* The transactions and locks of a dead mount end within a run. */
+static const char *const mount_rows[][2] = {
+    {"group.share.record.lock.duration.ms", "3000"},
+    {"group.share.max.delivery.count.limit", "25"},
+    {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"},
+    {"transaction.max.timeout.ms", "6000"},
+};
+
 static void config_make(struct cluster_node *node)
 {
     const char *const rows[][2] = {
@@ -109,8 +117,10 @@ static void config_make(struct cluster_node *node)
     enum error error = config_set_new(&node->config);
     ASSERT(error == ERROR_NONE);
     config_put(node, rows, sizeof rows / sizeof *rows);
-    if (cluster_has_groups(node->cluster))
+    if (!cluster_has_classic_clients(node->cluster))
         config_put(node, group_rows, sizeof group_rows / sizeof *group_rows);
+    if (cluster_has_mounts(node->cluster))
+        config_put(node, mount_rows, sizeof mount_rows / sizeof *mount_rows);
     if (node->bucket != NULL)
         cluster_backups_configure(node);
 }
@@ -403,6 +413,7 @@ static void caller_make(struct cluster_node *node)
                                              .network = cluster->network,
                                              .executor = executor_of(node),
                                              .node = node->number,
+                                             .keeps_alive = cluster_has_mounts(cluster),
                                              .next_connection = &cluster->connections};
     simulated_caller_init(&node->caller);
 }
@@ -451,6 +462,7 @@ void cluster_node_crash(struct cluster_node *node, bool power_cut)
     ASSERT(node->state != NODE_DOWN);
     cluster_say(cluster, "node %u %s", node->number, power_cut ? "power cut" : "killed");
     cluster_steward_crashed(node);
+    cluster_mount_forget(node);
     uint32_t before = process_memory_select(node->number + 1);
     simulated_executor_drop_all(node->events);
     if (node->bucket != NULL)
@@ -484,7 +496,7 @@ static void handed_over(void *context, enum error error)
 
 static void engine_closed(void *context)
 {
-    (void)context; /* Its memory goes with the process. */
+    ((struct cluster_node *)context)->has_closed_engine = true;
 }
 
 static bool has_handed_over(struct cluster_node *node)
@@ -494,12 +506,14 @@ static bool has_handed_over(struct cluster_node *node)
 
 static bool is_quiet(struct cluster_node *node)
 {
-    return list_empty(&node->served.requests) && core_quiet(&node->core);
+    return list_empty(&node->served.requests) && core_quiet(&node->core) &&
+           cluster_mount_is_closed(node);
 }
 
 static bool is_idle(struct cluster_node *node)
 {
-    return core_idle(&node->core);
+    return core_idle(&node->core) &&
+           (node->has_closed_engine || !cluster_has_mounts(node->cluster));
 }
 
 /* False: the node has died meanwhile. */
@@ -515,9 +529,24 @@ static bool run_until(struct cluster_node *node, bool (*holds)(struct cluster_no
     return cluster_node_is_up(node);
 }
 
+/* The process ends here in any case, so this shows only whether something has leaked. */
+static void memory_check(struct cluster_node *node)
+{
+    log_directory_close(node->directory);
+    engine_free(node->engine);
+    catalog_unwatch(node->catalog, &node->watcher);
+    catalog_free(node->catalog);
+    config_set_free(node->config);
+    simulated_executor_run_until_idle(node->events);
+    if (process_memory_blocks() != 0)
+        cluster_fail(node->cluster, "node %u has stopped, and %zu blocks of memory are left",
+                     node->number, process_memory_blocks());
+}
+
 static void stop_steps(struct cluster_node *node)
 {
     struct core *core = &node->core;
+    cluster_mount_close(node);
     if (core_hand_over(core, HAND_OVER_MS, handed_over, &node->has_handed_over) &&
         !run_until(node, has_handed_over))
         return;
@@ -538,8 +567,12 @@ static void stop_steps(struct cluster_node *node)
         return;
     simulated_storage_guard(node->disk, false);
     core_stop(core);
-    if (run_until(node, is_idle))
-        (void)core_close(core, true); /* After an error the next start recovers. */
+    if (!run_until(node, is_idle))
+        return;
+    cluster_mount_free(node);
+    (void)core_close(core, true); /* After an error the next start recovers. */
+    if (cluster_has_mounts(node->cluster))
+        memory_check(node);
 }
 
 void cluster_node_stop(struct cluster_node *node)

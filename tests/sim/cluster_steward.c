@@ -488,7 +488,10 @@ static void reassign(struct client_steward *steward, struct cluster_node *author
     body->timeout_ms = 5000;
     body->topics = client_call_take(call, sizeof *body->topics);
     body->topics_count = 1;
-    body->topics->name = slice_of(topic_name);
+    const char *name = cluster_has_mounts(cluster) && random_chance(&cluster->random, 2, 3)
+                           ? CLUSTER_MOUNTS_TOPIC
+                           : topic_name;
+    body->topics->name = slice_of(name);
     body->topics->partitions = client_call_take(call, sizeof *body->topics->partitions);
     body->topics->partitions_count = 1;
     body->topics->partitions->partition_index =
@@ -501,7 +504,8 @@ static void reassign(struct client_steward *steward, struct cluster_node *author
         body->topics->partitions->replicas = replicas;
         body->topics->partitions->replicas_count = count;
     }
-    cluster_say(cluster, "steward: t-%d %s %d,%d...", body->topics->partitions->partition_index,
+    cluster_say(cluster, "steward: %s-%d %s %d,%d...", name,
+                body->topics->partitions->partition_index,
                 cancel ? "stays where it was, not" : "goes to", nodes.ids[0], nodes.ids[1]);
     client_call_start(call, call_ended);
 }

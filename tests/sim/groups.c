@@ -6,8 +6,6 @@
 #include "sim/simulated_file.h"
 #include "wire/api_find_coordinator.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 enum { FIND_VERSION = 3 };
@@ -29,12 +27,7 @@ bool cluster_groups_reached_all(void)
 #define X(name, text) text,
     static const char *const texts[] = {GROUPS_SITUATIONS(X)};
 #undef X
-    bool all = true;
-    for (int i = 0; i < GROUPS_SITUATION_COUNT; i++) {
-        printf("%s%8" PRIu64 " times %s\n", met[i] == 0 ? "BROKEN " : "", met[i], texts[i]);
-        all = all && met[i] > 0;
-    }
-    return all;
+    return cluster_reached_all(met, texts, GROUPS_SITUATION_COUNT);
 }
 
 /* ---- time and chance ---- */

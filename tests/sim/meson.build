@@ -84,6 +84,11 @@ simulate_cluster = executable('simulate_cluster', [
     'groups_records.c',
     'groups_shifter.c',
     'groups_writer.c',
+    'mounts.c',
+    'mounts_ledger.c',
+    'mounts_queue.c',
+    'mounts_reads.c',
+    'mounts_writes.c',
     'simulated_caller.c',
 ], dependencies: [node_dep, page_dep, recovery_dep])
 test('cluster_seeds_1', simulate_cluster, args: ['--seed', '1', '--count', '100'], suite: 'sim', timeout: 300)

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SIZE_BYTES = 4 };
+enum { SIZE_BYTES = 4, KEEPALIVE_MS = 11000 };
 
 /* A frame on its way, of the simulation's memory. */
 struct frame_parcel {
@@ -37,8 +37,10 @@ struct pending {
     struct list link;
     struct simulated_caller *caller;
     struct call *call;
-    struct timer timer;
+    struct timer timer, keepalive;
     uint32_t to;
+    uint64_t incarnation; /* Of `to`. */
+    bool is_lost;
     uint64_t connection;
     int32_t correlation;
 };
@@ -94,6 +96,7 @@ static void pending_end(struct pending *pending, enum error error)
     struct simulated_caller *caller = pending->caller;
     struct call *call = pending->call;
     executor_timer_stop(caller->executor, &pending->timer);
+    executor_timer_stop(caller->executor, &pending->keepalive);
     list_remove(&pending->link);
     call->implementation = NULL;
     memory_free(pending);
@@ -143,6 +146,26 @@ static void timed_out(struct timer *timer)
     uint64_t connection = pending->connection;
     pending_end(pending, ERROR_REQUEST_TIMED_OUT);
     connection_break(caller, connection);
+}
+
+static void keepalive_due(struct timer *timer)
+{
+    struct pending *pending = container_of(timer, struct pending, keepalive);
+    struct simulated_caller *caller = pending->caller;
+    if (pending->is_lost ||
+        pending->incarnation != simulated_network_incarnation(caller->network, pending->to))
+        connection_break(caller, pending->connection);
+    else
+        executor_timer_start(caller->executor, timer, KEEPALIVE_MS);
+}
+
+static void connection_lose_frame(struct simulated_caller *caller, uint64_t connection)
+{
+    list_for_each(link, &caller->pending)
+    {
+        struct pending *pending = container_of(link, struct pending, link);
+        pending->is_lost = pending->is_lost || pending->connection == connection;
+    }
 }
 
 static enum error answer_decode(struct call *call, const struct frame_parcel *frame)
@@ -375,6 +398,8 @@ static void frame_drop(struct parcel *parcel)
     bool cut = parcel->network != NULL &&
                simulated_network_is_cut(parcel->network, parcel->from, parcel->to);
     struct simulated_caller *caller = frame->world->caller_of(frame->world, client);
+    if (caller != NULL && cut)
+        connection_lose_frame(caller, frame->connection);
     if (caller != NULL && !cut) {
         uint32_t before = process_memory_select(client + 1);
         connection_break(caller, frame->connection);
@@ -433,6 +458,10 @@ static void call_begins(struct caller *base, struct call *call)
     call->implementation = pending;
     list_push(&caller->pending, &pending->link);
     executor_timer_start(caller->executor, &pending->timer, call->timeout_ms);
+    pending->incarnation = simulated_network_incarnation(caller->network, to);
+    pending->keepalive.fire = keepalive_due;
+    if (caller->keeps_alive)
+        executor_timer_start(caller->executor, &pending->keepalive, KEEPALIVE_MS);
     struct frame_parcel *frame = simulation_allocate(sizeof *frame);
     frame->world = caller->world;
     frame->connection = *connection;

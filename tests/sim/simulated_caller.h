@@ -53,6 +53,9 @@ struct simulated_caller {
     struct executor *executor;
     uint32_t node;
     bool is_client; /* Not a node: its requests are a client's. */
+    /* As replicate/peer/dial.c: a call ends after some seconds if a cut has swallowed one of its
+     * frames, or the other process is gone. Otherwise it waits for its timeout. */
+    bool keeps_alive;
     struct list pending;
     uint64_t connections[NETWORK_NODES_MAX][CALLER_CHANNELS];
     uint64_t *next_connection; /* The world's: no number is used twice. */
@@ -64,7 +67,7 @@ void simulated_served_init(struct simulated_served *served);
 /* Ends what clients and nodes wait for, as a listener that closes does. */
 void simulated_served_cancel(struct simulated_served *served);
 
-/* The fields up to is_client are filled in. */
+/* The fields up to keeps_alive are filled in. */
 void simulated_caller_init(struct simulated_caller *caller);
 
 /* Closes a connection: its calls end with NETWORK. */

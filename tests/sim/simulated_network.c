@@ -129,6 +129,11 @@ void simulated_network_up(struct simulated_network *network, uint32_t node, bool
     network->paused[node] = false;
 }
 
+uint64_t simulated_network_incarnation(const struct simulated_network *network, uint32_t node)
+{
+    return network->incarnations[node];
+}
+
 void simulated_network_pause(struct simulated_network *network, uint32_t node, bool paused)
 {
     network->paused[node] = paused;

@@ -52,6 +52,8 @@ void simulated_network_send(struct simulated_network *network, struct parcel *pa
 
 /* A node that comes up receives only what was sent to it since. */
 void simulated_network_up(struct simulated_network *network, uint32_t node, bool up);
+/* Changes whenever the node comes up or goes down. */
+uint64_t simulated_network_incarnation(const struct simulated_network *network, uint32_t node);
 
 void simulated_network_pause(struct simulated_network *network, uint32_t node, bool paused);
 bool simulated_network_is_paused(const struct simulated_network *network, uint32_t node);
