@@ -24,7 +24,8 @@ echo '"int"' > "$one/.schemas/early/new"
 pin_leaders _schemas
 far=$(($(leader_of _schemas 0) % 3 + 1)) # The leader reads its own log.
 for group in set removed copied reopened; do
-    mkdir "$one/.groups/$group" && echo 0 > "$one/.groups/$group/orders/0" || fail "group $group is made"
+    mkdir "$one/.groups/$group"
+    echo 0 > "$one/.groups/$group/orders/0" || fail "group $group is made"
 done
 
 # These two have found their files before the cut. cat calls fstat(2), and an open(2) for both ways reads the offset.

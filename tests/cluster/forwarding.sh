@@ -21,7 +21,9 @@ writer() {
 }
 
 has_written() {
-    [ "$(cat "$TEST_DIR/$1.done" 2> /dev/null || echo 0)" -ge "$2" ]
+    local count
+    count=$(cat "$TEST_DIR/$1.done" 2> /dev/null)
+    [ "${count:-0}" -ge "$2" ]
 }
 
 all_in_sync() {

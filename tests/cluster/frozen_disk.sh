@@ -54,7 +54,8 @@ clients_build
 cluster_open 3
 trap 'thaw; cluster_clean_up; clean_up' EXIT
 disks_make 256M
-cluster_start
+# Tests replica.lag.time.max.ms: a write that has not ended after it makes the node report its disk and give its partitions away.
+cluster_start replica.lag.time.max.ms=3000
 plain_kind=unordered # journal.h
 clients_begin
 clients_work 300 'at first'
