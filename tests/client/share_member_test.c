@@ -303,7 +303,7 @@ static void the_deletion_of_the_topic_ends_it(void **state)
 static void every_allocation_may_fail(void **state)
 {
     struct share_rig *rig = *state;
-    for (long countdown = 1, fired = 1; fired; countdown++) {
+    for (long countdown = 0, fired = 1; fired; countdown++) {
         struct owner owner;
         fixture_append(rig->f, "orders", 0, 2, -1);
         memory_fault_arm(countdown);
@@ -313,7 +313,7 @@ static void every_allocation_may_fail(void **state)
         for (int64_t ms = 0; owner.count < 2 && ms < INT64_C(2) * LOCK_MS; ms += SOON_MS)
             rig_run_for(rig, SOON_MS);
         assert_int_equal(owner.count, 2);
-        assert_int_equal(owner.held[0]->offset + owner.held[1]->offset, 4 * countdown - 3);
+        assert_int_equal(owner.held[0]->offset + owner.held[1]->offset, 4 * countdown + 1);
         settle(&owner, 0, CLIENT_ACCEPT);
         settle(&owner, 1, CLIENT_ACCEPT);
         rig_run_for(rig, INT64_C(2) * SOON_MS);

@@ -544,7 +544,7 @@ static bool read_survives(struct script *s, long countdown)
     memory_fault_arm(countdown);
     enum error error = cluster_fixture_run(s->f, &s->request);
     bool has_fired = memory_fault_fired();
-    memory_fault_arm(0);
+    memory_fault_arm(-1);
     const struct text_read_response *response = s->request.response;
     bool has_failed = error != ERROR_NONE || response->error_code != 0;
     assert_true(has_fired || !has_failed);
@@ -561,7 +561,7 @@ static bool stat_survives(struct script *s, long countdown)
     memory_fault_arm(countdown);
     enum error error = cluster_fixture_run(s->f, &s->request);
     bool has_fired = memory_fault_fired();
-    memory_fault_arm(0);
+    memory_fault_arm(-1);
     const struct text_stat_response *response = s->request.response;
     bool has_failed = error != ERROR_NONE || response->topics->partitions->error_code != 0;
     assert_true(has_failed ? has_fired : response->topics->partitions->places->offset == 11);
@@ -573,9 +573,9 @@ static void refused_memory_is_an_error(void **state)
     struct script *s = script_new(*state, KAFKA_NEWEST);
     transactions_add(s);
     old_message_take(s, 1);
-    for (long countdown = 1; read_survives(s, countdown); countdown++)
+    for (long countdown = 0; read_survives(s, countdown); countdown++)
         continue;
-    for (long countdown = 1; stat_survives(s, countdown); countdown++)
+    for (long countdown = 0; stat_survives(s, countdown); countdown++)
         continue;
     script_free(s);
 }

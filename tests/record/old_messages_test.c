@@ -143,15 +143,17 @@ static void a_refused_allocation_is_reported(void **state)
     struct text set = {0};
     wrapper_add(&set, 0, CODEC_LZ4, 11, 10, 11);
     bool has_fired = true;
-    for (long countdown = 1; has_fired; countdown++) {
+    long countdown = 0;
+    for (; has_fired; countdown++) {
         struct text out = {0};
         memory_fault_arm(countdown);
         enum error error = convert(bytes_of(&set), SIZE_MAX, &out);
         has_fired = memory_fault_fired();
-        memory_fault_arm(0);
+        memory_fault_arm(-1);
         assert_int_equal(error, has_fired ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
         text_done(&out);
     }
+    assert_true(countdown > 1); /* At least one allocation was refused. */
     text_done(&set);
 }
 
