@@ -4,6 +4,8 @@
 . "$(dirname "$0")/../harness.sh"
 needs python3 kcat
 
+export PYTHONPATH=$source_root/tests/mount PYTHONDONTWRITEBYTECODE=1
+
 start_node
 cd "$MOUNT" || exit 1
 mkdir orders empty
@@ -11,6 +13,7 @@ append_line orders/0 first
 
 python3 - "$BOOTSTRAP" << 'PYTHON'
 import os, subprocess, sys, time
+from sendfile import check_next
 
 def sendfile(file, position):
     """All there is from there on, as a program copies it."""
@@ -36,7 +39,7 @@ def splice(path):
 def same(words, expected, got):
     print("ok -" if got == expected else "not ok -", words)
     if got != expected:
-        print("  expected:", expected[-80:], "\n  got:     ", got[-80:])
+        sys.exit("  expected: %s\n  got:      %s" % (repr(expected)[-80:], repr(got)[-80:]))
 
 for path in ".health", ".help", ".cluster/topics", "orders/.info", "orders/.config/retention.ms", "orders/.config/partitions":
     file = os.open(path, os.O_RDONLY)
@@ -47,12 +50,12 @@ for path in ".health", ".help", ".cluster/topics", "orders/.info", "orders/.conf
 
 def catches_up(words, file, position):
     """What read gives at once, sendfile gives a moment later at most."""
-    expected = os.pread(file, 1 << 20, position)
-    deadline = time.monotonic() + 5
-    while (got := sendfile(file, position)) != expected and time.monotonic() < deadline:
-        assert expected.startswith(got), (words, got[-80:], expected[-80:])
-    same(words, expected, got)
-    return position + len(got)
+    end = position + len(os.pread(file, 1 << 20, position))
+    deadline = time.monotonic() + 5 * int(os.environ.get("PATIENCE", "1"))
+    while (position := check_next(file, position)) < end and time.monotonic() < deadline:
+        pass
+    same(words, end, position)
+    return position
 
 for topic in "orders", "empty":
     file = os.open(topic + "/0", os.O_RDONLY)
@@ -68,20 +71,14 @@ PYTHON
 check_equal 'the program ended' 0 $?
 
 # A reader that looks at the end again and again, beside a writer that does not wait.
-python3 - << 'PYTHON' &
+python3 - "$TEST_DIR/size" << 'PYTHON' &
 import os, sys, time
+from sendfile import check_next
 file = os.open("orders/0", os.O_RDONLY)
-reader, writer = os.pipe()
-position, out, deadline = 0, b"", time.monotonic() + 60
-while not out.endswith(b"\nlast\n") and time.monotonic() < deadline:
-    count = os.sendfile(writer, file, position, 65536)
-    position += count
-    if count > 0:
-        out = (out + os.read(reader, count)) if len(out) < 1 << 22 else out
-whole = os.pread(file, 1 << 23, 0)
-wrong = [at for at, (got, stored) in enumerate(zip(out, whole)) if got != stored]
-if out != whole:
-    sys.exit("it saw %d of %d bytes, and these wrong: %r" % (len(out), len(whole), [(at, out[at]) for at in wrong[:60]]))
+position, deadline = 0, time.monotonic() + 60 * int(os.environ.get("PATIENCE", "1"))
+while not os.path.islink(sys.argv[1]) or position < int(os.readlink(sys.argv[1])):
+    assert time.monotonic() < deadline, "it saw only %d bytes" % position
+    position = check_next(file, position)
 PYTHON
 follower=$!
 for line in {1..300}; do echo "beside a follower: $line"; done | while read -r line; do echo "$line" >> orders/0; done
@@ -89,6 +86,7 @@ for line in {1..300}; do echo "beside a follower: $line"; done | while read -r l
 seq -f 'beside stat: %g' 300 | kcat -P -b "$BOOTSTRAP" -t orders -p 0 -X batch.num.messages=1 -X max.in.flight=1 &
 while kill -0 $! 2> /dev/null; do test -s orders/0; done
 append_line orders/0 last
+ln -s "$(stat -c %s orders/0)" "$TEST_DIR/size" # Tells the follower where to stop, in one step.
 check 'a follower by sendfile sees every byte once' wait $follower
 if command -v busybox > /dev/null; then
     check_equal 'busybox cat' ok "$(busybox cat .health)"
