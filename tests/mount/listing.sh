@@ -51,22 +51,26 @@ check_equal 'numbers and attributes of names are those of the files' 0 $?
 check_equal 'find sees every size' 7 "$(find "$MOUNT" -path '*/topic*/0' -size +0 -printf '%s\n')"
 
 (cd "$MOUNT" && seq -f 'topic%03g' 301 1000 | xargs mkdir)
-# On a busy machine find and the node wait for a processor at each request. That time does not count.
+# The processor time of find and the node does not depend on other programs. The time on the clock does, so there
+# the waits for a processor do not count: that bound catches a node that sleeps.
 walk_is_quick() {
-    python3 - "$NODE_PID" $((2 * ${PATIENCE:-1})) "$MOUNT"/topic* << 'PYTHON'
+    python3 - "$NODE_PID" "${PATIENCE:-1}" "$MOUNT"/topic* << 'PYTHON'
 import os, pathlib, subprocess, sys, time
-node, limit, *topics = sys.argv[1:]
-def queued(pid):
-    return sum(int(path.read_text().split()[1]) for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")) / 1e9
-before, begun = queued(node), time.monotonic()
+node, patience, *topics = sys.argv[1:]
+def seconds(pid):
+    """On a processor, and in the queue for one."""
+    rows = [path.read_text().split() for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")]
+    return [sum(int(row[column]) for row in rows) / 1e9 for column in (0, 1)]
+before, begun = seconds(node), time.monotonic()
 find = subprocess.Popen(["find", *topics, "-name", "retention.ms"], stdout=subprocess.PIPE)
 found = len(find.stdout.readlines())
 os.waitid(os.P_PID, find.pid, os.WEXITED | os.WNOWAIT)
-took, waited = time.monotonic() - begun, queued(node) - before + queued(find.pid)
-print(f"  the walk took {took:.2f} s, with {waited:.2f} s of waits for a processor")
-sys.exit(found != 1000 or took - waited >= int(limit))
+took = time.monotonic() - begun
+ran, waited = (after - first + own for first, after, own in zip(before, seconds(node), seconds(find.pid)))
+print(f"  the walk took {took:.2f} s, with {ran:.2f} s on a processor and {waited:.2f} s of waits for one")
+sys.exit(found != 1000 or ran >= 2 or took - waited >= 2 * int(patience))
 PYTHON
 }
-check 'find walks 1,000 topics and their settings within 2 s' wait_for 20 walk_is_quick
+check 'find walks 1,000 topics and their settings within 2 s' walk_is_quick
 stop_node
 finish

@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../harness.sh"
 needs kcat
 
-start_node
+start_node ssl.keystore.password=sesame
 cd "$MOUNT" || exit 1
 check_equal 'an empty node lists nothing' '' "$(ls)"
 check 'mkdir makes a topic' mkdir orders
@@ -83,7 +83,7 @@ check 'there is help' grep -q mkdir .help
 check 'the node is listed' sh -c 'ls .brokers | grep -q .'
 check_equal 'and online' online "$(cat .brokers/*/state)"
 check 'the cluster has an id' grep -q . .cluster/id
-check_not 'the configuration shows no secret' grep -i 'password=[^[]' .config
+check_equal 'the configuration shows no secret' 'ssl.keystore.password=[hidden]' "$(grep -i 'password=.' .config)"
 
 number=$(stat -c %i orders)
 check 'rmdir deletes a topic' rmdir orders
