@@ -79,7 +79,7 @@ signals_between_nodes() {
     kill -INT "${callers[interrupted]}"
     check_equal "$1: SIGINT interrupts a writer" EINTR "$(result interrupted)"
 
-    start_node topicfs.mount.keep.ms=600000
+    start_node
     check_equal "$1: a write goes on after harmless signals" 'done' "$(result alarmed)"
     check_equal "$1: so does mkdir" 'done' "$(result maker)"
     check "$1: the next node hears of a follower's signal" wait_for 10 has_ended later_follower
@@ -91,7 +91,7 @@ signals_between_nodes() {
 # Before Linux 6.9 the requests that a node has read fail when it ends.
 asks_again=no
 ! printf '6.9\n%s\n' "$(uname -r)" | sort -CV || asks_again=yes
-start_node topicfs.mount.keep.ms=600000
+start_node
 signals_between_nodes KILL
 signals_between_nodes USR2
 
@@ -105,7 +105,7 @@ for name in .blob/0 .config/retention.ms; do
     rm "$TEST_DIR/piece.out"
     kill_node
     check "SIGKILL ends a writer of $name" is_ended_by KILL piece
-    start_node topicfs.mount.keep.ms=600000
+    start_node
     check 'which the next node reports' wait_for 10 grep -q "close.pieces/$name.*killed" "$MOUNT/.errors"
 done
 check_equal 'and neither piece is stored' -1 "$(cat "$MOUNT/pieces/0" "$MOUNT/pieces/.config/retention.ms")"

@@ -156,8 +156,8 @@ exec 5<&-
 
 # ---- a lock lasts as long as its reader ----
 use_queue slow < <(seq 300)
-lock_seconds=$((1 + ${PATIENCE:-1})) # A stall of this length makes take skip a record.
-echo "${lock_seconds}000" > "$group/.config/share.record.lock.duration.ms"
+# Tests share.record.lock.duration.ms: the node renews a lock. A stall of this length would make take skip a record.
+echo 4000 > "$group/.config/share.record.lock.duration.ms"
 echo 100 > "$group/.config/share.partition.max.record.locks"
 : > slow.got
 (read -r job && echo "$job" > slow.held && exec tail -f /dev/null) < "$queue/next" &
@@ -167,7 +167,7 @@ cat "$queue/take" >> slow.got &
 reader=$!
 check 'another reader goes on to the end of the window' wait_for 20 has_lines slow.got 99
 check '.errors names the record that holds it up' has_error 'record 0:0 is still held'
-PATIENCE=1 check_not 'which stays locked beyond one duration' wait_for $((lock_seconds + 1)) has_lines slow.got 100
+PATIENCE=1 check_not 'which stays locked beyond one duration' wait_for 5 has_lines slow.got 100
 ended "$holder"
 check 'and is given at once when its reader is killed' wait_for 10 has_lines slow.got 300
 check_equal 'each record once' "$(seq 2 100; echo 1; seq 101 300)" "$(cat slow.got)"

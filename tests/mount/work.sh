@@ -4,7 +4,7 @@
 . "$(dirname "$0")/../harness.sh"
 needs kcat
 
-start_node offsets.topic.num.partitions=3 group.initial.rebalance.delay.ms=3000
+start_node offsets.topic.num.partitions=3
 cd "$MOUNT" || exit 1
 mkdir jobs .groups/w
 seq 9 >> jobs/0

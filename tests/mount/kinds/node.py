@@ -8,6 +8,7 @@ import signal
 import socket
 import struct
 import subprocess
+import sys
 from contextlib import suppress
 
 from .results import Stuck, require
@@ -15,14 +16,12 @@ from .results import Stuck, require
 USER, STRANGER, ONLOOKER = 61002, 61003, 61004
 NEAR, FAR = 1, 2  # The ids of the two nodes.
 
-# No wait ends by a timeout, however slow the machine is.
 SETTINGS = [
-    "topicfs.mount.keep.ms=600000", "topicfs.balance.enable=false", "topicfs.audit=false",
-    "topicfs.http.listener=none", "topicfs.registry.listener=none",
+    "topicfs.audit=false", "topicfs.http.listener=none", "topicfs.registry.listener=none",
     "group.initial.rebalance.delay.ms=0", "default.replication.factor=1", "min.insync.replicas=1",
     "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1",
     "transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=1",
-    "broker.session.timeout.ms=600000",
+    "share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.replication.factor=1",
 ]
 
 
@@ -83,7 +82,7 @@ class Node:
         protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT"
         self.process = self.launch([*self.prefix, self.program], self.directory,
                                    [f"node.id={NEAR}", listeners, protocols],
-                                   ["-o", "allow_other,timeo=300", self.mount])
+                                   ["-o", "allow_other", self.mount])
         self.pid = child_of(self.process) if self.prefix else self.process.pid
         require("the node starts", self.problems)
 
@@ -106,10 +105,18 @@ class Node:
         if number != signal.SIGKILL and process.returncode != 0:
             raise Stuck(f"the node ended with status {process.returncode} after {number.name}")
 
+    def place_internal_topics(self) -> None:
+        """Balancing would move coordinators to the node that the tests stop. It leaves placed replicas alone."""
+        placing = pathlib.Path(__file__).resolve().parents[2] / "cluster/placing.py"
+        for replica in sorted((self.directory / "data").glob("_*-*")):
+            topic, _, index = replica.name.rpartition("-")
+            subprocess.run([sys.executable, placing, f"127.0.0.1:{self.port}", "move", topic, f"{index}={NEAR}"], check=True)
+
     def add_far_node(self) -> None:
         self.end(signal.SIGTERM)
         self.is_cluster = True
         self.start()
+        self.place_internal_topics()
         self.far = self.launch([os.environ["TOPICFS_FAR"]], self.directory / "2",
                                [f"node.id={FAR}", f"listeners=PLAINTEXT://127.0.0.1:{self.far_port}"], ["--no-mount"])
         state = pathlib.Path(f"{self.mount}/.brokers/{FAR}/state")
