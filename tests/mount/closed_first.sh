@@ -26,6 +26,7 @@ values() { tr -cd 'a-z\n' < "$1" | paste -sd ' '; }
 has_lines() { [ "$(wc -l < "$1")" -ge "$2" ]; }
 
 # check_order MOUNT TOPIC VIEW...: the last line of each view is followed by that view, the plain file, a blob and a transaction.
+# shellcheck disable=SC2129 # Each append is to have an open and a close of its own.
 check_order() {
     local topic=$1/$2 name=$2 tx=$1/.tx view count=0
     for view in "${@:3}"; do
