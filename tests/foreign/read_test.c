@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Files that are read from scripted brokers: over a change of the leader epoch, and with damage. */
+/* Files that are read from scripted brokers: over a change of the leader, and with damage. */
 #include "cluster_fixture.h"
 
 #include "client/assignor.h"
@@ -213,7 +213,16 @@ static void world_end(void)
     text_done(&world.log);
 }
 
-/* ---- a new leader epoch ---- */
+static struct fuse_req *read_begin(fuse_ino_t node, struct fuse_file_info *info, size_t position,
+                                   size_t size)
+{
+    struct fuse_req *request = request_new(&world.kernel);
+    info->lock_owner = 1; /* A read for the page cache has none, and gets all or nothing. */
+    world.kernel.ops.read(request, node, size, (off_t)position, info);
+    return request;
+}
+
+/* ---- a new leader ---- */
 
 static struct fuse_req *slow_open_begin(fuse_ino_t node)
 {
@@ -255,6 +264,39 @@ static void look_ups_from_two_epochs_move_no_offset(void **state)
     }
 }
 
+/* An election takes about as long as the wait for names and offsets. */
+static void reads_wait_as_long_as_the_limit_for_records(void **state)
+{
+    static const char *const paths[] = {"orders/0", "orders/.all", "orders/.kv/all@-1h"};
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        fuse_ino_t node;
+        struct fuse_file_info info;
+        size_t size = 0, got;
+        world_begin(state, SOUND, "ab");
+        world.kernel.tree.options.answer_timeout_ms = 10000;
+        assert_int_equal(kernel_path(&world.kernel, paths[i], &node), 0);
+        assert_int_equal(kernel_open(&world.kernel, node, O_RDONLY, &info), 0);
+        do {
+            struct fuse_req *request = read_begin(node, &info, size, TEXT_BYTES);
+            assert_int_equal(request_finish(request), 0);
+            size += got = request->count;
+            request_free(request);
+        } while (got > 0);
+        records_add("c");
+        simulated_executor_run_for(world.f->executor, 2000);
+        world.f->brokers[LEADER - 1].refuses = ERROR_LEADER_NOT_AVAILABLE;
+        struct fuse_req *request = read_begin(node, &info, size, TEXT_BYTES);
+        simulated_executor_run_for(world.f->executor, 15000);
+        world.f->brokers[LEADER - 1].refuses = ERROR_NONE;
+        assert_int_equal(request_finish(request), 0);
+        assert_true(request->count > 0);
+        request_free(request);
+        kernel_release(&world.kernel, node, &info);
+        kernel_forget(&world.kernel, node);
+        world_end();
+    }
+}
+
 /* ---- damage ---- */
 
 static void assert_said(const char *path, const char *reason)
@@ -272,10 +314,8 @@ static void read_to_damage(const char *path, size_t read_bytes)
     int error = 0;
     assert_int_equal(kernel_path(&world.kernel, path, &node), 0);
     assert_int_equal(kernel_open(&world.kernel, node, O_RDONLY, &info), 0);
-    info.lock_owner = 1; /* A read for the page cache has none, and gets all or nothing. */
     for (size_t used = 0; error == 0;) {
-        struct fuse_req *request = request_new(&world.kernel);
-        world.kernel.ops.read(request, node, read_bytes, (off_t)used, &info);
+        struct fuse_req *request = read_begin(node, &info, used, read_bytes);
         error = request_finish(request);
         if (error == 0) {
             assert_in_range(request->count, 1, TEXT_BYTES - used - 1);
@@ -349,6 +389,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLUSTER_TEST(look_ups_from_two_epochs_move_no_offset),
+        CLUSTER_TEST(reads_wait_as_long_as_the_limit_for_records),
         CLUSTER_TEST(damage_that_the_broker_finds_is_named),
         CLUSTER_TEST(damage_that_the_mount_finds_is_named),
         CLUSTER_TEST(answers_without_progress_are_named),
