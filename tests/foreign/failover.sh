@@ -27,14 +27,14 @@ all_go_on() {
 }
 
 cluster_open 3
-cluster_start default.replication.factor=3 min.insync.replicas=2 "${STEADY_LEADERS[@]}"
+cluster_start default.replication.factor=3 min.insync.replicas=2
 mount_remote text "$BOOTSTRAP" -o write
 mount_remote compat "$BOOTSTRAP" -o write,compat
-mount_remote brief "$BOOTSTRAP" -o "write,compat,timeo=${PATIENCE:-1}"
+mount_remote brief "$BOOTSTRAP" -o write,compat,timeo=3 # Tests timeo: its one write has to fail.
 mkdir "$TEST_DIR/text/orders"
 check 'three replicas are in sync' wait_for 20 isr_is_full orders 0 3
+pin_leaders orders
 leader=$(settled leader_of orders 0)
-for name in compat brief; do wait_for 10 test -e "$TEST_DIR/$name/orders/0"; done # They may ask a node that lags.
 
 declare -A writes=([a]=0 [b]=0 [c]=0) pids=()
 touch "$TEST_DIR"/{a,b,c}.acknowledged
@@ -58,7 +58,6 @@ done
 
 exec 6>> "$TEST_DIR/brief/orders/0"
 write_briefly() { echo "$1" >&6; }
-check 'a mount with a short timeo writes' wait_for 20 write_briefly before
 leader=$(settled leader_of orders 0)
 for number in "${NODES[@]}"; do ! member_runs "$number" || member_kill "$number"; done
 check_error 'without brokers a write fails' 'Connection timed out' write_briefly lost

@@ -11,7 +11,7 @@
 needs python3 jq vde_switch wirefilter
 : "${LINK_MS:=5}"
 export SAMPLES_PER_CALL=${SAMPLES_PER_CALL:-1}
-far=9 far_pid='' killed=''
+far=9 far_pid='' killed='' outage_options=()
 
 is_part() {
     [[ " ${PARTS:-$1} " == *" $1 "* ]]
@@ -28,7 +28,7 @@ far_open() {
 # The arguments are further options of the mount.
 far_mount() {
     [ -z "$far_pid" ] || return 0
-    nsenter --net="/run/netns/$cluster_name-$far" -- "$TOPICFS" mount -f -F "$TEST_DIR/client" -o write,rmdir=any,timeo=300 "$@" \
+    nsenter --net="/run/netns/$cluster_name-$far" -- "$TOPICFS" mount -f -F "$TEST_DIR/client" -o write,rmdir=any "$@" \
         "$far_bootstrap" "$MOUNT" >> "$TEST_DIR/$far/node.log" 2>&1 &
     far_pid=$!
     member_pids[$far]=$!
@@ -38,6 +38,13 @@ far_mount() {
 far_stop() {
     member_stop $far
     far_pid=
+}
+
+# The test of all kinds calls it before it kills brokers under running calls.
+far_expect_outage() {
+    [ ${#outage_options[@]} -gt 0 ] || return 0
+    far_stop
+    far_mount "${outage_options[@]}"
 }
 
 # Kills one broker, chosen by the seed.

@@ -28,8 +28,6 @@ listeners=PLAINTEXT://$(address_of "$1"),CONTROLLER://$cluster_net.$1:9093
 controller.listener.names=CONTROLLER
 log.dirs=$TEST_DIR/$1/data
 log.retention.ms=-1
-broker.session.timeout.ms=$((3000 * ${PATIENCE:-1}))
-broker.heartbeat.interval.ms=500
 PROPERTIES
     printf '%s\n' {default,offsets.topic,transaction.state.log,share.coordinator.state.topic}.replication.factor="$BROKERS" \
         {transaction.state.log.min.isr,share.coordinator.state.topic.min.isr,min.insync.replicas}=$((BROKERS > 1 ? 2 : 1)) \
@@ -83,6 +81,8 @@ fi
 
 echo "bootstrap.servers=$far_bootstrap" > "$TEST_DIR/kcat"
 echo "schema.registry.url=http://$cluster_net.8:8081" > "$TEST_DIR/client"
+# Tests timeo: every kind of call outlasts an outage below it. A JVM's start alone may take longer than the default.
+[ "$BROKERS" -gt 1 ] || outage_options=(-o timeo=300)
 far_open
 ! is_part tour || far_tour
 ! is_part kinds || far_kinds "$@"

@@ -37,11 +37,11 @@ is_whole() {
 cluster_settings=("ssl.keystore.location=$TEST_DIR/node.pem"
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS
     topicfs.registry.listener=SASL_SSL://:8081 topicfs.http.listener=none group.initial.rebalance.delay.ms=0
-    {offsets.topic,transaction.state.log,share.coordinator.state.topic}.num.partitions=3 "${STEADY_LEADERS[@]}")
+    {offsets.topic,transaction.state.log,share.coordinator.state.topic}.num.partitions=3)
 for number in "${brokers[@]}"; do broker_launch "$number"; done
 for number in "${brokers[@]}"; do member_await "$number" || finish; done
 owner=$(mount_of 1)
-check 'the owner makes a user' wait_for 10 append_line "$owner/.users/ann/password" secret
+check 'the owner makes a user' append_line "$owner/.users/ann/password" secret
 printf '%s ALLOW ALL * User:ann\n' 'TOPIC LITERAL *' 'GROUP LITERAL *' 'TRANSACTIONAL_ID PREFIXED topicfs-mount' > "$owner/.acls"
 # Subjects that are not named after a topic need these.
 printf 'CLUSTER LITERAL kafka-cluster ALLOW %s * User:ann\n' DESCRIBE ALTER > "$owner/.acls"

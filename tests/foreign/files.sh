@@ -83,6 +83,7 @@ for key in bootstrap.servers metadata.broker.list; do
     check_equal 'and a partition ends, whatever the file says' $'one\n0' "$(timeout 20 cat "$prod/committed/0"; echo $?)"
     wait_for 10 umount "$prod"
 done
+# Tests timeo: the start gives up after it.
 check_error 'a cluster that does not answer is named' 'Connection refused' mount_prod -o timeo=1
 rmdir "$PORT_RESERVATION"
 check 'rw is accepted' "$TOPICFS" mount -o rw "$live" "$prod"

@@ -74,6 +74,7 @@ check_queue() {
     seq 6 | produce "$2" 0
     check_equal "$2: take gives each record once" '1 2 3' \
         "$(for _ in 1 2 3; do within head -n 1 "$files/take"; done | joined_lines)"
+    wait_for 5 state_is "$group" Empty 0 # The member of head leaves after its close.
     exec 7<> "$files/next" 8< "$files/claim"
     read -r job <&7 && echo release >&7
     read -r again <&7
@@ -81,7 +82,7 @@ check_queue() {
     read -r id job <&8
     check_equal "$2: a second reader shares the partition" '0:4 5' "$id $job"
     check "$2: reject and ack" eval "echo reject $id > $files/ack && echo ack >&7"
-    check "$2: both are one member" wait_for 5 state_is "$group" Stable 1 # The member of head leaves after its close.
+    check "$2: both are one member" state_is "$group" Stable 1
     exec 7<&- 8<&-
     check "$2: which leaves at close" wait_for 5 state_is "$group" Empty 0
     check_equal "$2: the end and the lag" '6 1' "$(tail -n 1 "$group/.lag" | cut -f 4,5 | tr '\t' ' ')"

@@ -79,7 +79,7 @@ touch "$compat/jobs/3"
 echo c3 >> "$MOUNT/jobs/3"
 check 'a new partition gets a worker' wait_for 40 has_line c3 "$got.one" "$got.two"
 
-mount_remote short "$BOOTSTRAP" -o "write,timeo=${PATIENCE:-1}"
+mount_remote short "$BOOTSTRAP" -o write,timeo=3 # Tests timeo: its one ack has to fail.
 exec 7<> "$TEST_DIR/short/.groups/afar-offsets/afar-offsets/next"
 read -r _ <&7
 kill_node

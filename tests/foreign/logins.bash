@@ -23,7 +23,7 @@ reserve_addresses() {
 # works WORDS ADDRESS LINE...
 works() {
     printf '%s\n' "${@:3}" > client
-    mount_remote far "$2" -F client -o timeo=$((10 * ${PATIENCE:-1}))
+    mount_remote far "$2" -F client
     check_equal "$1" first "$(cat far/orders/0)"
     unmount_remote far
 }
@@ -32,7 +32,7 @@ works() {
 refused() {
     local said
     printf '%s\n' "${@:4}" > client
-    if said=$("$TOPICFS" mount -F client -o timeo=$((10 * ${PATIENCE:-1})) "$2" far 2>&1); then
+    if said=$("$TOPICFS" mount -F client "$2" far 2>&1); then
         fail "$1 is refused"
         umount far
     elif [[ $said == *"$3"* && $said != *hush* ]]; then

@@ -105,11 +105,12 @@ works "Java's unsecured token" "$users" "${oauth[@]}" \
 works "librdkafka's unsecured token" "$users" "${oauth[@]}" enable.sasl.oauthbearer.unsecure.jwt=true \
     'sasl.oauthbearer.config=principal=ann scope=a,b extension_c=d'
 refused 'a wrong token' "$users" invalid_token "${oauth[@]}" 'sasl.oauthbearer.token.command=echo hush'
-check_error 'a command that hangs is named within timeo' 'token.command did not end in time' "$TOPICFS" mount -o timeo=$((2 + ${PATIENCE:-1})) \
-    "${oauth[@]/#/-X}" -X 'sasl.oauthbearer.token.command=tail -f /dev/null' "$users" far
+mkdir hung
+"$TOPICFS" mount "${oauth[@]/#/-X}" -X 'sasl.oauthbearer.token.command=tail -f /dev/null' "$users" hung 2> hung.said &
+hung=$! # It takes 8 s, so it is checked at the end.
 
 # The broker closes a connection whose token has ended. Records go both ways for the lives of three tokens.
-life=$((2 + ${PATIENCE:-1}))
+life=5
 cat > sign << 'SCRIPT'
 echo >> runs
 for part in '{"alg":"none"}' "{\"sub\":\"ann\",\"iat\":1,\"exp\":$(date -d "$1 seconds" +%s.%3N)}"; do
@@ -130,4 +131,6 @@ check 'a follower gets each record once while tokens end' wait_for 20 cmp -s sen
 kill "$follower"
 wait "$follower"
 unmount_remote far
+check_not 'a command that hangs ends the start' wait "$hung"
+check 'and is named within timeo' grep -q 'token.command did not end in time' hung.said
 finish

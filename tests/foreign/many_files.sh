@@ -26,8 +26,8 @@ done
 
 # A transaction's marker lies at the end of the partition, behind the last record.
 printf '%s\n' '{"topic":"news","partition":0,"payload":"before"}' commit > "$MOUNT/.tx"
-mount_remote any "$BOOTSTRAP" -o "compat,timeo=${PATIENCE:-1}"
-mount_remote far "$BOOTSTRAP" -o "timeo=${PATIENCE:-1}"
+mount_remote any "$BOOTSTRAP" -o compat,timeo=3 # Tests timeo: followers outlast it, and other reads do not.
+mount_remote far "$BOOTSTRAP" -o timeo=3 # Tests timeo: the same with text positions.
 followers=()
 for name in any far; do
     cat "$TEST_DIR/$name/news/.follow/0@start" > "$TEST_DIR/$name.one" &

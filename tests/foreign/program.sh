@@ -70,7 +70,7 @@ for options in write write,compat; do
 done
 
 # ---- the stop ----
-mount_remote far "$BOOTSTRAP" -o "write,timeo=$((3 * ${PATIENCE:-1}))" -X transactional.id=mine
+mount_remote far "$BOOTSTRAP" -o write -X transactional.id=mine
 check_error 'a write without the right' 'Permission denied' append_line "$far/closed/0" x
 check 'is explained' grep -q 'lacks WRITE on the topic closed' <(last_error)
 check_error '.raw is not written' 'not permitted' append_line "$far/orders/.raw/0" x
@@ -112,7 +112,7 @@ check_not 'an orderly end is no death' grep mount_killed "$TEST_DIR/far.log"
 
 # ---- a cluster that is away ----
 stop_node
-mount_remote far "$BOOTSTRAP" -o bg,timeo=1
+mount_remote far "$BOOTSTRAP" -o bg,timeo=1 # Tests timeo: with bg it mounts after that time.
 check '.health names the address' grep -q "^not reached: .*$BOOTSTRAP.*Connection refused" "$far/.health"
 start_node "${settings[@]}"
 check 'with bg the topics appear when it is back' wait_for 20 grep -qs unended "$far/orders/0"
@@ -123,7 +123,7 @@ check_equal 'exit statuses' '1 1 1 2 2' "$({
     status_of -o nothing "$BOOTSTRAP" "$far"
     status_of "$BOOTSTRAP" "$TEST_DIR/missing"
     status_of "SSL://$BOOTSTRAP" "$far"
-    status_of "$BOOTSTRAP" "$far" -o timeo=0
+    status_of "$BOOTSTRAP" "$far" -o timeo=0 # Tests timeo: 0 is refused.
     status_of "$BOOTSTRAP" "$far" "$far"
 } | paste -sd ' ')"
 stop_node

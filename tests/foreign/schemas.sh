@@ -97,6 +97,7 @@ client = server.accept()[0]
 print("asked", flush=True)
 while client.recv(4096): pass' > mock &
 wait_for 10 test -s mock
+# Tests timeo: neither a kill nor an unmount waits for it.
 mount_remote silent "$BOOTSTRAP" -o "timeo=600,registry=http://127.0.0.1:$(cat mock)"
 cat silent/quotes/.decoded/0 &
 reader=$!
@@ -107,7 +108,11 @@ check_equal 'a reader can be killed while the registry is silent' 137 $?
 unmount_remote silent # The request is still under way.
 
 put "$MOUNT/.users/ann/password" secret-of-ann
-mount_remote late "$BOOTSTRAP" -o "timeo=${PATIENCE:-1},registry=http://127.0.0.1:$closed"
+mount_remote patient "$BOOTSTRAP" -o "registry=http://127.0.0.1:$closed"
+cat patient/quotes/.decoded/0 > /dev/null 2>&1 &
+reader=$!
+# Tests timeo: a read and a listing end after it, and a follower outlasts it.
+mount_remote late "$BOOTSTRAP" -o "timeo=3,registry=http://127.0.0.1:$closed"
 cat late/quotes/.follow/.decoded/0@start > followed &
 follower=$!
 ls late/.schemas 2> listed &
@@ -116,7 +121,10 @@ check_error 'a read ends within timeo' 'timed out' cat late/quotes/.decoded/0
 wait "$lister"
 check 'and so does a listing' grep -q 'timed out' listed
 check '.errors names the address' says late "registry at http://127.0.0.1:$closed: cannot connect"
-check_same 'plain files go on' "$MOUNT/quotes/0" late/quotes/0
+check_same 'plain files go on' "$MOUNT/quotes/0" patient/quotes/0
+kill -KILL "$reader" 2> /dev/null
+wait "$reader" 2> /dev/null
+unmount_remote patient
 stop_node
 start_node "topicfs.registry.listener=127.0.0.1:$closed"
 has_followed() { cmp -s followed "$MOUNT/quotes/.decoded/0"; }

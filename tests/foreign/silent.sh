@@ -9,7 +9,8 @@ mounter=
 trap 'kill -CONT "$NODE_PID" 2> /dev/null; kill -KILL "$mounter" 2> /dev/null; clean_up' EXIT
 
 mount_prod() {
-    "$TOPICFS" mount -f -o "timeo=${PATIENCE:-1}" "$@" "$BOOTSTRAP" "$prod" 2> "$log" &
+    # Tests timeo: calls fail after it.
+    "$TOPICFS" mount -f -o timeo=3 "$@" "$BOOTSTRAP" "$prod" 2> "$log" &
     mounter=$!
     wait_for 20 test -e "$prod/orders/0" || { fail "it is mounted: $(cat "$log")"; finish; }
 }
@@ -68,11 +69,12 @@ check 'callers do not wait for each other' in_time all_fail
 check 'the log names the cluster' wait_for 5 grep -q "no metadata from the cluster at $BOOTSTRAP" "$log"
 kill -CONT "$NODE_PID"
 read_on() { dd bs=64k status=none <&5 >> "$TEST_DIR/read"; }
-check 'the reader goes on when the broker does' wait_for 30 read_on
+check 'the reader goes on when the broker does' read_on
 check_same 'and misses nothing' "$MOUNT/orders/1" "$TEST_DIR/read"
 exec 5<&-
 unmount_prod
 
+# Tests timeo: its value is checked.
 check_error 'a timeout that is no number is refused' 'whole seconds' "$TOPICFS" mount -o timeo=soon "$BOOTSTRAP" "$prod"
 stop_node
 finish

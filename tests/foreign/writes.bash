@@ -20,9 +20,14 @@ echo_is_one_request() {
     echo counted >> "$2" && [ "$(packets_sent "$1")" -eq $((before + 1)) ]
 }
 
+# fetched TOPIC PARTITION OFFSET [KCAT_OPTION...]: another client judges what the mount has written.
+fetched() {
+    kcat -C -q -e -b "$brokers" -t "$name-$1" -p "$2" -o "$3" -X fetch.wait.max.ms=10 "${@:4}"
+}
+
 # Prints the last records of a partition as key, value and headers.
 last_records() {
-    jq -c '[.key, .payload] + (.headers // [])' "$at/$name-$1/.json/$2@-$3" | tr -d '\n'
+    fetched "$1" "$2" "-$3" -J | jq -c '[.key, .payload] + (.headers // [])' | tr -d '\n'
 }
 
 check_appends() {
@@ -32,7 +37,7 @@ check_appends() {
     check "$name: with one request" wait_for 5 echo_is_one_request "$name" "$topic/0"
     seq -f %100.0f 20000 > "$TEST_DIR/numbers"
     check "$name: cat appends, and fsync succeeds" dd if="$TEST_DIR/numbers" of="$topic/1" bs=1M oflag=append conv=notrunc,fsync status=none
-    check_same "$name: a client reads every line once" "$TEST_DIR/numbers" <(kcat -C -q -c 20000 -e -b "$brokers" -t "$name-lines" -p 1)
+    check_same "$name: a client reads every line once" "$TEST_DIR/numbers" <(fetched lines 1 beginning)
     printf 'k\tv\n' >> "$topic/.kv/0"
     echo '{"key":"j","payload":"w","headers":["h","1"]}' >> "$topic/.json/0"
     printf '\0\0\0\3bin' >> "$topic/.bin/0"
@@ -59,7 +64,7 @@ check_refusals() {
     check "$name: and is named" last_error_has "$at" max.message.bytes
     check_error "$name: a record too large" 'Message too long' append_line "$topic/0" "$long"
     check "$name: lines that fit are stored" dd if=<(seq 2000) of="$topic/0" bs=64k iflag=fullblock oflag=append conv=notrunc status=none
-    check_equal "$name: in order" "$(seq 2000)" "$(tail -n 2000 "$topic/0")"
+    check_equal "$name: in order" "$(seq 2000)" "$(fetched limits 0 -2000)"
     check_error "$name: a blob too large" 'Message too long' cp <(echo "$long") "$topic/.blob/0"
 
     topic=$at/$name-keyed

@@ -127,13 +127,18 @@ def parts_of_node(node: Node, directory: str) -> Parts:
         yield part.__name__.removeprefix("part_"), partial(part, node)
 
 
+def part_brokers(node: FarMount, rng: random.Random) -> None:
+    node.order("far_expect_outage")
+    test_restarts(node, rng, [signal.SIGKILL] * RESTARTS, NEAR)
+
+
 def parts_of_far_mount(node: FarMount) -> Parts:
     manual = " ".join(FAR_MANUAL.read_text().split())
     check("the manual states each exception", [quote for quote in recipes.FAR_EXCEPTIONS if quote not in manual])
     yield "numbers", lambda _: test_inode_numbers(node)
     yield "stop", lambda _: test_orderly_stop(node)
     yield "link", partial(test_waits_for_link, node)
-    yield "brokers", lambda rng: test_restarts(node, rng, [signal.SIGKILL] * RESTARTS, NEAR)
+    yield "brokers", partial(part_brokers, node)
 
 
 def main() -> int:
