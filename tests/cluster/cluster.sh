@@ -33,8 +33,6 @@ declare -A delay_pids=() delay_inputs=()
 declare -A member_hidden=() # nodes that are paused (who looks at their mount hangs) or know only what was
 cluster_settings=()
 cluster_port=9092
-# shellcheck disable=SC2034 # The tests use it.
-STEADY_LEADERS=(auto.leader.rebalance.enable=false "broker.session.timeout.ms=$((2000 * ${PATIENCE:-1}))")
 
 cluster_open() {
     local number
