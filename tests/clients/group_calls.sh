@@ -13,7 +13,9 @@ prepare_java
 prepare_python
 # No assignment is delayed, so that the answers do not depend on the clock. Retention would take the records, which
 # are of 1970.
-settings=(group.{consumer,share,streams}.{assignment.interval.ms=0,min.heartbeat.interval.ms=100,min.session.timeout.ms=1000}
+settings=(group.{consumer,share,streams}.assignment.interval.ms=0
+    # Tests min.heartbeat.interval.ms, min.session.timeout.ms: they limit a group's own keys, and short sessions end.
+    group.{consumer,share,streams}.{min.heartbeat.interval.ms=100,min.session.timeout.ms=1000}
     group.{,streams.}initial.rebalance.delay.ms=0 group.{consumer,share}.max.size=10
     group.share.min.record.lock.duration.ms=1000 {offsets.topic,share.coordinator.state.topic,transaction.state.log}.num.partitions=1
     log.retention.ms=-1)

@@ -14,15 +14,15 @@ members() {
     timeout $((100 * ${PATIENCE:-1})) java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dlog4j2.level=OFF -cp "$TEST_DIR/classes:$jars/*" \
         GroupTypes "$@" "$TEST_DIR/state"
 }
-quick=(group.streams.initial.rebalance.delay.ms=0 group.{consumer,share,streams}.{min.,}heartbeat.interval.ms=200)
-apache_settings=$(printf '%s\n' "${quick[@]}" offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3)
+apache_settings=$(printf '%s\n' group.streams.initial.rebalance.delay.ms=0 group.{consumer,share,streams}.{min.,}heartbeat.interval.ms=200 \
+    offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3)
 start_apache_kafka
 check 'the groups work with Apache Kafka' members first "$APACHE"
 kill -KILL "$APACHE_PID"
 wait "$APACHE_PID" 2> /dev/null
 mv "$TEST_DIR/apache-kafka/data" "$TEST_DIR/data"
 mount=yes
-start_node "${quick[@]}" topicfs.http.listener=127.0.0.1:0
+start_node group.streams.initial.rebalance.delay.ms=0 topicfs.http.listener=127.0.0.1:0
 groups=$MOUNT/.groups
 
 # The columns $2 of the file $1, without the heading.

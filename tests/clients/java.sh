@@ -16,7 +16,7 @@ run_java() {
 is_compacted() {
     [ "$(cat "$TEST_DIR"/data/*.dump-compacted-0/*.log | wc -c)" -lt 1000000 ]
 }
-connect group.{consumer,share}.{min.heartbeat,heartbeat,assignment}.interval.ms=200
+connect
 run_program run_java Suite
 if [ -n "$NODE_PID" ]; then
     check 'the topic for the dump is compacted' wait_for 10 is_compacted

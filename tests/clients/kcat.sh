@@ -117,10 +117,10 @@ have_consumed() {
     [ "$(cat "$TEST_DIR"/member-[a-z] | wc -l)" -ge "$1" ]
 }
 
-# One request at a time: a leader that has not heard of the topic yet would refuse one batch and take the next.
+# Only an idempotent producer stores each record once and in order when a leader is new, or moves.
 produce_round() {
     local partition
-    for partition in 0 1 2; do lines "$1-$partition" 100 | produce_to "$PREFIX.shared" -p "$partition" -X max.in.flight=1; done
+    for partition in 0 1 2; do lines "$1-$partition" 100 | produce_to "$PREFIX.shared" -p "$partition" -X enable.idempotence=true; done
 }
 
 produce_round first
@@ -160,8 +160,7 @@ wait "${members[3]}"
 check_equal 'goes on where the group had committed' '1 300 last' "$(cat "$TEST_DIR/member-d")"
 
 # Three nodes: records go to leaders on all of them and come back, and a group's members share them.
-# A node that is fenced for a short stall would lead nothing, and records in flight would be stored twice.
-connect_cluster "broker.session.timeout.ms=$((2000 * ${PATIENCE:-1}))"
+connect_cluster
 rm -f "$TEST_DIR"/member-*
 members=()
 topic=$PREFIX.shared
@@ -169,7 +168,10 @@ shared_is_in_sync() {
     [ "$(kcat -L -b "$BOOTSTRAP" -t "$topic" 2> /dev/null | grep -c 'replicas: [123],[123],[123], isrs: [123],[123],[123]')" -eq 3 ]
 }
 check 'a topic that nobody made has three replicas of three partitions' wait_for 20 shared_is_in_sync
-check 'which three nodes lead' [ "$(kcat -L -b "$BOOTSTRAP" -t "$topic" | grep -o 'leader [123]' | sort -u | wc -l)" -eq 3 ]
+three_nodes_lead() {
+    [ "$(kcat -L -b "$BOOTSTRAP" -t "$topic" | grep -o 'leader [123]' | sort -u | wc -l)" -eq 3 ]
+}
+check 'which three nodes lead' wait_for 20 three_nodes_lead
 produce_round first
 start_member a
 start_member b

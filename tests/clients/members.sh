@@ -37,11 +37,11 @@ node_start() {
     start_cluster_node "$1" && wait_for 60 cluster_is_in_sync
 }
 
-quick=(group.{consumer,share}.{min.heartbeat,heartbeat,assignment}.interval.ms=200 group.share.min.record.lock.duration.ms=1000)
-connect "${quick[@]}"
+short_locks=group.share.min.record.lock.duration.ms=1000
+connect "$short_locks"
 run_scenarios "$BOOTSTRAP" - || fail_quietly $?
 
-connect_cluster "${quick[@]}"
+connect_cluster "$short_locks"
 mkfifo "$TEST_DIR/asks" "$TEST_DIR/answers"
 exec {asks}<> "$TEST_DIR/asks" # Opened both ways: waits for no other end.
 {

@@ -9,8 +9,7 @@ limit_seconds=600
 
 prepare_java
 mount=yes
-start_node group.share.{min.heartbeat,heartbeat,assignment}.interval.ms=200 \
-    offsets.topic.num.partitions=1 share.coordinator.state.topic.num.partitions=1
+start_node offsets.topic.num.partitions=1 share.coordinator.state.topic.num.partitions=1
 cd "$TEST_DIR" || exit 1
 check 'the consumer builds' javac -nowarn -proc:none -d classes -cp "$jars/*" "$suite_dir/members/Members.java"
 queue=$MOUNT/.groups/work/jobs

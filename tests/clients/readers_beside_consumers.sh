@@ -7,7 +7,6 @@ limit_seconds=600
 
 prepare_python
 mount=yes
-start_node num.partitions=12 offsets.topic.num.partitions=3 \
-    group.consumer.min.heartbeat.interval.ms=200 group.consumer.heartbeat.interval.ms=200
+start_node num.partitions=12 offsets.topic.num.partitions=3
 run_program "$environment/bin/python" "$suite_dir/python/readers_beside_consumers.py" "$MOUNT"
 disconnect

@@ -38,8 +38,7 @@ leader_of() {
 }
 
 has_registries=yes has_fixed_ids=yes
-# Two of the producers are not idempotent: they would repeat a record whose leader moves back meanwhile.
-connect_cluster auto.leader.rebalance.enable=false
+connect_cluster
 clients=(python kafkajs go)
 topics=({python,kafkajs,go}-{avro,protobuf,json})
 for topic in "${topics[@]}"; do

@@ -7,7 +7,9 @@ limit_seconds=900
 . "$suite_dir/python/prepare.sh"
 
 settings=(offsets.topic.num.partitions=1
+    # Tests group.streams.session.timeout.ms: the tasks of a killed instance move when its session ends.
     group.streams.min.session.timeout.ms=6000 group.streams.session.timeout.ms=6000
+    # Tests group.streams.heartbeat.interval.ms: it keeps so short a session alive.
     group.streams.min.heartbeat.interval.ms=500 group.streams.heartbeat.interval.ms=500)
 
 run_shop() {

@@ -52,7 +52,8 @@ def deserialize(registry: typing.Any, kind: str, payload: bytes, context: typing
 
 
 def produce(bootstrap: str, registry: typing.Any, prefix: str, version: int) -> None:
-    producer = Producer({"bootstrap.servers": bootstrap, "log_level": 0})
+    # Without idempotence a record may repeat when its leader moves.
+    producer = Producer({"bootstrap.servers": bootstrap, "log_level": 0, "enable.idempotence": True})
     errors: list[typing.Any] = []
     for kind in SCHEMAS:
         context = SerializationContext(f"{prefix}-{kind}", MessageField.VALUE)

@@ -9,7 +9,7 @@ const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING, retr
 const registry = new SchemaRegistry({ host })
 
 async function produce(prefix, version) {
-  const producer = kafka.producer()
+  const producer = kafka.producer({ idempotent: true }) // Else a record may repeat when its leader moves.
   const order = { id: version, name: 'größe', ...(version === 2 ? { note: 'new' } : {}) }
   await producer.connect()
   for (const [kind, texts] of Object.entries(schemas)) {
