@@ -223,7 +223,8 @@ static void open_ones_send(struct client_stats *stats)
         if (stat->state != CLIENT_STAT_OPEN)
             continue;
         stat->error = leader_find(stats, stat);
-        if (stat->error != ERROR_NONE && !(stats->must_be_exact && error_is_retriable(stat->error)))
+        bool waits = stats->must_be_exact || stats->waits_for_leaders;
+        if (stat->error != ERROR_NONE && !(waits && error_is_retriable(stat->error)))
             stat->state = CLIENT_STAT_FINAL;
     }
     for (uint32_t i = 0; i < stats->count; i++) {

@@ -36,7 +36,8 @@ struct client_stats {
      * may be too low is OFFSET_NOT_AVAILABLE. Otherwise the former fails at once, and in a cluster
      * the latter is accepted after two seconds. */
     bool must_be_exact;
-    bool limits_own_disk; /* The deadline also ends a wait for this node's disk. */
+    bool waits_for_leaders; /* Waits for a leader too, but accepts such an end. */
+    bool limits_own_disk;   /* The deadline also ends a wait for this node's disk. */
     void (*done)(void *context);
     void *context;
 

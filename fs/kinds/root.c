@@ -287,10 +287,12 @@ static void topic_delete_empty(struct node_op *op)
 {
     const struct catalog_topic *topic =
         catalog_topic_find(op->op.tree->broker->catalog, slice_of(op->topic_name));
-    if (topic == NULL)
+    if (topic == NULL) {
         node_op_done(op, ERROR_NOT_FOUND);
-    else if (leader_stats_of_topic(op, topic) != NULL)
+    } else if (leader_stats_of_topic(op, topic) != NULL) {
+        leader_stats_of(op)->waits_for_leaders = true;
         leader_stats_gather(op, op->op.tree->options.answer_timeout_ms, emptiness_known);
+    }
 }
 
 /* rmdir: DeleteTopics, records and all (cgroupfs is the precedent), into

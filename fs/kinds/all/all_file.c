@@ -299,7 +299,7 @@ static void all_open(struct node_op *op, struct inode *inode)
     if ((op->flags & O_ACCMODE) == O_WRONLY)
         node_op_done(op, ERROR_NONE);
     else
-        range_ask(op, op->file->inode, op->op.tree->options.answer_timeout_ms, open_ranged);
+        range_ask_to_open(op, op->file->inode, open_ranged);
 }
 
 static void all_read(struct tree *tree, struct fuse_req *request, struct open_file *file,

@@ -52,34 +52,44 @@ bool range_name_check(struct node_op *op, const char *text)
     return false;
 }
 
-static void places_ask(struct node_op *op, struct inode *inode, bool wants_start,
-                       int64_t timeout_ms, void (*done)(struct node_op *op))
+/* False: the op has failed and is complete. */
+static bool places_prepare(struct node_op *op, struct inode *inode, bool wants_start)
 {
     struct selector from, to;
     struct tree *tree = op->op.tree;
     const struct catalog_topic *topic = inode_topic(tree, inode);
     if (topic == NULL) {
         node_op_done(op, ERROR_STALE);
-        return;
+        return false;
     }
     if (leader_stats_of_topic(op, topic) == NULL)
-        return;
+        return false;
     selectors_of(tree, inode, &from, &to);
     leader_stats_add_place(leader_stats_of(op), place_elsewhere(wants_start ? &from : &to));
     leader_stats_add_place(leader_stats_of(op), place_elsewhere(&to));
-    leader_stats_gather(op, timeout_ms, done);
+    return true;
 }
 
 void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
                void (*done)(struct node_op *op))
 {
-    places_ask(op, inode, true, timeout_ms, done);
+    if (places_prepare(op, inode, true))
+        leader_stats_gather(op, timeout_ms, done);
+}
+
+void range_ask_to_open(struct node_op *op, struct inode *inode, void (*done)(struct node_op *op))
+{
+    if (!places_prepare(op, inode, true))
+        return;
+    leader_stats_of(op)->waits_for_leaders = true;
+    leader_stats_gather(op, op->op.tree->options.answer_timeout_ms, done);
 }
 
 void range_ask_end(struct node_op *op, struct inode *inode, int64_t timeout_ms,
                    void (*done)(struct node_op *op))
 {
-    places_ask(op, inode, false, timeout_ms, done);
+    if (places_prepare(op, inode, false))
+        leader_stats_gather(op, timeout_ms, done);
 }
 
 static enum error answer_error(struct node_op *op, const struct inode *inode,

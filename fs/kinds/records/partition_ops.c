@@ -27,6 +27,7 @@ static void emptiness_ask(struct node_op *op, const struct inode *inode,
         return;
     leader_stats_of(op)->each[0].topic_id = inode->topic_id;
     leader_stats_of(op)->each[0].index = inode->index;
+    leader_stats_of(op)->waits_for_leaders = true;
     leader_stats_gather(op, op->op.tree->options.answer_timeout_ms, known);
 }
 
