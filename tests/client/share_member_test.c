@@ -3,6 +3,7 @@
 #include "client/share_member.h"
 
 #include "base/memory.h"
+#include "client/share_member_state.h"
 #include "group/group.h"
 #include "share/member_fixture.h"
 
@@ -299,6 +300,46 @@ static void the_deletion_of_the_topic_ends_it(void **state)
     owner_end(&owner, true, "0=STALE? 1=STALE? 2=STALE?");
 }
 
+/* The fetch may acquire the record again, and the release would end that lock. */
+static void an_unsure_release_never_runs_beside_a_fetch(void **state)
+{
+    struct owner owner;
+    struct share_rig *rig = *state;
+    begin(&owner, rig);
+    const struct share_fetching *fetching = &owner.share.state->fetching;
+    for (uint32_t index = 0; index < 2; index++) {
+        struct client_delivery *delivery = owner.held[index];
+        want(&owner, 1);
+        for (int i = 0; index == 1 && i < 1000 && fetching->on == NULL; i++)
+            assert_true(simulated_executor_step(rig->f->executor));
+        delivery->is_sure = false;
+        settle(&owner, index, CLIENT_RELEASE);
+        for (int i = 0; strchr(owner.log, '=') == NULL; i++) {
+            assert_true(i < 1000 && (fetching->on == NULL || delivery->sent_on == NULL));
+            assert_true(simulated_executor_step(rig->f->executor));
+        }
+        expect_after(&owner, SOON_MS, index == 0 ? "0=NONE? 0x2" : "3x1 1=NONE?");
+    }
+    owner_end(&owner, true, "2=NONE 0=NONE 3=NONE");
+}
+
+static void records_of_a_session_that_fails_during_their_decoding_are_not_sure(void **state)
+{
+    struct owner owner;
+    struct share_rig *rig = *state;
+    fixture_append(rig->f, "orders", 0, 1, -1);
+    assert_int_equal(owner_start(&owner, rig, "me"), ERROR_NONE);
+    want(&owner, 1);
+    const struct share_fetching *fetching = &owner.share.state->fetching;
+    for (int i = 0; i < 1000 && fetching->part_count == 0; i++)
+        assert_true(simulated_executor_step(rig->f->executor));
+    assert_int_equal(fetching->part_count, 1);
+    share_peer_failed(fetching->on, ERROR_NETWORK);
+    expect_after(&owner, SOON_MS, "0x1");
+    settle(&owner, 0, CLIENT_ACCEPT);
+    owner_end(&owner, true, "0=NONE?");
+}
+
 /* A record whose answer was lost comes again when its lock has timed out. */
 static void every_allocation_may_fail(void **state)
 {
@@ -357,6 +398,8 @@ int main(void)
         WITH_QUEUE(a_full_group_still_gives_records),
         WITH_QUEUE(the_deletion_of_the_topic_ends_it),
         WITH_QUEUE(every_allocation_may_fail),
+        WITH_QUEUE(an_unsure_release_never_runs_beside_a_fetch),
+        WITH_QUEUE(records_of_a_session_that_fails_during_their_decoding_are_not_sure),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

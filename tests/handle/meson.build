@@ -59,6 +59,7 @@ foreach name : [
     'replica_throttle_test',
     'request_life_test',
     'share_groups_test',
+    'share_initialization_test',
     'share_state_test',
     'store_batch_test',
     'text_read_test',

@@ -112,14 +112,16 @@ static void admin_act(struct mounts *all)
         return;
     const struct cluster_node *node = &cluster->nodes[slot];
     const struct catalog_topic *topic = topic_at(node);
-    all->admin_ms = cluster_now_ms(cluster) +
-                    random_between(&all->random, 50, topic == NULL ? 200 : GROWTH_MS_MAX);
+    all->admin_ms =
+        cluster_now_ms(cluster) +
+        random_between(&all->random, 50, topic == NULL || all->is_calm ? 200 : GROWTH_MS_MAX);
     if (all->has_queue && !all->has_queue_settings)
         queue_configure(&all->admin, node->founding.node_id);
     else if (topic == NULL)
         topic_make(&all->admin, node->founding.node_id);
-    else if (topic->partition_count < MOUNTS_PARTITIONS && !all->is_calm &&
-             all->batch_count > 20 * topic->partition_count)
+    else if (all->is_calm ? topic->partition_count < all->last_partition_count
+                          : topic->partition_count < MOUNTS_PARTITIONS - 1 &&
+                                all->batch_count > 20 * topic->partition_count)
         topic_grow(&all->admin, node->founding.node_id, topic->partition_count + 1);
 }
 
@@ -281,7 +283,13 @@ const char *cluster_mounts_unfinished(struct cluster *cluster)
         return "without faults a partition has no leader, or a transaction stays open";
     const char *lack = reads_unfinished(all, controller);
     ledger_check(all);
-    return lack;
+    /* The group is stable now, so only the added partition can start its next rebalance. */
+    uint32_t count = topic_at(controller)->partition_count;
+    if (lack == NULL && all->last_partition_count == 0) {
+        all->last_partition_count = count < MOUNTS_PARTITIONS ? count + 1 : count;
+        all->admin_ms = 0;
+    }
+    return count < all->last_partition_count ? "without faults the topic does not grow" : lack;
 }
 
 /* ---- all of them ---- */

@@ -52,7 +52,7 @@ void mounts_met(enum mounts_situation situation, uint64_t times);
 
 enum {
     MOUNTS_PARTITIONS_FIRST = 2,
-    MOUNTS_PARTITIONS = 4, /* The topic grows to these. */
+    MOUNTS_PARTITIONS = 5, /* The topic grows to these at most. */
     MOUNTS_BATCHES = 1 << 14,
     MOUNTS_OFFSETS = 1 << 15,
     MOUNTS_GENERATIONS = 1 << 10,
@@ -166,6 +166,7 @@ struct mounts {
     bool is_calm;
     struct client_call admin;
     int64_t admin_ms;
+    uint32_t last_partition_count; /* That the topic grows to at the very end; 0: not yet. */
     struct mount *mounts[CLUSTER_NODES];
     struct mount_kept kept[CLUSTER_NODES];
     uint32_t producer_count, worker_count, batch_count;
