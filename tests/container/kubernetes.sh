@@ -107,11 +107,12 @@ check 'a topic is created through the Service' \
 check 'the zones are the racks' wait_for 20 racks_are 'east north west'
 
 # One producer writes numbers through all that follows. It fails if a record is not acknowledged in time.
-mkfifo "$TEST_DIR/stop"
-exec {stop}<> "$TEST_DIR/stop"
+mkfifo "$TEST_DIR/silent"
+exec {silent}<> "$TEST_DIR/silent"
 numbers() {
     local next=1
-    until read -r -t 0.05 -u "$stop"; do
+    until [ -e "$TEST_DIR/stop" ]; do
+        read -r -t 0.05 -u "$silent" # Only the pace: read can drop a line that comes as its time ends.
         printf '%d\n' $((next++)) $((next++)) $((next++)) $((next++))
     done
 }
@@ -128,7 +129,7 @@ for pod in 2 1 0; do
     check_equal 'and is ready only when all its replicas are in sync' 6 "$(in_sync_count $pod)"
 done
 check 'in the end every replica is in sync' wait_for 20 all_are_in_sync
-echo >&"$stop"
+touch "$TEST_DIR/stop"
 check 'no write failed' wait "$producer"
 printf 'without %d\n' 0 1 2 >> "$TEST_DIR/written"
 check 'every record is there once' wait_for 10 all_are_read
