@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Writes C from schema files: one .h and .c per file, and the API table.
 
-    generate.py schema FILE.schema OUT.h OUT.c
-    generate.py table OUT_KEY.h OUT_TABLE.c FILE.schema...
+    generate.py DIRECTORY API.schema... -- OTHER.schema...
 """
 import os
 import re
@@ -467,6 +466,11 @@ class Emitter:
 
 
 def write_file(path, text):
+    # A file that has not changed keeps its time, so the build does not compile it again.
+    if os.path.exists(path):
+        with open(path, encoding='ascii') as file:
+            if file.read() == text:
+                return
     with open(path, 'w', encoding='ascii') as file:
         file.write(text)
 
@@ -575,13 +579,14 @@ def define_erased(out, name):
 
 
 def main(arguments):
+    divider = arguments.index('--')
+    directory, apis, others = arguments[0], arguments[1:divider], arguments[divider + 1:]
     try:
-        if arguments[0] == 'schema':
-            generate_schema(*arguments[1:])
-        elif arguments[0] == 'table':
-            generate_table(arguments[1], arguments[2], arguments[3:])
-        else:
-            raise notation.SchemaError(f'unknown command {arguments[0]}')
+        for prefix, paths in (('api_', apis), ('', others)):
+            for path in paths:
+                stem = f'{directory}/{prefix}{os.path.basename(path).removesuffix(".schema")}'
+                generate_schema(path, stem + '.h', stem + '.c')
+        generate_table(f'{directory}/api_key.h', f'{directory}/api_table.c', apis)
     except notation.SchemaError as error:
         sys.exit(str(error))
 

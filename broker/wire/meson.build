@@ -102,30 +102,28 @@ wire_others = [
     'transaction_records',
 ]
 
-wire_headers = []
-wire_generated = []
 wire_api_schemas = []
-wire_schemas = []
-foreach name : wire_apis + wire_others
-    stem = name in wire_apis ? 'api_' + name : name
-    schema = files('schema' / name + '.schema')
-    target = custom_target(stem,
-        input: schema, output: [stem + '.h', stem + '.c'], depend_files: wire_generator,
-        command: [python, '-B', wire_generator[0], 'schema', '@INPUT@', '@OUTPUT@'])
-    wire_headers += target[0]
-    wire_generated += target[1]
-    wire_schemas += schema
-    if name in wire_apis
-        wire_api_schemas += schema
-    endif
+wire_other_schemas = []
+wire_outputs = ['api_key.h', 'api_table.c']
+foreach name : wire_apis
+    wire_api_schemas += files('schema' / name + '.schema')
+    wire_outputs += ['api_' + name + '.h', 'api_' + name + '.c']
 endforeach
-wire_table = custom_target('api_table',
-    input: wire_api_schemas, output: ['api_key.h', 'api_table.c'], depend_files: wire_generator,
-    command: [python, '-B', wire_generator[0], 'table', '@OUTPUT@', '@INPUT@'])
-wire_headers += wire_table[0]
-wire_generated += wire_table[1]
+foreach name : wire_others
+    wire_other_schemas += files('schema' / name + '.schema')
+    wire_outputs += [name + '.h', name + '.c']
+endforeach
+wire_schemas = wire_api_schemas + wire_other_schemas
+# One run for all files: starting Python takes longer than generating one.
+wire_generated = custom_target('wire_generated',
+    output: wire_outputs, depend_files: wire_generator,
+    command: [python, '-B', wire_generator[0], '@OUTDIR@', wire_api_schemas, '--', wire_other_schemas])
+wire_headers = []
+foreach index : range(0, wire_outputs.length(), 2)
+    wire_headers += wire_generated[index]
+endforeach
 
 wire_library = static_library('wire', files('api.c', 'call.c', 'frame.c', 'reader.c', 'writer.c'),
-    wire_generated, wire_headers, include_directories: root_include, dependencies: [base_dep])
+    wire_generated, include_directories: root_include, dependencies: [base_dep])
 wire_dep = declare_dependency(link_with: wire_library, sources: wire_headers,
     include_directories: root_include, dependencies: [base_dep])
