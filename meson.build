@@ -63,6 +63,6 @@ foreach room : ['replicate', 'fs', 'broker/daemon']
         subdir(room)
     endif
 endforeach
-if cmocka.found()
+if cmocka.found() and import('fs').is_dir('tests')
     subdir('tests')
 endif

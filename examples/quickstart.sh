@@ -4,6 +4,7 @@
 # feeds it this machine's own logs and shows the same bytes in the mount and at the port. Harmless to run twice:
 # a node that runs is used as it is, and a log that is there already is fed only what it has gained.
 # On a system other than Debian 12 or 13 it compiles in a container and runs the archive (examples/archive.sh).
+#   MESON_OPTIONS=OPTIONS  in place of the default ones of the build
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -39,8 +40,10 @@ wait_for() {
     done
 }
 
+# Without link-time optimisation, which would take half as long again.
 build_release() {
-    [ -e build/build.ninja ] || meson setup build --buildtype=release -Db_lto=true > "$scratch/build.log" ||
+    # shellcheck disable=SC2086 # A word each option.
+    [ -e build/build.ninja ] || meson setup build ${MESON_OPTIONS:--Ddebug=false} > "$scratch/build.log" ||
         { cat "$scratch/build.log" >&2 && refuse "meson setup failed"; }
     ninja -C build "${program#build/}" "${program#build/}-mount" > "$scratch/build.log" ||
         { tail -n 30 "$scratch/build.log" >&2 && refuse "the build failed"; }

@@ -1,11 +1,16 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The quick start works, works again while its node runs, and again after a stop and after kill -9; without a network.
-limit_seconds=2400
+limit_seconds=900
 . "$(dirname "$0")/../harness.sh"
 
 needs unshare ip
 [ "$(id -u)" -eq 0 ] || skip_all 'quickstart: needs root for a machine of its own'
+
+# A copy, because the quick start builds in it. With the flags of tests/run.sh the objects come from the compiler's cache.
+mkdir "$TEST_DIR/checkout"
+cp -r "$source_root"/{meson.build,broker,fs,replicate,examples} "$TEST_DIR/checkout"
+[ -z "${PACKAGE_FLAGS:-}" ] || export CFLAGS=$PACKAGE_FLAGS MESON_OPTIONS=--buildtype=plain CCACHE_BASEDIR=$TEST_DIR/checkout
 
 # A machine of its own: no network but the loopback, and nothing where the quick start leaves its things.
 cat > "$TEST_DIR/machine.sh" <<'INSIDE'
@@ -31,7 +36,7 @@ cat /mnt/kafka/greetings/0 > "$2/greetings.fourth"
 stop_and_wait
 INSIDE
 unshare --mount --net --pid --fork --kill-child --mount-proc \
-    bash "$TEST_DIR/machine.sh" "$source_root" "$TEST_DIR" < /dev/null
+    bash "$TEST_DIR/machine.sh" "$TEST_DIR/checkout" "$TEST_DIR" < /dev/null
 for run in first second third fourth; do
     check_equal "the $run run" 0 "$(cat "$TEST_DIR/$run.status")"
     [ "$(cat "$TEST_DIR/$run.status")" = 0 ] || tail -n 15 "$TEST_DIR/$run"
