@@ -2,6 +2,7 @@
 /* Produces through the port until SIGTERM, however often the node dies:
  * port_producer BOOTSTRAP TOPIC PARTITIONS JOURNAL NAME KIND [KEY=VALUE...]
  * KIND: idempotent, plain or unordered (journal.h) */
+#define _GNU_SOURCE
 #include "journal.h"
 
 #include <librdkafka/rdkafka.h>
@@ -72,6 +73,15 @@ static void on_error(rd_kafka_t *client, int error, const char *reason, void *co
         error_of_client != RD_KAFKA_RESP_ERR_OUT_OF_ORDER_SEQUENCE_NUMBER ||
         rd_kafka_version() >= SOUND_VERSION)
         producer->failed = 1;
+}
+
+/* While an idempotent producer waits for a leader, each thread of librdkafka polls without a
+ * timeout and takes a whole processor. This replaces the C library's function for them. */
+int poll(struct pollfd *files, nfds_t count, int timeout_ms)
+{
+    int wait_ms = timeout_ms == 0 ? 1 : timeout_ms;
+    struct timespec wait = {wait_ms / 1000, wait_ms % 1000 * 1000000L};
+    return ppoll(files, count, wait_ms < 0 ? NULL : &wait, NULL);
 }
 
 static void set(rd_kafka_conf_t *config, const char *key, const char *value)
