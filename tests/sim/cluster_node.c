@@ -532,10 +532,12 @@ static bool run_until(struct cluster_node *node, bool (*holds)(struct cluster_no
 /* The process ends here in any case, so this shows only whether something has leaked. */
 static void memory_check(struct cluster_node *node)
 {
+    cluster_steward_crashed(node); /* It reads the catalog. */
     log_directory_close(node->directory);
     engine_free(node->engine);
     catalog_unwatch(node->catalog, &node->watcher);
     catalog_free(node->catalog);
+    node->catalog = NULL;
     config_set_free(node->config);
     simulated_executor_run_until_idle(node->events);
     if (process_memory_blocks() != 0)
