@@ -45,6 +45,9 @@ cd "$MOUNT" || exit 1
 check 'what is in the trash survives a crash' mv ".trash/$name" orders
 kcat -b "$BOOTSTRAP" -G billing -X auto.offset.reset=earliest -c 1 -q orders > "$TEST_DIR/read" 2> "$TEST_DIR/kcat"
 check_equal 'the group goes on where it was' three "$(cat "$TEST_DIR/read")"
+rmdir orders
+check 'a move to the directory itself' mv .trash/orders@* .
+check_equal 'brings it back under its old name' 'one two three' "$(paste -sd ' ' orders/0)"
 mkdir empty
 rmdir empty orders
 check_equal 'a topic that was never written to is not kept' 1 "$(trash | wc -l)"
