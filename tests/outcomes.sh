@@ -149,12 +149,13 @@ run_test() {
 run_meson_tests() {
     local suite=$1 dir=$2 outcome name words
     shift 2
-    timed "$logs/$suite.log" "${runner[@]}" meson test -C "$dir" --no-rebuild --no-suite tidy --no-suite bench \
+    rm -f "$dir/meson-logs/$suite"*.json
+    timed "$logs/$suite.log" "${runner[@]}" meson test -C "$dir" --no-rebuild --logbase "$suite" \
         --timeout-multiplier "${PATIENCE:-1}" "$@"
     echo "$suite ($took)"
     # The name of a wrapper becomes part of the name of the log.
-    python3 tests/read_meson_log.py "$suite" "$dir"/meson-logs/testlog*.json "$logs" > "$logs/$suite.outcomes"
+    python3 tests/read_meson_log.py "$suite" "$dir/meson-logs/$suite"*.json "$logs" > "$logs/$suite.outcomes"
     while IFS=$'\t' read -r outcome name words; do note "$outcome" "$name" "$words"; done \
         < "$logs/$suite.outcomes"
-    grep -q . "$logs/$suite.outcomes" || note failed "$suite" "ran no test; see $logs/$suite.log"
+    grep -q . "$logs/$suite.outcomes" || note failed "$suite" "ran no test"
 }

@@ -1,100 +1,86 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs, builds and runs every test, or only those named: run.sh [SUITE|SUITE/TEST]...
-#   unit asan tsan        the programs of `meson test`: gcc; clang with address and undefined-behaviour
-#                         sanitizers; clang with the thread sanitizer. After unit, tsan leaves out the programs that started no thread there
-#   tidy fuzz             the house rules, lint of C and shell (tests/lint.sh), lint and types of Python; each fuzz target for a short run with a fixed seed
-#   node mount foreign programs hostile crash backup readme sim clients kafka cluster container package runner   the scripts tests/SUITE/*.sh (see tests/harness.sh)
+# Installs what the tests need, builds, and runs them. tests/README.md says what each depth runs.
+#   run.sh                   one build, the unit tests, a slice of the simulator, and each feature once
+#   run.sh ci                that, the sanitizers, the lint, an upgrade, what the change since $SINCE touches, and a part of the rest
+#   run.sh all               everything
+#   run.sh NAME...           a suite (mount), a test (mount/append), unit tests (unit/log, unit/log/segment_test), or fuzz/batch_fuzz
+#   run.sh PATH...           the tests of a file or folder (fs/kinds/acls.c, tests/mount/append.sh)
+#   run.sh --list ...        only names the tests, each behind its turn (tests/plan.py)
 # How often the crash tests do it: ROUNDS (kill -9, 25), CUTS (power cuts, 8), STOPS (8); a release does 100 of each.
 # The cluster's: CYCLES (kill -9, 60), PARTITIONS (of the network, 30), PAUSES (8), DELAYS (3), JUMPS (8), CUTS; a release does 300 CYCLES, 50 CUTS.
+# Each test is printed with its seconds on the clock and on the processors. Logs are in build-logs.
 # At the end each failed test is printed with its seed and the last lines of its log and of its nodes' logs.
 # TEST_SEED=N repeats the random choices of a script.
 # The last line is "N passed, N failed, N skipped" over all of it. With CI=true what is skipped counts as failed.
-# Each run builds afresh in build-gcc, build-asan and build-tsan; logs are in build-logs.
-# Each test is printed with its seconds on the clock and on the processors.
 set -uo pipefail
-cd "$(dirname "$0")/.." || exit 1
+export CALLED_FROM=$PWD
+cd -P "$(dirname "$0")/.." || exit 1
 
-script_suites=(package node mount foreign programs hostile crash backup readme sim clients kafka cluster container runner)
-# These take minutes: begun last, one of them would run alone at the end.
-first_scripts=(container/build package/package sim/planted node/quickstart)
-# These only compute and have no deadline: they run on the processor time that the other scripts leave.
-spare_scripts=(sim/cluster_seeds sim/run_seeds)
-sanitized_scripts=(kafka/wire mount/append mount/groups mount/topics cluster/forming cluster/groups cluster/remote_files
-    foreign/reads foreign/writes foreign/groups)
-all_suites=(tidy unit asan tsan fuzz "${script_suites[@]}")
-logs=$PWD/build-logs
-. tests/outcomes.sh
-wanted=("$@")
-[ ${#wanted[@]} -gt 0 ] || wanted=("${all_suites[@]}")
+# CI begins no spare test after this many seconds.
+: "${CI_SECONDS:=1320}"
+export PASSED_COMMITS=${XDG_CACHE_HOME:-$HOME/.cache}/topicfs-tests/passed-commits
+case ${1:-} in
+-h | --help) exec sed -n '3,/^set /s/^# //p' tests/run.sh ;;
+--list) exec python3 tests/plan.py "${@:2}" ;;
+esac
 
-# True where $1 (SUITE, or SUITE/TEST) is among what was asked for.
-is_wanted() {
-    local name
-    for name in "${wanted[@]}"; do
-        case $1 in "$name" | "$name"/*) return 0 ;; esac
-        case $name in "$1"/*) return 0 ;; esac
-    done
-    return 1
+# True where the plan has test $1, or a part of it.
+is_planned() {
+    grep -qE "^(must|heavy|idle) $1(/|$)" <<< "$plan"
 }
 
-# Prints the names of the unit tests for the thread sanitizer: all but those seen to start no thread (tests/thread_marker.c).
-threaded_tests() {
+# Prints the names of turn $1 that match the regular expression $2.
+planned() {
+    sed -nE "s#^($1) ($2)\$#\\2#p" <<< "$plan"
+}
+
+# Prints the scripts of turn $1.
+planned_scripts() {
+    planned "$1" '.*' | grep -vE '^(unit|asan|tsan|fuzz|tidy|sim/slice)(/|$)'
+}
+
+# Prints "NAME PROGRAM" for the planned unit tests: all, or those of unit/FOLDER and unit/FOLDER/PROGRAM.
+planned_unit_tests() {
+    local parts
+    # A program may have its folder's name in front of its source's.
+    parts=$(planned must 'unit/.*' | sed -E 's|^unit/||; s|/([a-z0-9_]+_test)$|/([a-z]+_)?\1|' | paste -sd '|')
+    [ -z "$(planned must unit)" ] || parts='[^/]*'
+    [ -n "$parts" ] || return 0
+    # Tests in two folders may have one name, and meson then runs both.
+    unit_tests_in build-gcc | awk -v parts="$parts" '
+        { line[NR] = $0; name[NR] = $1 }
+        $2 ~ "(^|/)tests/(" parts ")(/|$)" { chosen[$1] = 1 }
+        END { for (i = 1; i <= NR; i++) if (name[i] in chosen) print line[i] }'
+}
+
+# The same for the thread sanitizer: all but those that were just seen to start no thread (tests/thread_marker.c).
+threaded_unit_tests() {
+    unit_tests_in build-tsan | while read -r name program; do
+        { is_planned unit && [ "build-gcc/$program.threads" -nt "$logs/began" ] && grep -qx 0 "build-gcc/$program.threads"; } || echo "$name"
+    done | awk 'NR == FNR { chosen[$1] = 1; next } $1 in chosen' - <(unit_tests_in build-tsan)
+}
+
+# Reads "NAME PROGRAM" lines, and sets $names and the $targets that build them.
+read_unit_tests() {
     local name program
-    jq -r '.[] | select(.suite | index("topicfs:unit")) | "\(.name) \(.cmd[0])"' build-tsan/meson-info/intro-tests.json |
-        while read -r name program; do
-            { is_wanted unit && grep -qsx 0 "build-gcc/${program##*/build-tsan/}.threads"; } || echo "$name"
-        done | sort -u
+    names=() targets=()
+    while read -r name program; do
+        names+=("$name")
+        [[ $program == *.py ]] || targets+=("$program")
+    done
+    mapfile -t names < <(printf '%s\n' "${names[@]}" | sort -u | grep .)
 }
 
-# Prints the targets of ninja that this run needs in directory $1.
-targets_in() {
-    [ "$1" = build-tsan ] || { echo all && return; }
-    jq -r --arg names "$(threaded_tests)" --slurpfile targets "$1/meson-info/intro-targets.json" '
-        [.[] | select(.name | IN($names | splits("\n"))) | .depends[]] as $needed
-        | $targets[0][] | select(.id | IN($needed[])) | .filename[] | sub(".*/build-tsan/"; "")' "$1/meson-info/intro-tests.json"
-}
-
-objects_in() {
-    [ "$1" = build-tsan ] || { ninja -C "$1" -t targets rule c_COMPILER && return; }
-    targets_in "$1" | xargs ninja -C "$1" -t inputs | grep '\.o$'
-}
-
-# Compiles afresh in directory $1, with the meson options after it. Linking is left to finish_build: it writes
-# gigabytes, and tests that sync would wait for them.
-compile() {
-    local dir=$1
-    shift
-    rm -rf "$dir"
-    # A report names only lines and functions. Full debug information takes much longer to build.
-    meson setup "$dir" --werror -Ddebug=false -Dc_args=-g1 "$@" > "$logs/$dir.log" 2>&1 || return
-    # shellcheck disable=SC2046 # A word each object.
-    timed "$logs/$dir.log" ninja -C "$dir" $(objects_in "$dir")
-    echo "$dir: compiling ($took)"
-}
-
-# Builds what compile has left of directory $1; the run ends where it does not build.
-finish_build() {
-    local dir=$1
-    # shellcheck disable=SC2046 # A word each target.
-    if ! timed "$logs/$dir.log" ninja -C "$dir" $(targets_in "$dir"); then
-        tail -n 40 "$logs/$dir.log"
-        note failed "$dir" "does not build; see $logs/$dir.log"
-        conclude
-    fi
-    note passed "$dir" "builds"
-    echo "$dir: linking ($took)"
-}
-
-# Waits a second. True where tests used less than half of the processors meanwhile; spare work does not count.
+# Waits half a second. True where tests used less than two thirds of the processors meanwhile; idle work does not count.
 wait_and_see_idle() {
     local before after used unused
     read -ra before < /proc/stat # cpu user nice system idle iowait ...
-    sleep 1
+    sleep 0.5
     read -ra after < /proc/stat
     used=$((after[1] + after[3] - before[1] - before[3]))
     unused=$((after[2] + after[4] + after[5] - before[2] - before[4] - before[5]))
-    [ $used -lt $unused ]
+    [ $used -lt $((2 * unused)) ]
 }
 
 # Waits until one more test may begin: two run at any time, up to $1 while the processors are idle.
@@ -113,148 +99,207 @@ wait_for_turn() {
     done
 }
 
-# As run_test, beside other tests: each has a node, a port and a directory of its own.
+# As run_test, beside fewer than $1 other tests: each has a node, a port and a directory of its own.
 start_test() {
-    case $1 in
-    clients/* | fuzz/*) wait_for_turn 2 ;; # They need a processor each, also those that begin with a download.
-    *) wait_for_turn 4 ;;
-    esac
-    run_test "$@" &
+    wait_for_turn "$1"
+    run_test "${@:2}" &
     running+=($!)
 }
 
-# The thread sanitizer of these compilers needs addresses laid out as they were before Linux 6.
-fixed_addresses() {
-    runner=()
-    ! setarch "$(uname -m)" -R true 2> /dev/null || runner=(setarch "$(uname -m)" -R)
+# Ends these subshells and their tests. A ^C does not reach a script, which has a process group of its own.
+# On SIGTERM it removes its nodes and mounts.
+end_processes() {
+    local child below
+    for child; do
+        below=
+        [ "$(ps -o comm= -p "$child")" != bash ] || below=$(pgrep -P "$child")
+        kill "$child" 2> /dev/null && timeout 20 tail -s 0.1 --pid="$child" -f /dev/null
+        # shellcheck disable=SC2086 # A word each process.
+        end_processes $below
+    done
+}
+
+wait_for_tests() {
+    wait
+    running=()
+}
+
+# Sets $command for script $1, which is SUITE/NAME or SUITE/NAME@ARGUMENT. False where it cannot run in this checkout.
+script_command() {
+    command=("tests/${1%@*}.sh")
+    [[ $1 != *@* ]] || command+=("${1#*@}")
+    if grep -q '^release=.*released\.sh' "${command[0]}" && ! git cat-file -e "$first_release" 2> /dev/null; then
+        echo "$1 is left out: this checkout has no history to build an earlier release from"
+        return 1
+    fi
+}
+
+start_scripts() {
+    local name most command
+    for name in $(planned_scripts 'must|heavy'); do
+        most=6
+        [ -z "$(planned heavy "$name")" ] || most=3 # It may begin with a download, and look idle.
+        ! script_command "$name" || start_test $most "$name" "${command[@]}"
+    done
+}
+
+start_spare_scripts() {
+    local name command left_out=()
+    for name in $(planned_scripts spare); do
+        [ $SECONDS -ge "$CI_SECONDS" ] || wait_for_turn 4
+        if [ $SECONDS -ge "$CI_SECONDS" ]; then
+            left_out+=("$name")
+        elif script_command "$name"; then
+            start_test 6 "$name" "${command[@]}"
+        fi
+    done
+    [ ${#left_out[@]} -eq 0 ] || echo "no time for ${#left_out[@]} tests: ${left_out[*]}"
 }
 
 start_fuzz_targets() {
     local target name corpora seeds
-    while read -r target; do
+    for target in $(programs_in build-asan '_fuzz$'); do
         name=$(basename "$target")
-        is_wanted "fuzz/$name" || continue
+        [ -n "$(planned must "fuzz|fuzz/$name|fuzz/${name%_fuzz}")" ] || continue
         corpora=("$logs/$name")
         mkdir -p "$logs/$name"
-        seeds=${target%_fuzz}_seeds
+        seeds=build-asan/${target%_fuzz}_seeds
         [ ! -x "$seeds" ] || "$seeds" "$logs/$name"
         [ ! -d "tests/fuzz/corpus/${name%_fuzz}" ] || corpora+=("tests/fuzz/corpus/${name%_fuzz}")
-        start_test "fuzz/$name" timeout 300 "$target" -runs=20000 -seed=1 -max_total_time=30 \
+        start_test 2 "fuzz/$name" timeout 300 "build-asan/$target" -runs=20000 -seed=1 -max_total_time=30 \
             -artifact_prefix="$logs/$name/" "${corpora[@]}"
-    done < <(find build-asan -type f -name '*_fuzz' -perm -u+x | sort)
-}
-
-# True where script $1 runs an earlier release (tests/released.sh) that can be neither found nor built.
-lacks_release() {
-    local release
-    release=$(sed -n 's/^release=//p' "tests/$1.sh")
-    if [ -z "$release" ]; then
-        [ -z "${TOPICFS_OLD:-}" ] && grep -q '^\. .*/released\.sh' "tests/$1.sh" || return 1
-        release=$(cat tests/released.commit)
-    fi
-    ! git cat-file -e "$release" 2> /dev/null
-}
-
-start_script() {
-    local settings=()
-    [ -x "tests/$1.sh" ] && is_wanted "$1" || return 0
-    if lacks_release "$1"; then
-        echo "$1 is left out: this checkout has no history to build an earlier release from"
-        return
-    fi
-    [[ $1 != sim/planted* ]] || settings=(CFLAGS="$package_flags")
-    start_test "$1" env "${settings[@]}" "tests/$1.sh"
-}
-
-start_scripts() {
-    local suite script name
-    for name in "${first_scripts[@]}"; do start_script "$name"; done
-    for suite in "${script_suites[@]}"; do
-        for script in tests/"$suite"/*.sh; do
-            name=$suite/$(basename "$script" .sh)
-            [[ " ${first_scripts[*]} ${spare_scripts[*]} " == *" $name "* ]] || start_script "$name"
-        done
     done
 }
 
-# Whole nodes under the address sanitizer: their threads, mounts and peers reach code that no unit test does.
-start_sanitized_scripts() {
+# Prints the targets of build-asan that the plan needs.
+sanitized_targets() {
+    programs_in build-asan '^broker/daemon/topicfs'
+    ! is_planned fuzz || programs_in build-asan '^tests/fuzz/'
+    ! is_planned asan/unit || unit_tests_in build-asan | awk '$2 !~ /\.py$/ { print $2 }'
+}
+
+# Work without deadlines. Beside scripts it gets a processor only while they wait.
+run_idle_work() {
+    local name command
+    compile build-gcc "${unit_targets[@]}"
+    ! is_planned sim/slice || PATIENCE=20 run_meson_tests sim build-gcc --suite sim
+    if is_planned asan || is_planned fuzz; then
+        # shellcheck disable=SC2046 # A word each target.
+        configure build-asan && compile build-asan $(sanitized_targets)
+    fi
+    ! is_planned tsan || { configure build-tsan && compile build-tsan broker/daemon/topicfs; }
+    mapfile -t command < <(planned lint '.*')
+    ! is_planned tidy/lint || run_test tidy/lint env BUILD=build-gcc tests/lint.sh "${command[@]}"
+    for name in $(planned_scripts idle); do
+        script_command "$name" || continue
+        while [ "$(jobs -pr | wc -l)" -ge 2 ]; do wait -n; done
+        run_test "$name" "${command[@]}" &
+    done
+    wait
+}
+
+# Gives nice value $1 and scheduling policy $2 to process $3 and its descendants.
+set_priority() {
+    local child
+    chrt "$2" -p 0 "$3" && renice -n "$1" -p "$3" > /dev/null
+    for child in $(pgrep -P "$3"); do set_priority "$1" "$2" "$child"; done
+}
+
+run_sanitizers() {
     local name
-    for name in "${sanitized_scripts[@]}"; do
-        start_test "asan/$name" env TOPICFS="$PWD/build-asan/broker/daemon/topicfs" "tests/$name.sh"
-    done
-}
-
-# Work without deadlines, for the background. Beside scripts it gets a processor only while they wait.
-run_spare_work() {
-    local name self=$BASHPID
-    if wants_any "${script_suites[@]}"; then
-        renice -n 19 -p $self > /dev/null
-        chrt --idle -p 0 $self
+    if is_planned asan || is_planned fuzz; then
+        # shellcheck disable=SC2046 # A word each target.
+        build build-asan $(sanitized_targets)
     fi
-    ! wants_any asan fuzz || CC=clang compile build-asan -Db_lundef=false -Db_sanitize=address,undefined
-    ! is_wanted tsan || CC=clang compile build-tsan -Db_lundef=false -Db_sanitize=thread
-    ! is_wanted tidy || run_test tidy/lint env BUILD="$lint_build" tests/lint.sh
-    for name in "${spare_scripts[@]}"; do
-        ! is_wanted "$name" || run_test "$name" "tests/$name.sh"
+    ! is_planned asan/unit || run_meson_tests asan build-asan --suite unit
+    # Whole nodes: their threads, mounts and peers reach code that no unit test does.
+    for name in $(planned must 'asan/.*/.*'); do
+        start_test 4 "$name" env TOPICFS="$PWD/build-asan/broker/daemon/topicfs" "tests/${name#asan/}.sh"
     done
+    ! is_planned fuzz || start_fuzz_targets
+    wait_for_tests
+    is_planned tsan || return 0
+    read_unit_tests < <(threaded_unit_tests)
+    build build-tsan "${targets[@]}"
+    [[ " ${names[*]} " == *" monitor_test "* ]] || note failed tsan "tests/thread_marker.c did not see the threads of monitor_test"
+    # The thread sanitizer of these compilers needs addresses laid out as they were before Linux 6.
+    ! setarch "$(uname -m)" -R true 2> /dev/null || runner=(setarch "$(uname -m)" -R)
+    run_meson_tests tsan build-tsan --suite unit "${names[@]}"
 }
 
-wants_any() {
-    local suite
-    for suite; do ! is_wanted "$suite" || return 0; done
-    return 1
+# Prints the programs of build-gcc that the planned scripts run. Most need only the product.
+script_targets() {
+    local pattern='^broker/daemon/'
+    ! grep -qE ' (sim|runner)/' <<< "$plan" || pattern+='|^tests/sim/simulate(_cluster|_quorum)?$'
+    ! grep -qE ' (mount|foreign|kafka)/' <<< "$plan" || pattern+='|^tests/(fs/list_kinds|kafka/|wire/message_echo)'
+    # Only these depths compile the benchmarks, which no test runs.
+    ! is_planned tidy/lint || pattern+='|^tests/(bench/|fs/mount_host)'
+    ! grep -q ' backup/s3_contract' <<< "$plan" || pattern+='|^tests/s3/bucket_test$'
+    programs_in build-gcc "$pattern"
 }
 
-rm -rf "$logs"
+# A later CI run on this machine takes a commit that has passed as the start of its change.
+record_pass() {
+    [ "$(count passed)" -eq "$(wc -l < "$results")" ] && [ -z "$(git status --porcelain 2>&1)" ] &&
+        [ "$(git rev-parse HEAD)" = "$commit" ] && mkdir -p "${PASSED_COMMITS%/*}" && echo "$commit" >> "$PASSED_COMMITS"
+}
+
+logs=$PWD/build-logs
+other=$(cat "$logs/pid" 2> /dev/null)
+if [ -n "$other" ] && grep -qs run.sh "/proc/$other/cmdline"; then
+    echo "run.sh: process $other runs the tests in this checkout already" >&2
+    exit 2
+fi
+rm -rf --one-file-system "$logs" # A run that was killed may have left a mount.
 mkdir -p "$logs"
-: > "$results"
+echo $$ > "$logs/pid"
+# shellcheck source=outcomes.sh
+. tests/outcomes.sh
+touch "$results" "$logs/began"
+examples/install_packages.sh test || { note failed packages "not installed"; conclude; }
+# A version manager's python3 is a script that takes longer than most of the programs that it starts.
+python=$(python3 -c 'import sys; print(sys.executable)')
+[ "$python" -ef "$(command -v python3)" ] || [[ $python == /usr/bin/* ]] || PATH=${python%/*}:$PATH
+plan=$(python3 tests/plan.py "$@") || exit 2
+# shellcheck source=builds.sh
+. tests/builds.sh
+
+commit=$(git rev-parse HEAD 2> /dev/null)
+first_release=$(awk '!/^#/ { print $1; exit }' tests/releases.txt)
 export TOPICFS=$PWD/build-gcc/broker/daemon/topicfs TEST_LOGS=$logs
 # A report of any sanitizer fails its test. Tests of crashes fork, which the thread sanitizer must bear.
 export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 TSAN_OPTIONS=die_after_fork=0:suppressions=$PWD/tests/tsan.suppressions
 export PATIENCE=3 # Several tests run at a time, and the machine may have other work.
-export CC_LD=mold # Hundreds of programs are linked, thrice: this one takes a tenth of the time.
-export CCACHE_DEPEND=1 # A file that is not in the cache is preprocessed once, not twice.
-# build-gcc, the package and the trees with planted bugs have the same flags, so the cache compiles each file once for
-# all of them. Only build-gcc has -Werror, and it is compiled first. Debian's -Wformat would lower our level.
-export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 CCACHE_IGNOREOPTIONS=-Werror DEB_CFLAGS_APPEND='-g1 -Wformat=2'
 running=()
-trap 'kill $(jobs -p) 2> /dev/null; exit 130' INT TERM
+trap 'end_processes $(jobs -p); exit 130' INT TERM
 
-examples/install_packages.sh test || { note failed packages "not installed"; conclude; }
-# As in examples/debian/rules.
-package_flags=$(for kind in CFLAGS CPPFLAGS; do DEB_BUILD_MAINT_OPTIONS=hardening=+all,-fortify dpkg-buildflags --get $kind; done | xargs)
-[[ $package_flags == *-O2* ]] || { note failed packages "dpkg-buildflags gives no -O2: $package_flags"; conclude; }
-# A version manager's python3 is a script that takes longer than most of the programs that it starts.
-python=$(python3 -c 'import sys; print(sys.executable)')
-[ "$python" -ef "$(command -v python3)" ] || [[ $python == /usr/bin/* ]] || PATH=${python%/*}:$PATH
-if is_wanted tidy; then
-    start_test tidy python3 tests/tidy.py
-    start_test tidy/python tests/check_python.sh
+! is_planned tidy/rules || start_test 2 tidy/rules python3 tests/tidy.py
+! is_planned tidy/python || start_test 2 tidy/python tests/check_python.sh
+configure build-gcc || build build-gcc
+read_unit_tests < <(planned_unit_tests)
+unit_names=("${names[@]}") unit_targets=("${targets[@]}")
+! is_planned unit || [ ${#unit_names[@]} -gt 0 ] || { note failed unit "the build has no such unit test"; conclude; }
+if [ -n "$(planned_scripts 'must|heavy|idle|spare')" ] || is_planned sim/slice || is_planned tidy/lint; then
+    # shellcheck disable=SC2046 # A word each target.
+    build build-gcc $(script_targets)
 fi
-! wants_any unit "${script_suites[@]}" || compile build-gcc -Doptimization=plain -Dc_args="$package_flags"
-wait
-! wants_any unit "${script_suites[@]}" || finish_build build-gcc
-! is_wanted unit || run_meson_tests unit build-gcc --wrapper 'env LD_PRELOAD=tests/libthread_marker.so'
-running=()
-lint_build=$logs/none # The lint sets up a directory of its own unless this run has built one.
-! wants_any unit "${script_suites[@]}" || lint_build=build-gcc
-run_spare_work &
+wait_for_tests
+run_idle_work &
+idle_work=$!
+# Only root may raise the priority again.
+[ "$(id -u)" -ne 0 ] || set_priority 19 --idle $idle_work 2> /dev/null
 start_scripts
-wait
-running=()
-! wants_any asan fuzz || finish_build build-asan
-if is_wanted asan; then
-    run_meson_tests asan build-asan --suite unit
-    start_sanitized_scripts
+[ ${#running[@]} -eq 0 ] || wait "${running[@]}"
+set_priority 0 --other $idle_work 2> /dev/null # On a busy machine it would never end otherwise.
+wait $idle_work || note failed idle_work "ended with status $?, so some of its tests may not have run"
+wait_for_tests
+if is_planned unit; then
+    build build-gcc tests/libthread_marker.so "${unit_targets[@]}"
+    run_meson_tests unit build-gcc --suite unit --wrapper 'env LD_PRELOAD=tests/libthread_marker.so' "${unit_names[@]}"
 fi
-! is_wanted fuzz || start_fuzz_targets
-wait
-if is_wanted tsan; then
-    finish_build build-tsan
-    fixed_addresses
-    mapfile -t threaded < <(threaded_tests)
-    [[ " ${threaded[*]} " == *" monitor_test "* ]] || note failed tsan "tests/thread_marker.c did not see the threads of monitor_test"
-    run_meson_tests tsan build-tsan --suite unit "${threaded[@]}"
-fi
+run_sanitizers
+start_spare_scripts
+wait_for_tests
+echo "$((SECONDS / 60)) min $((SECONDS % 60)) s"
+[[ $* != ci && $* != all ]] || record_pass
 conclude

@@ -113,6 +113,12 @@ ORIGIN = re.compile(r"\b(l[l]m|chat[g]pt|co[-]authored|language mo[d]el|a[i] (to
 
 SLEEP = re.compile(r"\b(sleep|usleep|nanosleep|clock_nanosleep)\s*\(|^\s*sleep\s+[\d$\"]")
 
+# Sessions, elections, timeo and balancing. The key of a client (session.timeout.ms) has no prefix.
+SETTING_OF_TIMING = re.compile(
+    r"(?<![\w.])(timeo|(?:broker|group)\.[\w.{},]*(?:session\.timeout|heartbeat\.interval)\.ms"
+    r"|controller\.quorum\.[a-z.]+\.ms|replica\.lag\.time\.max\.ms|auto\.leader\.rebalance\.enable"
+    r"|leader\.imbalance\.[a-z.]+|topicfs\.balance\.[a-z.]+)=((?:\$\(\(.*?\)\)|[^\s,])*)")
+
 
 class Tidy:
     def __init__(self):
@@ -344,6 +350,22 @@ def check_sleeps(tidy, path, lines):
             tidy.say(path, number, "a test waits for a condition with a deadline (wait_...)")
 
 
+def check_settings(tidy: Tidy, path: pathlib.Path, lines: list[str]) -> None:
+    """A script runs the product as users have it, except for a setting that it tests."""
+    if path.parts[0] != "tests" or path.suffix not in (".sh", ".bash") or path.parts[1] == "bench":
+        return
+    for number, line in enumerate(lines, 1):
+        if line.lstrip().startswith("#"):
+            continue
+        for key, value in SETTING_OF_TIMING.findall(line):
+            if "PATIENCE" in value:
+                tidy.say(path, number, f"{key}: PATIENCE lengthens a test's deadline, never a setting")
+            elif not any(re.search(r"# (Tests [^:]*" + re.escape(key.rpartition("min.")[2]) +
+                                   "|Apache Kafka's own)", near)
+                         for near in lines[max(number - 3, 0):number]):
+                tidy.say(path, number, f"{key} keeps its default, or a comment says: # Tests {key}: why")
+
+
 def check_room_table(tidy):
     """Every room's rooms are below it: walking down never comes back."""
     def below(room, seen):
@@ -448,6 +470,7 @@ def main():
             check_functions(tidy, path, lines)
         check_words(tidy, path, lines)
         check_sleeps(tidy, path, lines)
+        check_settings(tidy, path, lines)
     check_config_keys(tidy)
     check_planted(tidy)
     check_format(tidy)

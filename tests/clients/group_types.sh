@@ -14,6 +14,7 @@ members() {
     timeout $((100 * ${PATIENCE:-1})) java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dlog4j2.level=OFF -cp "$TEST_DIR/classes:$jars/*" \
         GroupTypes "$@" "$TEST_DIR/state"
 }
+# Apache Kafka's own settings.
 apache_settings=$(printf '%s\n' group.streams.initial.rebalance.delay.ms=0 group.{consumer,share,streams}.{min.,}heartbeat.interval.ms=200 \
     offsets.topic.num.partitions=3 share.coordinator.state.topic.num.partitions=3)
 start_apache_kafka

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # On a SASL_SSL listener ssl.client.auth without a prefix still requires certificates of nodes: new nodes work with one
-# of the last release, and the token alone lets no node in. The new nodes have their keys in separate files.
+# of release 922f401, and the token alone lets no node in. The new nodes have their keys in separate files.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/cluster/cluster.sh
 . "$(dirname "$0")/cluster.sh"
 # shellcheck source=tests/released.sh
-. "$source_root/tests/released.sh"
+release=922f401 . "$source_root/tests/released.sh"
 needs openssl
 cd "$TEST_DIR" || exit 1
 

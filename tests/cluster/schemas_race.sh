@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Three nodes register schemas at once: first beside a node of the last release, then upgraded and with kills of the
+# Three nodes register schemas at once: first beside a node of release 922f401, then upgraded and with kills of the
 # leader of _schemas. No id names two schemas, and an acknowledged schema keeps its id. REGISTRATIONS=10000 is the full size.
 : "${REGISTRATIONS:=300}"
 limit_seconds=$((200 + REGISTRATIONS / 10))
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
-. "$(dirname "$0")/../released.sh"
+release=922f401 . "$(dirname "$0")/../released.sh"
 
 # Registers $3 schemas through node $1, and notes each acknowledged one. With $4 it notes the id too.
 register_through() {
@@ -66,11 +66,11 @@ for node in 1 2 3; do member_await "$node" || finish; done
 old_level=$(level 1)
 
 race_start mixed 8
-race_end 'beside the last release'
+race_end 'beside release 922f401'
 wait_for 20 has_stored read_committed mixed 24 # A commit is answered before its marker is written.
 check_equal 'each of them has an id of its own' '24 24' \
     "$(stored read_committed mixed | wc -l) $(stored read_committed mixed | cut -d ' ' -f 2 | sort -u | wc -l)"
-check_equal 'the last release shows them all' 24 "$(cat "$(mount_of 1)"/.schemas/*/1 | sort -u | wc -l)"
+check_equal 'release 922f401 shows them all' 24 "$(cat "$(mount_of 1)"/.schemas/*/1 | sort -u | wc -l)"
 check_equal 'the new nodes leave no aborted schema' "$(stored read_committed 'mixed_[23]')" "$(stored read_uncommitted 'mixed_[23]')"
 
 member_stop 1

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Steps of a change of the token that are done too early or wrongly are reported, and can be put right. Node 3 runs the
-# last release, which knows one token only.
+# Steps of a change of the token that are done too early or wrongly are reported, and can be put right. Node 3 runs
+# release 922f401, which knows one token only.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/cluster/cluster.sh
 . "$(dirname "$0")/cluster.sh"
 # shellcheck source=tests/released.sh
-. "$(dirname "$0")/../released.sh"
+release=922f401 . "$(dirname "$0")/../released.sh"
 
 # Restarts node $1 with the token file $2 and, if given, the retiring token $3.
 restart_with() {
@@ -39,7 +39,7 @@ for number in "${NODES[@]}"; do member_await "$number" || finish; done
 check 'a topic is made' wait_for 20 mkdir "$(mount_of 1)/orders"
 
 restart_with 1 new token
-check 'a node with two tokens works with the last release' wait_for 30 writes_everywhere
+check 'a node with two tokens works with release 922f401' wait_for 30 writes_everywhere
 check 'which the change has to wait for' has 1 .cluster/token $'^3\tunknown'
 
 member_stop 3

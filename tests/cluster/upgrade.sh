@@ -2,13 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # A cluster of an older release is upgraded node by node while producers and groups work: no record and no committed
 # offset is lost, the metadata level rises with the last node, and clients are told by listener from then on.
-# $TOPICFS_OLD may name another older program than the last release. upgrade_first.sh runs this with the first release.
+# Usage: upgrade.sh RELEASE
 limit_seconds=500
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/clients.sh"
 
-. "$(dirname "$0")/../released.sh"
+release=${1:-} . "$(dirname "$0")/../released.sh"
 new=$TOPICFS
 clients_build
 cluster_open 3
@@ -35,8 +35,9 @@ offsets_stand 'on the old release'
 level() {
     awk '$1 == "topicfs.version" { print $2 }' "$(mount_of "$1")/.cluster/features"
 }
-level_is_raised() {
-    [ "$(level "$1")" -gt "$old_level" ]
+# The second column is the level in use, and the last is the highest that the node knows.
+level_is_newest() {
+    awk '$1 == "topicfs.version" { newest = $2 == $NF } END { exit !newest }' "$(mount_of "$1")/.cluster/features"
 }
 group_features() {
     grep -cE '^(group|share|streams)\.version\s+1\s' "$(mount_of "$1")/.cluster/features"
@@ -56,7 +57,7 @@ committed_are() {
 make_topic once 1
 # The first release has no levels, no transactions, and cannot hand its mount over.
 old_level=0 committed=late
-if [ "${release:-}" != e962521 ]; then
+if [ "$release_format" -gt 1 ]; then
     old_level=$(level 1) committed=$'old\nearly\nlate'
     check 'the old release commits a transaction' transaction 30 old
 fi
@@ -86,7 +87,7 @@ for number in 2 3 1; do
     clients_work 1000 "with node $number upgraded"
     offsets_stand "with node $number upgraded"
 done
-for number in "${NODES[@]}"; do check "node $number has the new level" wait_for 20 level_is_raised "$number"; done
+for number in "${NODES[@]}"; do check "node $number has the newest level" wait_for 20 level_is_newest "$number"; done
 for number in "${NODES[@]}"; do check_equal "node $number has the new types of group" 3 "$(group_features "$number")"; done
 check 'a group takes a setting' limit_deliveries
 check 'a topic may check schemas' check_schemas true

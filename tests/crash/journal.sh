@@ -1,12 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The journal of a killed node: it restores the newest records, a bad one is named, and the last release keeps out.
+# The journal of a killed node: it restores the newest records, a bad one is named, and an older release keeps out.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/refusal.sh"
 # The last release without a journal.
-# shellcheck disable=SC2034 # released.sh reads it.
-[ -n "${TOPICFS_OLD:-}" ] || release=922f401
-. "$(dirname "$0")/../released.sh"
+release=922f401 . "$(dirname "$0")/../released.sh"
 
 data=$TEST_DIR/data
 segment=$data/orders-0/00000000000000000000.log

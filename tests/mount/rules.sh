@@ -5,7 +5,7 @@
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=/dev/null
-. "$(dirname "$0")/../released.sh"
+release=922f401 . "$(dirname "$0")/../released.sh"
 needs kcat iconv
 
 authorizer=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
@@ -26,9 +26,9 @@ start_node
 check_error 'without an authorizer a rule fails' 'not supported' rule 'TOPIC LITERAL a DENY READ * User:eve'
 stop_node
 
-# ---- rules that the last release stored ----
+# ---- rules that release 922f401 stored ----
 TOPICFS=$TOPICFS_OLD start_node "$authorizer"
-check 'the last release takes rules' wait_for 30 has_rule 'TOPIC PREFIXED pay ALLOW READ * User:*'
+check 'release 922f401 takes rules' wait_for 30 has_rule 'TOPIC PREFIXED pay ALLOW READ * User:*'
 for dead in 'User:eve\r' 'User:eve  # since May' 'user:eve' 'User: eve'; do
     rule "TOPIC LITERAL old DENY READ * $dead"
 done

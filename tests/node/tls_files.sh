@@ -5,7 +5,7 @@
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/released.sh
-. "$source_root/tests/released.sh"
+release=922f401 . "$source_root/tests/released.sh"
 needs openssl kcat keytool
 cd "$TEST_DIR" || exit 1
 

@@ -1,16 +1,15 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The data directory of one node of an older release opens whole, after a clean stop and after kill -9.
-# The last release also hands its mount over, with open files. upgrade_first.sh runs this with the first release.
-# $TOPICFS_OLD may name another older program than the last release.
+# The data directory of one node of an older release opens whole, after a clean stop and after kill -9: upgrade.sh RELEASE
+# Each release after the first also hands its mount over, with open files.
 limit_seconds=300
 . "$(dirname "$0")/../harness.sh"
 needs kcat
-. "$(dirname "$0")/../released.sh"
+release=${1:-} . "$(dirname "$0")/../released.sh"
 
 seq -f 'line %06g of a log that fills several segments' 100000 > "$TEST_DIR/lines"
 is_first_release() {
-    [ "${release:-}" = e962521 ]
+    [ "$release_format" = 1 ]
 }
 
 # What the first release did not have.
@@ -77,7 +76,11 @@ for ending in "${endings[@]}"; do
         check_equal "$when: the group offset" 42 "$(cat "$MOUNT/.groups/billing/orders/0")"
         check_not "$when: the deleted topic stays deleted" test -e "$MOUNT/deleted"
         is_first_release || check_newer_data "$when"
-        check_not "$when: the directory stays one of an earlier release" test -e "$TEST_DIR/data/topicfs.origin"
+        if [ "$release_format" -lt 3 ]; then
+            check_not "$when: the directory stays one of release 0.1" test -e "$TEST_DIR/data/topicfs.origin"
+        else
+            check "$when: the directory keeps its mark" test -e "$TEST_DIR/data/topicfs.origin"
+        fi
         [ $start = first ] || check "$when: a record is appended" append_line "$MOUNT/orders/0" new
         stop_node
     done

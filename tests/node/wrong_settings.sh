@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Settings that would split a cluster, mislead clients or drop a protection are refused. A data directory that the
-# last release made with them goes on, with a warning at each start.
+# Settings that would split a cluster, mislead clients or drop a protection are refused. A data directory that
+# release 922f401 made with them goes on, with a warning at each start.
 limit_seconds=400
 # shellcheck source=../harness.sh
 . "$(dirname "$0")/../harness.sh"
 needs kcat
 # shellcheck source=../released.sh
-. "$(dirname "$0")/../released.sh"
+release=922f401 . "$(dirname "$0")/../released.sh"
 mount=no
 choose_port
 every_address=0.0.0.0
@@ -95,13 +95,13 @@ wrong=(process.roles=broker "advertised.listeners=PLAINTEXT://$every_address:$PO
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,PLAINTEXT:SSL' security.inter.broker.protocol=SSL
     group.share.max.size=5000 group.consumer.migration.policy=sideways)
 TOPICFS=$TOPICFS_OLD start_node "${wrong[@]}"
-produce orders 0 <<< 'from the last release'
+produce orders 0 <<< 'from release 922f401'
 stop_node
 for start in first second; do
     : > "$NODE_LOG"
     start_node "${wrong[@]}"
     await_service
-    check_equal "$start start on the old directory: its records" 'from the last release' "$(consume orders 0)"
+    check_equal "$start start on the old directory: its records" 'from release 922f401' "$(consume orders 0)"
     for setting in "${wrong[@]}"; do
         check "$start start: a warning for ${setting%%=*}" wait_for 10 grep -q "warning event=setting_tolerated.*${setting%%=*}" "$NODE_LOG"
     done

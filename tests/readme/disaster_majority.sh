@@ -8,7 +8,7 @@ limit_seconds=240
 # shellcheck source=tests/readme/disaster/scene.sh
 . "$source_root/tests/readme/disaster/scene.sh"
 # shellcheck source=tests/released.sh
-. "$source_root/tests/released.sh"
+release=922f401 . "$source_root/tests/released.sh"
 
 one=$(mount_of 1)
 data=$TEST_DIR/1/data
@@ -101,7 +101,7 @@ for number in 2 3; do
     check 'and is told why' grep -q "recovered without node $number" "$TEST_DIR/$number/node.log"
 done
 TOPICFS=$TOPICFS_OLD member_launch 3 "$cluster_list"
-check 'the last release is told too' wait_for 20 grep -q 'refuses this node: this cluster was recovered' "$TEST_DIR/3/node.log"
+check 'release 922f401 is told too' wait_for 20 grep -q 'refuses this node: this cluster was recovered' "$TEST_DIR/3/node.log"
 member_kill 3
 check_equal 'they have changed nothing' 1 "$(ls "$one/.brokers")"
 

@@ -91,22 +91,22 @@ simulate_cluster = executable('simulate_cluster', [
     'mounts_writes.c',
     'simulated_caller.c',
 ], dependencies: [node_dep, page_dep, recovery_dep])
-test('cluster_seeds_1', simulate_cluster, args: ['--seed', '1', '--count', '100'], suite: 'sim', timeout: 300)
-test('cluster_same_seed_same_trace', simulate_cluster, args: ['--seed', '1', '--count', '5', '--twice'], suite: 'sim',
-    timeout: 300)
-test('group_seeds', simulate_cluster, args: ['--seed', '10000000', '--count', '100', '--reach'], suite: 'sim', timeout: 300)
-test('group_same_seed_same_trace', simulate_cluster, args: ['--seed', '10000000', '--count', '5', '--twice'], suite: 'sim',
-    timeout: 300)
-test('backup_seeds', simulate_cluster, args: ['--seed', '5000000', '--count', '30', '--reach'], suite: 'sim', timeout: 300)
-test('backup_same_seed_same_trace', simulate_cluster, args: ['--seed', '5000000', '--count', '2', '--twice'], suite: 'sim',
-    timeout: 300)
-test('quorum_seeds_1', simulate_quorum, args: ['--seed', '1', '--count', '100'], suite: 'sim', timeout: 300)
-test('quorum_old_disks', simulate_quorum, args: ['--seed', '100000', '--count', '100'], suite: 'sim', timeout: 300)
-test('quorum_figure8', simulate_quorum, args: ['--figure8', '--seed', '1', '--count', '60'], suite: 'sim', timeout: 300)
-test('quorum_same_seed_same_trace', simulate_quorum, args: ['--seed', '1', '--count', '5', '--twice'], suite: 'sim',
-    timeout: 300)
 
-foreach slice : [['1', '100'], ['101', '100']]
-    test('seeds_' + slice[0], simulate, args: ['--seed', slice[0], '--count', slice[1]], suite: 'sim', timeout: 300)
+# A slice of each scenario in scenarios.txt: its program, first seed and count, and how many seeds run twice for the same trace.
+foreach name, slice : {
+    'backup': [simulate_cluster, '5000000', '6', '2'],
+    'cluster': [simulate_cluster, '1', '20', '5'],
+    'group': [simulate_cluster, '10000000', '20', '5'],
+    'client': [simulate_cluster, '30000000', '10', '2'],
+    'disaster': [simulate_cluster, '100000', '10', ''],
+    'quorum': [simulate_quorum, '1', '20', '5'],
+    'old_disk': [simulate_quorum, '100000', '20', ''],
+    'node': [simulate, '1', '60', '10'],
+}
+    test(name + '_seeds', slice[0], args: ['--seed', slice[1], '--count', slice[2]], suite: 'sim', timeout: 300)
+    if slice[3] != ''
+        test(name + '_same_seed_same_trace', slice[0], args: ['--seed', slice[1], '--count', slice[3], '--twice'], suite: 'sim',
+            timeout: 300)
+    endif
 endforeach
-test('same_seed_same_trace', simulate, args: ['--seed', '1', '--count', '10', '--twice'], suite: 'sim', timeout: 300)
+test('quorum_figure8', simulate_quorum, args: ['--figure8', '--seed', '1', '--count', '60'], suite: 'sim', timeout: 300)

@@ -1,63 +1,59 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Bugs planted one at a time in a copy of the tree (tests/sim/planted/*.patch): the simulator catches each of them
-# within its first seeds, and finds nothing in as many without them (in fewer, where other tests run those seeds).
-# planted_cluster.sh does the same with other folders of patches and their programs.
-limit_seconds=1800
+# The simulator catches each bug of planted_SCENARIO/*.patch, with a seed that passes without the bug: planted.sh SCENARIO
+# Only the patched files are compiled. They are linked in front of the libraries beside $TOPICFS, and so replace their originals.
+limit_seconds=900
+# shellcheck source=../harness.sh
 . "$(dirname "$0")/../harness.sh"
-needs git patch meson ninja
+needs patch ninja jq
 
-: "${sets:=planted:simulate:1000}" # folder:program:seeds[:seeds without a bug[:first seed]]
-tree=$TEST_DIR/tree
+SEEDS_MAX=4000
+scenario=${1:?name a scenario of scenarios.txt}
+read -r _ program first _ < <(grep "^$scenario " "$source_root/tests/sim/scenarios.txt")
+cd "${TOPICFS%/broker/daemon/topicfs}" || exit
+link=$(ninja -t commands -s "tests/sim/$program")
+jq -r '.[] | "\(.file) \(.command)"' compile_commands.json > "$TEST_DIR/commands"
 
-copy_tree() {
-    mkdir "$tree" && (cd "$source_root" && git ls-files -z --cached --others --exclude-standard \
-        | xargs -0 ls -d 2> /dev/null | tar -cf - -T -) | tar -xf - -C "$tree"
+# Builds $name/program with the bug of $patch.
+plant() {
+    local file command objects=()
+    while read -r file; do
+        [[ $file == *.c ]] || { echo "$file is no C file, so its users would not be compiled again" && return 1; }
+        install -D -m 644 "$source_root/$file" "$name/$file"
+        objects+=("$name/$file.o")
+    done < <(sed -n 's|^+++ b/\([^[:blank:]]*\).*|\1|p' "$patch")
+    patch -s -p1 -d "$name" < "$patch" || return
+    for file in "${objects[@]%.o}"; do
+        command=$(grep -m 1 "^[^ ]*/${file#"$name/"} " "$TEST_DIR/commands" | cut -d ' ' -f 2-)
+        eval "${command%% -MD *} -w -o ${file@Q}.o -c ${file@Q}" || return
+    done
+    eval "${link/" -o tests/sim/$program "/" -o ${name@Q}/program ${objects[*]@Q} "}"
 }
 
-build_simulator() {
-    ninja -C "$tree/build" "tests/sim/$program" > "$TEST_DIR/build.log" 2>&1
-}
-
-# Succeeds when $2 seeds from $1 on show a broken promise or a broken belief (an assertion's abort); running out of
-# time shows nothing.
+# Succeeds when one of $2 seeds from $1 on breaks a promise or an assertion, and sets $seed. A timeout shows nothing.
 seeds_show() {
-    timeout 300 "$tree/build/tests/sim/$program" --seed "$1" --count "$2" > "$TEST_DIR/$name.log" 2>&1
-    status=$?
-    [ $status -ne 0 ] && [ $status -ne 124 ]
+    timeout 300 "$name/program" --seed "$1" --count "$2" > "$name/output" 2>&1
+    case $? in 0 | 124) return 1 ;; esac
+    seed=$(grep -o '^seed [0-9]*' "$name/output" | tail -n 1 | cut -d ' ' -f 2)
+    [ -n "$seed" ]
 }
 
-# A bug that few seeds show has one named in its patch, which is tried first. A change to the simulator may make
-# another one of it: then all are gone through again.
+# A change to the simulator or the product gives a seed another course. Then the search begins anew.
 catches() {
     local known
     known=$(sed -n 's/^Seed \([0-9]*\) shows it\.$/\1/p' "$patch")
-    { [ -n "$known" ] && seeds_show "$known" 1; } || seeds_show "${first:-1}" "$seeds"
+    if [ -z "$known" ] || ! seeds_show "$known" 1; then
+        seeds_show "$first" "$SEEDS_MAX" || return
+        echo "  To save the search, write into $patch: Seed $seed shows it."
+    fi
+    echo "  $(grep -h -m 1 'BROKEN\|ssert\|belief' "$name/output")"
+    "tests/sim/$program" --seed "$seed" > "$name/without" 2>&1 || { echo "seed $seed fails without the bug too" && return 1; }
 }
 
-finds_nothing() {
-    timeout 600 "$tree/build/tests/sim/$program" --seed "${first:-1}" --count "${clean_seeds:-$seeds}" > "$TEST_DIR/none.log" 2>&1
-}
-
-check 'the tree is copied' copy_tree
-export CFLAGS=${CFLAGS:--O1 -g} # tests/run.sh passes the flags of its own build, whose objects are in the cache.
-check 'the tree is ready to build' eval \
-    'meson setup "$tree/build" "$tree" --buildtype=plain > "$TEST_DIR/setup.log" 2>&1'
-for set in $sets; do
-    IFS=: read -r folder program seeds clean_seeds first <<< "$set"
-    check "$program builds" build_simulator
-    check "$program finds nothing without a planted bug" finds_nothing
-    for patch in "$source_root/tests/sim/$folder"/*.patch; do
-        name=$(basename "$patch" .patch)
-        if ! patch -s -p1 -d "$tree" < "$patch" || ! build_simulator; then
-            fail "$name: the patch applies and builds"
-            tail -n 5 "$TEST_DIR/build.log"
-        else
-            check "$name is caught" catches
-            echo "  $(grep -h 'BROKEN\|ssert\|belief' "$TEST_DIR/$name.log" | head -n 1)"
-        fi
-        patch -s -R -p1 -d "$tree" < "$patch"
-    done
+for patch in "$source_root/tests/sim/planted_$scenario"/*.patch; do
+    bug=$(basename "$patch" .patch)
+    name=$TEST_DIR/$bug
+    if plant; then check "$bug is caught" catches; else fail "$bug: the patch applies and builds"; fi
+    rm -f "$name/program"
 done
-rm -rf "$tree"
 finish

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+# The three builds of tests/run.sh: build-gcc, build-asan and build-tsan. Source it after outcomes.sh.
+# A build directory stays from run to run, and a run builds only the targets that its tests need.
+
+export CC_LD=mold # Hundreds of programs are linked: this one takes a tenth of the time.
+export CCACHE_DEPEND=1 # A file that is not in the cache is preprocessed once, not twice.
+# build-gcc, the package and the quickstart's test have the same flags, so the cache compiles each file once for
+# all of them. Only build-gcc has -Werror, and it is compiled first. Debian's -Wformat would lower our level.
+export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 CCACHE_IGNOREOPTIONS=-Werror DEB_CFLAGS_APPEND='-g1 -Wformat=2'
+# As in examples/debian/rules.
+PACKAGE_FLAGS=$(for kind in CFLAGS CPPFLAGS; do DEB_BUILD_MAINT_OPTIONS=hardening=+all,-fortify dpkg-buildflags --get $kind; done | xargs)
+export PACKAGE_FLAGS
+[[ $PACKAGE_FLAGS == *-O2* ]] || { note failed packages "dpkg-buildflags gives no -O2: $PACKAGE_FLAGS"; conclude; }
+
+# Sets build directory $1 up, unless it has these options already.
+configure() {
+    local dir=$1 compiler=clang options
+    # A report names only lines and functions. Full debug information takes much longer to build.
+    case $dir in
+    build-gcc) compiler=cc options=(-Doptimization=plain -Dc_args="$PACKAGE_FLAGS") ;;
+    build-asan) options=(-Doptimization=1 -Dc_args=-g1 -Db_lundef=false "-Db_sanitize=address,undefined") ;;
+    build-tsan) options=(-Doptimization=0 -Dc_args=-g1 -Db_lundef=false -Db_sanitize=thread) ;;
+    esac
+    if [ "$(cat "$dir/options" 2> /dev/null)" != "${options[*]}" ]; then
+        rm -rf "$dir"
+        CC="ccache $compiler" meson setup "$dir" --werror -Ddebug=false "${options[@]}" && echo "${options[*]}" > "$dir/options"
+    else
+        ninja -C "$dir" build.ninja
+    fi >> "$(log_of "$dir")" 2>&1
+}
+
+# Prints the programs of directory $1 whose path matches the regular expression $2.
+programs_in() {
+    jq -r --arg dir "$PWD/$1/" --arg pattern "$2" '.[] | select(.type | IN("executable", "shared module", "shared library"))
+        | .filename[] | ltrimstr($dir) | select(test($pattern))' "$1/meson-info/intro-targets.json"
+}
+
+# Prints "NAME PROGRAM" for each unit test of directory $1. A test in Python has the program that it drives, or its source.
+unit_tests_in() {
+    jq -r --arg dir "$PWD/$1/" '.[] | select(.suite | index("topicfs:unit"))
+        | "\(.name) \(.cmd | map(select(test("(^|/)tests/")))[-1] | ltrimstr($dir))"' "$1/meson-info/intro-tests.json"
+}
+
+# Compiles what the targets after directory $1 are made of. Linking is left to build: it writes gigabytes, and tests
+# that sync would wait for them. A failure here shows there.
+compile() {
+    local dir=$1 objects
+    shift
+    [ $# -gt 0 ] || return 0
+    mapfile -t objects < <(ninja -C "$dir" -t inputs "$@" | grep '\.o$')
+    timed "$(log_of "$dir")" ninja -C "$dir" "${objects[@]}"
+    echo "$dir: compiling (${took:?})"
+}
+
+# Builds the targets after directory $1. The run ends where they do not build.
+build() {
+    local dir=$1
+    shift
+    if [ ! -e "$dir/options" ] || ! timed "$(log_of "$dir")" ninja -C "$dir" build.ninja "$@"; then
+        note failed "$dir" "does not build"
+        conclude
+    fi
+    echo "$dir: building ($took)"
+}
