@@ -193,6 +193,11 @@ static enum error rows_add(struct assembly *assembly)
 {
     struct round *round = &assembly->rounds->round;
     const struct catalog *catalog = assembly->rounds->broker->catalog;
+    /* The plan may lack that topic, so the image would show it as finished, and empty. */
+    if (round->has_new_restore) {
+        round_note(round, ERROR_REQUEST_TIMED_OUT, "a restore has begun during the round");
+        return ERROR_INTERRUPTED;
+    }
     round->is_complete = true;
     for (uint32_t i = 0; i < round->entry_count; i++) {
         const struct entry *entry = &round->entries[i];

@@ -158,6 +158,13 @@ void rounds_review_soon(struct rounds *rounds)
         executor_timer_start(rounds->executor, &rounds->timer, 0);
 }
 
+static void topic_changed(struct catalog_watcher *watcher, const struct catalog_topic *topic)
+{
+    struct rounds *rounds = container_of(watcher, struct rounds, watcher);
+    if (rounds->round.is_running && restore_has_topic(rounds->broker->catalog, topic))
+        rounds->round.has_new_restore = true;
+}
+
 static void config_changed(struct catalog_watcher *watcher, enum catalog_resource resource,
                            struct slice name)
 {
@@ -205,6 +212,7 @@ static enum error rounds_make(struct backup *backup)
     rounds->broker = backup->broker;
     rounds->executor = backup->broker->executor;
     rounds->timer.fire = review;
+    rounds->watcher.topic_changed = topic_changed;
     rounds->watcher.config_changed = config_changed;
     list_init(&rounds->telling.saves);
     backup->rounds = rounds;

@@ -132,6 +132,7 @@ struct round {
     uint32_t entry_count, entry_capacity;
     int64_t coordinators; /* A sum that rises with each election of a transaction coordinator. */
     bool is_held, is_torn, is_complete;
+    bool has_new_restore;   /* A topic to be restored was made since it began. */
     bool is_final;          /* Only the operator can help. */
     struct failure failure; /* The first reason. */
     struct checkpoint *next;
