@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Each depth of tests/run.sh chooses the tests that tests/README.md names, in a copy of the tree with a history of its own.
+limit_seconds=300
 # shellcheck source=../harness.sh
 . "$(dirname "$0")/../harness.sh"
 needs git python3
@@ -91,6 +92,7 @@ done
 mkdir build-logs
 exec 7> >(exec -a run.sh cat)
 echo $! > build-logs/pid
+wait_for 5 grep -qa '^run.sh' "/proc/$!/cmdline"
 check_error 'a second run in one checkout is refused' 'runs the tests in this checkout already' tests/run.sh unit/log
 exec 7>&-
 echo 'mount/gone quick broker/nowhere' >> tests/plan.txt
