@@ -71,7 +71,10 @@ static uint32_t expired_count(const struct log *log, struct limits limits, int64
     for (; count < log->segment_count; count++) {
         struct segment *segment = log->segments[count];
         bool is_active = segment == log_active(log);
-        if (segment->next_offset > limits.end_offset || (is_active && segment->size_bytes == 0))
+        /* The start would move there. Offsets may be missing before the next segment. */
+        int64_t end =
+            is_active ? segment->next_offset : log->segments[count + 1]->place.base_offset;
+        if (end > limits.end_offset || (is_active && segment->size_bytes == 0))
             break;
         bool goes = !is_active && segment->next_offset <= log->start_offset;
         if (!goes && by_time) {

@@ -46,7 +46,7 @@ void partition_check(const struct partition *partition)
 {
     if (partition->log == NULL)
         return;
-    ASSERT(log_start_offset(partition->log) <= partition->high_watermark);
+    ASSERT(log_local_start(partition->log) <= partition->high_watermark);
     ASSERT(partition->high_watermark <= log_end_offset(partition->log));
 }
 
@@ -130,8 +130,10 @@ static void opening_run(struct opening *opening)
         opening->error = log_open(&opening->options, &opening->log, &opening->reason);
     if (opening->error != ERROR_NONE)
         return;
-    if (opening->high_watermark < log_start_offset(opening->log))
-        opening->high_watermark = log_start_offset(opening->log);
+    /* The checkpoint may be old. Pieces hold only committed records, and retention takes them
+     * whatever the high watermark is. */
+    if (opening->high_watermark < log_local_start(opening->log))
+        opening->high_watermark = log_local_start(opening->log);
     if (opening->high_watermark > log_end_offset(opening->log))
         opening->high_watermark = log_end_offset(opening->log);
     log_visible_advance(opening->log, opening->high_watermark);

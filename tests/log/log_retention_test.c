@@ -2,6 +2,7 @@
 /* Which segments go, and what is left. */
 #include "log/fixture.h"
 
+#include "log/log_state.h"
 #include "record/walk.h"
 
 static void filled(struct fixture *fixture)
@@ -45,6 +46,31 @@ static void old_segments_go(void **state)
     assert_int_equal(log_text_end(fixture.log) - log_text_start(fixture.log),
                      fixture_text_between(200, 203));
     fixture_verify(fixture.log, 200);
+    fixture_done(&fixture);
+}
+
+/* Apache Kafka's compaction leaves gaps between segments. The start moves to the next one's base.
+ */
+static void the_start_does_not_cross_a_gap_above_the_visible_offset(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    filled(&fixture);
+    struct file_place first = fixture.log->segments[0]->place;
+    struct file_place second = fixture.log->segments[1]->place;
+    int64_t third = fixture.log->segments[2]->place.base_offset;
+    first.directory = second.directory = FIXTURE_DIRECTORY;
+    assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
+    log_close(fixture.log, true);
+    assert_int_equal(file_remove(&first, LINE_INDEX_SUFFIX), ERROR_NONE);
+    assert_int_equal(segment_remove_files(&second, ""), ERROR_NONE);
+    fixture.config.retention_bytes = 1;
+    fixture_open(&fixture, true, 200);
+    log_visible_advance(fixture.log, second.base_offset);
+    assert_int_equal(retain(&fixture, 0), 0);
+    log_visible_advance(fixture.log, third);
+    assert_int_equal(retain(&fixture, 0), 1);
+    assert_int_equal(log_start_offset(fixture.log), third);
     fixture_done(&fixture);
 }
 
@@ -283,6 +309,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(old_segments_go),
+        cmocka_unit_test(the_start_does_not_cross_a_gap_above_the_visible_offset),
         cmocka_unit_test(large_logs_shrink),
         cmocka_unit_test(records_without_timestamps_age_from_the_last_append),
         cmocka_unit_test(what_is_not_visible_stays),

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Opening a replica's log on first use: what is taken up, and what stands in the way. */
 #include "base/memory.h"
+#include "partition/tiering.h"
 #include "partition_fixture.h"
 #include "sim/settled.h"
 
@@ -51,6 +52,82 @@ static void the_high_watermark_is_taken_up(void **state)
     assert_int_equal(fixture_high_watermark(partition), 3);
     assert_int_equal(log_visible_offset(log), 3);
     assert_string_equal(f->reported, "");
+}
+
+enum { TIERED_RECORDS = 30, PIECE_RECORDS = 10, RETENTION_CHECK_MS = 300000 };
+
+static void pieces_offer(struct log *log)
+{
+    struct log_piece pieces[TIERED_RECORDS / PIECE_RECORDS];
+    for (int64_t i = 0; i < TIERED_RECORDS / PIECE_RECORDS; i++) {
+        struct log_cut_options options = {.base_offset = i * PIECE_RECORDS,
+                                          .end_offset = (i + 1) * PIECE_RECORDS,
+                                          .bytes = 1 << 20};
+        struct log_cut *cut;
+        struct buffer *payload;
+        assert_int_equal(OUTSIDE(log_cut_begin(log, &options, NULL, &cut)), ERROR_NONE);
+        assert_int_equal(OUTSIDE(log_cut_run(cut, &pieces[i], &payload)), ERROR_NONE);
+        pieces[i].id = fixture_id((uint8_t)(i + 1));
+        pieces[i].object_bytes = (uint32_t)payload->size;
+        log_cut_free(cut);
+        buffer_unref(payload);
+    }
+    assert_int_equal(log_pieces_offer(log, pieces, TIERED_RECORDS / PIECE_RECORDS), ERROR_NONE);
+}
+
+/* A follower that has not fetched since its start. Its saved high watermark is older than its local
+ * start. */
+static struct partition *tiered_follower(struct partition_fixture *f, struct log **ret_log)
+{
+    uint32_t removed;
+    f->config.log.segment_bytes = 400;
+    f->config.log.remote_enabled = true;
+    f->config.log.local_retention_ms = -1;
+    f->config.log.local_retention_bytes = 1;
+    struct partition *partition = fixture_assign(f, "orders", 1, 0);
+    for (int i = 0; i < TIERED_RECORDS; i++)
+        (void)fixture_append_one(f, partition);
+    assert_int_equal(settled_log(partition, ret_log), ERROR_NONE);
+    pieces_offer(*ret_log);
+    assert_int_equal(OUTSIDE(log_retention(*ret_log, 0, &removed)), ERROR_NONE);
+    fixture_close(f, false);
+    fixture_open(f);
+    assert_int_equal(log_directory_set(f->directory, "orders", 0, 1, 0, 1), ERROR_NONE);
+    struct partition_assignment assignment = fixture_assignment(1, 1, 1, "01");
+    partition = fixture_take(f, &assignment);
+    assert_int_equal(settled_log(partition, ret_log), ERROR_NONE);
+    assert_true(log_local_start(*ret_log) > PIECE_RECORDS);
+    return partition;
+}
+
+static void expect_start_committed(struct partition *partition)
+{
+    struct partition_offsets offsets;
+    assert_int_equal(partition_offsets(partition, &offsets), ERROR_NONE);
+    assert_true(offsets.log_start_offset > PIECE_RECORDS);
+    assert_true(offsets.log_start_offset <= offsets.high_watermark);
+    assert_true(offsets.last_stable_offset <= offsets.high_watermark);
+}
+
+static void retention_of_pieces_does_not_pass_an_old_high_watermark(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct log *log;
+    struct partition *partition = tiered_follower(f, &log);
+    f->config.log.retention_bytes = 1;
+    partition_table_configure(f->table, "orders", &f->config);
+    simulated_executor_run_for(f->events, RETENTION_CHECK_MS + 1000);
+    expect_start_committed(partition);
+}
+
+static void dropping_the_pieces_does_not_pass_an_old_high_watermark(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct log *log;
+    struct partition *partition = tiered_follower(f, &log);
+    partition_drop_pieces(partition);
+    fixture_run(f);
+    expect_start_committed(partition);
 }
 
 /* A torn tail is cut and told; writing goes on behind what is left. */
@@ -187,10 +264,16 @@ int main(void)
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
     const struct CMUnitTest tests[] = {
-        TEST(a_log_is_made_on_first_use),     TEST(the_high_watermark_is_taken_up),
-        TEST(a_torn_tail_is_reported),        TEST(damage_is_reported_and_contained),
-        TEST(a_missing_directory_is_offline), TEST(a_foreign_directory_is_set_aside),
-        TEST(want_of_space_or_memory_passes), TEST(a_failed_call_never_costs_records),
+        TEST(a_log_is_made_on_first_use),
+        TEST(the_high_watermark_is_taken_up),
+        TEST(a_torn_tail_is_reported),
+        TEST(damage_is_reported_and_contained),
+        TEST(a_missing_directory_is_offline),
+        TEST(a_foreign_directory_is_set_aside),
+        TEST(retention_of_pieces_does_not_pass_an_old_high_watermark),
+        TEST(dropping_the_pieces_does_not_pass_an_old_high_watermark),
+        TEST(want_of_space_or_memory_passes),
+        TEST(a_failed_call_never_costs_records),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
