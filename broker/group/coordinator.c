@@ -91,6 +91,7 @@ static struct group *make(struct group_coordinator *coordinator, int32_t shard, 
     group->state_timestamp_ms = executor_wall_clock_ms(coordinator->options.executor);
     list_init(&group->members);
     list_init(&group->sequence);
+    list_init(&group->commits);
     return group;
 }
 

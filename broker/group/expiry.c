@@ -21,87 +21,73 @@ static bool offset_expired(const struct group *group, const struct stored_offset
     return now_ms - since >= retention_ms;
 }
 
-/* The offsets in `context`'s write are gone from the log: forget those that are still the same. */
-struct removal {
-    uint32_t count;
-    bool group_too;
-    struct removed_offset {
-        struct group_offset_entry *entry;
-        int64_t log_offset;
-    } removed[];
-};
-
-static void removal_stored(struct group_write *write, enum error error)
+static void offsets_removed(struct group_write *write, enum error error)
 {
-    struct removal *removal = write->context;
+    if (error != ERROR_NONE)
+        return;
+    group_write_forget_offsets(write);
+    if (write->group->offsets == NULL)
+        write->group->emptied = true;
+}
+
+/* Its own tombstone went along: nothing keeps the group now, unless somebody joined. */
+static void group_removed(struct group_write *write, enum error error)
+{
     struct group *group = write->group;
-    /* Its own tombstone went along: nothing keeps the group now, unless somebody joined. */
-    if (error == ERROR_NONE && removal->group_too && group->state == GROUP_EMPTY) {
+    if (error != ERROR_NONE)
+        return;
+    group_write_forget_offsets(write);
+    if (group->state == GROUP_EMPTY) {
         group->generation_id = 0;
         group->made = false;
     }
-    for (uint32_t i = 0; error == ERROR_NONE && i < removal->count; i++) {
-        /* Looked for by address: it may have gone meanwhile; a newer commit outlives it. */
-        for (struct group_offset_entry *entry = group->offsets; entry != NULL;
-             entry = entry->hh.next) {
-            if (entry == removal->removed[i].entry &&
-                entry->committed.log_offset == removal->removed[i].log_offset) {
-                offset_remove(group, entry);
-                break;
-            }
-        }
-    }
-    if (error == ERROR_NONE && !removal->group_too && group->offsets == NULL)
-        group->emptied = true;
-    memory_free(removal);
 }
 
-/* Writes tombstones for the offsets that `unwanted` picks, and with `group_too` for the group when
- * none stays. */
-static void remove_offsets(struct group *group,
-                           bool (*unwanted)(const struct group *, const struct group_offset_entry *,
-                                            const void *),
-                           const void *context, bool group_too)
+/* Without memory the offsets stay until a later round of expiry. */
+static void submit_unless_empty(struct group_write *write, enum error error)
 {
-    uint32_t count = HASH_COUNT(group->offsets);
-    struct removal *removal =
-        memory_allocate(sizeof *removal + count * sizeof(struct removed_offset));
-    struct group_write *write = removal == NULL ? NULL : group_write_new(group);
+    if (error == ERROR_NONE && write->log.builder.record_count > 0)
+        group_write_submit(write);
+    else
+        group_write_free(write);
+}
+
+/* The tombstone would also remove the newer offset of an open transaction, or of a commit that is
+ * under way. */
+static bool is_expired(const struct group *group, const struct group_offset_entry *entry,
+                       int64_t now_ms)
+{
+    return list_empty(&entry->pending) && offset_expired(group, &entry->committed, now_ms) &&
+           ((group->state == GROUP_EMPTY && group->epochs == NULL) ||
+            !group_may_subscribe(group, slice_of(entry->topic))) &&
+           !offset_is_being_committed(group, entry);
+}
+
+/* An idle classic group is removed together with its last offset. */
+static void remove_expired(struct group *group, int64_t now_ms)
+{
+    /* The tombstones would wait behind a barrier, where a transaction's offsets overtake them. */
+    if (!list_empty(&group->sequence))
+        return;
+    bool group_too = group->epochs == NULL && group->state == GROUP_EMPTY &&
+                     group->pending == NULL && group->writes == 0;
+    struct group_write *write = group_write_new(group);
     if (write == NULL)
-        goto refused;
-    for (struct group_offset_entry *entry = group->offsets; entry != NULL; entry = entry->hh.next) {
-        if (!unwanted(group, entry, context))
-            continue;
+        return;
+    enum error error = ERROR_NONE;
+    for (const struct group_offset_entry *entry = group->offsets;
+         entry != NULL && error == ERROR_NONE; entry = entry->hh.next) {
         struct group_offset offset = {.topic = slice_of(entry->topic),
                                       .partition = entry->partition};
-        if (group_write_offset(write, &offset, true) != ERROR_NONE)
-            goto refused;
-        removal->removed[removal->count++] =
-            (struct removed_offset){entry, entry->committed.log_offset};
+        if (is_expired(group, entry, now_ms))
+            error = group_write_offset(write, &offset, true);
+        else
+            group_too = false;
     }
-    removal->group_too = group_too && removal->count == count && group->state == GROUP_EMPTY &&
-                         group->pending == NULL && group_is_active(group);
-    if (removal->group_too ? group_write_metadata(write, true) != ERROR_NONE : removal->count == 0)
-        goto refused;
-    write->context = removal;
-    write->done = removal_stored;
-    group_write_submit(write);
-    return;
-
-refused: /* Nothing to do, or no memory: the next round tries again. */
-    if (write != NULL)
-        group_write_free(write);
-    memory_free(removal);
-}
-
-static bool is_expired(const struct group *group, const struct group_offset_entry *entry,
-                       const void *context)
-{
-    const int64_t *now_ms = context;
-    /* What an open transaction commits may be newer. */
-    return list_empty(&entry->pending) && offset_expired(group, &entry->committed, *now_ms) &&
-           ((group->state == GROUP_EMPTY && group->epochs == NULL) ||
-            !group_may_subscribe(group, slice_of(entry->topic)));
+    if (error == ERROR_NONE && group_too)
+        error = group_write_metadata(write, true);
+    write->done = group_too ? group_removed : offsets_removed;
+    submit_unless_empty(write, error);
 }
 
 /* Offsets go of groups without members, and of those whose members' topics are known (Kafka's
@@ -118,7 +104,7 @@ static void expire_with_epochs(struct group *group, int64_t now_ms)
     if (group->epochs->type->is_shared)
         return;
     if (group->offsets != NULL) {
-        remove_offsets(group, is_expired, &now_ms, false);
+        remove_expired(group, now_ms);
     } else if (group->epochs->member_count == 0 && group->writes == 0) {
         (void)epoch_group_delete(group->epochs); /* After a failure the next round tries again. */
         group_drop_if_unused(group);
@@ -136,8 +122,8 @@ static void expire(struct group *first, int64_t now_ms)
         group->emptied = false;
         if (group->epochs != NULL)
             expire_with_epochs(group, now_ms);
-        else if (may_expire(group) && group->writes == 0 && holds_something)
-            remove_offsets(group, is_expired, &now_ms, true);
+        else if (may_expire(group) && holds_something)
+            remove_expired(group, now_ms);
         else
             group_drop_if_unused(group);
     }
@@ -155,20 +141,17 @@ void group_offsets_expire(struct timer *timer)
                          coordinator->options.config.offsets_retention_check_interval_ms);
 }
 
-static bool is_of_topic(const struct group *group, const struct group_offset_entry *entry,
-                        const void *context)
-{
-    const struct slice *topic = context;
-    (void)group;
-    return slice_equals_text(*topic, entry->topic);
-}
-
 static void forget_topic(struct group *first, struct slice topic)
 {
     for (struct group *group = first, *next; group != NULL; group = next) {
         next = group->hh.next;
-        if (group->offsets != NULL)
-            remove_offsets(group, is_of_topic, &topic, false);
+        if (group->offsets == NULL && list_empty(&group->commits))
+            continue;
+        struct group_write *write = group_write_new(group);
+        if (write == NULL)
+            continue;
+        write->done = offsets_removed;
+        submit_unless_empty(write, group_write_tombstones_of_topic(write, topic));
     }
 }
 

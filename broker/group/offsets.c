@@ -9,6 +9,7 @@
 
 /* One commit or deletion in the log: what becomes true when its batch is committed. */
 struct group_commit_write {
+    struct list link; /* In group->commits, unless it is a deletion. */
     struct group_commit *commit;
 };
 
@@ -146,6 +147,7 @@ static void commit_stored(struct group_write *write, enum error error)
 {
     struct group_commit_write *context = write->context;
     struct group_commit *commit = context->commit;
+    list_remove(&context->link);
     if (error == ERROR_NONE)
         commit_apply(write->group, commit, write->log.append.base_offset);
     commit_answer(write->coordinator, commit, error);
@@ -192,6 +194,9 @@ static enum error commit_write(struct group *group, struct group_commit *commit)
             commit_answer(group->coordinator, commit, ERROR_NONE);
         return error;
     }
+    list_init(&context->link);
+    if (!commit->remove)
+        list_push(&group->commits, &context->link);
     group_write_submit(write);
     return ERROR_NONE;
 }
@@ -315,6 +320,56 @@ enum error group_offset_each_unsorted(struct group_coordinator *coordinator, str
     return ERROR_NONE;
 }
 
+/* ---- tombstones ---- */
+
+static const struct group_commit *commit_of(const struct list *link)
+{
+    return container_of(link, struct group_commit_write, link)->commit;
+}
+
+bool offset_is_being_committed(const struct group *group, const struct group_offset_entry *entry)
+{
+    list_for_each(link, &group->commits)
+    {
+        const struct group_commit *commit = commit_of(link);
+        for (uint32_t i = 0; i < commit->offset_count; i++) {
+            const struct group_offset *offset = &commit->offsets[i];
+            if (offset->partition == entry->partition && offset->error == ERROR_NONE &&
+                slice_equals_text(offset->topic, entry->topic))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool is_of_topic(const struct group_offset *offset, struct slice topic)
+{
+    return slice_is_null(topic) || slice_equals(offset->topic, topic);
+}
+
+enum error group_write_tombstones_of_topic(struct group_write *write, struct slice topic)
+{
+    struct group *group = write->group;
+    enum error error = ERROR_NONE;
+    for (const struct group_offset_entry *entry = group->offsets;
+         entry != NULL && error == ERROR_NONE; entry = entry->hh.next) {
+        struct group_offset view = view_of(entry);
+        if (is_of_topic(&view, topic))
+            error = group_write_offset(write, &view, true);
+    }
+    list_for_each(link, &group->commits)
+    {
+        const struct group_commit *commit = commit_of(link);
+        for (uint32_t i = 0; i < commit->offset_count && error == ERROR_NONE; i++) {
+            const struct group_offset *offset = &commit->offsets[i];
+            if (offset->error == ERROR_NONE && is_of_topic(offset, topic) &&
+                offset_find(group, offset->topic, offset->partition) == NULL)
+                error = group_write_offset(write, offset, true);
+        }
+    }
+    return error;
+}
+
 /* ---- deleting a group ---- */
 
 static void delete_task(struct task *task)
@@ -323,17 +378,12 @@ static void delete_task(struct task *task)
     deletion->done(deletion);
 }
 
-/* What is left is what the log has: a commit that was on its way has no tombstone. */
 static void delete_stored(struct group_write *write, enum error error)
 {
     struct group_delete *deletion = write->context;
     struct group *group = write->group;
-    for (struct group_offset_entry *entry = group->offsets, *next;
-         entry != NULL && error == ERROR_NONE; entry = next) {
-        next = entry->hh.next;
-        if (entry->deleting)
-            offset_remove(group, entry);
-    }
+    if (error == ERROR_NONE)
+        group_write_forget_offsets(write);
     if (error == ERROR_NONE && group->member_count == 0) {
         group->generation_id = 0;
         group->made = false;
@@ -360,12 +410,8 @@ static enum error delete_now(struct group_coordinator *coordinator, struct group
     write->done = delete_stored;
     if (group->epochs != NULL)
         error = epoch_group_delete(group->epochs);
-    for (struct group_offset_entry *entry = group->offsets; entry != NULL && error == ERROR_NONE;
-         entry = entry->hh.next) {
-        struct group_offset view = view_of(entry);
-        error = group_write_offset(write, &view, true);
-        entry->deleting = true;
-    }
+    if (error == ERROR_NONE)
+        error = group_write_tombstones_of_topic(write, SLICE_NULL);
     if (error == ERROR_NONE)
         error = group_write_metadata(write, true);
     if (error != ERROR_NONE) {

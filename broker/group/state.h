@@ -76,7 +76,6 @@ struct group_offset_entry {
     UT_hash_handle hh;
     struct stored_offset committed;
     struct list pending; /* Of open transactions, one a producer. */
-    bool deleting;       /* Its tombstone is on its way with the group's. */
     int32_t partition;   /* The key begins here: partition, topic. */
     char topic[];
 };
@@ -134,6 +133,7 @@ struct group {
     bool leaving;    /* In coordinator->leaving. */
     uint32_t writes; /* Records of this group on their way. */
     struct list sequence; /* A barrier and the writes that wait for it: sequence.c. */
+    struct list commits;  /* Under way, so `offsets` does not show them yet: offsets.c. */
     char id[];
 };
 
@@ -269,6 +269,8 @@ enum error group_write_record(struct group_write *write, struct arena *arena, st
                               struct writer *value);
 /* Appends now. Without `is_wanted` the write ends with NOT_COORDINATOR instead. */
 void group_write_append(struct group_write *write, bool is_wanted);
+/* The write is committed: forgets the offsets that it has tombstones for, as loading would. */
+void group_write_forget_offsets(const struct group_write *write);
 /* As if no classic member had ever joined. The offsets stay. */
 void group_forget_classic(struct group *group);
 /* Applies one record found in the log. Damaged or newer records are skipped and counted. */
@@ -311,6 +313,11 @@ void offsets_end_transaction(struct group_coordinator *coordinator, int32_t shar
                              int64_t producer_id, bool commits);
 
 /* ---- offsets.c ---- */
+/* Whether a commit of that offset is under way. */
+bool offset_is_being_committed(const struct group *group, const struct group_offset_entry *entry);
+/* Adds a tombstone for each offset of the topic, also for those of commits under way. A null topic
+ * stands for all topics. */
+enum error group_write_tombstones_of_topic(struct group_write *write, struct slice topic);
 /* Whether a member of the group subscribes to the topic, as far as can be told: a subscription that
  * cannot be read might (Kafka's ClassicGroup.isSubscribedToTopic). */
 bool group_may_subscribe(const struct group *group, struct slice topic);

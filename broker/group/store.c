@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "group/epochs/inside.h"
+#include "record/walk.h"
 #include "wire/group_records.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
@@ -223,6 +224,29 @@ static enum error apply_offset(struct group_coordinator *coordinator, int32_t sh
     if (version == 1)
         origin->expire_timestamp_ms = body.expire_timestamp;
     return offset_put(group, &offset, origin);
+}
+
+/* Writes end in the log's order, so memory holds exactly the records before this batch. Nothing
+ * here needs memory: the batch is not compressed, and a key's texts point into it. */
+void group_write_forget_offsets(const struct group_write *write)
+{
+    struct batch_header header;
+    enum error error = batch_header_read(write->log.batch->data, write->log.batch->size, &header);
+    ASSERT(error == ERROR_NONE);
+    struct record_walk walk;
+    struct record record;
+    struct arena arena;
+    arena_init(&arena, STORE_ARENA_BYTES);
+    (void)record_walk_init(&walk, &header, NULL, CODEC_DECOMPRESSED_BYTES_MAX);
+    while (record_walk_next(&walk, &record)) {
+        struct reader key;
+        reader_init(&key, record.key);
+        if (read_int16(&key) == RECORD_OFFSET_COMMIT && slice_is_null(record.value))
+            (void)apply_offset(write->coordinator, write->group->shard, &key, &arena, SLICE_NULL,
+                               NULL);
+    }
+    record_walk_done(&walk);
+    arena_done(&arena);
 }
 
 static enum error load_member(struct group *group,

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What retention and deleted topics take, and what they leave. */
-#include "group/group_fixture.h"
+#include "group/consumer_fixture.h"
+#include "group/state.h"
+#include "group/streams_fixture.h"
 
 /* An offset nobody ever joined for ages from its commit. */
 static void offsets_of_no_members_end_by_retention(void **state)
@@ -183,6 +185,176 @@ static void expiry_while_loading_takes_nothing(void **state)
     joiner_done(&member);
 }
 
+/* ---- tombstones beside commits that are under way ---- */
+
+enum { PRODUCER_ID = 5, NEW_OFFSET = 9 };
+
+struct late_commit {
+    struct group_commit commit;
+    struct group_offset offset;
+    bool is_answered;
+};
+
+static void late_commit_answered(struct group_commit *request)
+{
+    container_of(request, struct late_commit, commit)->is_answered = true;
+}
+
+/* Does not run the node, so the commit stays under way. */
+static void late_commit_start(struct node *node, struct late_commit *late, const char *topic,
+                              bool is_transactional)
+{
+    *late = (struct late_commit){.offset = {.topic = slice_of(topic), .offset = NEW_OFFSET},
+                                 .commit = {.group_id = group_name(),
+                                            .generation_id = -1,
+                                            .is_transactional = is_transactional,
+                                            .producer_id = PRODUCER_ID,
+                                            .offsets = &late->offset,
+                                            .offset_count = 1,
+                                            .done = late_commit_answered}};
+    group_commit_start(node->coordinator, &late->commit);
+}
+
+static void late_commit_end(struct node *node, const struct late_commit *late)
+{
+    node_run(node, 100);
+    assert_true(late->is_answered);
+    assert_error(late->offset.error, ERROR_NONE);
+    if (late->commit.is_transactional)
+        end_transaction(node, PRODUCER_ID, true);
+}
+
+/* An empty group of that type, whose offset of "orders" is 7. */
+static void make_group(struct node *node, enum group_type type)
+{
+    (void)node_set_topic(node, "orders", 1);
+    if (type == GROUP_CONSUMER) {
+        struct consumer consumer;
+        consumer_init(&consumer, node, "a", "orders");
+        consumer_follow(&consumer);
+        assert_error(consumer_leave(&consumer, -1), ERROR_NONE);
+        consumer_done(&consumer);
+    } else if (type == GROUP_STREAMS) {
+        struct stream_thread thread;
+        thread_init(&thread, node, "a", "p", "0 <orders");
+        thread_follow(&thread);
+        thread.epoch = -1;
+        assert_error(thread_send(&thread), ERROR_NONE);
+        thread_done(&thread);
+    }
+    assert_error(commit(node, NULL, 7, ""), ERROR_NONE);
+    struct group_view view;
+    assert_error(group_describe(node->coordinator, group_name(), &view), ERROR_NONE);
+    assert_int_equal(view.type, type);
+}
+
+/* No timer fires meanwhile, so the test chooses the moment of the next check. */
+static void outlast_retention(struct node *node)
+{
+    simulated_executor_clock(node->disk.time)->now_ns += (int64_t)OFFSETS_RETENTION_MS * 1000000;
+}
+
+static void assert_stored(struct node *node, const char *topic, int64_t offset)
+{
+    assert_int_equal(committed(node, topic), offset);
+    node_restart(node);
+    assert_int_equal(committed(node, topic), offset);
+}
+
+/* Share groups commit no offsets. */
+static void for_each_kind(struct node *node, void (*test)(struct node *node, bool is_transactional))
+{
+    static const enum group_type types[] = {GROUP_CLASSIC, GROUP_CONSUMER, GROUP_STREAMS};
+    for (size_t i = 0; i < 2 * (sizeof types / sizeof types[0]); i++) {
+        make_group(node, types[i / 2]);
+        test(node, i % 2 == 1);
+        (void)delete_group(node);
+        assert_group(node, NULL, 0, 0);
+    }
+}
+
+static void commit_then_expire(struct node *node, bool is_transactional)
+{
+    struct late_commit late;
+    outlast_retention(node);
+    late_commit_start(node, &late, "orders", is_transactional);
+    group_offsets_expire(&node->coordinator->expiry_timer);
+    late_commit_end(node, &late);
+    assert_stored(node, "orders", NEW_OFFSET);
+}
+
+static void expiry_spares_an_offset_that_is_being_committed(void **state)
+{
+    for_each_kind(*state, commit_then_expire);
+}
+
+static void expire_then_commit(struct node *node, bool is_transactional)
+{
+    struct late_commit late;
+    outlast_retention(node);
+    group_offsets_expire(&node->coordinator->expiry_timer);
+    late_commit_start(node, &late, "orders", is_transactional);
+    late_commit_end(node, &late);
+    assert_stored(node, "orders", NEW_OFFSET);
+}
+
+static void a_commit_behind_the_tombstone_stays(void **state)
+{
+    for_each_kind(*state, expire_then_commit);
+}
+
+static void commit_another_then_expire(struct node *node, bool is_transactional)
+{
+    struct late_commit late;
+    outlast_retention(node);
+    late_commit_start(node, &late, "other", is_transactional);
+    group_offsets_expire(&node->coordinator->expiry_timer);
+    late_commit_end(node, &late);
+    assert_stored(node, "orders", -1);
+    assert_stored(node, "other", NEW_OFFSET);
+}
+
+/* A busy group always has a commit under way. */
+static void a_commit_does_not_keep_other_offsets(void **state)
+{
+    for_each_kind(*state, commit_another_then_expire);
+}
+
+/* The tombstone would wait for the member's records, and a transaction's offsets would not. */
+static void expiry_waits_for_a_change_of_members(void **state)
+{
+    struct node *node = *state;
+    struct consumer consumer;
+    struct late_commit late;
+    make_group(node, GROUP_CONSUMER);
+    outlast_retention(node);
+    consumer_init(&consumer, node, "b", "other");
+    consumer_start(&consumer);
+    group_offsets_expire(&node->coordinator->expiry_timer);
+    late_commit_start(node, &late, "orders", true);
+    late_commit_end(node, &late);
+    assert_stored(node, "orders", NEW_OFFSET);
+    consumer_done(&consumer);
+}
+
+static void commit_then_delete_topic(struct node *node, bool is_transactional)
+{
+    static const char *const topics[] = {"orders", "other"}; /* With an offset, and without. */
+    for (size_t i = 0; i < sizeof topics / sizeof topics[0]; i++) {
+        struct late_commit late;
+        late_commit_start(node, &late, topics[i], is_transactional);
+        group_coordinator_topic_deleted(node->coordinator, slice_of(topics[i]));
+        late_commit_end(node, &late);
+        assert_stored(node, topics[i], -1);
+    }
+}
+
+/* Otherwise a new topic of that name would begin with the old one's offset. */
+static void a_deleted_topic_loses_the_commits_under_way(void **state)
+{
+    for_each_kind(*state, commit_then_delete_topic);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -196,6 +368,11 @@ int main(void)
         WITH_NODE(a_group_outlives_its_last_topic),
         WITH_NODE(a_group_without_members_outlives_its_last_topic),
         WITH_NODE(expiry_while_loading_takes_nothing),
+        WITH_NODE(expiry_spares_an_offset_that_is_being_committed),
+        WITH_NODE(a_commit_behind_the_tombstone_stays),
+        WITH_NODE(a_commit_does_not_keep_other_offsets),
+        WITH_NODE(expiry_waits_for_a_change_of_members),
+        WITH_NODE(a_deleted_topic_loses_the_commits_under_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

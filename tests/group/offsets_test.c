@@ -202,8 +202,8 @@ static void deleted(struct group_delete *deletion)
     deletion->group_id = SLICE_NULL;
 }
 
-/* Whoever commits or joins while the group is deleted finds after a restart what it found before.
- */
+/* The deletion removes a commit that came before it and is still under way. It leaves a commit and
+ * a member that come behind it. A restart changes nothing of that. */
 static void a_deletion_leaves_what_the_log_has(void **state)
 {
     struct node *node = *state;
@@ -214,17 +214,22 @@ static void a_deletion_leaves_what_the_log_has(void **state)
                                    .offsets = &entry,
                                    .offset_count = 1,
                                    .done = answered};
+    struct group_offset later_entry = {.topic = slice_of("later"), .offset = 6};
+    struct group_commit later = request;
+    later.offsets = &later_entry;
     struct group_delete deletion = {.group_id = group_name(), .done = deleted};
     assert_error(commit(node, NULL, 7, ""), ERROR_NONE);
     group_commit_start(node->coordinator, &request);
     group_delete_start(node->coordinator, &deletion);
+    group_commit_start(node->coordinator, &later);
     joiner_init(&member, "", "range=");
     become_stable(node, &member);
     assert_true(slice_is_null(deletion.group_id));
     assert_error(deletion.error, ERROR_NONE);
     for (int round = 0; round < 2; round++) {
         assert_int_equal(committed(node, "orders"), -1);
-        assert_int_equal(committed(node, "other"), 5);
+        assert_int_equal(committed(node, "other"), -1);
+        assert_int_equal(committed(node, "later"), 6);
         node_restart(node);
     }
     joiner_done(&member);
