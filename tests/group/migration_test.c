@@ -400,9 +400,9 @@ static void static_members_succeed_each_other_across_protocols(void **state)
     assert_group(node, "Stable", 3, 2);
     classic.id[0] = '\0';
     classic.phase = MUST_JOIN;
-    assert_error(classic_step(&classic), ERROR_UNRELEASED_INSTANCE_ID);
-    assert_error(consumer_leave(&comes, -2), ERROR_NONE);
     classic_rejoin(&classic);
+    pause_here(node);
+    assert_error(consumer_send(&comes), ERROR_FENCED_INSTANCE_ID);
     assert_int_equal(classic.owned, back.owned);
     assert_error(group_leave(node->coordinator, group_name(), slice_of("comes"), slice_of("one")),
                  ERROR_FENCED_INSTANCE_ID);
@@ -415,16 +415,16 @@ static void static_members_succeed_each_other_across_protocols(void **state)
     end(&classic, &stays);
 }
 
-static void a_classic_successor_of_the_last_consumer_downgrades(void **state)
+static void succeed_the_last_consumer(struct node *node, bool has_left)
 {
-    struct node *node = *state;
     struct classic classic;
     struct consumer consumer;
     consumer_init(&consumer, node, "new", "");
     consumer.request.instance_id = slice_of("one");
     consumer.request.subscribed_topic_regex = slice_of("ord.*");
     consumers_settle(&consumer, 1);
-    assert_error(consumer_leave(&consumer, -2), ERROR_NONE);
+    if (has_left)
+        assert_error(consumer_leave(&consumer, -2), ERROR_NONE);
     classic_init(&classic, node, false);
     classic.instance_id = "one";
     assert_error(classic_step(&classic), ERROR_NONE);
@@ -433,6 +433,43 @@ static void a_classic_successor_of_the_last_consumer_downgrades(void **state)
     classics_settle(&classic, 1);
     assert_int_equal(classic.owned, ALL_ORDERS);
     end(&classic, &consumer);
+}
+
+static void a_classic_successor_of_the_last_consumer_downgrades(void **state)
+{
+    succeed_the_last_consumer(*state, true);
+}
+
+static void a_classic_successor_of_a_crashed_last_consumer_downgrades(void **state)
+{
+    succeed_the_last_consumer(*state, false);
+}
+
+/* The crashed consumer was revoking. Its successor owns nothing, so the other member goes on. */
+static void a_classic_member_succeeds_a_consumer_that_crashed(void **state)
+{
+    struct node *node = *state;
+    struct classic classic;
+    struct consumer crashed, other;
+    consumer_init(&crashed, node, "crashed", "orders");
+    crashed.request.instance_id = slice_of("one");
+    consumers_settle(&crashed, 1);
+    consumer_init(&other, node, "other", "orders");
+    consumer_follow(&other);
+    consumer_follow(&crashed);
+    assert_int_equal(other.assigned.count, 0);
+    pause_here(node);
+    classic_init(&classic, node, false);
+    classic.instance_id = "one";
+    classic_rejoin(&classic);
+    pause_here(node);
+    assert_int_equal(classic.owned, orders_mask(&crashed.assigned));
+    consumers_settle(&other, 1);
+    assert_int_equal(orders_mask(&other.assigned), ALL_ORDERS & ~classic.owned);
+    assert_error(consumer_commit(&crashed, crashed.epoch, "orders", 0, false),
+                 ERROR_UNKNOWN_MEMBER_ID);
+    consumer_done(&other);
+    end(&classic, &crashed);
 }
 
 static void a_join_makes_an_empty_consumer_group_classic(void **state)
@@ -523,6 +560,8 @@ int main(void)
         TWICE(the_end_of_the_last_consumers_session_downgrades),
         TWICE(static_members_succeed_each_other_across_protocols),
         TWICE(a_classic_successor_of_the_last_consumer_downgrades),
+        TWICE(a_classic_successor_of_a_crashed_last_consumer_downgrades),
+        TWICE(a_classic_member_succeeds_a_consumer_that_crashed),
         TWICE(a_join_makes_an_empty_consumer_group_classic),
         ONCE(a_share_group_takes_no_classic_member),
         ONCE(a_group_beyond_a_classic_limit_is_not_downgraded),

@@ -84,7 +84,8 @@ void member_renew_lease(struct groups_member *member)
 static bool deserves_end(const struct groups_member *member, enum error error)
 {
     if (error == ERROR_UNRELEASED_INSTANCE_ID)
-        return member->may_be_unreleased && member->phase == PHASE_JOINS;
+        return member->protocol != SPEAKS_CLASSIC && member->may_be_unreleased &&
+               member->phase == PHASE_JOINS;
     /* A classic group stores a static member's new id only with the next assignment. */
     if (error == ERROR_FENCED_INSTANCE_ID)
         return member->protocol == SPEAKS_CLASSIC && member->instance_id != NULL;

@@ -93,7 +93,8 @@ static enum error admit_new(struct epoch_group *group, struct group_join *join,
                             struct group_call *call, struct epoch_member **ret_member,
                             bool *ret_is_new)
 {
-    struct epoch_claim claim = {.member_id = join->member_id, .instance_id = join->instance_id};
+    struct epoch_claim claim = {
+        .member_id = join->member_id, .instance_id = join->instance_id, .is_classic = true};
     if (claim.member_id.size == 0) {
         char text[UUID_TEXT_BYTES];
         struct uuid uuid = uuid_random(executor_of(group));

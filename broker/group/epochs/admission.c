@@ -117,13 +117,14 @@ static void step_aside(struct epoch_member *member, int32_t epoch)
     epoch_member_mark(member, EPOCH_RECORD_CURRENT);
 }
 
-/* A classic holder cannot say that it has left, so it is always replaced. */
+/* The classic protocol knows no release of an instance id. So a classic holder is always replaced,
+ * and a classic successor replaces any holder. */
 static enum error succeed(struct epoch_member *holder, const struct epoch_claim *claim,
                           struct group_call *call)
 {
     bool is_same = slice_equals(holder->id, claim->member_id);
-    bool is_released =
-        holder->epoch == EPOCH_LEAVE_STATIC || holder->classic_session_timeout_ms > 0;
+    bool is_released = holder->epoch == EPOCH_LEAVE_STATIC ||
+                       holder->classic_session_timeout_ms > 0 || claim->is_classic;
     if (is_same && !is_released)
         return ERROR_NONE;
     if (!is_same && (!is_released || epoch_member_find(holder->group, claim->member_id) != NULL))

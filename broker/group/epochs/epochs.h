@@ -221,6 +221,7 @@ struct epoch_claim {
     struct slice member_id, instance_id;
     int32_t epoch;
     const struct units *owned; /* NULL: the request does not say. */
+    bool is_classic;           /* It comes from a JoinGroup. */
 };
 
 /* Finds or makes the member of a heartbeat with an epoch of 0 or more, checks its epoch and
