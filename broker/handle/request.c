@@ -200,7 +200,9 @@ void handle_start(struct request *request)
     int64_t began_ns = quotas_begin(request);
     broker->handling = request;
     request->busy_ns -= began_ns;
-    if (request->handler_state != NULL || !catch_up_is_due(request) || !catch_up_start(request))
+    bool waits = (request->handler_state == NULL && catch_up_is_due(request)) ||
+                 catch_up_holds_earlier(request);
+    if (!waits || !catch_up_start(request))
         row->start(request);
     broker->handling = before;
     if (began_ns != 0 && !request->completed)

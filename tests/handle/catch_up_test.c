@@ -2,7 +2,7 @@
 /* A node that does not know a topic asks the controller once before it says so. */
 #include "handle/topics/catch_up.h"
 
-#include "handle/broker_fixture.h"
+#include "handle/produce_fixture.h"
 #include "wire/api_fetch.h"
 #include "wire/api_list_offsets.h"
 #include "wire/api_metadata.h"
@@ -209,12 +209,68 @@ static void only_the_unknown_waits(void **state)
     end(f);
 }
 
+struct append {
+    struct exchange exchange;
+    struct produce_request_topic_produce_data topic;
+    struct produce_request_partition_produce_data partition;
+};
+
+static void append_start(struct broker_fixture *f, struct append *append, const char *topic,
+                         uint64_t connection_id)
+{
+    struct buffer *batch = batch_make(1, executor_wall_clock_ms(f->broker.executor));
+    struct produce_request *body = exchange_begin(f, &append->exchange, API_PRODUCE, 9);
+    append->partition = (struct produce_request_partition_produce_data){
+        .records.data = slice_from(batch->data, batch->size)};
+    append->topic = (struct produce_request_topic_produce_data){
+        .name = slice_of(topic), .partition_data = &append->partition, .partition_data_count = 1};
+    *body = (struct produce_request){
+        .acks = -1, .timeout_ms = 1000, .topic_data = &append->topic, .topic_data_count = 1};
+    append->exchange.request.requester.connection_id = connection_id;
+    exchange_start_prepared(f, &append->exchange);
+    buffer_unref(batch);
+}
+
+static void assert_stored_at(struct append *append, int64_t offset)
+{
+    assert_int_equal(append->exchange.done, 1);
+    const struct produce_response *answer = exchange_answer(&append->exchange);
+    assert_int_equal(answer->responses[0].partition_responses[0].base_offset, offset);
+    exchange_done(&append->exchange);
+}
+
+/* The topic becomes known between two Produce requests of a connection. Another connection does not
+ * wait for them. */
+static void a_produce_does_not_overtake_one_that_waits(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct controller controller;
+    struct append first, second, stranger;
+    begin(f, &controller);
+    append_start(f, &first, "new", 1);
+    simulated_executor_run_for(f->executor, 5);
+    (void)fixture_topic(f, "new", 1);
+    append_start(f, &second, "new", 1);
+    append_start(f, &stranger, "new", 2);
+    simulated_executor_run_for(f->executor, 100);
+    assert_stored_at(&stranger, 0);
+    answer(&controller, 0);
+    simulated_executor_run_for(f->executor, 100);
+    assert_stored_at(&first, 1);
+    assert_stored_at(&second, 2);
+    assert_int_equal(controller.asked, 1);
+    end(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WITH_BROKER(a_new_topic_is_waited_for),     WITH_BROKER(the_next_controller_is_asked),
-        WITH_BROKER(questions_are_shared_and_rare), WITH_BROKER(the_wait_has_an_end),
+        WITH_BROKER(a_new_topic_is_waited_for),
+        WITH_BROKER(the_next_controller_is_asked),
+        WITH_BROKER(questions_are_shared_and_rare),
+        WITH_BROKER(the_wait_has_an_end),
         WITH_BROKER(only_the_unknown_waits),
+        WITH_BROKER(a_produce_does_not_overtake_one_that_waits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

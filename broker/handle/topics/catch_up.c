@@ -100,6 +100,24 @@ static bool ask(struct catch_up *catch_up)
 
 /* ---- who waits ---- */
 
+/* Whether a Produce of the request's connection waits in front of `place`. A producer's batches
+ * must not overtake each other. The queues of nodes keep their order themselves. */
+static bool has_produce_before(const struct catch_up *catch_up, const struct list *place,
+                               const struct request *request)
+{
+    const struct requester *requester = &request->requester;
+    if (request->api->key != API_PRODUCE || requester->peer_node_id != PEER_CLIENT ||
+        requester->connection_id == 0)
+        return false;
+    for (struct list *link = place->previous; link != &catch_up->waiting; link = link->previous) {
+        const struct request *earlier = waiting_of(link)->request;
+        if (earlier->api->key == API_PRODUCE &&
+            earlier->requester.connection_id == requester->connection_id)
+            return true;
+    }
+    return false;
+}
+
 static bool is_over(const struct catch_up *catch_up, const struct waiting *waiting)
 {
     return waiting->until_ms <= now_ms(catch_up) ||
@@ -114,7 +132,7 @@ static void look(struct timer *timer)
     list_for_each_safe(link, &catch_up->waiting)
     {
         struct waiting *waiting = waiting_of(link);
-        if (is_over(catch_up, waiting))
+        if (is_over(catch_up, waiting) && !has_produce_before(catch_up, link, waiting->request))
             release(waiting);
         else
             unasked = unasked || !waiting->asked;
@@ -167,6 +185,13 @@ bool catch_up_is_due(const struct request *request)
     return controller_id >= 0 && controller_id != broker->node_id && unknown_topics_named(request);
 }
 
+bool catch_up_holds_earlier(const struct request *request)
+{
+    const struct catch_up *catch_up = request->broker->catch_up;
+    return catch_up != NULL && !request->caught_up &&
+           has_produce_before(catch_up, &catch_up->waiting, request);
+}
+
 bool catch_up_start(struct request *request)
 {
     struct catch_up *catch_up = request->broker->catch_up;
@@ -176,6 +201,10 @@ bool catch_up_start(struct request *request)
         return false;
     *waiting = (struct waiting){
         .request = request, .until_ms = now_ms(catch_up) + CATCH_UP_MS_MAX, .index = -1};
+    if (!unknown_topics_named(request)) { /* It only keeps its place, and needs no question. */
+        waiting->asked = true;
+        waiting->index = 0;
+    }
     request->cancel = cancelled;
     list_push(&catch_up->waiting, &waiting->link);
     if (!catch_up->calling)

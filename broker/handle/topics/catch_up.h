@@ -25,6 +25,10 @@ enum error catch_up_new(struct broker *broker, struct catch_up **ret_catch_up);
  * is the controller. */
 bool catch_up_is_due(const struct request *request);
 
+/* Whether it is a client's Produce that has to wait because an earlier one of its connection does.
+ */
+bool catch_up_holds_earlier(const struct request *request);
+
 /* Lets it wait; handle_start is called for it again. False without memory. */
 bool catch_up_start(struct request *request);
 
