@@ -116,23 +116,6 @@ static void connection_poll_closed(uv_handle_t *handle)
     connection_release(handle->data);
 }
 
-void connection_cancel(struct connection *connection, bool all)
-{
-    bool inside = false;
-    list_for_each(link, &connection->exchanges)
-    {
-        struct exchange *exchange = container_of(link, struct exchange, link);
-        if (exchange->state != EXCHANGE_STARTED || (!all && exchange_outlives_sender(exchange)))
-            continue;
-        if (!inside)
-            monitor_enter(connection->loop->net->monitor);
-        inside = true;
-        request_cancel(&exchange->request);
-    }
-    if (inside)
-        monitor_leave(connection->loop->net->monitor);
-}
-
 /* Drops every answer not sent, and requests not started. */
 static void exchanges_drop(struct connection *connection)
 {
@@ -531,6 +514,7 @@ void connection_open(struct io_loop *loop, struct accepted *accepted)
     list_init(&connection->trial);
     list_init(&connection->muted);
     list_init(&connection->exchanges);
+    list_init(&connection->held);
     connection->active_ms = loop_now_ms(loop);
     connection->login_ms = connection->active_ms;
     connection->requests_max = loop->net->limits.connection_requests_max;

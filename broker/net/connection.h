@@ -48,6 +48,7 @@ struct connection {
     int64_t door_ms;                     /* When that came. */
     bool retries_for_long;               /* It has sent ApiVersions, and is not sarama. */
     bool has_share_fetched;              /* It may have opened share sessions. */
+    bool is_of_mount;                    /* It has named itself as `topicfs mount` does. */
     uint32_t requests_max;               /* Under way at a time. */
     struct login *login;  /* Of listeners with SASL; owned. NULL: nobody asks who it is. */
     bool login_under_way; /* A message of SASL is being answered: nothing is read meanwhile. */
@@ -58,6 +59,11 @@ struct connection {
     size_t expected_bytes;  /* Of the last frame with its size: the next may be alike. */
     size_t progress_bytes;  /* Read since progress_ms. */
     int64_t progress_ms;
+
+    /* Requests that wait for earlier ones: see order.h. */
+    struct list held;        /* struct exchange.step, oldest first. */
+    uint32_t changes;        /* Handed to the loop, and not done yet. */
+    enum api_key change_key; /* Of all of these. */
 
     /* Requests and answers. */
     struct list exchanges;   /* struct exchange.link, oldest first. */

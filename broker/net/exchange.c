@@ -138,6 +138,7 @@ static void requester_fill(struct connection *connection, const struct frame_req
 static void client_note(struct connection *connection, const struct api_versions_request *body)
 {
     connection->retries_for_long = !slice_equals_text(body->client_software_name, "sarama");
+    connection->is_of_mount |= slice_equals_text(body->client_software_name, "topicfs");
 }
 
 static bool knocks(const struct api *api)
@@ -158,6 +159,8 @@ static enum error exchange_fill(struct exchange *exchange, struct buffer *buffer
     request->frame = buffer_ref(buffer);
     request->done = exchange_request_done;
     requester_fill(exchange->connection, head, &request->requester);
+    /* A mount sends its ApiVersions on only one of its connections to a broker. */
+    exchange->connection->is_of_mount |= slice_equals_text(head->client_id, "topicfs-mount");
     request->size_bytes = (uint32_t)frame.size;
     if (request->requester.peer_node_id == PEER_CLIENT)
         request->started_ns = executor_monotonic_ns(monitor_executor(net->monitor));
@@ -252,6 +255,8 @@ void exchange_start(struct exchange *exchange)
     if (exchange->request.api->key == API_SHARE_FETCH)
         exchange->connection->has_share_fetched = true;
     exchange->loop->net->handler.start(&exchange->request);
+    if (exchange->is_cancelled)
+        request_cancel(&exchange->request);
     if (exchange->request.throttle_ms > 0) /* Before more is read that would have to wait. */
         connection_mute(exchange->connection, exchange->request.throttle_ms);
 }

@@ -19,12 +19,14 @@ enum exchange_state { EXCHANGE_WAITING, EXCHANGE_STARTED, EXCHANGE_ANSWERED };
 
 struct exchange {
     struct list link;    /* In the connection's queue. */
-    struct list step;    /* In one list of the loop: to start, or done. */
+    struct list step;    /* Held by the connection, or in a list of the loop: to start, or done. */
     struct task posting; /* Done on another thread: takes it to the mailbox. */
     struct io_loop *loop;
     struct connection *connection;
     enum exchange_state state;
     bool prepares;
+    bool holds_later;    /* Later requests wait for its effects: net/order.h */
+    bool is_cancelled;   /* WAITING: it is cancelled as soon as it has started. */
     bool closes;         /* ANSWERED: the connection ends with it. */
     bool knocked;        /* ANSWERED: it was a PeerHello or a PeerProof. */
     bool logs_in;        /* It is a message of SASL, */

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "net/connection.h"
+#include "net/order.h"
 #include "net/stream.h"
 
 #include <errno.h>
@@ -106,7 +107,7 @@ static enum frames_result frame_take(struct connection *connection, struct buffe
     }
     connection->open_requests++;
     connection->open_bytes += frame.size;
-    loop_exchange_add(connection->loop, exchange);
+    order_add(exchange);
     return FRAMES_MORE;
 }
 

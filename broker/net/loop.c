@@ -10,6 +10,7 @@
 #include "net/budget.h"
 #include "net/connection.h"
 #include "net/mute.h"
+#include "net/order.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -209,6 +210,7 @@ static void exchange_settle(struct exchange *exchange)
     bool knocked = exchange->knocked;
     bool logs_in = exchange->logs_in;
     int32_t throttle_ms = exchange->throttle_ms;
+    order_done(exchange);
     connection_answered(connection, exchange, error);
     if (throttle_ms > 0)
         connection_mute(connection, throttle_ms);

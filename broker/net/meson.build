@@ -9,6 +9,7 @@ net_library = static_library('net', files(
     'loop.c',
     'mute.c',
     'neighbour.c',
+    'order.c',
     'outbox.c',
     'peers.c',
     'stream.c',

@@ -35,25 +35,39 @@ static void heartbeat_end(struct request *request, int16_t code)
     request_complete(request);
 }
 
-static void heartbeat_cancel(struct request *request)
+static void parked_end(struct request *request, bool is_cancelled)
 {
-    struct node *node = node_of(request);
     list_remove(&request->task.link);
-    node->parked_count--;
-    node->cancelled_count++;
-    heartbeat_end(request, NODE_CANCELLED_CODE);
+    node_of(request)->parked_count--;
+    if (request->api->key != API_HEARTBEAT) {
+        (void)request_response(request);
+        request_complete(request);
+        return;
+    }
+    const struct heartbeat_request *body = request->body;
+    heartbeat_end(request, (int16_t)(is_cancelled ? NODE_CANCELLED_CODE : -body->generation_id));
+}
+
+static void parked_cancel(struct request *request)
+{
+    node_of(request)->cancelled_count++;
+    parked_end(request, true);
+}
+
+static void park(struct node *node, struct request *request)
+{
+    request->cancel = parked_cancel;
+    list_push(&node->parked, &request->task.link);
+    node->parked_count++;
 }
 
 static void heartbeat_start(struct node *node, struct request *request)
 {
     const struct heartbeat_request *body = request->body;
-    if (body->generation_id >= 0) {
+    if (body->generation_id >= 0)
         heartbeat_end(request, (int16_t)body->generation_id);
-        return;
-    }
-    request->cancel = heartbeat_cancel;
-    list_push(&node->parked, &request->task.link);
-    node->parked_count++;
+    else
+        park(node, request);
 }
 
 static void produce_start(struct node *node, struct request *request)
@@ -65,6 +79,10 @@ static void produce_start(struct node *node, struct request *request)
     node->produced_last = body->timeout_ms;
     request->no_response = body->acks == 0;
     request->close_connection = body->acks == 0 && body->timeout_ms < 0;
+    if (node->parks_produce) {
+        park(node, request);
+        return;
+    }
     (void)request_response(request);
     request_complete(request);
 }
@@ -114,7 +132,8 @@ static void fetch_start(struct node *node, struct request *request)
 
 static bool node_supports(int16_t api_key)
 {
-    return api_key == API_HEARTBEAT || api_key == API_PRODUCE || api_key == API_FETCH;
+    return api_key == API_HEARTBEAT || api_key == API_PRODUCE || api_key == API_FETCH ||
+           api_key == API_DELETE_RECORDS || api_key == API_OFFSET_COMMIT;
 }
 
 static bool node_admit(struct request *request)
@@ -135,8 +154,10 @@ static void node_start_request(struct request *request)
         heartbeat_start(node, request);
     else if (request->api->key == API_PRODUCE)
         produce_start(node, request);
-    else
+    else if (request->api->key == API_FETCH)
         fetch_start(node, request);
+    else
+        park(node, request);
 }
 
 /* ---- the node ---- */
@@ -257,13 +278,8 @@ int node_connections(struct node *node)
 void node_answer_parked(struct node *node)
 {
     monitor_enter(node->monitor);
-    while (!list_empty(&node->parked)) {
-        struct request *request = container_of(node->parked.previous, struct request, task.link);
-        list_remove(&request->task.link);
-        node->parked_count--;
-        const struct heartbeat_request *body = request->body;
-        heartbeat_end(request, (int16_t)-body->generation_id);
-    }
+    while (!list_empty(&node->parked))
+        parked_end(container_of(node->parked.previous, struct request, task.link), false);
     monitor_leave(node->monitor);
 }
 
@@ -335,12 +351,12 @@ bool client_is_closed(int descriptor)
     return !client_read(descriptor, &byte, 1);
 }
 
-static size_t frame_copy(int16_t key, int16_t version, int32_t correlation_id, const void *body,
-                         uint8_t *ret_bytes, size_t room)
+static size_t frame_of(const char *client_id, int16_t key, int16_t version, int32_t correlation_id,
+                       const void *body, uint8_t *ret_bytes, size_t room)
 {
     struct outgoing outgoing;
-    assert_int_equal(frame_request_encode(api_find(key), version, correlation_id, slice_of("test"),
-                                          body, &outgoing),
+    assert_int_equal(frame_request_encode(api_find(key), version, correlation_id,
+                                          slice_of(client_id), body, &outgoing),
                      ERROR_NONE);
     size_t size = 0;
     for (const struct chunk *chunk = outgoing.first; chunk != NULL; chunk = chunk->next) {
@@ -349,6 +365,24 @@ static size_t frame_copy(int16_t key, int16_t version, int32_t correlation_id, c
         size += chunk->size;
     }
     outgoing_done(&outgoing);
+    return size;
+}
+
+static size_t frame_copy(int16_t key, int16_t version, int32_t correlation_id, const void *body,
+                         uint8_t *ret_bytes, size_t room)
+{
+    return frame_of("test", key, version, correlation_id, body, ret_bytes, room);
+}
+
+size_t frame_empty(int16_t key, int32_t correlation_id, const char *client_id, uint8_t *ret_bytes,
+                   size_t room)
+{
+    const struct api *api = api_find(key);
+    void *body = memory_allocate(api->request.size);
+    assert_non_null(body);
+    api->request.init(body);
+    size_t size = frame_of(client_id, key, api->version_max, correlation_id, body, ret_bytes, room);
+    memory_free(body);
     return size;
 }
 
@@ -398,6 +432,16 @@ void client_heartbeat(int descriptor, int32_t correlation_id, int32_t generation
 {
     uint8_t frame[128];
     client_send(descriptor, frame, frame_heartbeat(correlation_id, generation, frame, 128));
+}
+
+void client_expect_answer(int descriptor, int32_t correlation_id)
+{
+    uint8_t answer[128];
+    assert_true(client_read(descriptor, answer, 4));
+    size_t size = load_be32(answer);
+    assert_in_range(size, 4, sizeof answer);
+    assert_true(client_read(descriptor, answer, size));
+    assert_int_equal(load_be32(answer), correlation_id);
 }
 
 void client_expect_heartbeat(int descriptor, int32_t correlation_id, int16_t error_code)

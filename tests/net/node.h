@@ -3,7 +3,9 @@
  *
  *   Heartbeat   answered at once with error code = generation id; a negative one waits until
  *               node_answer_parked (in reverse order) or its cancellation (error 27)
- *   Produce     counted; answered with no topics; timeout -1 with acks 0 closes the connection
+ *   DeleteRecords, OffsetCommit   always wait in the same way
+ *   Produce     waits too while `parks_produce`; counted; answered with no topics; timeout -1
+ *               with acks 0 closes the connection
  *   Fetch       session id bytes of the test's file from position max wait, as records
  */
 #ifndef TESTS_NET_NODE_H
@@ -34,6 +36,7 @@ struct node {
     int produced_count;
     int64_t produced_last; /* Timeout of the last Produce: its number. */
     bool produced_in_order;
+    bool parks_produce;
     int32_t throttle_ms; /* Of every Heartbeat's answer. */
     atomic_int holders_given;
     atomic_int holders_released;
@@ -82,6 +85,13 @@ size_t frame_produce(int32_t correlation_id, int16_t acks, int32_t number, size_
                      uint8_t *ret_bytes, size_t room);
 size_t frame_fetch(int32_t correlation_id, int32_t size, int32_t position, uint8_t *ret_bytes,
                    size_t room);
+
+/* A request with an empty body. */
+size_t frame_empty(int16_t key, int32_t correlation_id, const char *client_id, uint8_t *ret_bytes,
+                   size_t room);
+
+/* Reads any answer and checks whose it is. */
+void client_expect_answer(int descriptor, int32_t correlation_id);
 
 void client_heartbeat(int descriptor, int32_t correlation_id, int32_t generation);
 
