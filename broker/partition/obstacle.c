@@ -36,7 +36,8 @@ static enum write_obstacle obstacle_of(struct partition *partition, const struct
     bool stands_still = commit_stands_still(partition, search);
     bool failed_lately =
         queue->error != ERROR_NONE && search->now_ms - queue->begun_ms < PASSING_ERROR_MS;
-    if (partition->role == PARTITION_OFFLINE || partition->sync_failed ||
+    bool cannot_open = partition->open_error == ERROR_STORAGE && partition_has_log(partition);
+    if (partition->role == PARTITION_OFFLINE || partition->sync_failed || cannot_open ||
         queue->error == ERROR_STORAGE || (failed_lately && queue->error != ERROR_DISK_FULL))
         return OBSTACLE_STORAGE;
     if (partition->table->full || failed_lately)

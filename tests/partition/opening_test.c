@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Opening a replica's log on first use: what is taken up, and what stands in the way. */
 #include "base/memory.h"
+#include "partition/obstacle.h"
 #include "partition/tiering.h"
 #include "partition_fixture.h"
 #include "sim/settled.h"
@@ -209,6 +210,21 @@ static void a_foreign_directory_is_set_aside(void **state)
     assert_string_equal(f->reported, "stray_directory orders-0;");
 }
 
+static void a_foreign_directory_that_cannot_be_moved_is_an_obstacle(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct simulated_fault fault = {SIMULATED_RENAME, "-stray", 0, ERROR_STORAGE, true};
+    struct log *log;
+    stored(f, 3, true);
+    struct partition *partition = fixture_assign(f, "orders", 2, 0);
+    simulated_storage_fail(f->disk, &fault);
+    assert_int_equal(settled_log(partition, &log), ERROR_STORAGE);
+    assert_int_equal(partition_table_obstacle(f->table, 1000, false), OBSTACLE_STORAGE);
+    simulated_storage_fail_end(f->disk);
+    assert_int_equal(fixture_append_one(f, partition), 0);
+    assert_int_equal(partition_table_obstacle(f->table, 1000, false), OBSTACLE_NONE);
+}
+
 /* No room and no memory pass: the next use tries again, and nothing is reported as lost. */
 static void want_of_space_or_memory_passes(void **state)
 {
@@ -272,6 +288,7 @@ int main(void)
         TEST(a_foreign_directory_is_set_aside),
         TEST(retention_of_pieces_does_not_pass_an_old_high_watermark),
         TEST(dropping_the_pieces_does_not_pass_an_old_high_watermark),
+        TEST(a_foreign_directory_that_cannot_be_moved_is_an_obstacle),
         TEST(want_of_space_or_memory_passes),
         TEST(a_failed_call_never_costs_records),
     };
