@@ -191,6 +191,7 @@ TESTED_ELSEWHERE = {
     "broker/log/tier_read.c": "against a log without pieces: tests/log/tier_test.c",
     "broker/log/tier_retention.c": "against a log without pieces: tests/log/tier_test.c",
     "broker/log/question.c": "every kind is asked in tests/log/lookup_test.c",
+    "broker/base/syncfs.c": "through the storage: tests/base/storage_directory_test.c",
     "broker/base/tree_removal.c": "through the storage: tests/base/storage_directory_test.c",
     "broker/partition/deletion.c": "tests/partition/partition_test.c",
     "broker/handle/records/fetch_response.c": "through its handler: tests/handle/fetch_test.c",

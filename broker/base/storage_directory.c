@@ -8,23 +8,22 @@
 #include "base/report.h"
 #include "base/shortage.h"
 #include "base/storage.h"
+#include "base/syncfs.h"
+#include "base/tree_move.h"
 #include "base/tree_removal.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/magic.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
-#include <sys/utsname.h>
 #include <unistd.h>
 
 enum {
@@ -43,10 +42,11 @@ struct storage_directory {
     struct storage base;
     int root;
     int descriptor_limit;              /* See descriptor_limit_of. */
-    bool syncs_all;                    /* See syncs_all_of. */
+    bool syncs_all;                    /* See syncfs_is_trusted. */
     int memory_facts;                  /* /proc/meminfo; -1: cannot be asked. */
     atomic_bool errors_taken;          /* Those of before the first sync_all. */
     _Atomic(struct monitor *) monitor; /* Of storage_directory_guard. */
+    struct tree_mover mover;
 };
 
 struct directory_file {
@@ -107,6 +107,18 @@ static void path_check(const char *path)
     }
 }
 
+static struct tree_mover *mover_of(struct storage *storage)
+{
+    return &container_of(storage, struct storage_directory, base)->mover;
+}
+
+/* Before each use of a path. */
+static enum error path_prepare(struct storage *storage, const char *path)
+{
+    path_check(path);
+    return tree_move_clear(mover_of(storage), path);
+}
+
 static int open_retrying(int root, const char *path, int flags)
 {
     int descriptor;
@@ -151,8 +163,10 @@ static int descriptor_limit_of(void)
 static enum error directory_open(struct storage *storage, const char *path, unsigned flags,
                                  struct storage_file **ret_file)
 {
-    path_check(path);
     ASSERT((flags & STORAGE_WRITE) != 0 || flags == STORAGE_READ);
+    enum error error = path_prepare(storage, path);
+    if (error != ERROR_NONE)
+        return error;
 
     struct directory_file *file = memory_allocate(sizeof *file);
     if (file == NULL)
@@ -165,7 +179,7 @@ static enum error directory_open(struct storage *storage, const char *path, unsi
         (descriptor < 0 && (errno == EMFILE || errno == ENFILE)))
         atomic_store_explicit(&storage->files_scarce, true, memory_order_relaxed);
     if (descriptor < 0) {
-        enum error error = last_error();
+        error = last_error();
         memory_free(file);
         return error;
     }
@@ -326,33 +340,46 @@ static int directory_descriptor(struct storage_file *file)
 
 static enum error directory_rename(struct storage *storage, const char *from, const char *to)
 {
-    path_check(from);
-    path_check(to);
+    enum error error = path_prepare(storage, from);
+    if (error == ERROR_NONE)
+        error = path_prepare(storage, to);
     int root = root_of(storage);
-    return renameat(root, from, root, to) == 0 ? ERROR_NONE : last_error();
+    if (error != ERROR_NONE || renameat(root, from, root, to) == 0)
+        return error;
+    if (errno != EXDEV)
+        return last_error();
+    struct stat status;
+    bool is_directory =
+        fstatat(root, from, &status, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(status.st_mode);
+    return is_directory ? tree_move(mover_of(storage), from, to) : ERROR_STORAGE;
 }
 
 static enum error directory_remove(struct storage *storage, const char *path)
 {
-    path_check(path);
     ASSERT(path[0] != '\0');
-    enum error error = tree_remove(root_of(storage), path);
+    enum error error = path_prepare(storage, path);
+    if (error == ERROR_NONE)
+        error = tree_remove(root_of(storage), path);
     return error == ERROR_INTERRUPTED ? ERROR_STORAGE : error;
 }
 
 static enum error directory_make_directory(struct storage *storage, const char *path)
 {
-    path_check(path);
+    enum error error = path_prepare(storage, path);
+    if (error != ERROR_NONE)
+        return error;
     return mkdirat(root_of(storage), path, DIRECTORY_MODE) == 0 ? ERROR_NONE : last_error();
 }
 
 static enum error directory_sync_directory(struct storage *storage, const char *path)
 {
-    path_check(path);
+    enum error error = path_prepare(storage, path);
+    if (error != ERROR_NONE)
+        return error;
     int descriptor = open_directory(root_of(storage), path);
     if (descriptor < 0)
         return last_error();
-    enum error error = fsync(descriptor) == 0 ? ERROR_NONE : last_error();
+    error = fsync(descriptor) == 0 ? ERROR_NONE : last_error();
     (void)close(descriptor);
     return error;
 }
@@ -370,50 +397,12 @@ static enum error directory_sync_directory(struct storage *storage, const char *
  * sync_all takes an error away from a file that was not part of it. One of another program's file
  * fails a sync_all too: better than to guess. */
 
-static bool kernel_tells_errors(void)
-{
-    struct utsname name;
-    unsigned major = 0;
-    unsigned minor = 0;
-    return uname(&name) == 0 && sscanf(name.release, "%3u.%3u", &major, &minor) == 2 &&
-           (major > 5 || (major == 5 && minor >= 17));
-}
-
-static bool syncs_all_of(int root)
-{
-    struct statfs status;
-    return fstatfs(root, &status) == 0 && status.f_type == EXT4_SUPER_MAGIC &&
-           kernel_tells_errors();
-}
-
-/* What the kernel holds for any disk and has not written, in bytes; a huge number: unknown. */
-static uint64_t unwritten_bytes(const struct storage_directory *directory)
-{
-    enum { FACTS_BYTES_MAX = 4096, KIBIBYTE = 1024 };
-    static const char *const names[] = {"\nDirty:", "\nWriteback:"};
-    char text[FACTS_BYTES_MAX];
-    ssize_t size = -1;
-    if (directory->memory_facts >= 0)
-        size = pread(directory->memory_facts, text, sizeof text - 1, 0);
-    if (size <= 0)
-        return UINT64_MAX;
-    text[size] = '\0';
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        const char *at = strstr(text, names[i]);
-        if (at == NULL)
-            return UINT64_MAX;
-        bytes += strtoull(at + strlen(names[i]), NULL, 10) * KIBIBYTE;
-    }
-    return bytes;
-}
-
 static bool directory_can_sync_all(struct storage *storage, uint32_t files)
 {
     struct storage_directory *directory = container_of(storage, struct storage_directory, base);
     uint64_t foreign_bytes_max = FOREIGN_BYTES + (uint64_t)files * FOREIGN_BYTES_EACH;
     if (files < SYNC_ALL_FILES_MIN || !directory->syncs_all ||
-        unwritten_bytes(directory) > foreign_bytes_max)
+        syncfs_unwritten_bytes(directory->memory_facts) > foreign_bytes_max)
         return false;
     /* Errors from before, of whatever on this filesystem, are not the first round's. */
     if (!atomic_exchange_explicit(&directory->errors_taken, true, memory_order_relaxed))
@@ -439,13 +428,15 @@ static enum error directory_list(struct storage *storage, const char *path,
                                  void (*each)(void *context, const struct storage_entry *entry),
                                  void *context)
 {
-    path_check(path);
+    enum error error = path_prepare(storage, path);
+    if (error != ERROR_NONE)
+        return error;
     int descriptor = open_directory(root_of(storage), path);
     if (descriptor < 0)
         return last_error();
     DIR *stream = fdopendir(descriptor);
     if (stream == NULL) {
-        enum error error = last_error();
+        error = last_error();
         (void)close(descriptor);
         return error;
     }
@@ -455,13 +446,14 @@ static enum error directory_list(struct storage *storage, const char *path,
         struct dirent *entry = readdir(stream);
         if (entry == NULL)
             break;
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
+        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+            (path[0] == '\0' && tree_move_hides(mover_of(storage), entry->d_name)))
             continue;
         struct storage_entry found = {.name = entry->d_name,
                                       .is_directory = entry_is_directory(stream, entry)};
         each(context, &found);
     }
-    enum error error = errno == 0 ? ERROR_NONE : last_error();
+    error = errno == 0 ? ERROR_NONE : last_error();
     (void)closedir(stream);
     return error;
 }
@@ -557,10 +549,11 @@ enum error storage_directory_open(const char *path, struct storage **ret_storage
     directory->base.ops = &directory_ops;
     directory->root = root;
     directory->descriptor_limit = descriptor_limit_of();
-    directory->syncs_all = syncs_all_of(root);
+    directory->syncs_all = syncfs_is_trusted(root);
     directory->memory_facts =
         directory->syncs_all ? open_retrying(AT_FDCWD, "/proc/meminfo", O_RDONLY) : -1;
     atomic_init(&directory->errors_taken, false);
+    tree_mover_init(&directory->mover, root);
     *ret_storage = &directory->base;
     return ERROR_NONE;
 
@@ -577,6 +570,7 @@ void storage_directory_close(struct storage *storage)
     struct storage_directory *directory = container_of(storage, struct storage_directory, base);
     if (directory->memory_facts >= 0)
         (void)close(directory->memory_facts);
+    tree_mover_done(&directory->mover);
     (void)close(directory->root);
     memory_free(directory);
 }

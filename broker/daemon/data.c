@@ -2,6 +2,7 @@
 /* Lock and identity of the data directory. */
 #include "daemon/data.h"
 
+#include "base/tree_move.h"
 #include "daemon/data_origin.h"
 #include "daemon/reserve.h"
 
@@ -61,8 +62,15 @@ enum error data_lock(const struct settings *settings, struct data *ret_data,
     if (error != ERROR_NONE)
         return refuse_path("log.dirs=", settings->data_directory, error, failure);
     error = lock_file(settings->data_directory, &data.lock, failure);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
         (void)reserve_lend(settings->data_directory);
+        error = tree_move_recover(settings->data_directory);
+        if (error != ERROR_NONE) {
+            (void)failure_at(failure, error, "finish the move in %s/" TREE_MOVE_FOLDER,
+                             settings->data_directory);
+            (void)close(data.lock);
+        }
+    }
     if (error != ERROR_NONE) {
         storage_directory_close(data.storage);
         return error;

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "base/tree_move.h"
 #include "log/checkpoint_table.h"
 #include "log/properties.h"
 
@@ -439,7 +440,7 @@ static void name_collect(void *context, const struct storage_entry *entry)
 
 static bool is_deleted_name(const char *name)
 {
-    static const char end[] = "-delete";
+    static const char end[] = TREE_MOVE_DELETED_SUFFIX;
     size_t length = strlen(name);
     return length > sizeof end - 1 && strcmp(name + length - (sizeof end - 1), end) == 0;
 }

@@ -26,6 +26,8 @@ foreach name : [
 ]
     test(name, executable(name, name + '.c', dependencies: [simulation_dep, threads]), suite: 'unit')
 endforeach
+test('tree_move_test', executable('tree_move_test', 'tree_move_test.c', dependencies: [simulation_dep, threads],
+    link_args: '-Wl,--wrap=renameat,--wrap=mkdirat,--wrap=linkat,--wrap=unlinkat,--wrap=fsync'), suite: 'unit')
 
 # base/banned.h keeps what it bans from compiling, and nothing else.
 banned_arguments = ['-D_GNU_SOURCE', '-include', meson.project_source_root() / 'broker/base/banned.h']
