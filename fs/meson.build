@@ -76,6 +76,7 @@ fs_sources = files(
     'kinds/records/partition_stat.c',
     'kinds/records/poll.c',
     'kinds/records/read_ahead.c',
+    'kinds/records/read_cut.c',
     'kinds/records/read_damage.c',
     'kinds/records/reason.c',
     'kinds/records/remote.c',

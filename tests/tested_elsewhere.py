@@ -112,6 +112,7 @@ TESTED_ELSEWHERE = {
     "broker/share/state_records.c": SHARE_STATE,
     "broker/share/state_request.c": SHARE_STATE,
     "broker/client/share_link.c": SHARE_LEADER,
+    "broker/client/place.c": "tests/foreign/fetch_test.c, tests/foreign/truncation.sh",
     "broker/client/halves.c": "tests/foreign/produce_test.c",
     "broker/client/afar.c": "through members: tests/foreign/groups_test.c",
     "fs/kinds/groups/group_made.c": "needs a mount of Apache Kafka: tests/foreign/apache/groups.sh",
@@ -263,6 +264,7 @@ TESTED_ELSEWHERE = {
                     "foreign/refresh", "foreign/settings", "foreign/topics", "foreign/versions")},
     "fs/tree/refresh.c": "needs a mount of a cluster: tests/foreign/topics.sh",
     "broker/foreign/poller.c": "through watches: tests/foreign/watch_test.c",
+    "fs/kinds/records/read_cut.c": "tests/foreign/truncation.sh",
     "fs/kinds/records/read_damage.c": "over scripted brokers: tests/foreign/read_test.c",
     **{f"fs/kinds/records/{name}.c": "needs a mount of a cluster: tests/foreign/many_files.sh and reads.sh"
        for name in ("end_wait", "foreign_read", "next_piece")},

@@ -34,6 +34,7 @@ void client_consumer_init(struct client_consumer *consumer, struct broker *broke
                                          .user = user,
                                          .next = -1,
                                          .lost = -1,
+                                         .cut_offset = -1,
                                          .end = INT64_MAX,
                                          .fetch_bytes = FETCH_BYTES};
     list_init(&consumer->records);
@@ -156,6 +157,7 @@ static enum error batches_decode(struct decoder *decoder, struct slice bytes)
             return ERROR_CORRUPT_MESSAGE;
         if (header.size > bytes.size)
             break; /* Cut off where the answer ends. */
+        consumer->decoded_epoch = header.leader_epoch;
         bool aborted = client_aborted_has(&decoder->aborted, &header);
         decoder->write_line = aborted ? consumer->write_aborted_line : consumer->write_line;
         if (!batch_crc_valid(bytes.data, header.size))
@@ -228,6 +230,8 @@ static void decode_run(struct work *work)
 /* A group's leader may assign a new partition before this node's catalog has it. */
 static bool should_retry(struct client_request *request, enum error error)
 {
+    if (error == ERROR_PENDING && request->broker->foreign != NULL)
+        return false; /* The place has to be checked first. */
     if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
         return catalog_topic_find_id(request->broker->catalog, &request->target.topic_id) != NULL;
     return client_retry_patiently(request, error);
@@ -300,6 +304,25 @@ static enum error fetch_error(struct client_request *request)
     return error_from_kafka(response->responses[0].partitions[0].error_code);
 }
 
+static struct fetch_request_fetch_partition *fetched_of(const struct client_request *request)
+{
+    const struct fetch_request *body = request->body;
+    return body->topics->partitions;
+}
+
+/* The Fetch names the leader epoch, so that no later leader answers it unchecked. */
+static enum error fetch_fence(struct client_consumer *consumer)
+{
+    struct client_request *request = &consumer->request;
+    struct fetch_request *body = request->body;
+    int32_t epoch = request->route.leader_epoch;
+    fetched_of(request)->current_leader_epoch = epoch;
+    /* The first answer gives the place its epoch. The log might be cut during a wait for it. */
+    if (epoch >= 0 && consumer->place.offset < consumer->next)
+        body->max_wait_ms = 0;
+    return client_place_is_due(&consumer->place, epoch) ? ERROR_PENDING : ERROR_NONE;
+}
+
 /* A response that could not be decoded counts as a failed attempt of the next request, which then
  * backs off or gives up as for any other error. */
 static enum error fetch_prepare(struct client_request *request, int32_t wait_ms)
@@ -309,7 +332,7 @@ static enum error fetch_prepare(struct client_request *request, int32_t wait_ms)
     enum error error = consumer->decode_error;
     consumer->decode_error = ERROR_NONE;
     body->max_wait_ms = wait_ms;
-    return error;
+    return error == ERROR_NONE && consumer->broker->foreign != NULL ? fetch_fence(consumer) : error;
 }
 
 static enum error fetch_request_make(struct client_consumer *consumer)
@@ -344,6 +367,34 @@ static enum error fetch_request_make(struct client_consumer *consumer)
     return ERROR_NONE;
 }
 
+static enum error check_prepare(struct client_request *request, int32_t wait_ms)
+{
+    struct client_consumer *consumer = container_of(request, struct client_consumer, request);
+    (void)wait_ms;
+    client_place_check_fill(request, &consumer->place, request->route.leader_epoch);
+    return ERROR_NONE;
+}
+
+static enum error request_make(struct client_consumer *consumer)
+{
+    struct client_request *request = &consumer->request;
+    struct client_target target = client_to_leader(consumer->topic_id, consumer->partition);
+    struct client_route route;
+    if (consumer->place.offset > consumer->next) /* The records behind `next` are fetched again. */
+        consumer->place.offset = consumer->next < 0 ? 0 : consumer->next;
+    if (consumer->next < 0)
+        return client_offset_request_init(request, consumer, CLIENT_OFFSET_EARLIEST);
+    if (consumer->broker->foreign == NULL ||
+        client_target_find(consumer->broker, &target, &route) != ERROR_NONE ||
+        !client_place_is_due(&consumer->place, route.leader_epoch))
+        return fetch_request_make(consumer);
+    enum error error = client_place_check_init(request, consumer->broker, consumer->topic_id,
+                                               consumer->topic, consumer->partition);
+    request->prepare = check_prepare;
+    request->should_retry = should_retry;
+    return error;
+}
+
 /* ---- one step after the other ---- */
 
 /* Follows every request, decoding and failure. */
@@ -372,6 +423,8 @@ static void decode_done(struct work *work)
     struct client_consumer *consumer = container_of(work, struct client_consumer, work);
     consumer->is_decoding = false;
     consumer->next = consumer->decoded_to;
+    client_place_note(&consumer->place, consumer->next, consumer->decoded_epoch,
+                      fetched_of(&consumer->request)->current_leader_epoch);
     list_move(&consumer->decoded, &consumer->records);
     consumer->is_held = consumer->decode_error == ERROR_PENDING;
     /* After records, the next Fetch meets the error again. */
@@ -397,7 +450,12 @@ static void answered(struct client_request *request)
     struct client_consumer *consumer = container_of(request, struct client_consumer, request);
     if (request->error == ERROR_CORRUPT_MESSAGE && consumer->damage.kind == CLIENT_DAMAGE_NONE)
         damage_note(consumer, CLIENT_DAMAGE_REPORTED);
-    if (request->error == ERROR_OFFSET_OUT_OF_RANGE) {
+    if (request->api->key == API_OFFSET_FOR_LEADER_EPOCH) {
+        enum error error = client_place_check_end(request, &consumer->place, &consumer->cut_offset);
+        consumer->error = error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error;
+    } else if (request->error == ERROR_PENDING) {
+        /* The check is the next request. */
+    } else if (request->error == ERROR_OFFSET_OUT_OF_RANGE) {
         consumer->lost = consumer->next;
         consumer->next = -1; /* Retention was faster: go on at the log's start. */
     } else if (request->error != ERROR_NONE) {
@@ -408,6 +466,7 @@ static void answered(struct client_request *request)
     } else if (!consumer->is_ending) {
         consumer->is_decoding = true;
         consumer->decoded_to = consumer->next;
+        consumer->decoded_epoch = -1;
         consumer->work = (struct work){.run = decode_run, .done = decode_done};
         executor_work(consumer->broker->executor, &consumer->work);
         return;
@@ -426,9 +485,7 @@ void client_consumer_fetch(struct client_consumer *consumer)
     if (client_consumer_is_busy(consumer) || consumer->is_ending || consumer->error != ERROR_NONE ||
         !list_empty(&consumer->records) || client_consumer_is_over(consumer) || consumer->is_held)
         return;
-    enum error error = consumer->next < 0
-                           ? client_offset_request_init(request, consumer, CLIENT_OFFSET_EARLIEST)
-                           : fetch_request_make(consumer);
+    enum error error = request_make(consumer);
     request->done = answered;
     if (error == ERROR_NONE) {
         client_request_start(request, CLIENT_NO_DEADLINE);

@@ -11,7 +11,7 @@
 
 #include "base/text.h"
 #include "client/damage.h"
-#include "client/request.h"
+#include "client/place.h"
 #include "record/record.h"
 #include "wire/records.h"
 
@@ -52,6 +52,8 @@ struct client_consumer {
     int64_t next;           /* The offset to fetch from; -1: the log's start. */
     int64_t end;            /* Records from this offset on are not wanted; INT64_MAX: all are. */
     int32_t fetch_bytes;    /* The size of one Fetch. */
+    /* On a foreign cluster it follows `next`. The owner may set it for the records before that. */
+    struct client_place place;
     client_line_writer write_line;         /* Runs on a thread of the pool. */
     client_line_writer write_aborted_line; /* For aborted records. NULL: they are left out. */
     /* Optional, in place of write_line. PENDING: the owner has to fetch something first. It is then
@@ -66,7 +68,8 @@ struct client_consumer {
 
     /* Results. */
     struct list records; /* struct client_record: fetched, and not taken by the owner yet. */
-    enum error error;    /* Final. STALE: the topic was deleted. */
+    enum error error;    /* Final. STALE: the topic was deleted, or its log was cut. */
+    int64_t cut_offset;  /* With STALE: the log has lost its records from here on. Else -1. */
     bool is_held;        /* It fetches nothing until the owner clears this. */
     struct client_damage damage; /* Explains `error`, if the records are damaged. */
 
@@ -78,7 +81,8 @@ struct client_consumer {
     bool is_ending;
     struct list decoded;
     int64_t decoded_to;
-    int64_t lost; /* The offset that was out of range; -1: none was. */
+    int32_t decoded_epoch; /* Of the last batch that was decoded; -1: none was. */
+    int64_t lost;          /* The offset that was out of range; -1: none was. */
     enum error decode_error;
 };
 

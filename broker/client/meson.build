@@ -12,6 +12,7 @@ client_library = static_library('client', files(
     'halves.c',
     'member.c',
     'own_replica.c',
+    'place.c',
     'produce.c',
     'producer.c',
     'producer_attempt.c',

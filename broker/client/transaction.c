@@ -318,6 +318,8 @@ static enum error offset_send(struct client_transaction *transaction)
     txn_offset_commit_request_partition_init(partition);
     partition->partition_index = transaction->offset.partition;
     partition->committed_offset = transaction->offset.offset;
+    if (transaction->offset.has_epoch)
+        partition->committed_leader_epoch = transaction->offset.epoch;
     partition->committed_metadata = SLICE_EMPTY;
     txn_offset_commit_request_topic_init(topic);
     topic->name = transaction->offset.topic;

@@ -39,6 +39,8 @@ struct transaction_offset {
     struct slice topic;
     int32_t partition;
     int64_t offset;
+    bool has_epoch;
+    int32_t epoch; /* As in struct client_place. */
     /* These two are NULL unless a member of the group commits. `member` runs before each attempt,
      * and returns false while the member rejoins. `refused`: the group has another generation. */
     bool (*member)(struct client_transaction *transaction, int32_t *ret_generation,

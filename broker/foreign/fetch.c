@@ -139,6 +139,7 @@ static void fetch_start(struct exchange *exchange)
                                              .woken = watch_woken};
     fetch_one_init(&fetching->fetch, fetching->watch.topic_id, name, asked->partition,
                    asked->partition_max_bytes, fetching->watch.read_uncommitted);
+    fetching->fetch.epoch_max = asked->current_leader_epoch;
     if (topic == NULL)
         answer_without_records(fetching, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
     else if (body->max_wait_ms > 0 &&
@@ -159,5 +160,7 @@ static void fetch_ended(struct exchange *exchange)
 
 const struct translation fetch_translations[] = {
     {.key = API_FETCH, .start = fetch_start, .ended = fetch_ended},
+    /* Before version 3 it needs a right that only brokers have. */
+    {.key = API_OFFSET_FOR_LEADER_EPOCH, .version_min = 3},
     TRANSLATIONS_END,
 };

@@ -122,6 +122,7 @@ void fetch_one_init(struct fetch_one *fetch, struct uuid topic_id, struct slice 
     fetch_request_init(&fetch->body);
     fetch_request_fetch_topic_init(&fetch->topic);
     fetch_request_fetch_partition_init(&fetch->partition);
+    fetch->epoch_max = -1;
     fetch->partition.partition = partition;
     fetch->partition.partition_max_bytes = max_bytes;
     fetch->topic.topic = name;
@@ -141,8 +142,9 @@ void fetch_one_send(struct exchange *exchange, struct fetch_one *fetch, int64_t 
     struct client_target target =
         client_to_leader(fetch->topic.topic_id, fetch->partition.partition);
     fetch->partition.fetch_offset = offset;
+    int32_t epoch = fetch_epoch(exchange->broker, target, exchange->asked->node_id);
     fetch->partition.current_leader_epoch =
-        fetch_epoch(exchange->broker, target, exchange->asked->node_id);
+        fetch->epoch_max >= 0 && fetch->epoch_max < epoch ? fetch->epoch_max : epoch;
     exchange_send(exchange, API_FETCH, fetch_version(exchange), &fetch->body, answered);
 }
 

@@ -30,6 +30,8 @@ struct fetch_one {
     struct fetch_request body;
     struct fetch_request_fetch_topic topic;
     struct fetch_request_fetch_partition partition;
+    /* A later leader refuses the Fetch, since the reader has not checked its log. -1: any. */
+    int32_t epoch_max;
 };
 
 void fetch_one_init(struct fetch_one *fetch, struct uuid topic_id, struct slice name,

@@ -163,5 +163,6 @@ void text_read_translate(struct exchange *exchange)
     }
     fetch_one_init(&read->fetch, body->topic_id, name, body->partition_index, body->max_bytes,
                    body->read_uncommitted);
+    read->fetch.epoch_max = body->leader_epoch;
     fetch_one_send(exchange, &read->fetch, body->position, fetch_answered);
 }

@@ -31,6 +31,7 @@ struct slot {
     struct slice name; /* Null: the topic is deleted. */
     const struct text_stat_request_partition *asked;
     struct text_stat_response_partition_answer *answer;
+    bool has_epochs;
     unsigned awaited; /* A bit for each question that was sent and has no answer. */
     int64_t found[QUESTIONS];
 };
@@ -74,7 +75,8 @@ static bool slot_init(struct exchange *exchange, struct slot *slot)
         if (slot->asked->places[i].kind == PLACE_TIME &&
             exchange_version(exchange, API_LIST_OFFSETS, LIST_OFFSETS_NEWEST) == 0)
             answer->error_code = error_to_kafka(ERROR_UNSUPPORTED_VERSION);
-    answer->leader_epoch = partition.leader_epoch < 0 ? 0 : partition.leader_epoch;
+    slot->has_epochs = partition.leader_epoch >= 0;
+    answer->leader_epoch = slot->has_epochs ? partition.leader_epoch : 0;
     slot->name = arena_copy(&exchange->arena, slice_of(topic->name));
     return answer->places != NULL && !slice_is_null(slot->name);
 }
@@ -216,6 +218,10 @@ static void slot_answer(struct slot *slot, enum question question, const listed_
     slot->found[question] = listed->offset;
     if (error == ERROR_NONE && is_end && (listed->offset < 0 || listed->offset > INT64_MAX / 2))
         error = ERROR_OFFSET_NOT_AVAILABLE;
+    /* The catalog may lag. A reader would take the offsets of a later epoch for lost ones. */
+    if (question == ASK_HIGH && error == ERROR_NONE && slot->has_epochs &&
+        listed->leader_epoch > slot->answer->leader_epoch)
+        slot->answer->leader_epoch = listed->leader_epoch;
     if (question == ASK_NEWEST) /* The time stays unknown if a broker refuses it. */
         slot->answer->max_timestamp = error == ERROR_NONE ? listed->timestamp : -1;
     else if (slot->answer->error_code == 0)

@@ -3,7 +3,11 @@
 #include "cluster_fixture.h"
 
 #include "base/memory.h"
+#include "client/consumer.h"
 #include "wire/api_fetch.h"
+#include "wire/api_list_offsets.h"
+#include "wire/api_offset_for_leader_epoch.h"
+#include "wire/api_text_stat.h"
 
 #include <cmocka.h>
 
@@ -14,7 +18,8 @@ static struct partition_state {
     enum error error;
     int32_t throttle_ms; /* For the next response. */
     int shared_fetches;
-    bool needs_wait; /* The records lie in remote storage. */
+    bool needs_wait;   /* The records lie in remote storage. */
+    int64_t epoch_end; /* Of every earlier leader epoch. */
 } partition;
 
 struct fetch {
@@ -23,6 +28,32 @@ struct fetch {
     struct fetch_request_fetch_partition partition;
 };
 
+static void epoch_serve(struct cluster_fixture *f, struct call *call,
+                        const struct offset_for_leader_epoch_request *body,
+                        struct offset_for_leader_epoch_response *answer)
+{
+    int32_t epoch = f->truth.topics[0].leader_epoch;
+    assert_true(body->topics->partitions->leader_epoch < epoch);
+    assert_int_equal(body->topics->partitions->current_leader_epoch, epoch);
+    answer->topics = arena_allocate(&call->arena, sizeof *answer->topics);
+    answer->topics->topic = body->topics->topic;
+    answer->topics->partitions = arena_allocate(&call->arena, sizeof *answer->topics->partitions);
+    answer->topics_count = answer->topics->partitions_count = 1;
+    answer->topics->partitions->end_offset = partition.epoch_end;
+}
+
+static void offsets_serve(struct cluster_fixture *f, struct call *call,
+                          const struct list_offsets_request *body,
+                          struct list_offsets_response *answer)
+{
+    answer->topics = arena_allocate(&call->arena, sizeof *answer->topics);
+    answer->topics->name = body->topics->name;
+    answer->topics->partitions = arena_allocate(&call->arena, sizeof *answer->topics->partitions);
+    answer->topics_count = answer->topics->partitions_count = 1;
+    answer->topics->partitions->offset = partition.end;
+    answer->topics->partitions->leader_epoch = f->truth.topics[0].leader_epoch;
+}
+
 /* A Fetch on a lane is answered at once too, so the watch backs off up to a second. */
 static enum error serve(struct cluster_fixture *f, struct fake_broker *broker, struct call *call,
                         const void *request, void *response)
@@ -30,6 +61,10 @@ static enum error serve(struct cluster_fixture *f, struct fake_broker *broker, s
     static const uint8_t batch[] = "................\2 and the rest of a batch";
     const struct fetch_request *body = request;
     struct fetch_response *answer = response;
+    if (call->api->key == API_OFFSET_FOR_LEADER_EPOCH)
+        epoch_serve(f, call, request, response);
+    if (call->api->key == API_LIST_OFFSETS)
+        offsets_serve(f, call, request, response);
     if (call->api->key != API_FETCH)
         return ERROR_NONE;
     const struct fetch_request_fetch_topic *asked = body->topics;
@@ -200,6 +235,70 @@ static void a_fetch_that_waits_can_be_cancelled(void **state)
     assert_int_equal(f->requests[API_FETCH], requests);
 }
 
+static void consumer_ignored(struct client_consumer *consumer)
+{
+    (void)consumer;
+}
+
+/* The same broker leads again while the consumer's first Fetch waits. */
+static void a_consumer_checks_its_place_once_with_each_new_leader(void **state)
+{
+    static const struct {
+        enum fake_release release;
+        int64_t epoch_end, cut_offset;
+        uint32_t checks;
+    } cases[] = {
+        {KAFKA_2_8, START_OFFSET - 1, START_OFFSET - 1, 1},
+        {KAFKA_NEWEST, 0, 0, 1},
+        {KAFKA_NEWEST, START_OFFSET, -1, 1},
+        {KAFKA_NEWEST, -1, -1, 1}, /* The broker does not know the epoch. */
+        {KAFKA_2_1, 0, -1, 0},
+        {KAFKA_0_11, 0, -1, 0},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct cluster_fixture *f = *state;
+        struct client_consumer consumer;
+        struct uuid topic_id = cluster_open(f, cases[i].release);
+        client_consumer_init(&consumer, f->broker, SLICE_NULL);
+        consumer.topic_id = topic_id;
+        consumer.topic = slice_of("orders");
+        consumer.next = START_OFFSET;
+        consumer.arrived = consumer.ended = consumer_ignored;
+        client_consumer_fetch(&consumer);
+        simulated_executor_run_for(f->executor, 100);
+        partition.epoch_end = cases[i].epoch_end;
+        f->truth.topics[0].leader_epoch++;
+        simulated_executor_run_for(f->executor, 3 * WAIT_MS);
+        assert_int_equal(consumer.error, cases[i].cut_offset < 0 ? ERROR_NONE : ERROR_STALE);
+        assert_int_equal(consumer.cut_offset, cases[i].cut_offset);
+        assert_int_equal(f->requests[API_OFFSET_FOR_LEADER_EPOCH], cases[i].checks);
+        client_consumer_end(&consumer);
+        simulated_executor_run_for(f->executor, 100);
+        assert_int_equal(cluster_fixture_teardown(state), 0);
+        assert_int_equal(cluster_fixture_setup(state), 0);
+    }
+}
+
+/* With the catalog's epoch, a reader that begins at this end would find its log cut. */
+static void an_end_has_the_epoch_of_its_leader_while_the_catalog_lags(void **state)
+{
+    struct cluster_fixture *f = *state;
+    struct client_request request;
+    struct text_stat_request_partition asked = {0};
+    struct text_stat_request_topic topic = {
+        .topic_id = cluster_open(f, KAFKA_NEWEST), .partitions = &asked, .partitions_count = 1};
+    int32_t epoch = ++f->truth.topics[0].leader_epoch;
+    assert_int_equal(client_request_init(&request, f->broker, SLICE_NULL, API_TEXT_STAT, 0), 0);
+    struct text_stat_request *body = request.body;
+    body->topics = &topic;
+    body->topics_count = 1;
+    request.target = client_to_leader(topic.topic_id, 0);
+    assert_int_equal(cluster_fixture_run(f, &request), ERROR_NONE);
+    const struct text_stat_response *response = request.response;
+    assert_int_equal(response->topics->partitions->leader_epoch, epoch);
+    client_request_done(&request);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -209,6 +308,8 @@ int main(void)
         CLUSTER_TEST(a_former_leader_is_not_waited_at),
         CLUSTER_TEST(records_that_need_a_wait_get_one),
         CLUSTER_TEST(a_fetch_that_waits_can_be_cancelled),
+        CLUSTER_TEST(a_consumer_checks_its_place_once_with_each_new_leader),
+        CLUSTER_TEST(an_end_has_the_epoch_of_its_leader_while_the_catalog_lags),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -279,8 +279,13 @@ static void open_ranged(struct node_op *op)
     enum error error;
     struct open_file *file = op->file;
     struct range *range = range_new(op, file->inode, &error);
-    if (range != NULL) {
-        all_file_of(file)->all_reader = all_reader_new(op->op.tree, file, range);
+    bool has_places = range != NULL && op->op.tree->broker->foreign != NULL;
+    struct client_place *places = has_places ? range_places_new(op, range) : NULL;
+    if (has_places && places == NULL) {
+        memory_free(range);
+        error = ERROR_OUT_OF_MEMORY;
+    } else if (range != NULL) {
+        all_file_of(file)->all_reader = all_reader_new(op->op.tree, file, range, places);
         error = all_file_of(file)->all_reader == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     }
     node_op_done(op, error);

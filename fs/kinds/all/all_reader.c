@@ -152,6 +152,8 @@ void all_reader_keep(struct all_reader *reader)
 /* The owner's edges, read from the beginning or on. False: out of memory. */
 static bool stream_renew(struct all_reader *reader, const struct range *range)
 {
+    if (reader->stream != NULL && !all_stream_save_places(reader->stream))
+        return false;
     struct all_stream *stream = all_stream_new(reader->tree, reader->file->inode, range,
                                                reader->as_they_come, &reader->owner);
     if (stream == NULL)
@@ -169,9 +171,7 @@ static bool follow_on(struct all_reader *reader)
     struct range *range = reader->range;
     if (!reader->follows || reader->as_they_come || !all_stream_is_over(reader->stream))
         return true;
-    for (uint32_t i = 0; i < range->count; i++)
-        range->each[i] = (struct edge){range->each[i].to, INT64_MAX};
-    range->skip = 0;
+    range_follow(range);
     reader->as_they_come = true;
     return stream_renew(reader, range);
 }
@@ -284,10 +284,7 @@ static void ends_known(struct node_op *op)
             checkpoint_reset(reader);
         else
             error = ERROR_OUT_OF_MEMORY;
-        for (uint32_t i = 0; error == ERROR_NONE && i < fresh->count && i < old->count; i++)
-            fresh->each[i].from = old->each[i].from;
-        fresh->skip = old->skip;
-        fresh->skips_offsets = old->skips_offsets;
+        range_join(fresh, old);
         reader->range = error == ERROR_NONE ? fresh : old;
         memory_free(error == ERROR_NONE ? old : fresh);
     }
@@ -500,16 +497,13 @@ static void partitions_look(struct timer *timer)
 {
     struct all_reader *reader = container_of(timer, struct all_reader, timer);
     const struct catalog_topic *topic = inode_topic(reader->tree, reader->file->inode);
-    uint32_t count = reader->range->count;
     executor_timer_start(tree_executor(reader->tree), timer, PARTITIONS_LOOK_MS);
-    if (!reader->as_they_come || topic == NULL || topic->partition_count <= count)
+    if (!reader->as_they_come || topic == NULL || topic->partition_count <= reader->range->count)
         return;
     size_t given = 0;
     struct range *rest = all_stream_rest(reader->stream, &given);
     struct range *range =
-        rest == NULL || given > 0 ? NULL : memory_allocate(range_bytes(topic->partition_count));
-    for (uint32_t i = 0; range != NULL && i < topic->partition_count; i++)
-        range->each[range->count++] = (struct edge){i < count ? rest->each[i].from : 0, INT64_MAX};
+        rest == NULL || given > 0 ? NULL : range_grow(rest, topic->partition_count);
     memory_free(rest);
     bool was_reading = reader->reading;
     if (range == NULL || !stream_renew(reader, range)) { /* It is tried again. */
@@ -523,14 +517,16 @@ static void partitions_look(struct timer *timer)
         reader_serve(reader);
 }
 
-/* Takes both ranges over. `rest` is NULL or gives the bytes from cursor->position on. */
+/* Takes the ranges and places over. `rest` is NULL or gives the bytes from cursor->position on. */
 static struct all_reader *reader_new(struct tree *tree, struct open_file *file, struct range *range,
-                                     struct range *rest, const struct kept_cursor *cursor)
+                                     struct range *rest, struct client_place *places,
+                                     const struct kept_cursor *cursor)
 {
     struct all_reader *reader = memory_allocate(sizeof *reader);
     if (reader == NULL) {
         memory_free(range);
         memory_free(rest);
+        memory_free(places);
         return NULL;
     }
     *reader = (struct all_reader){
@@ -547,6 +543,8 @@ static struct all_reader *reader_new(struct tree *tree, struct open_file *file, 
         .shift = cursor->shift,
         .timer = {.fire = partitions_look},
     };
+    reader->owner.places = places;
+    reader->owner.place_count = places == NULL ? 0 : range->count;
     list_init(&reader->waiting);
     bool has_stream = stream_renew(reader, rest != NULL ? rest : range) && follow_on(reader);
     memory_free(rest);
@@ -563,9 +561,10 @@ static struct all_reader *reader_new(struct tree *tree, struct open_file *file, 
     return reader;
 }
 
-struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range)
+struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range,
+                                  struct client_place *places)
 {
-    return reader_new(tree, file, range, NULL, &(struct kept_cursor){0});
+    return reader_new(tree, file, range, NULL, places, &(struct kept_cursor){0});
 }
 
 struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, struct slice range)
@@ -579,7 +578,7 @@ struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, 
     struct range *whole = range_copy(range);
     struct range *rest = range_copy(behind);
     if (whole != NULL && (rest != NULL || behind.size == 0))
-        return reader_new(tree, file, whole, rest, &cursor);
+        return reader_new(tree, file, whole, rest, NULL, &cursor);
     memory_free(whole);
     memory_free(rest);
     return NULL;
@@ -593,6 +592,7 @@ void all_reader_close(struct all_reader *reader)
         reader->look->file = NULL;
     executor_timer_stop(tree_executor(reader->tree), &reader->timer);
     all_stream_close(reader->stream, reader->window);
+    memory_free(reader->owner.places);
     memory_free(reader->range);
     memory_free(reader->checkpoint.range);
     memory_free(reader->candidate.range);

@@ -20,10 +20,10 @@
 
 struct all_reader;
 
-/* Takes the range over. NULL: out of memory. Inside the monitor, like the others but
- * all_reader_read.
- */
-struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range);
+/* Takes the range and its places over; those are NULL on a node. NULL: out of memory. Inside the
+ * monitor, like the others but all_reader_read. */
+struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range,
+                                  struct client_place *places);
 /* Goes on where the previous program's reader was; `range` is its KEPT_RANGE. */
 struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, struct slice range);
 /* Updates the hand-over store. */

@@ -186,6 +186,9 @@ static void consumer_arrived(struct client_consumer *consumer)
     if (client_error_is_damage(consumer->error))
         stream->owner->reason = reason_of_damage(stream->tree, &consumer->topic_id,
                                                  &consumer->damage, stream->owner->text);
+    if (consumer->cut_offset >= 0)
+        stream->owner->reason = reason_of_cut(stream->inode, consumer->partition,
+                                              consumer->cut_offset, stream->owner->text);
     step_soon(stream);
 }
 
@@ -292,6 +295,21 @@ struct range *all_stream_rest(const struct all_stream *stream, size_t *ret_given
     return rest;
 }
 
+bool all_stream_save_places(const struct all_stream *stream)
+{
+    if (stream->owner->places == NULL)
+        return true;
+    struct client_place *places = memory_allocate_array(stream->merge.count, sizeof *places);
+    if (places == NULL)
+        return false;
+    for (uint32_t i = 0; i < stream->merge.count; i++)
+        places[i] = stream->consumers[i]->place;
+    memory_free(stream->owner->places);
+    stream->owner->places = places;
+    stream->owner->place_count = stream->merge.count;
+    return true;
+}
+
 bool all_stream_is_over(const struct all_stream *stream)
 {
     return !stream->merging && merge_is_over(&stream->merge);
@@ -323,6 +341,8 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
     consumer->partition = (int32_t)index;
     consumer->next = edge->from;
     consumer->end = edge->to;
+    if (index < stream->owner->place_count)
+        consumer->place = stream->owner->places[index];
     consumer->read_uncommitted = stream->tree->options.read_uncommitted;
     consumer->fails_below_start = stream->tree->options.fails_below_start;
     consumer->fails_behind_end = stream->tree->broker->foreign != NULL;

@@ -22,6 +22,9 @@ struct all_stream_owner {
      * they come there are no more just now, or `error` says why. Never from inside all_stream_read.
      */
     void (*read)(struct all_stream_owner *owner, size_t got, enum error error);
+    /* A new stream's consumers begin with these (client/place.h). May be NULL. */
+    struct client_place *places;
+    uint32_t place_count;
     const char *reason;      /* Set by the stream where it knows more than the error says. */
     char text[REASON_BYTES]; /* `reason` may point to it. */
     /* Records have come. May be NULL. */
@@ -42,6 +45,10 @@ void all_stream_read(struct all_stream *stream, uint8_t *out, size_t size);
  * begun: the bytes of one read are those of the range from the rest before it to the rest after it.
  * The caller frees it. NULL: lines are being copied, or out of memory. */
 struct range *all_stream_rest(const struct all_stream *stream, size_t *ret_given);
+
+/* Replaces the owner's places, if it has any, by those that the consumers have reached. False: out
+ * of memory. */
+bool all_stream_save_places(const struct all_stream *stream);
 
 /* Whether everything in the range was given. */
 bool all_stream_is_over(const struct all_stream *stream);

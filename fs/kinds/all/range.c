@@ -155,6 +155,15 @@ struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret
     return range;
 }
 
+struct client_place *range_places_new(struct node_op *op, const struct range *range)
+{
+    struct client_place *places = memory_allocate_array(range->count, sizeof *places);
+    for (uint32_t i = 0; places != NULL && i < range->count; i++)
+        client_place_note(&places[i], range->each[i].from, -1,
+                          leader_stats_of(op)->each[i].answer->leader_epoch);
+    return places;
+}
+
 void range_continue(struct range *range, const struct range *before)
 {
     range->skip = 0;
@@ -164,6 +173,30 @@ void range_continue(struct range *range, const struct range *before)
         if (edge->to < edge->from) /* A new leader may state too low an end at first. */
             edge->to = edge->from;
     }
+}
+
+void range_join(struct range *range, const struct range *before)
+{
+    for (uint32_t i = 0; i < range->count && i < before->count; i++)
+        range->each[i].from = before->each[i].from;
+    range->skip = before->skip;
+    range->skips_offsets = before->skips_offsets;
+}
+
+void range_follow(struct range *range)
+{
+    for (uint32_t i = 0; i < range->count; i++)
+        range->each[i] = (struct edge){range->each[i].to, INT64_MAX};
+    range->skip = 0;
+}
+
+struct range *range_grow(const struct range *range, uint32_t count)
+{
+    struct range *grown = memory_allocate(range_bytes(count));
+    for (uint32_t i = 0; grown != NULL && i < count; i++)
+        grown->each[grown->count++] =
+            (struct edge){i < range->count ? range->each[i].from : 0, INT64_MAX};
+    return grown;
 }
 
 struct range *range_copy(struct slice bytes)

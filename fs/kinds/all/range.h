@@ -8,6 +8,7 @@
 #ifndef FS_RANGE_H
 #define FS_RANGE_H
 
+#include "client/place.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/tree/tree.h"
 
@@ -41,6 +42,16 @@ struct range *range_copy(struct slice bytes);
 /* Makes `range` begin where `before` ends. Partitions that are new since begin at their start. */
 void range_continue(struct range *range, const struct range *before);
 
+/* Undoes that: `range` begins where `before` does. */
+void range_join(struct range *range, const struct range *before);
+
+/* Makes `range` begin at its own end, and have none. */
+void range_follow(struct range *range);
+
+/* A range without an end for `count` partitions. It begins where `range` does, and new partitions
+ * at their start. The caller frees it. NULL: out of memory. */
+struct range *range_grow(const struct range *range, uint32_t count);
+
 /* Whether SEL means something for all partitions; the reason goes to the op, which is then
  * complete.
  */
@@ -62,5 +73,9 @@ void range_ask_end(struct node_op *op, struct inode *inode, int64_t timeout_ms,
 /* What they answered; the caller frees it. NULL: *ret_error says why, op->reason of which
  * partition. */
 struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret_error);
+
+/* After range_new: where the partitions of the range begin, as `range->count` places. The caller
+ * frees them. NULL: out of memory. */
+struct client_place *range_places_new(struct node_op *op, const struct range *range);
 
 #endif

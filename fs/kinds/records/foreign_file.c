@@ -65,6 +65,7 @@ static void marks_inherit(struct inode *inode, const struct inode *from)
     if (records->marks == NULL)
         records->marks = marks_new();
     marks_copy(records->marks, records_of(from)->marks);
+    records->place = records_of(from)->place;
 }
 
 /* ---- look-ups ---- */
@@ -143,6 +144,8 @@ static enum verdict marks_judge(struct tree *tree, const struct inode *inode)
     if (inode->class->is_selection || end.state == MARKS_END_UNKNOWN || known == NULL ||
         text_is_before(known->text_end, end.text) || (is_hidden && end.size < KEPT_BYTES_MIN))
         return MARKS_DROPPED;
+    if (client_place_is_due(&records_of(inode)->place, known->epoch))
+        return MARKS_DROPPED; /* The new leader may have other records at these offsets. */
     if (!tree_text_is_offsets(tree) ||
         (counted_ms != 0 && now_of(tree) - counted_ms < COUNT_HOLDS_MS))
         return MARKS_KEPT;
@@ -163,6 +166,7 @@ static void renewal_end(struct settings_wait *wait)
             marks_clear(records->marks);
             records->counted_size = 0;
             records->counted_ms = 0;
+            records->place = (struct client_place){0};
         }
     }
     renewal->renewed(renewal->op);
@@ -207,8 +211,25 @@ void foreign_file_renew(struct node_op *op, void (*looked)(struct node_op *op))
     renewal_start(op, op->file->inode, 0, op->op.tree->options.answer_timeout_ms, looked);
 }
 
+/* A reader relies on records that it has not fetched: those before its selection, and all that a
+ * size of topicfs's text covers. */
+static void place_extend(struct tree *tree, const struct inode *inode, struct client_place *place)
+{
+    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    if (tree->broker->foreign == NULL || known == NULL)
+        return;
+    int64_t offset = inode->class->is_selection ? records_of(inode)->view_from.offset : 0;
+    if (!inode_is_counted(tree, inode) && !inode->class->follows)
+        offset = known->anchor_offset;
+    if (inode->class->is_selection && offset > records_of(inode)->view_to.offset)
+        offset = records_of(inode)->view_to.offset;
+    client_place_note(place, offset, -1, known->epoch);
+}
+
 void foreign_file_pin(struct tree *tree, struct open_file *file)
 {
+    if (file->keeps_positions)
+        place_extend(tree, file->inode, open_file_place(file));
     partition_file_of(file)->pins =
         tree->broker->foreign != NULL && file->keeps_positions && !file->inode->class->follows;
     if (records_of(file->inode)->pins == 0)
@@ -283,6 +304,8 @@ static void shown_looked(struct node_op *op)
     struct inode *inode = op->op.inode;
     look->count.done = shown_counted;
     look->count.error = look->remote.error;
+    if (records_of(inode)->pins > 0)
+        place_extend(op->op.tree, inode, &records_of(inode)->place);
     if (!inode_is_counted(op->op.tree, inode))
         shown_end(op, look->remote.error);
     else if (look->remote.error == ERROR_NONE)

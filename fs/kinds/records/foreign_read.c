@@ -327,7 +327,7 @@ bool foreign_end_is_known(struct read_op *read)
     const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
     int64_t age_ms = END_AGE_ROUND_TRIPS * partition_file_of(read->file)->round_trip_ms;
     if (tree->broker->foreign == NULL || known == NULL || open_file_follows(read->file) ||
-        text_is_before(read->from.wanted, known->text_end))
+        text_is_before(read->from.wanted, known->text_end) || read_place_is_due(read))
         return false;
     if (read->count != NULL)
         return read->asked_ms != 0 || read->from.wanted == known->text_end;

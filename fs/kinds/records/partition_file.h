@@ -5,6 +5,7 @@
 
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/records/foreign_read.h"
+#include "fs/kinds/records/replica.h"
 #include "fs/kinds/records/text_cache.h"
 #include "fs/kinds/records/text_reader.h"
 
@@ -23,6 +24,7 @@ struct partition_file {
     int32_t ask_bytes;     /* The fetch size for a remote leader; grows while reading goes on. */
     int64_t round_trip_ms; /* The last fetch took so long. */
     struct foreign_reader foreign;
+    struct client_place place; /* Use open_file_place. */
 
     /* Around the reader; the monitor may be entered while it is held. */
     pthread_mutex_t reading;
@@ -43,6 +45,14 @@ static inline struct partition_file *partition_file_of(const struct open_file *f
 static inline bool open_file_follows(const struct open_file *file)
 {
     return file->inode->class->follows && partition_file_of(file)->limit_offset == INT64_MAX;
+}
+
+/* The readers below `.follow` share an inode. Any other shares its place with the counts of its own
+ * inode. Inside the monitor. */
+static inline struct client_place *open_file_place(const struct open_file *file)
+{
+    return file->inode->class->follows ? &partition_file_of(file)->place
+                                       : &records_of(file->inode)->place;
 }
 
 /* Puts the position of a format's reader into the hand-over store. */

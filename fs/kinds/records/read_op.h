@@ -67,6 +67,25 @@ void read_walk(struct read_op *read);
 /* Gets the batches behind from.wanted, and walks them. */
 void read_ask(struct read_op *read);
 
+/* Asks the leader for the partition's ends and its epoch. read_ask follows. */
+void read_look(struct read_op *read);
+
+/* These complete the op, unless a follower outlasts the error of read_end. The bytes before a
+ * failure are given out first, and the next read meets it again. */
+void read_end(struct read_op *read, enum error error);
+void read_fail(struct read_op *read, enum error error, const char *reason);
+
+/* After a TextRead: completes the op if the reader's next record no longer exists and must not be
+ * skipped. */
+void read_refusal_check(struct read_op *read, enum error error);
+
+/* Whether the file's place has to be checked with the present leader. False on a node. */
+bool read_place_is_due(const struct read_op *read);
+/* Completes the op if the log was cut. Otherwise read_ask follows. */
+void read_place_check(struct read_op *read, int64_t timeout_ms);
+/* Moves the place behind from.piece. False: the request went to a leader that is not checked. */
+bool read_place_note(struct read_op *read, const struct client_request *request);
+
 /* Goes on after a TextRead, and frees its response. */
 void read_answered(struct read_op *read, struct client_request *request, enum error error);
 

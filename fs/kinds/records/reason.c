@@ -180,6 +180,16 @@ const char *reason_of_damage(struct tree *tree, const struct uuid *topic_id,
     return out;
 }
 
+const char *reason_of_cut(const struct inode *inode, int32_t index, int64_t offset,
+                          char out[REASON_BYTES])
+{
+    (void)snprintf(
+        out, REASON_BYTES,
+        "%s/%d: its log was cut at offset %lld, before the reader's place; open the file again",
+        topic_around(inode)->name, index, (long long)offset);
+    return out;
+}
+
 /* A read explains damage itself. Here the leader has refused to look up an offset or a time. */
 static const char *reason_of_look(struct tree *tree, const struct inode *inode, int32_t index,
                                   char out[REASON_BYTES])

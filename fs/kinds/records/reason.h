@@ -19,4 +19,8 @@ const char *reason_of_records(struct tree *tree, const struct inode *inode, int3
 const char *reason_of_damage(struct tree *tree, const struct uuid *topic_id,
                              const struct client_damage *damage, char out[REASON_BYTES]);
 
+/* The log of a partition of the inode's topic has lost its records from `offset` on. */
+const char *reason_of_cut(const struct inode *inode, int32_t index, int64_t offset,
+                          char out[REASON_BYTES]);
+
 #endif

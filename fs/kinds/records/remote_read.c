@@ -38,15 +38,14 @@ static bool is_foreign(const struct read_op *read)
     return read->op.tree->broker->foreign != NULL;
 }
 
-/* The bytes before the failure are given out first. The next read meets it again. */
-static void read_fail(struct read_op *read, enum error error, const char *reason)
+void read_fail(struct read_op *read, enum error error, const char *reason)
 {
     if (read->count != NULL)
         read->op.verb = "stat"; /* So that .errors has the reason. */
     op_complete(&read->op, read->used > 0 && !read->needs_all ? ERROR_NONE : error, reason);
 }
 
-static void read_end(struct read_op *read, enum error error)
+void read_end(struct read_op *read, enum error error)
 {
     char reason[REASON_BYTES];
     struct rewrite *rewrite = read->rewrite;
@@ -239,7 +238,7 @@ static int64_t time_left_ms(const struct read_op *read)
     return left_ms < 0 ? 0 : left_ms;
 }
 
-static void read_look(struct read_op *read)
+void read_look(struct read_op *read)
 {
     const struct inode *inode = read->op.inode;
     read->damage.kind = CLIENT_DAMAGE_NONE;
@@ -265,7 +264,7 @@ static enum error answer_take(struct read_op *read, const struct client_request 
         return error;
     if (needed > BATCH_BYTES_MAX)
         return ERROR_CORRUPT_MESSAGE;
-    *ret_again = needed > 0;
+    *ret_again = !read_place_note(read, request) || needed > 0;
     if (needed > 0)
         read->ask_bytes = (int32_t)needed;
     partition_file_of(read->file)->round_trip_ms =
@@ -276,7 +275,7 @@ static enum error answer_take(struct read_op *read, const struct client_request 
         from->found = (uint64_t)(response->position - read->shift) + from->wanted_anchor.line_bytes;
     from->batch_text = (uint64_t)(response->batch_position - read->shift);
     from->text_start = (uint64_t)(response->text_start - read->shift);
-    if (is_foreign(read) && from->piece != NULL)
+    if (is_foreign(read) && from->piece != NULL && !*ret_again)
         foreign_read_arrived(read, partition_file_of(read->file)->round_trip_ms);
     return ERROR_NONE;
 }
@@ -318,7 +317,7 @@ static int32_t piece_bytes_take(struct partition_file *file)
     return size;
 }
 
-/* PENDING: the leader's text positions are not known in this epoch. */
+/* PENDING: the leader's text positions are not known in this epoch, or its log is not checked. */
 static enum error request_prepare(struct client_request *request, int32_t wait_ms)
 {
     struct read_op *read = container_of(request, struct read_op, request);
@@ -329,7 +328,7 @@ static enum error request_prepare(struct client_request *request, int32_t wait_m
     (void)wait_ms;
     if (request->route.node_id == tree->broker->node_id)
         return ERROR_LEADER_NOT_AVAILABLE; /* The replica here is not ready yet. */
-    if (known == NULL || known->epoch < request->route.leader_epoch)
+    if (known == NULL || known->epoch < request->route.leader_epoch || read_place_is_due(read))
         return ERROR_PENDING;
     if (read->epoch != known->epoch) /* A new leader may not show all that the old one did yet. */
         read->woken_offset = -1;
@@ -360,22 +359,6 @@ static bool request_should_retry(struct client_request *request, enum error erro
            !leader_is_needless(read);
 }
 
-/* Completes the op if the reader's next record no longer exists and must not be skipped. */
-static void refusal_check(struct read_op *read, enum error error)
-{
-    const struct partition_source *from = &read->from;
-    if (error == ERROR_OFFSET_OUT_OF_RANGE && from->source.text_is_offsets)
-        read_fail(read, ERROR_STALE,
-                  "the partition now ends before the reader's place: its log was cut or made "
-                  "anew; open the file again");
-    else if (error == ERROR_NONE && read->op.tree->options.fails_below_start &&
-             read->count == NULL && read->position + read->used > 0 &&
-             text_is_before(from->found, from->text_start))
-        read_fail(read, ERROR_STORAGE,
-                  "the next record was deleted before it was read, and auto.offset.reset=error "
-                  "forbids going on at the partition's start; open the file again");
-}
-
 void read_answered(struct read_op *read, struct client_request *request, enum error error)
 {
     bool again = false;
@@ -385,7 +368,7 @@ void read_answered(struct read_op *read, struct client_request *request, enum er
         error = answer_take(read, request, &again);
     client_request_done(request);
     if (!read->op.complete)
-        refusal_check(read, error);
+        read_refusal_check(read, error);
     if (read->op.complete) /* Otherwise it keeps its turn until the piece is walked. */
         foreign_read_end(read);
     if (!read->op.complete) {
@@ -484,6 +467,8 @@ void read_ask(struct read_op *read)
         end_give(read);
     else if (is_foreign(read) && read->used > 0 && open_file_follows(read->file))
         read_end(read, ERROR_NONE); /* Records in hand do not wait for a round trip. */
+    else if (read_place_is_due(read))
+        read_place_check(read, time_left_ms(read));
     else if (!is_foreign(read) || (!next_piece_take(read) && foreign_read_begin(read)))
         read_elsewhere(read);
 }

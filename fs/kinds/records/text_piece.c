@@ -25,7 +25,7 @@ static const struct storage_ops piece_ops = {.read = piece_read};
 
 /* How many bytes at the front are whole batches, and what the next one needs. */
 static enum error batches_measure(struct slice bytes, size_t *ret_size, size_t *ret_needed,
-                                  int64_t *end_offset)
+                                  struct batch_header *last)
 {
     size_t used = 0;
     *ret_needed = 0;
@@ -39,9 +39,7 @@ static enum error batches_measure(struct slice bytes, size_t *ret_size, size_t *
             break;
         }
         used += header.size;
-        /* The offsets come from outside, so the sum may wrap. */
-        *end_offset =
-            (int64_t)((uint64_t)header.base_offset + (uint64_t)header.last_offset_delta + 1);
+        *last = header;
     }
     if (*ret_needed == 0 && used < bytes.size)
         *ret_needed = BATCH_HEADER_BYTES;
@@ -53,9 +51,9 @@ enum error text_piece_new(struct buffer *frame, struct slice bytes, struct text_
                           size_t *ret_needed)
 {
     size_t size, needed;
-    int64_t end_offset = 0;
+    struct batch_header last = {0};
     struct text_piece *piece = NULL;
-    enum error error = batches_measure(bytes, &size, &needed, &end_offset);
+    enum error error = batches_measure(bytes, &size, &needed, &last);
     if (error != ERROR_NONE)
         return error;
     if (size > 0) {
@@ -64,7 +62,10 @@ enum error text_piece_new(struct buffer *frame, struct slice bytes, struct text_
             return ERROR_OUT_OF_MEMORY;
         piece->storage.ops = &piece_ops;
         piece->file.storage = &piece->storage;
-        piece->end_offset = end_offset;
+        /* The offsets come from outside, so the sum may wrap. */
+        piece->end_offset =
+            (int64_t)((uint64_t)last.base_offset + (uint64_t)last.last_offset_delta + 1);
+        piece->last_epoch = last.leader_epoch;
         piece->frame = buffer_ref(frame);
         piece->bytes = slice_from(bytes.data, size);
     }

@@ -19,6 +19,7 @@ struct text_piece {
     struct log_hole *holes;   /* Owned, until a reader takes them: the aborted ones among them. */
     uint32_t hole_count;
     int64_t end_offset; /* Behind the last batch. */
+    int32_t last_epoch; /* That batch's leader epoch. */
 };
 
 /* Of the whole batches at the front of `bytes`; one cut short at the end is left out. With none

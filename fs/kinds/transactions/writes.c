@@ -222,13 +222,16 @@ static void reader_refused(struct client_transaction *producer)
 static void step_send(struct tx *tx, const struct step *step, int64_t timeout_ms)
 {
     const struct transaction_batch batch = {step->topic_id, step->partition, step->batch};
-    const struct transaction_offset offset = {.group = step->group,
-                                              .topic = step->topic,
-                                              .partition = step->partition,
-                                              .offset = step->offset,
-                                              .member = step->is_of_reader ? reader_member : NULL,
-                                              .refused =
-                                                  step->is_of_reader ? reader_refused : NULL};
+    bool has_reader = step->kind == STEP_OFFSET && step->is_of_reader && tx->reader != NULL;
+    const struct transaction_offset offset = {
+        .group = step->group,
+        .topic = step->topic,
+        .partition = step->partition,
+        .offset = step->offset,
+        .has_epoch = has_reader,
+        .epoch = has_reader ? worker_commit_epoch(tx->reader, step->partition) : -1,
+        .member = step->is_of_reader ? reader_member : NULL,
+        .refused = step->is_of_reader ? reader_refused : NULL};
     if (!tx->is_used) {
         tx->is_used = true;
         tx_note(tx);

@@ -4,7 +4,10 @@
 #include "fs/tree/kept.h"
 
 #include "base/memory.h"
+#include "base/report.h"
 #include "fs/tree/principals.h"
+
+#include <stdio.h>
 
 void worker_release(struct worker *worker)
 {
@@ -39,9 +42,16 @@ struct assigned *worker_partition_find(const struct worker *worker, int32_t inde
     return NULL;
 }
 
+static void partition_rewind(struct worker *worker, struct assigned *before);
+
 static void records_arrived(struct client_consumer *consumer)
 {
     struct worker *worker = consumer->owner;
+    if (consumer->cut_offset >= 0 && consumer != worker->current.fetching) {
+        partition_rewind(worker, container_of(consumer, struct assigned, consumer));
+        worker_serve(worker);
+        return;
+    }
     if (consumer->error != ERROR_NONE && worker->error == ERROR_NONE)
         worker->damage = consumer->damage;
     if (consumer->error != ERROR_NONE)
@@ -101,6 +111,40 @@ static void partition_give_up(struct worker *worker, struct assigned *partition)
     worker_claims_drop(worker, partition->consumer.partition);
     worker_waits_check(worker, partition);
     client_consumer_end(&partition->consumer);
+}
+
+static void cut_report(const struct worker *worker, const struct client_consumer *consumer)
+{
+    char subject[REPORT_LINE_BYTES], group[REPORT_LINE_BYTES / 4];
+    (void)snprintf(
+        subject, sizeof subject, "topic=%.*s partition=%d group=\"%s\"",
+        SLICE_PRINT(consumer->topic), consumer->partition,
+        report_escape(worker->member.group.data, worker->member.group.size, group, sizeof group));
+    report(REPORT_WARNING, "group_rewound", subject,
+           "from=%lld to=%lld reason=\"the log was cut, and has other records at these offsets\"",
+           (long long)consumer->next, (long long)consumer->cut_offset);
+}
+
+/* The log was cut behind the reader. An error would not help: the group's next reader would begin
+ * at the same offset. So the worker takes the partition anew, as after a rebalance, and goes on at
+ * the cut or at the first record that is not done. */
+static void partition_rewind(struct worker *worker, struct assigned *before)
+{
+    const struct client_consumer *consumer = &before->consumer;
+    bool commits = worker->mode != WORKER_TX;
+    int64_t done = commits && assigned_is_dirty(before) ? before->confirmed : before->committed;
+    int64_t next = done < consumer->cut_offset ? done : consumer->cut_offset;
+    struct assigned *partition = worker_partition_add(worker, consumer->partition);
+    cut_report(worker, consumer);
+    if (partition != NULL) {
+        worker_position_set(partition, next, consumer->place.epoch);
+        partition->confirmed = next;
+        partition->committed = commits ? -1 : next;
+    }
+    partition_give_up(worker, before);
+    if (partition == NULL)
+        worker_fail(worker, ERROR_OUT_OF_MEMORY);
+    worker_offsets_go_on(worker);
 }
 
 static bool is_among(int32_t index, const int32_t *indexes, uint32_t count)
@@ -301,6 +345,12 @@ bool worker_take_done(struct worker *worker, int32_t *ret_partition, int64_t *re
         return true;
     }
     return false;
+}
+
+int32_t worker_commit_epoch(const struct worker *worker, int32_t index)
+{
+    const struct assigned *partition = worker_partition_find(worker, index);
+    return partition == NULL ? -1 : assigned_epoch(partition);
 }
 
 void worker_committed(struct worker *worker)

@@ -73,6 +73,9 @@ bool worker_has_all(const struct worker *worker);
  * it counts as being committed. False: there is none. */
 bool worker_take_done(struct worker *worker, int32_t *ret_partition, int64_t *ret_offset);
 
+/* The leader epoch to commit with the partition's offset; -1: none. */
+int32_t worker_commit_epoch(const struct worker *worker, int32_t index);
+
 /* It was committed; or it was not, and reading goes on behind the last commit. */
 void worker_committed(struct worker *worker);
 void worker_go_back(struct worker *worker);

@@ -123,7 +123,9 @@ static void committed(struct client_request *request)
         const struct offset_commit_request_partition *sent = &body->topics->partitions[i];
         struct assigned *partition =
             worker_partition_find(worker_of(request), sent->partition_index);
-        if (partition != NULL && partition->committed < sent->committed_offset)
+        /* After a cut the partition may have gone back behind this commit. */
+        if (partition != NULL && partition->committed < sent->committed_offset &&
+            partition->confirmed >= sent->committed_offset)
             partition->committed = sent->committed_offset;
     }
     offsets_answered(worker_of(request));
@@ -155,6 +157,7 @@ static bool commit_make(struct worker *worker)
         offset_commit_request_partition_init(one);
         one->partition_index = partition->consumer.partition;
         one->committed_offset = partition->confirmed;
+        one->committed_leader_epoch = assigned_epoch(partition);
         one->committed_metadata = SLICE_EMPTY;
     }
     body->group_id = member->group;
@@ -185,7 +188,7 @@ static enum error seek_error(struct client_request *request)
 }
 
 /* After a restart the reader may be ahead of the group's offset. */
-static void position_set(struct assigned *partition, int64_t committed_offset)
+void worker_position_set(struct assigned *partition, int64_t committed_offset, int32_t epoch)
 {
     if (partition == NULL || partition->has_position)
         return;
@@ -193,6 +196,8 @@ static void position_set(struct assigned *partition, int64_t committed_offset)
     partition->committed = committed_offset;
     partition->consumer.next =
         partition->given_to > committed_offset ? partition->given_to : committed_offset;
+    if (partition->consumer.broker->foreign != NULL && committed_offset > 0 && epoch >= 0)
+        partition->consumer.place = (struct client_place){committed_offset, epoch, -1};
 }
 
 static void sought(struct client_request *request)
@@ -204,8 +209,8 @@ static void sought(struct client_request *request)
     for (uint32_t i = 0; offsets != NULL && i < offsets->topics_count; i++) {
         for (uint32_t k = 0; k < offsets->topics[i].partitions_count; k++) {
             const struct offset_fetch_response_partitions *one = &offsets->topics[i].partitions[k];
-            position_set(worker_partition_find(worker, one->partition_index),
-                         one->committed_offset);
+            worker_position_set(worker_partition_find(worker, one->partition_index),
+                                one->committed_offset, one->committed_leader_epoch);
         }
     }
     offsets_answered(worker);

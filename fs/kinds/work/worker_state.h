@@ -107,6 +107,12 @@ static inline bool assigned_is_dirty(const struct assigned *partition)
     return partition->confirmed > partition->committed;
 }
 
+/* It is committed with the offset, so that the group's next reader notices a cut too. -1: none. */
+static inline int32_t assigned_epoch(const struct assigned *partition)
+{
+    return partition->consumer.place.offset > 0 ? partition->consumer.place.epoch : -1;
+}
+
 static inline bool is_given_whole(const struct current *current)
 {
     return current->record != NULL && current->was_given && current->given == current->record->size;
@@ -128,6 +134,9 @@ void worker_release(struct worker *worker);
 void worker_leave(struct worker *worker);
 
 /* ---- worker_offsets.c ---- */
+
+/* The group's offset and its leader epoch, or -1. Accepts NULL, and one that has a position. */
+void worker_position_set(struct assigned *partition, int64_t committed_offset, int32_t epoch);
 
 /* Starts the request that is due, unless one runs: the seek first, then the commit. */
 void worker_offsets_go_on(struct worker *worker);
