@@ -16,6 +16,7 @@
 #include "daemon/settings_file.h"
 #include "s3/open.h"
 
+#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,12 +27,43 @@ static bool are_operands(char **words)
     return words[0][0] != '-' && words[1][0] != '-';
 }
 
-/* `topicfs mount BROKERS DIRECTORY` starts no node. A node at a mount
- * point called "mount" has no such two words, neither first nor last. */
-static bool is_mount_command(int argc, char **argv)
+enum mount_source { MOUNT_OF_NODE, MOUNT_OF_CLUSTER, MOUNT_OF_BACKUP };
+
+/* The address of a broker never looks like a path. */
+static bool is_backup(const char *source)
 {
-    return argc >= 4 && strcmp(argv[1], "mount") == 0 &&
-           (are_operands(argv + 2) || are_operands(argv + argc - 2));
+    return source[0] == '/' || source[0] == '.' || strncmp(source, "s3://", strlen("s3://")) == 0;
+}
+
+/* `topicfs mount ...` starts no node. But a node's mount point may be called "mount": then only
+ * options of a node follow. The value of an option is no operand, whatever it looks like. */
+static enum mount_source mount_source_find(int argc, char **argv)
+{
+    enum { OPERAND = 1 };
+    static const struct option long_options[] = {
+        {"config", required_argument, NULL, 'c'},   {"confirm", required_argument, NULL, 'c'},
+        {"diagnose", required_argument, NULL, 'c'}, {"override", required_argument, NULL, 'c'},
+        {"options", required_argument, NULL, 'o'},  {"property", required_argument, NULL, 'X'},
+        {"help", no_argument, NULL, 'h'},           {0}};
+    const char *first = NULL;
+    int count = 0;
+    bool is_command = false;
+    if (argc < 2 || strcmp(argv[1], "mount") != 0)
+        return MOUNT_OF_NODE;
+    for (int key; (key = getopt_long(argc - 1, argv + 1, "-:c:o:F:X:", long_options, NULL)) >= 0;) {
+        if (key == OPERAND && count++ == 0)
+            first = optarg;
+        is_command = is_command || key == 'F' || key == 'X' || key == 'h';
+    }
+    for (int i = optind + 1; i < argc; i++) { /* After "--". */
+        if (count++ == 0)
+            first = argv[i];
+    }
+    if (first == NULL)
+        return is_command ? MOUNT_OF_CLUSTER : MOUNT_OF_NODE;
+    /* A path alone is the mount point. */
+    bool is_source = count > 1 || strstr(first, "://") != NULL;
+    return is_source && is_backup(first) ? MOUNT_OF_BACKUP : MOUNT_OF_CLUSTER;
 }
 
 /* mount.fuse3(8) runs `topicfs BROKERS DIRECTORY -o OPTIONS` for the type fuse.topicfs. */
@@ -74,9 +106,10 @@ int main(int argc, char **argv)
         return remote_run(argc, argv);
     if (backup_command_is_meant(argc, argv))
         return backup_command_run(argc, argv);
-    if (backup_files_is_meant(argc, argv))
+    enum mount_source source = mount_source_find(argc, argv);
+    if (source == MOUNT_OF_BACKUP)
         return backup_files_run(argc, argv, is_reaped);
-    if (is_mount_command(argc, argv)) {
+    if (source == MOUNT_OF_CLUSTER) {
         argv[1] = foreground; /* A container ends with its first process. */
         return is_reaped ? remote_run(argc, argv) : remote_run(argc - 1, argv + 1);
     }

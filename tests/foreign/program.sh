@@ -69,6 +69,27 @@ for options in write write,compat; do
     unmount_remote far
 done
 
+# ---- the forms of the command ----
+# lists_topics ARGUMENT...
+lists_topics() {
+    "$TOPICFS" mount "$@" || return 1
+    local seen
+    seen=$(names "$far")
+    wait_for 10 umount "$far" && [ "$seen" = 'closed orders test-1' ]
+}
+client=$TEST_DIR/client.properties
+echo "bootstrap.servers=$BOOTSTRAP" > "$client"
+check 'the brokers may come from -F' lists_topics -F "$client" "$far"
+check 'from -X, behind the mount point' lists_topics "$far" -X "bootstrap.servers=$BOOTSTRAP"
+check 'or from -o config' lists_topics -o "config=$client" -- "$far"
+check 'a file between the operands is not taken for a backup' lists_topics "$BOOTSTRAP" --config "$client" "$far"
+check 'options may stand on both sides' lists_topics -o ro "$BOOTSTRAP" "$far" -F "$client"
+check_error 'also for a backup' 'a backup is mounted read-only' "$TOPICFS" mount -f "$TEST_DIR" "$far" -o rw
+check_error 'a file without brokers is refused' 'no broker is named' "$TOPICFS" mount -F /dev/null "$far"
+check_error 'and so is a mount point alone' "the cluster's address and a mount point" "$TOPICFS" mount "$far"
+check '--help is that of the command' grep -q 'BROKERS MOUNTPOINT' <("$TOPICFS" mount --help)
+check_error "a node's mount point may be called mount" 'both a mount point and --no-mount' "$TOPICFS" mount -c "$client" --no-mount
+
 # ---- the stop ----
 mount_remote far "$BOOTSTRAP" -o write -X transactional.id=mine
 check_error 'a write without the right' 'Permission denied' append_line "$far/closed/0" x

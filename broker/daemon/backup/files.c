@@ -133,18 +133,6 @@ void backup_files_restore(struct node *node, void (*serve)(struct node *node))
 
 /* ---- the command line ---- */
 
-static bool is_backup(const char *source)
-{
-    return source[0] == '/' || source[0] == '.' || strncmp(source, "s3://", strlen("s3://")) == 0;
-}
-
-bool backup_files_is_meant(int argc, char **argv)
-{
-    if (argc < 4 || strcmp(argv[1], "mount") != 0)
-        return false;
-    return is_backup(argv[2]) || (is_backup(argv[argc - 2]) && argv[argc - 1][0] != '-');
-}
-
 static void append(struct backup_files *files, char ***list, size_t *count, char *word)
 {
     char **longer = tool_allocate(&files->tool, *count + 1, sizeof *longer);

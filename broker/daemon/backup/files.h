@@ -8,8 +8,6 @@
 
 struct node;
 
-/* Whether the source is a backup. The address of a broker never looks like one. */
-bool backup_files_is_meant(int argc, char **argv);
 /* The exit status. */
 int backup_files_run(int argc, char **argv, bool stays_in_foreground);
 

@@ -133,8 +133,13 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
             argp_error(state, "more than one mount point");
         return 0;
     case ARGP_KEY_END:
-        if (command->directory == NULL)
+        if (command->directory != NULL)
+            return 0;
+        if (command->brokers == NULL ||
+            (command->properties_file == NULL && command->property_count == 0))
             argp_error(state, "the cluster's address and a mount point are needed");
+        command->directory = command->brokers;
+        command->brokers = "";
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;
@@ -146,7 +151,7 @@ void command_parse(int argc, char **argv, struct command *ret_command)
     static const struct argp parser = {
         .options = rows,
         .parser = option_parse,
-        .args_doc = "BROKERS MOUNTPOINT",
+        .args_doc = "BROKERS MOUNTPOINT\n-F FILE MOUNTPOINT",
         .doc = "Mounts the topics of any Kafka cluster: read-only, or with -o write to append too."
                "\vSee topicfs-mount(1), and .help in the mount."};
     struct parsing parsing = {.command = ret_command};
