@@ -62,27 +62,27 @@ static enum error address_connect(struct conversation *conversation, const struc
     return cause == 0 ? error : conversation_lost(conversation, cause);
 }
 
-static bool socket_open(struct connection *connection, const char *host, const char *port)
+static bool address_open(struct connection *connection, const char *host,
+                         const struct addrinfo *address)
 {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
-    struct addrinfo *found;
-    int status = getaddrinfo(host[0] == '\0' ? NULL : host, port, &hints, &found);
-    if (status != 0) {
-        connection->problem = gai_strerror(status);
-        return false;
-    }
-    for (struct addrinfo *each = found; each != NULL && !connection->is_open;
-         each = each->ai_next) {
-        struct failure failure = {0};
-        struct conversation *conversation = conversation_begin(connection, &failure);
-        conversation->descriptor =
-            socket(each->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-        connection->is_open = conversation->descriptor >= 0;
-        if (address_connect(conversation, each) != ERROR_NONE)
-            (void)lost(connection, &failure);
-    }
-    freeaddrinfo(found);
-    return connection->is_open;
+    struct failure failure = {0};
+    struct conversation *conversation = conversation_begin(connection, &failure);
+    conversation->descriptor =
+        socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    connection->is_open = conversation->descriptor >= 0;
+    if (address_connect(conversation, address) != ERROR_NONE)
+        return lost(connection, &failure);
+    struct greeting greeting = {.descriptor = conversation->descriptor,
+                                .host = host[0] == '\0' ? "localhost" : host,
+                                .timeout_ms = connection->deadline_ms - tool_now_ms()};
+    struct api_versions_response *versions = tool_allocate(connection->tool, 1, sizeof *versions);
+    if (login_greet(connection->login, &greeting) != ERROR_NONE)
+        return lost(connection, &greeting.failure);
+    conversation->tls = greeting.tls;
+    connection->versions = versions;
+    return conversation_versions(conversation_begin(connection, &failure), versions) ==
+               ERROR_NONE ||
+           lost(connection, &failure);
 }
 
 int16_t connection_version(const struct connection *connection, enum api_key key)
@@ -114,17 +114,29 @@ bool connection_connect(struct connection *connection)
     int brackets = address[0] == '[' && colon - address >= 2;
     const char *host = tool_format(connection->tool, "%.*s", (int)(colon - address) - 2 * brackets,
                                    address + brackets);
-    if (!socket_open(connection, host, colon + 1))
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+    struct addrinfo *found;
+    int status = getaddrinfo(host[0] == '\0' ? NULL : host, colon + 1, &hints, &found);
+    if (status != 0) {
+        connection->problem = gai_strerror(status);
         return false;
-    struct greeting greeting = {.descriptor = connection->conversation.descriptor,
-                                .host = host[0] == '\0' ? "localhost" : host,
-                                .timeout_ms = connection->deadline_ms - tool_now_ms()};
-    struct api_versions_response *versions = tool_allocate(connection->tool, 1, sizeof *versions);
-    if (login_greet(connection->login, &greeting) != ERROR_NONE)
-        return lost(connection, &greeting.failure);
-    connection->conversation.tls = greeting.tls;
-    connection->versions = versions;
-    return conversation_versions(conversation_begin(connection, &greeting.failure), versions) ==
-               ERROR_NONE ||
-           lost(connection, &greeting.failure);
+    }
+    /* A silent address uses up the time of an attempt, so the next attempt begins behind it. */
+    const struct addrinfo *first = found;
+    for (uint32_t i = 0; i < connection->silent_addresses; i++)
+        first = first->ai_next != NULL ? first->ai_next : found;
+    const char *problem = NULL;
+    for (const struct addrinfo *each = first; !address_open(connection, host, each);) {
+        /* An address that has accepted the connection tells more than one that refuses it. */
+        if (problem == NULL || strcmp(connection->problem, strerror(ECONNREFUSED)) != 0)
+            problem = connection->problem;
+        bool is_late = tool_now_ms() >= connection->deadline_ms;
+        connection->silent_addresses += is_late;
+        each = each->ai_next != NULL ? each->ai_next : found;
+        if (each == first || is_late)
+            break;
+    }
+    connection->problem = problem;
+    freeaddrinfo(found);
+    return connection->is_open;
 }

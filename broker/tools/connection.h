@@ -15,12 +15,14 @@ struct connection {
     int64_t deadline_ms; /* For every wait, by tool_now_ms. */
 
     bool is_open;
+    uint32_t silent_addresses; /* How many of a name's addresses an attempt skips at first. */
     struct conversation conversation;
     const struct api_versions_response *versions;
     const char *problem; /* The reason of the last failure. */
 };
 
-/* False: a later attempt may succeed. A refused certificate or login ends the process. */
+/* Tries each address of the name. False: a later attempt may succeed. A refused certificate or
+ * login ends the process. */
 bool connection_connect(struct connection *connection);
 void connection_disconnect(struct connection *connection);
 

@@ -41,8 +41,9 @@ void client_link_ready(struct link *link)
     link->node->refused_until_ms = 0;
     link->expiry.fire = expiry_fired;
     /* The last fifth is for requests that the broker reads late. */
-    if (link->lifetime_ms > 0 && link->lifetime_ms < INT64_MAX / 2)
-        peers_timer_start(link->peers, &link->expiry, link->lifetime_ms - link->lifetime_ms / 5);
+    int64_t lifetime_ms = link->outcome.lifetime_ms;
+    if (lifetime_ms > 0 && lifetime_ms < INT64_MAX / 2)
+        peers_timer_start(link->peers, &link->expiry, lifetime_ms - lifetime_ms / 5);
 }
 
 void client_link_answered(struct link *link, const struct api *api)

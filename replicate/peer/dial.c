@@ -3,8 +3,8 @@
  * secure/peer_handshake.h.
  *
  *   LOOKUP --> CONNECT --> HELLO --answer--> PROOF --answer--> [ENCRYPT, when both can] --> done
- *                 ^  |       lookup, connect and handshake each in time
- *                 '--' the next address
+ *                 ^  |        |                  |    lookup, connect and handshake each in time
+ *                 '--'--------'------------------' the next address, unless the node has refused
  *
  * A client has GREET (greeter.c) in place of the last three.
  *
@@ -56,11 +56,13 @@ struct dial {
     enum dial_state state;
     struct dial_options options;
     char host[PEER_HOST_BYTES];
+    char own_address[PEER_ADDRESS_BYTES_MAX + 1];
     struct timer deadline;
     struct lookup *lookup; /* LOOKUP */
     struct lookup_result found;
     uint32_t address_next;
-    bool refused; /* By every address so far. */
+    bool refused;      /* By every address so far. */
+    bool was_accepted; /* By one of them. */
     struct attempt *attempt;
     int descriptor; /* -1: none. */
     struct hello hello;
@@ -71,7 +73,7 @@ struct dial {
     size_t out_sent;
     uint8_t in[HELLO_FRAME_BYTES_MAX];
     size_t in_size;
-    char reason[PEER_REASON_BYTES]; /* Of the failure of the last address. */
+    char reason[PEER_REASON_BYTES]; /* Of the last address; one that accepted goes first. */
 };
 
 /* ---- ending ---- */
@@ -127,6 +129,9 @@ void dial_cancel(struct dial *dial)
     dial_free(dial);
 }
 
+static void connect_next(struct dial *dial);
+
+/* Gives up this address. LEADER_NOT_AVAILABLE lets the next one be tried. */
 static void dial_fail(struct dial *dial, enum error error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -137,6 +142,14 @@ static void dial_fail(struct dial *dial, enum error error, const char *format, .
     va_start(arguments, format);
     (void)vsnprintf(reason, sizeof reason, format, arguments);
     va_end(arguments);
+    if (error == ERROR_LEADER_NOT_AVAILABLE && dial->address_next < dial->found.count) {
+        memcpy(dial->reason, reason, sizeof reason);
+        tls_session_free(dial->tls);
+        dial->tls = NULL;
+        attempt_end(dial, false);
+        connect_next(dial);
+        return;
+    }
     struct dial_options options = dial->options;
     bool refused = dial->refused;
     dial_free(dial);
@@ -149,6 +162,11 @@ static void dial_succeed(struct dial *dial)
     int descriptor = dial->descriptor;
     struct tls_session *tls = dial->tls;
     dial->tls = NULL;
+    if (options.ret_outcome != NULL) {
+        const struct lookup_result *found = &dial->found;
+        options.ret_outcome->address = found->addresses[dial->address_next - 1];
+        options.ret_outcome->next_address = found->addresses[dial->address_next % found->count];
+    }
     attempt_end(dial, true);
     dial_free(dial);
     if (options.purpose == PEER_RAFT && tls != NULL) {
@@ -362,7 +380,7 @@ static void greeted(void *context, const struct greeting *greeting)
     dial->descriptor = greeting->descriptor;
     if (error == ERROR_NONE) {
         dial->tls = greeting->tls;
-        *dial->options.ret_lifetime_ms = greeting->lifetime_ms;
+        dial->options.ret_outcome->lifetime_ms = greeting->lifetime_ms;
         dial_succeed(dial);
         return;
     }
@@ -387,8 +405,6 @@ static void dial_greet(struct dial *dial)
 
 /* ---- TCP ---- */
 
-static void connect_next(struct dial *dial);
-
 static void options_set(int descriptor, int patience)
 {
     const struct {
@@ -408,13 +424,18 @@ static void options_set(int descriptor, int patience)
                          sizeof options[i].value);
 }
 
-/* This address is not it. */
-static void connect_failed(struct dial *dial, int errno_value)
+static void address_leave(struct dial *dial, int errno_value)
 {
     if (errno_value != ECONNREFUSED)
         dial->refused = false;
-    (void)snprintf(dial->reason, sizeof dial->reason, "%s", strerror(errno_value));
+    if (!dial->was_accepted)
+        (void)snprintf(dial->reason, sizeof dial->reason, "%s", strerror(errno_value));
     attempt_end(dial, false);
+}
+
+static void connect_failed(struct dial *dial, int errno_value)
+{
+    address_leave(dial, errno_value);
     connect_next(dial);
 }
 
@@ -428,12 +449,19 @@ static void connected(struct dial *dial)
         connect_failed(dial, errno_value);
         return;
     }
+    struct peers *peers = dial->peers;
     dial->refused = false;
-    if (peers_are_clients(dial->peers)) {
+    dial->was_accepted = true;
+    if (peers_are_clients(peers)) {
         dial_greet(dial);
         return;
     }
-    peers_timer_start(dial->peers, &dial->deadline, dial->peers->options.attempt_timeout_ms);
+    struct peer_identity identity = peers_identity(peers);
+    hello_init(&dial->hello, peers->options.token, &identity, dial->options.node_id,
+               dial->options.purpose, dial->own_address);
+    dial->hello.encrypts = peers->options.all_encrypt != NULL;
+    dial->hello.certifies = peers->options.certificates != NULL;
+    peers_timer_start(peers, &dial->deadline, peers->options.attempt_timeout_ms);
     dial_ask(dial, DIAL_HELLO, hello_ask(&dial->hello, dial->out, &dial->out_size));
 }
 
@@ -496,14 +524,9 @@ static void connect_next(struct dial *dial)
             dial_wait(dial, UV_WRITABLE);
             return;
         }
-        if (errno_value != ECONNREFUSED)
-            dial->refused = false;
-        (void)snprintf(dial->reason, sizeof dial->reason, "%s", strerror(errno_value));
-        attempt_end(dial, false);
+        address_leave(dial, errno_value);
     }
-    char reason[PEER_REASON_BYTES];
-    memcpy(reason, dial->reason, sizeof reason);
-    dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "%s", reason);
+    dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "%s", dial->reason);
 }
 
 /* ---- beginning ---- */
@@ -513,6 +536,7 @@ static void found(void *context, const struct lookup_result *result)
     struct dial *dial = context;
     dial->lookup = NULL;
     dial->found = *result;
+    lookup_result_rotate(&dial->found, &dial->options.first_address);
     dial->refused = result->count > 0;
     memcpy(dial->reason, result->reason, sizeof result->reason);
     connect_next(dial);
@@ -544,11 +568,7 @@ struct dial *dial_start(struct peers *peers, const struct dial_options *options)
     dial->descriptor = -1;
     (void)snprintf(dial->host, sizeof dial->host, "%s", options->host);
     dial->options.host = dial->host;
-    struct peer_identity identity = peers_identity(peers);
-    hello_init(&dial->hello, peers->options.token, &identity, options->node_id, options->purpose,
-               options->address);
-    dial->hello.encrypts = peers->options.all_encrypt != NULL;
-    dial->hello.certifies = peers->options.certificates != NULL;
+    (void)snprintf(dial->own_address, sizeof dial->own_address, "%s", options->address);
     dial->deadline.fire = begin_fired;
     peers_timer_start(peers, &dial->deadline, 0);
     return dial;

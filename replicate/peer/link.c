@@ -172,6 +172,7 @@ static void dialled(void *context, enum error error, int descriptor, struct tls_
         return;
     }
     link->state = LINK_READY;
+    link->node->first_address = link->outcome.address;
     link->ready_ms = peers_now_ms(link->peers);
     link->received_ms = link->ready_ms;
     if (peers_are_clients(link->peers))
@@ -187,12 +188,13 @@ static void retry_fired(struct timer *timer)
     struct peers *peers = link->peers;
     struct peer_node *node = link->node;
     struct dial_options options = {
+        .first_address = node->first_address,
         .node_id = node->node_id,
         .purpose = link->channel == CALL_REPLICA ? PEER_ORDERED : PEER_UNORDERED,
         .address = "",
         .done = dialled,
         .context = link,
-        .ret_lifetime_ms = &link->lifetime_ms,
+        .ret_outcome = &link->outcome,
     };
     char host[PEER_HOST_BYTES];
     bool known = peer_node_locate(node, host, &options.port);
@@ -271,6 +273,9 @@ static void client_link_failed(struct link *link, const char *why)
     bool was_needed = link->on_way != NULL;
     bool has_served = link->stream->has_served;
     bool has_lasted = peers_now_ms(link->peers) - link->ready_ms >= PEER_RETRY_MS_MAX;
+    /* A greeting may have sent nothing, so a proxy without a broker behind it shows only now. */
+    if (!link->stream->has_answered)
+        link->node->first_address = link->outcome.next_address;
     connection_end(link, ERROR_NETWORK);
     if (has_served && has_lasted)
         link->retry_delay_ms = 0;

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/list.h"
 #include "base/memory.h"
+#include "base/slice.h"
 
 #include <netdb.h>
 #include <netinet/in.h>
@@ -57,6 +58,20 @@ static void result_fill(const char *host, uint16_t port, int family, int flags,
         memcpy(&result->addresses[result->count++], one->ai_addr, one->ai_addrlen);
     }
     freeaddrinfo(found);
+}
+
+void lookup_result_rotate(struct lookup_result *result, const struct sockaddr_storage *first)
+{
+    const struct lookup_result found = *result;
+    for (uint32_t at = 0; at < found.count; at++) {
+        /* result_fill has zeroed the bytes behind each address. */
+        if (!slice_equals(slice_from(&found.addresses[at], sizeof *first),
+                          slice_from(first, sizeof *first)))
+            continue;
+        for (uint32_t i = 0; i < found.count; i++)
+            result->addresses[i] = found.addresses[(at + i) % found.count];
+        return;
+    }
 }
 
 /* With the mutex held, which it lets go of. */

@@ -25,6 +25,9 @@ struct lookup_result {
     char reason[96];
 };
 
+/* Rotates the addresses so that `first` leads, if it is among them. */
+void lookup_result_rotate(struct lookup_result *result, const struct sockaddr_storage *first);
+
 /* `wake` is called on any thread when lookup_desk_deliver has something to do. */
 enum error lookup_desk_new(void (*wake)(void *context), void *context,
                            struct lookup_desk **ret_desk);

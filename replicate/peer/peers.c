@@ -210,6 +210,10 @@ static void connect_take(struct peers *peers, struct peer_connect *connect)
             .done = connect_done,
             .context = connect,
         };
+        const struct peer_node *node =
+            peer_node_find(peers, connect->node_id, connect->host, connect->port);
+        if (node != NULL)
+            options.first_address = node->first_address;
         connect->dial = dial_start(peers, &options);
         error = connect->dial == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     }

@@ -75,9 +75,10 @@ struct peer_node {
     int32_t node_id;
     char host[PEER_HOST_BYTES]; /* For id -1. A client also keeps a broker's latest here. */
     uint16_t port;
-    struct link *links[CALL_CHANNELS]; /* Each made by its first call. */
-    int64_t used_ms;                   /* Last call. */
-    char reason[PEER_REASON_BYTES];    /* Why it is not reached, as reported last; "": it is. */
+    struct link *links[CALL_CHANNELS];     /* Each made by its first call. */
+    int64_t used_ms;                       /* Last call. */
+    struct sockaddr_storage first_address; /* Of those of its name, a dial begins with this one. */
+    char reason[PEER_REASON_BYTES];        /* Why it is not reached, as reported last; "": it is. */
 
     /* A client's. */
     struct list lanes;        /* struct link.lane_link */
@@ -103,6 +104,13 @@ struct outbound {
     uint64_t end_position;
 };
 
+/* What a dial has learnt about its connection. */
+struct dial_outcome {
+    struct sockaddr_storage address;
+    struct sockaddr_storage next_address; /* The one after it among those of the name. */
+    int64_t lifetime_ms;                  /* A client's: of struct greeting. */
+};
+
 enum link_state { LINK_IDLE, LINK_DIALING, LINK_READY };
 
 /* Calls of one channel to one node. */
@@ -113,18 +121,19 @@ struct link {
     struct peers *peers;
     enum call_channel channel;
     enum link_state state;
-    struct dial *dial;       /* DIALING, once the time of it has come. */
-    struct stream *stream;   /* READY */
-    struct timer retry;      /* DIALING: until the time of the dial has come. */
-    int64_t retry_delay_ms;  /* Before the next attempt but one; 0: after a success. */
-    int64_t retry_at_ms;     /* No attempt before. */
-    int64_t ready_ms;        /* READY since. */
-    int64_t received_ms;     /* Last byte. */
-    struct list waiting;     /* struct outbound.link: not encoded. */
-    struct list sending;     /* struct outbound.link: encoded, not all of it with the system. */
-    struct outbound *on_way; /* Table: sending and sent, by correlation id. */
-    uint64_t unsent_bytes;   /* Of sending. */
-    int32_t correlation_id;  /* The last one given. */
+    struct dial *dial;           /* DIALING, once the time of it has come. */
+    struct stream *stream;       /* READY */
+    struct dial_outcome outcome; /* READY */
+    struct timer retry;          /* DIALING: until the time of the dial has come. */
+    int64_t retry_delay_ms;      /* Before the next attempt but one; 0: after a success. */
+    int64_t retry_at_ms;         /* No attempt before. */
+    int64_t ready_ms;            /* READY since. */
+    int64_t received_ms;         /* Last byte. */
+    struct list waiting;         /* struct outbound.link: not encoded. */
+    struct list sending;         /* struct outbound.link: encoded, not all of it with the system. */
+    struct outbound *on_way;     /* Table: sending and sent, by correlation id. */
+    uint64_t unsent_bytes;       /* Of sending. */
+    int32_t correlation_id;      /* The last one given. */
 
     /* A client's. */
     uint32_t lane;
@@ -132,7 +141,6 @@ struct link {
     struct timer unused;   /* Frees a lane. */
     struct timer watchdog; /* READY and shared: runs while requests may be under way. */
     struct timer expiry;   /* READY: begins to retire the connection, then ends it. */
-    int64_t lifetime_ms;   /* READY: of struct greeting. */
     bool is_retiring;      /* Nothing more is encoded for this connection. */
 };
 
@@ -275,7 +283,8 @@ struct dial;
 struct dial_options {
     const char *host; /* Copied, as the rest. */
     uint16_t port;
-    int32_t node_id; /* Who is meant to be there; -1: anybody. */
+    struct sockaddr_storage first_address; /* It is tried first, if the name has it. */
+    int32_t node_id;                       /* Who is meant to be there; -1: anybody. */
     enum peer_purpose purpose;
     const char *address; /* For Raft; otherwise "". */
     /* NONE with the socket, which is non-blocking and the callee's, as is `tls`, what its bytes are
@@ -284,7 +293,7 @@ struct dial_options {
     void (*done)(void *context, enum error error, int descriptor, struct tls_session *tls,
                  const char *reason, bool refused);
     void *context;
-    int64_t *ret_lifetime_ms; /* A client's: of struct greeting. It is set before `done`. */
+    struct dial_outcome *ret_outcome; /* Set before a `done` without an error. May be NULL. */
 };
 
 /* NULL when out of memory. */

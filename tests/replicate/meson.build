@@ -56,6 +56,8 @@ foreach name : [
 ]
     test(name, executable(name, name + '.c', dependencies: peer_fixture_dep), suite: 'unit', timeout: 120)
 endforeach
+test('addresses_test', executable('addresses_test', 'addresses_test.c', link_args: '-Wl,--wrap=getaddrinfo',
+    dependencies: peer_fixture_dep), suite: 'unit', timeout: 120)
 test('transport_test', executable('transport_test', 'transport_test.c',
     dependencies: [peer_fixture_dep, transport_dep, engine_dep]), suite: 'unit', timeout: 120)
 foreach name : ['fetcher_test', 'renewal_test']
