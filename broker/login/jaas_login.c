@@ -24,6 +24,7 @@ static const char *const meanings[][2] = {
     {"oauth.access.token.location", "sasl.oauthbearer.token.location"},
     {"oauth.ssl.truststore.location", "https.ca.location"},
     {"oauth.ssl.truststore.password", "https.ca.password"},
+    {"oauth.ssl.truststore.certificates", "https.ca.pem"},
     {"serviceName", "sasl.kerberos.service.name"},
     {"principal", "sasl.kerberos.principal"},
     {"keyTab", "sasl.kerberos.keytab"},

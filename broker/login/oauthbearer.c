@@ -22,8 +22,8 @@ enum {
 };
 
 struct oauthbearer {
-    const char *source; /* Names the command, the file, the endpoint or the unsecured token. */
-    const char *command, *file;
+    const char *source; /* Names the setting that gives the token. */
+    const char *command, *file, *literal;
     struct token_endpoint *endpoint;
     struct text extensions; /* Each ends with \1. */
 
@@ -137,6 +137,10 @@ static enum error source_choose(const struct login *login, struct oauthbearer *o
     oauth->source = oauth->command != NULL ? COMMAND_KEY : FILE_KEY;
     if (oauth->command != NULL || oauth->file != NULL)
         return ERROR_NONE;
+    oauth->literal = login_value(login, "jaas.oauth.access.token");
+    oauth->source = "oauth.access.token";
+    if (oauth->literal != NULL)
+        return ERROR_NONE;
     oauth->source = url != NULL ? URL_KEY : "the unsecured token";
     if (url == NULL)
         return unsecured_check(login, failure);
@@ -178,18 +182,20 @@ static enum error token_fetch(const struct login *login, struct conversation *co
     const struct oauthbearer *oauth = login->oauthbearer;
     struct failure *failure = conversation->failure;
     struct text text = {0};
-    enum error error;
+    enum error error = ERROR_NONE;
     if (oauth->command != NULL)
         error = command_run(login, COMMAND_KEY, oauth->command, conversation, &text);
     else if (oauth->file != NULL)
         error = login_file_load(oauth->file, &text, failure);
     else if (oauth->endpoint != NULL)
         error = token_endpoint_ask(oauth->endpoint, conversation, &text);
-    else
+    else if (oauth->literal == NULL)
         error = token_unsecured_make(login, wall_clock_ms(), &text, failure);
     bool is_named = error != ERROR_NONE && oauth->command != NULL;
+    struct slice given =
+        oauth->literal != NULL ? slice_of(oauth->literal) : slice_from(text.bytes, text.size);
     if (error == ERROR_NONE)
-        error = token_parse(slice_from(text.bytes, text.size), wall_clock_ms(), ret_token, failure);
+        error = token_parse(given, wall_clock_ms(), ret_token, failure);
     secret_text_done(&text);
     if (error != ERROR_NONE && !is_named)
         (void)failure_at(failure, error, "%s", oauth->source);

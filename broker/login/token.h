@@ -26,7 +26,8 @@ bool token_setting_next(struct slice *rest, struct slice *ret_name, struct slice
 enum error token_unsecured_make(const struct login *login, int64_t now_ms, struct text *ret_text,
                                 struct failure *failure);
 
-/* The grant of client credentials (RFC 6749, 4.4). The answer is for token_parse. */
+/* The grants of client credentials, a password and a refresh token (RFC 6749, 4.4, 4.3 and 6). The
+ * answer is for token_parse. */
 struct token_endpoint;
 enum error token_endpoint_new(const struct login *login, struct token_endpoint **ret_endpoint,
                               struct failure *failure);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks an identity provider for a token, with the client's id and secret. */
+/* Asks an identity provider for a token: the client's own, or with Strimzi's options a user's. */
 #include "base/base64.h"
 #include "base/json_document.h"
 #include "base/memory.h"
@@ -13,6 +13,10 @@
 #include <sys/stat.h>
 
 #define URL_KEY "sasl.oauthbearer.token.endpoint.url"
+#define REFRESH_KEY "jaas.oauth.refresh.token"
+#define USER_KEY "jaas.oauth.password.grant.username"
+#define PASSWORD_KEY "jaas.oauth.password.grant.password"
+#define FORM_KEPT "-._*"
 
 enum { ANSWER_BYTES_MAX = 1 << 20, ADDRESS_BYTES_MAX = 64 << 10 };
 
@@ -34,12 +38,11 @@ static void encoded_add(struct text *text, const char *value, const char *kept)
     }
 }
 
-static bool request_make(struct token_endpoint *endpoint, const char *id, const char *secret)
+static bool authorization_make(struct token_endpoint *endpoint, const char *id, const char *secret)
 {
-    const struct login *login = endpoint->login;
-    const char *scope = login_value(login, "sasl.oauthbearer.scope");
-    const char *kept =
-        login_value_is(login, "sasl.oauthbearer.header.urlencode", "true") ? "-._*" : NULL;
+    const char *kept = login_value_is(endpoint->login, "sasl.oauthbearer.header.urlencode", "true")
+                           ? FORM_KEPT
+                           : NULL;
     struct text pair = {0};
     (void)text_reserve(&pair, 3 * (strlen(id) + strlen(secret)) + 1);
     encoded_add(&pair, id, kept);
@@ -51,11 +54,63 @@ static bool request_make(struct token_endpoint *endpoint, const char *id, const 
     if (is_made)
         endpoint->authorization.size += strlen(base64_encode(slice_of(pair.bytes), room));
     secret_text_done(&pair);
-    text_add(&endpoint->form, "grant_type=client_credentials%s", scope == NULL ? "" : "&scope=");
-    /* librdkafka sends the scope as it is, so its users encode it, and append other fields. */
-    if (scope != NULL)
-        encoded_add(&endpoint->form, scope, login->has_java_properties ? "-._*" : "-._*%+&=:/");
-    return is_made && !endpoint->form.failed;
+    return is_made;
+}
+
+/* As in Strimzi, a refresh token goes before a password, and that before the client's secret. */
+static bool request_make(struct token_endpoint *endpoint, const char *id, const char *secret)
+{
+    const struct login *login = endpoint->login;
+    const char *refresh = login_value(login, REFRESH_KEY);
+    const char *user = refresh == NULL ? login_value(login, USER_KEY) : NULL;
+    const char *grant = login_value(login, "jaas.oauth.client.credentials.grant.type");
+    if (refresh != NULL || user != NULL)
+        grant = refresh != NULL ? "refresh_token" : "password";
+    const struct {
+        const char *start, *value, *kept;
+    } fields[] = {
+        {"grant_type=", grant != NULL ? grant : "client_credentials", FORM_KEPT},
+        {"&refresh_token=", refresh, FORM_KEPT},
+        {"&client_id=", refresh != NULL ? id : NULL, FORM_KEPT},
+        {"&username=", user, FORM_KEPT},
+        {"&password=", user != NULL ? login_value(login, PASSWORD_KEY) : NULL, FORM_KEPT},
+        /* librdkafka sends the scope as it is, so its users encode it, and append other fields. */
+        {"&scope=", login_value(login, "sasl.oauthbearer.scope"),
+         login->has_java_properties ? FORM_KEPT : FORM_KEPT "%+&=:/"},
+        {"&audience=", login_value(login, "jaas.oauth.audience"), FORM_KEPT},
+    };
+    size_t size = 0;
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
+        size += strlen(fields[i].start) + 3 * slice_of(fields[i].value).size;
+    (void)text_reserve(&endpoint->form, size);
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        if (fields[i].value == NULL)
+            continue;
+        text_add(&endpoint->form, "%s", fields[i].start);
+        encoded_add(&endpoint->form, fields[i].value, fields[i].kept);
+    }
+    /* With a refresh token, a client without a secret is named in the form alone. */
+    bool has_header = secret != NULL || refresh == NULL;
+    return !endpoint->form.failed &&
+           (!has_header || authorization_make(endpoint, id, secret != NULL ? secret : ""));
+}
+
+/* The setting that asks for a grant which is not made here. NULL: none is set. */
+static const char *other_grant(const struct login *login)
+{
+    static const char grant_key[] = "sasl.oauthbearer.grant.type";
+    static const char metadata_key[] = "sasl.oauthbearer.metadata.authentication.type";
+    static const char retriever_key[] = "sasl.oauthbearer.jwt.retriever.class";
+    const char *retriever = login_value(login, retriever_key);
+    if (login_value(login, REFRESH_KEY ".location") != NULL)
+        return "oauth.refresh.token.location";
+    if (retriever != NULL && strstr(retriever, "JwtBearer") != NULL)
+        return retriever_key;
+    if (login_value(login, metadata_key) != NULL && !login_value_is(login, metadata_key, "none"))
+        return metadata_key;
+    bool is_other = login_value(login, grant_key) != NULL &&
+                    !login_value_is(login, grant_key, "client_credentials");
+    return is_other ? grant_key : NULL;
 }
 
 static enum error endpoint_prepare(struct token_endpoint *endpoint, struct failure *failure)
@@ -63,13 +118,23 @@ static enum error endpoint_prepare(struct token_endpoint *endpoint, struct failu
     const struct login *login = endpoint->login;
     const char *id = login_value(login, "sasl.oauthbearer.client.id");
     const char *secret = login_value(login, "sasl.oauthbearer.client.secret");
-    const char *grant = login_value(login, "sasl.oauthbearer.grant.type");
-    if (id == NULL || secret == NULL || (grant != NULL && strcmp(grant, "client_credentials") != 0))
+    const char *other = other_grant(login);
+    bool has_refresh = login_value(login, REFRESH_KEY) != NULL;
+    bool has_user = login_value(login, USER_KEY) != NULL;
+    if (other != NULL)
         return failure_because(failure, ERROR_INVALID_CONFIG,
-                               URL_KEY
-                               " needs sasl.oauthbearer.client.id and "
-                               "sasl.oauthbearer.client.secret; for other grants than client "
-                               "credentials use sasl.oauthbearer.token.command");
+                               "%s asks for a grant that is not supported: set "
+                               "sasl.oauthbearer.token.command to a command that prints the token",
+                               other);
+    if (!has_refresh && has_user != (login_value(login, PASSWORD_KEY) != NULL))
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               "the password grant needs both oauth.password.grant.username and "
+                               "oauth.password.grant.password");
+    if (id == NULL || (secret == NULL && !has_refresh && !has_user))
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               URL_KEY " needs sasl.oauthbearer.client.id and "
+                                       "sasl.oauthbearer.client.secret; for a client assertion "
+                                       "use sasl.oauthbearer.token.command");
     enum error error =
         s3_address_parse(login_value(login, URL_KEY), &endpoint->arena, &endpoint->address);
     if (error == ERROR_INVALID_CONFIG)
@@ -100,7 +165,7 @@ void token_endpoint_free(struct token_endpoint *endpoint)
     if (endpoint == NULL)
         return;
     secret_text_done(&endpoint->authorization);
-    text_done(&endpoint->form);
+    secret_text_done(&endpoint->form);
     arena_done(&endpoint->arena);
     memory_free(endpoint);
 }
@@ -160,7 +225,8 @@ static enum error post(const struct token_endpoint *endpoint, struct channel *ch
         .stall_ms = ms < 1 ? 1 : ms,
         .limit_ms = ms < 1 ? 1 : ms,
     };
-    exchange_add_header(&exchange, "Authorization", endpoint->authorization.bytes);
+    if (endpoint->authorization.size > 0)
+        exchange_add_header(&exchange, "Authorization", endpoint->authorization.bytes);
     exchange_add_header(&exchange, "Content-Type", "application/x-www-form-urlencoded");
     exchange_add_header(&exchange, "Accept", "application/json");
     channel->socket = &conversation->descriptor;

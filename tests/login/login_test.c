@@ -403,24 +403,84 @@ static void a_failed_command_is_named(void **state)
     login_free(login);
 }
 
-static void a_silent_endpoint_is_left_with_the_connection(void **state)
+static int endpoint_listen(char *ret_url, size_t url_size)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof address;
     int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    char url[100];
-    (void)state;
     assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
     assert_int_equal(listen(listener, 1), 0);
     assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &size), 0);
-    (void)snprintf(url, sizeof url, "sasl.oauthbearer.token.endpoint.url=http://127.0.0.1:%u/",
+    (void)snprintf(ret_url, url_size, "sasl.oauthbearer.token.endpoint.url=http://127.0.0.1:%u/",
                    ntohs(address.sin_port));
+    return listener;
+}
+
+static void a_silent_endpoint_is_left_with_the_connection(void **state)
+{
+    char url[100];
+    int listener = endpoint_listen(url, sizeof url);
+    (void)state;
     struct login *login =
         LOGIN(SASL, "sasl.mechanism=OAUTHBEARER", url, "sasl.oauthbearer.client.id=a",
               "sasl.oauthbearer.client.secret=hush");
     (void)greet(login, (struct peer){.endpoint = listener}, ERROR_NETWORK, "endpoint.url");
     login_free(login);
     (void)close(listener);
+}
+
+/* Its token is the request's "Authorization" and form, with a slash between. */
+static void *endpoint_echo(void *listener)
+{
+    char request[2000] = "", token[1000], basic[100] = "none";
+    int caller = accept(*(int *)listener, NULL, NULL);
+    const char *form = NULL;
+    for (ssize_t got = 1, size = 0; got > 0 && form == NULL; size += got) {
+        got = read(caller, request + size, sizeof request - 1 - (size_t)size);
+        form = strstr(request, "grant_type=");
+    }
+    const char *header = strstr(request, "Basic ");
+    if (header != NULL)
+        (void)sscanf(header, "Basic %99s", basic);
+    int size = snprintf(token, sizeof token, "%s/%.800s", basic, form == NULL ? "" : form);
+    (void)dprintf(caller, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", size, token);
+    (void)close(caller);
+    return NULL;
+}
+
+static void strimzis_options_choose_the_grant(void **state)
+{
+#define USER "oauth.password.grant.username=ann oauth.password.grant.password=\"p &\" "
+    static const char *const cases[][2] = {
+        {"oauth.client.secret=s oauth.scope=a oauth.audience=\"b c\"",
+         "YXBwOnM=/grant_type=client_credentials&scope=a&audience=b%20c"},
+        {"oauth.client.secret=s oauth.client.credentials.grant.type=own",
+         "YXBwOnM=/grant_type=own"},
+        {USER "oauth.client.secret=s",
+         "YXBwOnM=/grant_type=password&username=ann&password=p%20%26"},
+        {USER, "YXBwOg==/grant_type=password&username=ann&password=p%20%26"},
+        {USER "oauth.client.secret=s oauth.refresh.token=r",
+         "YXBwOnM=/grant_type=refresh_token&refresh_token=r&client_id=app"},
+        {"oauth.refresh.token=r", "none/grant_type=refresh_token&refresh_token=r&client_id=app"},
+        {USER "oauth.client.secret=s oauth.access.token=given", "given"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        char url[100], jaas[300], expected[200];
+        pthread_t thread;
+        int listener = endpoint_listen(url, sizeof url);
+        (void)snprintf(jaas, sizeof jaas, "sasl.jaas.config=M required oauth.client.id=app %s;",
+                       cases[i][0]);
+        (void)snprintf(expected, sizeof expected, "n,,|auth=Bearer %s||", cases[i][1]);
+        struct login *login = LOGIN(SASL, "sasl.mechanism=OAUTHBEARER", url, jaas);
+        assert_int_equal(pthread_create(&thread, NULL, endpoint_echo, &listener), 0);
+        struct peer peer = admitted(login, (struct peer){0});
+        (void)shutdown(listener, SHUT_RDWR); /* It may not have been asked. */
+        assert_int_equal(pthread_join(thread, NULL), 0);
+        assert_string_equal(peer.heard, expected);
+        login_free(login);
+        (void)close(listener);
+    }
 }
 
 /* ---- certificates ---- */
@@ -484,6 +544,7 @@ int main(void)
         cmocka_unit_test(a_token_is_renewed_without_a_refusal),
         cmocka_unit_test(a_failed_command_is_named),
         cmocka_unit_test(a_silent_endpoint_is_left_with_the_connection),
+        cmocka_unit_test(strimzis_options_choose_the_grant),
         cmocka_unit_test(renewed_certificates_are_used),
     };
     char directory[] = "/tmp/topicfs-login-XXXXXX";

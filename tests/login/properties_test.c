@@ -9,6 +9,9 @@
 
 #define SASL "security.protocol=sasl_plaintext\n"
 #define OAUTH SASL "sasl.mechanism=OAUTHBEARER\n"
+#define STRIMZI                                                                                    \
+    OAUTH "sasl.jaas.config=M required oauth.token.endpoint.uri=\"http://localhost/\" "            \
+          "oauth.client.id=app oauth.client.secret=hush "
 
 static enum error text_read(struct login *login, const char *text, struct failure *failure)
 {
@@ -56,6 +59,7 @@ static void values_are_read(void **state)
         {SASL "sasl.mechanism=PLAIN\nsasl.password=own\n"
               "sasl.jaas.config=M required username=a password=b;",
          "sasl.password", "own"},
+        {STRIMZI "oauth.ssl.truststore.certificates=PEM;", "https.ca.pem", "PEM"},
     };
     (void)state;
     assert_int_equal(chdir("/tmp"), 0);
@@ -112,6 +116,13 @@ static void faults_are_named_without_secrets(void **state)
         {OAUTH "sasl.oauthbearer.token.command=true\nsasl.oauthbearer.extensions=auth=hush",
          "an extension"},
         {OAUTH "sasl.oauthbearer.token.endpoint.url=https://localhost/", "client.secret"},
+        {STRIMZI "oauth.refresh.token.location=hush;", "oauth.refresh.token.location asks for"},
+        {STRIMZI "oauth.password.grant.username=ann;", "needs both"},
+        {STRIMZI "oauth.password.grant.password=hush;", "needs both"},
+        {STRIMZI ";\nsasl.oauthbearer.jwt.retriever.class=a.JwtBearerJwtRetriever",
+         "class asks for"},
+        {STRIMZI ";\nsasl.oauthbearer.metadata.authentication.type=azure_imds", "type asks for"},
+        {STRIMZI ";\nsasl.oauthbearer.grant.type=other", "grant.type asks for"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -161,6 +172,7 @@ static void every_allocation_may_fail(void **state)
         OAUTH "sasl.jaas.config=M required unsecuredLoginStringClaim_sub=a extension_b=c;",
         OAUTH "sasl.oauthbearer.token.endpoint.url=http://localhost/\nsasl.oauthbearer.scope=a\n"
               "sasl.oauthbearer.client.id=a\nsasl.oauthbearer.client.secret=b",
+        STRIMZI "oauth.refresh.token=r oauth.audience=kafka;",
     };
     (void)state;
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
