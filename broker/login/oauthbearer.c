@@ -110,6 +110,12 @@ static enum error unsecured_check(const struct login *login, struct failure *fai
     const char *other = foreign_source(login);
     if (other != NULL && strstr(login_value(login, other), ".msk.") != NULL)
         return login_refuse_aws(failure);
+    if (other != NULL && strstr(login_value(login, other), ".Gcp") != NULL)
+        return failure_because(
+            failure, ERROR_INVALID_CONFIG,
+            "%s is not supported, and Google's Kafka takes no bare access token: "
+            "LOGINS in topicfs-mount(1) has a command for it",
+            other);
     if (other != NULL)
         return failure_because(
             failure, ERROR_INVALID_CONFIG,

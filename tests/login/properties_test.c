@@ -111,6 +111,8 @@ static void faults_are_named_without_secrets(void **state)
         {SASL "sasl.kerberos.kinit.cmd=kinit %{sasl.kerberos.keytab}", "Property not available"},
         {OAUTH, "needs sasl.oauthbearer.token.command"},
         {OAUTH "sasl.login.callback.handler.class=software.amazon.msk.auth.H", "AWS's"},
+        {OAUTH "sasl.login.callback.handler.class=com.google.auth.GcpLoginCallbackHandler",
+         "no bare access token"},
         {OAUTH "sasl.login.callback.handler.class=H", "handler.class is not supported"},
         {OAUTH "enable.sasl.oauthbearer.unsecure.jwt=true", "principal=NAME"},
         {OAUTH "sasl.oauthbearer.token.command=true\nsasl.oauthbearer.extensions=auth=hush",

@@ -25,6 +25,9 @@ static void tokens_and_their_ends_are_read(void **state)
         {"{\"token\":\"t\",\"expiry\":\"2023-11-14T22:14:20Z\"}", "t", 60},
         {"{\"token_type\":\"Bearer\",\"access_token\":\"t\",\"expires_in\":30}", "t", 30},
         {"{\"access_token\":\"" JWT "\",\"expires_in\":300}", JWT, 100},
+        /* Google's server for credentials writes fractions. */
+        {"{\"access_token\": \"" JWT "\", \"token_type\": \"Bearer\", \"expires_in\": 100.25}", JWT,
+         100},
         {"{\"token\":\"t\",\"expires_in\":1e300,\"expiry\":-1}", "t", -1},
     };
     (void)state;
