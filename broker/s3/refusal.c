@@ -2,9 +2,43 @@
 /* S3's error codes. */
 #include "s3/refusal.h"
 
-#include "s3/xml.h"
+#include <strings.h>
 
 enum { SKEW_S_MAX = 900 };
+
+/* Amazon writes "User: ARN is not authorized to perform: ACTION on resource: ARN because REASON".
+ * A failure has little room and is cut at its end, so the action and the reason go first. */
+enum error refusal_quote(struct failure *failure, enum error error, const char *lead,
+                         const struct xml_refusal *refusal)
+{
+    static const char action_mark[] = " is not authorized to perform: ";
+    static const char resource_mark[] = " on resource: ";
+    const char *message = refusal->message;
+    const char *user_end = strstr(message, action_mark);
+    const char *action_end =
+        user_end == NULL ? NULL : strstr(user_end + strlen(action_mark), resource_mark);
+    if (action_end == NULL)
+        return failure_because(failure, error, "%s%s%s", lead, message[0] == '\0' ? "" : ": ",
+                               message);
+    const char *action = user_end + strlen(action_mark);
+    const char *resource = action_end + strlen(resource_mark);
+    const char *reason = resource + strcspn(resource, " ");
+    resource += strspn(resource, "?"); /* It stood in quotes. */
+    return failure_because(failure, error, "%s: %.*s is refused%s (resource: %.*s, %.*s)", lead,
+                           (int)(action_end - action), action, reason, (int)strcspn(resource, "? "),
+                           resource, (int)(user_end - message), message);
+}
+
+static bool gives_reason(const struct xml_refusal *refusal)
+{
+    static const char *const bare[] = {"", "Access Denied", "Access Denied.", "AccessDenied",
+                                       "Forbidden"};
+    for (size_t i = 0; i < sizeof bare / sizeof bare[0]; i++) {
+        if (strcasecmp(refusal->message, bare[i]) == 0)
+            return false;
+    }
+    return true;
+}
 
 static bool is_one_of(const char *code, const char *list)
 {
@@ -50,14 +84,21 @@ static enum error not_permitted(const struct channel *channel, long status,
         return failure_because(failure, error,
                                "this machine's clock is %lld minutes %s the server's (%s)",
                                (llabs(skew_s) + 30) / 60, skew_s < 0 ? "behind" : "ahead of", code);
+    if (strcmp(code, "InvalidAccessKeyId") == 0) /* MinIO says so of a disabled user, too. */
+        return refusal_quote(
+            failure, error,
+            "wrong credentials: the server does not know the access key (InvalidAccessKeyId)",
+            refusal);
     if (credentials_problem(code) != NULL)
         return failure_because(failure, error, "wrong credentials: %s (%s)",
                                credentials_problem(code), code);
     if (strcmp(code, "NoSuchBucket") == 0)
         return failure_because(failure, error, "the bucket %s does not exist at %s",
                                settings->bucket, settings->server.host);
+    if (strcmp(code, "AccessDenied") == 0 && gives_reason(refusal))
+        return refusal_quote(failure, error, "access denied", refusal);
     if (strcmp(code, "AccessDenied") == 0)
-        return failure_because(failure, error, "access denied: the right %s is missing",
+        return failure_because(failure, error, "access denied without a reason: check the right %s",
                                rights[channel->job->request.verb]);
     if (refusal->region[0] != '\0' && strcmp(refusal->region, settings->region) != 0)
         return failure_because(failure, error, "wrong region: the bucket is in %s, not in %s",
@@ -71,7 +112,7 @@ static enum error not_permitted(const struct channel *channel, long status,
     if (code[0] == '\0')
         return failure_because(failure, error, "%s does not answer as an S3 server (HTTP %ld)",
                                settings->server.host, status);
-    return failure_because(failure, error, "%s: %s", code, refusal->message);
+    return refusal_quote(failure, error, code, refusal);
 }
 
 enum error refusal_explain(const struct channel *channel, const struct exchange *exchange,
@@ -90,9 +131,11 @@ enum error refusal_explain(const struct channel *channel, const struct exchange 
         return failure_because(failure, ERROR_MALFORMED, "the object is shorter than expected");
     if ((status >= 500 && status != 501) || status == 408 || status == 429 ||
         is_one_of(code, "RequestTimeout,OperationAborted,ConditionalRequestConflict,IncompleteBody,"
-                        "BadDigest,XAmzContentSHA256Mismatch,KMS.ThrottlingException"))
-        return failure_because(failure, ERROR_NETWORK, "%s answers HTTP %ld%s%s",
-                               channel->settings->server.host, status, code[0] == '\0' ? "" : " ",
-                               code);
+                        "BadDigest,XAmzContentSHA256Mismatch,KMS.ThrottlingException")) {
+        char lead[sizeof failure->where];
+        (void)snprintf(lead, sizeof lead, "%.150s answers HTTP %ld%s%s",
+                       channel->settings->server.host, status, code[0] == '\0' ? "" : " ", code);
+        return refusal_quote(failure, ERROR_NETWORK, lead, &refusal);
+    }
     return not_permitted(channel, status, &refusal, failure);
 }

@@ -4,6 +4,11 @@
 #define BROKER_S3_REFUSAL_H
 
 #include "s3/exchange.h"
+#include "s3/xml.h"
+
+/* Fails with `lead`, and the server's own message behind it if there is one. */
+enum error refusal_quote(struct failure *failure, enum error error, const char *lead,
+                         const struct xml_refusal *refusal);
 
 /* For the channel's last exchange, whose status is not a success. NETWORK: it may pass. NOT_FOUND:
  * the object does not exist. MALFORMED: it ends before the range. Else NOT_PERMITTED, and

@@ -7,6 +7,7 @@
 #include "base/json_document.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
+#include "s3/refusal.h"
 
 enum { ANSWER_BYTES_MAX = 64 << 10, TOKEN_BYTES = 20001, STALL_MS = 5000 };
 
@@ -59,9 +60,11 @@ static enum error ask(struct fetching *fetching, const char *method, const char 
     bool may_pass = exchange.status >= 500 || exchange.status == 429 ||
                     strcmp(refusal.code, "Throttling") == 0 ||
                     strcmp(refusal.code, "IDPCommunicationError") == 0;
-    return failure_because(fetching->failure, may_pass ? ERROR_NETWORK : ERROR_NOT_PERMITTED,
-                           "HTTP %ld%s%s", exchange.status, refusal.code[0] == '\0' ? "" : " ",
-                           refusal.code);
+    char lead[sizeof refusal.code + 32];
+    (void)snprintf(lead, sizeof lead, "HTTP %ld%s%s", exchange.status,
+                   refusal.code[0] == '\0' ? "" : " ", refusal.code);
+    return refusal_quote(fetching->failure, may_pass ? ERROR_NETWORK : ERROR_NOT_PERMITTED, lead,
+                         &refusal);
 }
 
 /* False: the value is not valid. Other names are passed over. */

@@ -99,7 +99,8 @@ static enum error refusal_visit(void *context, const char *path, char *text)
     struct xml_refusal *refusal = context;
     if (strcmp(path, "/Error/Code") == 0 || strcmp(path, "/ErrorResponse/Error/Code") == 0)
         printable_copy(refusal->code, sizeof refusal->code, text);
-    else if (strcmp(path, "/Error/Message") == 0)
+    else if (strcmp(path, "/Error/Message") == 0 ||
+             strcmp(path, "/ErrorResponse/Error/Message") == 0)
         printable_copy(refusal->message, sizeof refusal->message, text);
     else if (strcmp(path, "/Error/Region") == 0)
         printable_copy(refusal->region, sizeof refusal->region, text);

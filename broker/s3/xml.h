@@ -18,8 +18,8 @@ enum error xml_read(const struct libraries *libraries, struct slice document, xm
                     void *context);
 
 struct xml_refusal {
-    char code[48]; /* Empty: the document is no error of S3 or STS. */
-    char message[96];
+    char code[48];      /* Empty: the document is no error of S3 or STS. */
+    char message[2048]; /* Amazon's names a role and an object before the reason. */
     char region[32];
 };
 

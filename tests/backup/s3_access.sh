@@ -145,7 +145,7 @@ check_equal 'no log, setting or diagnosis shows a secret' 1 $?
 if [ "$S3_KIND" = minio ]; then
     assume_role '"s3:GetObject","s3:PutObject","s3:ListBucket"'
     AWS_ACCESS_KEY_ID=$key AWS_SECRET_ACCESS_KEY=$secret AWS_SESSION_TOKEN=$token begin
-    names 'a missing right is named' 'the right s3:DeleteObject is missing'
+    names 'a missing right is named' 'check the right s3:DeleteObject'
 fi
 stop_node
 kill_s3

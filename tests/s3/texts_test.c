@@ -5,6 +5,7 @@
 #include "s3/credentials.h"
 #include "s3/listing.h"
 #include "s3/open.h"
+#include "s3/refusal.h"
 
 #include <cmocka.h>
 
@@ -302,6 +303,61 @@ static void the_text_of_a_refusal_is_safe_to_print(void **state)
     assert_string_equal(refusal.region, "r");
 }
 
+static void the_servers_own_reason_is_shown(void **state)
+{
+#define USER "User: arn:aws:sts::111122223333:assumed-role/topicfs/i-0123456789abcdef0"
+    static const struct {
+        long status;
+        const char *code, *message, *expected;
+    } cases[] = {
+        {403, "AccessDenied",
+         USER " is not authorized to perform: kms:Decrypt on resource: arn:aws:kms:k because no "
+              "policy allows it",
+         "access denied: kms:Decrypt is refused because no policy allows it (resource: "
+         "arn:aws:kms:k, " USER ")"},
+        {403, "AccessDenied",
+         USER " is not authorized to perform: s3:PutObject on resource: \"arn:aws:s3:::b/k\" with "
+              "an explicit deny",
+         "access denied: s3:PutObject is refused with an explicit deny (resource: "
+         "arn:aws:s3:::b/k, " USER ")"},
+        {403, "AccessDenied", "a is not authorized to perform: on resource: ",
+         "access denied: a is not authorized to perform: on resource: "},
+        {403, "AccessDenied", "Transaction cap exceeded",
+         "access denied: Transaction cap exceeded"},
+        {403, "AccessDenied", "Access Denied.",
+         "access denied without a reason: check the right s3:PutObject"},
+        {403, "InvalidAccessKeyId", "Your account is disabled",
+         "(InvalidAccessKeyId): Your account is disabled"},
+        {507, "XMinioStorageFull", "The drives are full",
+         "host answers HTTP 507 XMinioStorageFull: The drives are full"},
+        {400, "KMS.DisabledException", USER " " USER " is disabled", USER " is disabled"},
+    };
+    const struct s3_settings settings = {.server.host = "host", .region = "region"};
+    struct job job = {.request.verb = BUCKET_PUT};
+    const struct channel channel = {.libraries = &libraries,
+                                    .settings = &settings,
+                                    .handle = libraries.easy_init(),
+                                    .job = &job};
+    (void)state;
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        struct exchange exchange = {.status = cases[i].status, .body = buffer_new(1000)};
+        struct failure failure = {0};
+        bool is_of_credentials;
+        exchange.body->size = (size_t)snprintf(
+            (char *)exchange.body->data, 1000,
+            "<Error><Code>%s</Code><Message>%s</Message></Error>", cases[i].code, cases[i].message);
+        assert_int_equal(refusal_explain(&channel, &exchange, &is_of_credentials, &failure),
+                         cases[i].status >= 500 ? ERROR_NETWORK : ERROR_NOT_PERMITTED);
+        assert_has(failure.where, cases[i].expected);
+        buffer_unref(exchange.body);
+    }
+    libraries.easy_cleanup(channel.handle);
+    struct xml_refusal of_sts =
+        xml_refusal_of(&libraries, slice_of("<ErrorResponse><Error><Message>Incorrect token "
+                                            "audience</Message></Error></ErrorResponse>"));
+    assert_string_equal(of_sts.message, "Incorrect token audience");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -313,6 +369,7 @@ int main(void)
         cmocka_unit_test(credentials_files_are_read_as_people_save_them),
         cmocka_unit_test(a_doubtful_listing_is_an_error),
         cmocka_unit_test(the_text_of_a_refusal_is_safe_to_print),
+        cmocka_unit_test(the_servers_own_reason_is_shown),
     };
     if (libraries_load(&libraries, NULL) != ERROR_NONE)
         return 1;
