@@ -188,6 +188,20 @@ static enum error greet(struct login *login, struct conversation *conversation,
     else if (error == ERROR_NONE && !login->has_greeted)
         error = admission_check(login, conversation, &versions);
     greeting->lifetime_ms = sasl.lifetime_ms;
+    greeting->sasl_version = sasl.version;
+    return error;
+}
+
+static enum error greet_again(struct login *login, struct conversation *conversation,
+                              struct greeting *greeting)
+{
+    struct sasl sasl = {.login = login,
+                        .conversation = conversation,
+                        .host = greeting->host,
+                        .version = greeting->sasl_version};
+    conversation->tls = greeting->tls;
+    enum error error = sasl_log_in_again(&sasl);
+    greeting->lifetime_ms = sasl.lifetime_ms;
     return error;
 }
 
@@ -208,7 +222,8 @@ enum error login_greet(struct login *login, struct greeting *greeting)
     greeting->failure = (struct failure){0};
     greeting->lifetime_ms = 0;
     arena_init(&arena, ARENA_BYTES_MAX);
-    enum error error = greet(login, &conversation, greeting);
+    enum error error = greeting->is_again ? greet_again(login, &conversation, greeting)
+                                          : greet(login, &conversation, greeting);
     arena_done(&arena);
     greeting->tls = error == ERROR_NONE ? conversation.tls : NULL;
     if (error == ERROR_NONE)

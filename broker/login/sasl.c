@@ -92,15 +92,12 @@ static enum error handshake_refuse(const struct sasl *sasl,
                            offered);
 }
 
-enum error sasl_log_in(struct sasl *sasl, const struct api_versions_response *versions)
+/* `version` is SaslHandshake's. -1: the broker has none. */
+static enum error log_in(struct sasl *sasl, int16_t version)
 {
     const struct sasl_handshake_request request = {slice_of(sasl->login->mechanism_name)};
     struct sasl_handshake_response response = {.error_code =
                                                    error_to_kafka(ERROR_ILLEGAL_SASL_STATE)};
-    sasl->version = conversation_version(versions, API_SASL_AUTHENTICATE, INT16_MAX);
-    int16_t version = conversation_version(versions, API_SASL_HANDSHAKE, sasl->version < 0 ? 0 : 1);
-    if (version == 0)
-        sasl->version = -1;
     sasl->conversation->close_advice = "check sasl.mechanism and security.protocol";
     enum error error = version < 0 ? ERROR_NONE
                                    : conversation_call(sasl->conversation, API_SASL_HANDSHAKE,
@@ -120,4 +117,19 @@ enum error sasl_log_in(struct sasl *sasl, const struct api_versions_response *ve
     default:
         return plain_log_in(sasl);
     }
+}
+
+enum error sasl_log_in(struct sasl *sasl, const struct api_versions_response *versions)
+{
+    sasl->version = conversation_version(versions, API_SASL_AUTHENTICATE, INT16_MAX);
+    int16_t version = conversation_version(versions, API_SASL_HANDSHAKE, sasl->version < 0 ? 0 : 1);
+    if (version == 0)
+        sasl->version = -1;
+    return log_in(sasl, version);
+}
+
+/* No ApiVersions: once the lifetime is over, a broker closes the connection at that request too. */
+enum error sasl_log_in_again(struct sasl *sasl)
+{
+    return log_in(sasl, 1);
 }

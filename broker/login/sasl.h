@@ -17,6 +17,9 @@ struct sasl {
 /* Sets `version` and `lifetime_ms`. */
 enum error sasl_log_in(struct sasl *sasl, const struct api_versions_response *versions);
 
+/* The same on a connection whose login has a lifetime, in the `version` of that login. */
+enum error sasl_log_in_again(struct sasl *sasl);
+
 /* Sends a message, which may be wiped. The answer lies in the conversation's arena. `ret_answer` is
  * NULL for a last message that the mechanism does not answer. */
 enum error sasl_step(struct sasl *sasl, struct slice message, struct slice *ret_answer);

@@ -2,8 +2,8 @@
 /* Where the links of a Kafka client differ from those between nodes: lanes, logins that are refused
  * or expire, brokers that move, and slow networks.
  *
- *   READY --the login gets old, or the broker has moved--> retiring: calls wait, in their order
- *         --the last response has come--> closed, and dialled again */
+ *   READY --the login gets old--> calls wait, in their order --the last response--> next login
+ *         --the broker has moved--> calls wait --the last response--> closed, and dialled again */
 #include "base/byteorder.h"
 #include "replicate/peer/state.h"
 
@@ -19,7 +19,7 @@ enum {
     LARGE_REQUEST_BYTES = 16 * 1024, /* It may take long to arrive. */
 };
 
-/* ---- retiring ---- */
+/* ---- retiring, and old logins ---- */
 
 static void link_retire(struct link *link)
 {
@@ -30,15 +30,34 @@ static void link_retire(struct link *link)
     link_renew(link, link->lane == 0 && link->stream->has_served);
 }
 
+/* The connection has to stay, because a share session and its locks end with it. */
+static void login_renew(struct link *link)
+{
+    int64_t pause_ms = link->next_login_ms - peers_now_ms(link->peers);
+    link->is_login_old = true;
+    /* A broker keeps an idle connection whose login has ended, so that one waits for a call. */
+    if (link->on_way != NULL || (!link->was_used && list_empty(&link->waiting)))
+        return;
+    if (pause_ms > 0)
+        peers_timer_start(link->peers, &link->expiry, pause_ms);
+    else
+        link_log_in_again(link);
+}
+
 static void expiry_fired(struct timer *timer)
 {
-    link_retire(container_of(timer, struct link, expiry));
+    struct link *link = container_of(timer, struct link, expiry);
+    if (link->is_retiring)
+        link_retire(link);
+    else
+        login_renew(link);
 }
 
 void client_link_ready(struct link *link)
 {
     link->node->refusal_delay_ms = 0;
     link->node->refused_until_ms = 0;
+    link->was_used = false;
     link->expiry.fire = expiry_fired;
     /* The last fifth is for requests that the broker reads late. */
     int64_t lifetime_ms = link->outcome.lifetime_ms;
@@ -56,7 +75,9 @@ void client_link_answered(struct link *link, const struct api *api)
     stream->has_served = stream->has_served || api->key != API_API_VERSIONS;
     if (is_news)
         peer_node_tell(link->node, "");
-    if (link->is_retiring) /* The stream is in use here, so a timer closes it. */
+    link->was_used = true;
+    if (link->is_retiring ||
+        link->is_login_old) /* The stream is in use here, so a timer goes on. */
         peers_timer_start(link->peers, &link->expiry, 0);
     if (link->lane != 0)
         peers_timer_start(link->peers, &link->unused, link->peers->options.client.lane_idle_ms);
@@ -183,6 +204,8 @@ enum error client_link_find(struct peer_node *node, const struct call *call, str
     /* The broker may have closed it while this process was stopped, or a moment ago. */
     if (link->state == LINK_READY && link->on_way == NULL && now_ms - link->received_ms >= QUIET_MS)
         stream_receive(link->stream);
+    if (link->is_login_old)
+        peers_timer_start(node->peers, &link->expiry, 0);
     bool is_refused = link->state == LINK_IDLE && now_ms < node->refused_until_ms;
     return is_refused ? ERROR_SASL_AUTHENTICATION_FAILED : ERROR_NONE;
 }

@@ -381,6 +381,7 @@ static void greeted(void *context, const struct greeting *greeting)
     if (error == ERROR_NONE) {
         dial->tls = greeting->tls;
         dial->options.ret_outcome->lifetime_ms = greeting->lifetime_ms;
+        dial->options.ret_outcome->sasl_version = greeting->sasl_version;
         dial_succeed(dial);
         return;
     }
@@ -392,8 +393,9 @@ static void greeted(void *context, const struct greeting *greeting)
 /* The greeting has a deadline of its own. */
 static void dial_greet(struct dial *dial)
 {
-    dial->greeter =
-        greeter_start(dial->peers, dial->descriptor, dial->host, dial->options.port, greeted, dial);
+    const struct greeting greeting = {
+        .descriptor = dial->descriptor, .host = dial->host, .port = dial->options.port};
+    dial->greeter = greeter_start(dial->peers, &greeting, greeted, dial);
     if (dial->greeter == NULL) {
         dial_fail(dial, ERROR_OUT_OF_MEMORY, "%s", error_text(ERROR_OUT_OF_MEMORY));
         return;

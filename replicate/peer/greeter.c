@@ -59,7 +59,7 @@ static void threads_start(struct peers *peers)
     }
 }
 
-struct greeter *greeter_start(struct peers *peers, int descriptor, const char *host, uint16_t port,
+struct greeter *greeter_start(struct peers *peers, const struct greeting *greeting,
                               void (*done)(void *context, const struct greeting *greeting),
                               void *context)
 {
@@ -69,13 +69,10 @@ struct greeter *greeter_start(struct peers *peers, int descriptor, const char *h
     greeter->peers = peers;
     greeter->done = done;
     greeter->context = context;
-    (void)snprintf(greeter->host, sizeof greeter->host, "%s", host);
-    greeter->greeting = (struct greeting){
-        .descriptor = descriptor,
-        .host = greeter->host,
-        .port = port,
-        .timeout_ms = peers->options.attempt_timeout_ms,
-    };
+    (void)snprintf(greeter->host, sizeof greeter->host, "%s", greeting->host);
+    greeter->greeting = *greeting;
+    greeter->greeting.host = greeter->host;
+    greeter->greeting.timeout_ms = peers->options.attempt_timeout_ms;
     peers->dials++;
     list_push(&peers->greeters, &greeter->link);
     threads_start(peers);
@@ -102,8 +99,7 @@ static void greeter_end(struct greeter *greeter)
     if (greeter->done != NULL) {
         greeter->done(greeter->context, &greeter->greeting);
     } else {
-        if (greeter->greeting.failure.code == ERROR_NONE)
-            tls_session_free(greeter->greeting.tls);
+        tls_session_free(greeter->greeting.tls);
         (void)close(greeter->greeting.descriptor);
     }
     memory_free(greeter);

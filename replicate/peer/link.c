@@ -12,6 +12,9 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
+
+enum { LOGIN_PAUSE_MS = 1000 /* Kafka refuses a repeated login so soon after the last one. */ };
 
 /* ---- outbounds ---- */
 
@@ -78,8 +81,11 @@ static void deadline_fired(struct timer *timer)
     struct outbound *outbound = container_of(timer, struct outbound, deadline);
     struct link *link = outbound->owner;
     if (outbound->hh.tbl == NULL) { /* Not encoded. */
-        if (peers_are_clients(link->peers) && link->dial != NULL && link->node->reason[0] == '\0')
+        bool is_news = peers_are_clients(link->peers) && link->node->reason[0] == '\0';
+        if (is_news && link->dial != NULL)
             peer_node_tell(link->node, dial_waits_for(link->dial));
+        else if (is_news && link->greeter != NULL)
+            peer_node_tell(link->node, "the renewal of the login did not end in time");
         outbound_end(outbound, ERROR_LEADER_NOT_AVAILABLE);
         return;
     }
@@ -116,7 +122,12 @@ static void link_idle(struct link *link)
 {
     link->state = LINK_IDLE;
     link->dial = NULL;
+    if (link->greeter != NULL)
+        greeter_cancel(link->greeter);
+    link->greeter = NULL;
     link->is_retiring = false;
+    link->is_login_old = false;
+    link->next_login_ms = 0;
     peers_timer_stop(link->peers, &link->retry);
     peers_timer_stop(link->peers, &link->expiry);
     peers_timer_stop(link->peers, &link->watchdog);
@@ -216,6 +227,52 @@ static void link_dial(struct link *link)
     link->state = LINK_DIALING;
     link->retry.fire = retry_fired;
     peers_timer_start(link->peers, &link->retry, link->retry_at_ms - peers_now_ms(link->peers));
+}
+
+static void logged_in_again(void *context, const struct greeting *greeting)
+{
+    struct link *link = context;
+    enum error error = greeting->failure.code;
+    link->greeter = NULL;
+    if (error == ERROR_NONE) {
+        error = stream_new(link, greeting->descriptor, greeting->tls, &link->stream);
+    } else {
+        tls_session_free(greeting->tls);
+        (void)close(greeting->descriptor);
+    }
+    /* A broker refuses a token of another user here, and takes it on a new connection. */
+    if (error != ERROR_NONE) {
+        link_renew(link, false);
+        return;
+    }
+    link->state = LINK_READY;
+    link->stream->has_answered = link->stream->has_served = true;
+    link->received_ms = peers_now_ms(link->peers);
+    link->next_login_ms = link->received_ms + LOGIN_PAUSE_MS;
+    link->outcome.lifetime_ms = greeting->lifetime_ms;
+    client_link_ready(link);
+    stream_pump(link->stream);
+}
+
+void link_log_in_again(struct link *link)
+{
+    ASSERT(link->state == LINK_READY && link->on_way == NULL);
+    const struct greeting greeting = {.descriptor = link->stream->descriptor,
+                                      .host = link->node->host,
+                                      .port = link->node->port,
+                                      .is_again = true,
+                                      .tls = link->stream->tls,
+                                      .sasl_version = link->outcome.sasl_version};
+    struct greeter *greeter = greeter_start(link->peers, &greeting, logged_in_again, link);
+    if (greeter == NULL) {
+        link_renew(link, false);
+        return;
+    }
+    stream_release(link->stream);
+    link->stream = NULL;
+    link_idle(link);
+    link->state = LINK_DIALING;
+    link->greeter = greeter;
 }
 
 /* ---- the connection's end ---- */

@@ -5,7 +5,7 @@
  *   peers -- peer_node (a node id, or a host and port) -- link (one a channel) -- stream (a socket)
  *              '-- where it is, what was reported           '-- outbound (one a call)
  *   dial: a socket being made and proved, for a link or for Raft
- *   greeter: a client's TLS and login, for a dial
+ *   greeter: a client's TLS and login for a dial, or its next login for a link
  */
 #ifndef REPLICATE_PEER_STATE_H
 #define REPLICATE_PEER_STATE_H
@@ -108,7 +108,8 @@ struct outbound {
 struct dial_outcome {
     struct sockaddr_storage address;
     struct sockaddr_storage next_address; /* The one after it among those of the name. */
-    int64_t lifetime_ms;                  /* A client's: of struct greeting. */
+    int64_t lifetime_ms;                  /* These two are a client's, of struct greeting. */
+    int16_t sasl_version;
 };
 
 enum link_state { LINK_IDLE, LINK_DIALING, LINK_READY };
@@ -138,10 +139,14 @@ struct link {
     /* A client's. */
     uint32_t lane;
     struct list lane_link;
-    struct timer unused;   /* Frees a lane. */
-    struct timer watchdog; /* READY and shared: runs while requests may be under way. */
-    struct timer expiry;   /* READY: begins to retire the connection, then ends it. */
-    bool is_retiring;      /* Nothing more is encoded for this connection. */
+    struct timer unused;     /* Frees a lane. */
+    struct timer watchdog;   /* READY and shared: runs while requests may be under way. */
+    struct timer expiry;     /* READY: the login gets old, or the connection is due to end. */
+    struct greeter *greeter; /* DIALING in place of a dial: logs in again on the old socket. */
+    int64_t next_login_ms;   /* READY: the broker takes no login on this connection before. */
+    bool is_login_old;       /* Nothing is encoded before the next login. */
+    bool was_used;           /* A response has come since the last login. */
+    bool is_retiring;        /* Nothing more is encoded for this connection. */
 };
 
 /* A proved socket; its own block, because libuv lets go of it later. */
@@ -225,6 +230,10 @@ void link_failed(struct link *link, const char *why);
  * and the others get a new connection at once, as does the link itself with `is_wanted`. */
 void link_renew(struct link *link, bool is_wanted);
 
+/* Logs in again on a client's connection, which has no request under way. Calls wait meanwhile. If
+ * it fails, they get a new connection. */
+void link_log_in_again(struct link *link);
+
 struct outbound *outbound_new(struct peers *peers, struct call *call);
 
 /* Its call ends, unless that was cancelled, and the outbound is gone. */
@@ -239,6 +248,7 @@ enum error client_link_find(struct peer_node *node, const struct call *call,
 /* Notes a broker's address. If it has changed, all links but `dialling` leave the old one. */
 void client_node_located(struct peer_node *node, const char *host, uint16_t port,
                          const struct link *dialling);
+/* After each login. */
 void client_link_ready(struct link *link);
 /* A request was encoded. It does nothing for a node's link. */
 void client_link_asked(struct link *link);
@@ -263,6 +273,8 @@ enum error stream_new(struct link *link, int descriptor, struct tls_session *tls
                       struct stream **ret_stream);
 /* Closes the socket at once. */
 void stream_close(struct stream *stream);
+/* Ends the stream, but leaves its socket and TLS session to the caller. */
+void stream_release(struct stream *stream);
 
 /* Encodes and sends what waits, as far as the socket takes it. */
 void stream_pump(struct stream *stream);
@@ -309,9 +321,9 @@ void dial_cancel(struct dial *dial);
 
 struct greeter;
 
-/* Takes over the socket, unless it returns NULL for lack of memory. `done` gets it back, never from
- * inside this call. */
-struct greeter *greeter_start(struct peers *peers, int descriptor, const char *host, uint16_t port,
+/* Takes over the greeting's socket and TLS session, unless it returns NULL for lack of memory.
+ * `done` gets them back, never from inside this call. */
+struct greeter *greeter_start(struct peers *peers, const struct greeting *greeting,
                               void (*done)(void *context, const struct greeting *greeting),
                               void *context);
 

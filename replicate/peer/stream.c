@@ -150,7 +150,7 @@ void stream_pump(struct stream *stream)
 {
     struct link *link = stream->owner;
     while (!stream->send_blocked) {
-        while (!link->is_retiring && !list_empty(&link->waiting) &&
+        while (!link->is_retiring && !link->is_login_old && !list_empty(&link->waiting) &&
                link->unsent_bytes < ENCODED_BYTES_MAX)
             encode_next(link);
         if (list_empty(&link->sending))
@@ -502,7 +502,7 @@ static void stream_closed(uv_handle_t *handle)
     peers_check_closed(peers);
 }
 
-void stream_close(struct stream *stream)
+void stream_release(struct stream *stream)
 {
     stream->owner = NULL;
     buffer_unref(stream->partial);
@@ -511,9 +511,15 @@ void stream_close(struct stream *stream)
         buffer_unref(stream->spares[i]);
         stream->spares[i] = NULL;
     }
-    tls_session_free(stream->tls);
     stream->tls = NULL;
     uv_close((uv_handle_t *)&stream->poll, stream_closed);
-    (void)close(stream->descriptor);
     stream->descriptor = -1;
+}
+
+void stream_close(struct stream *stream)
+{
+    int descriptor = stream->descriptor;
+    tls_session_free(stream->tls);
+    stream_release(stream);
+    (void)close(descriptor);
 }

@@ -1,211 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Peers as a Kafka client. The test's own thread is the broker: it accepts, reads and answers, so
- * every step is in a known order. A request is a Heartbeat, and its generation is its number. */
-#include "peer_fixture.h"
+/* Peers as a Kafka client: lanes, logins, and brokers that are slow, silent or move. */
+#include "client_fixture.h"
 
 #include "base/byteorder.h"
 #include "base/memory.h"
-#include "replicate/peer/state.h"
 #include "wire/api_api_versions.h"
-#include "wire/api_heartbeat.h"
 #include "wire/api_metadata.h"
 #include "wire/frame.h"
 
-#include <arpa/inet.h>
 #include <cmocka.h>
-#include <poll.h>
-#include <stdio.h>
+#include <time.h>
 #include <unistd.h>
-
-enum { WAIT_MS = 20000, BROKER_ID = 7 };
-
-struct world {
-    struct asker asker; /* Only its monitor, peers and port are used. */
-    int listener;
-    atomic_int greetings;
-    atomic_int greeting_error;
-    atomic_bool greeting_waits; /* For a byte from the broker. */
-    atomic_long lifetime_ms;
-    int troubles; /* These two inside the monitor. */
-    char reason[PEER_REASON_BYTES];
-};
-
-struct beat {
-    struct asked asked;
-    struct heartbeat_request body;
-};
-
-/* ---- the client ---- */
-
-static enum error greet(void *context, struct greeting *greeting)
-{
-    struct world *world = context;
-    uint8_t byte;
-    (void)atomic_fetch_add(&world->greetings, 1);
-    if (world->greeting_waits &&
-        (poll(&(struct pollfd){greeting->descriptor, POLLIN, 0}, 1, WAIT_MS) != 1 ||
-         read(greeting->descriptor, &byte, 1) != 1))
-        return failure_because(&greeting->failure, ERROR_NETWORK, "it hung up");
-    greeting->lifetime_ms = world->lifetime_ms;
-    enum error error = (enum error)atomic_load(&world->greeting_error);
-    return error == ERROR_NONE ? error : failure_because(&greeting->failure, error, "bad password");
-}
-
-static bool address(void *context, int32_t node_id, char ret_host[PEER_HOST_BYTES],
-                    uint16_t *ret_port)
-{
-    (void)snprintf(ret_host, PEER_HOST_BYTES, "127.0.0.1");
-    *ret_port = (uint16_t)atomic_load(&((struct world *)context)->asker.port);
-    return node_id == BROKER_ID;
-}
-
-static void reported(void *context, int32_t node_id, const char *host, uint16_t port,
-                     const char *reason)
-{
-    struct world *world = context;
-    (void)port;
-    assert_int_equal(node_id, BROKER_ID);
-    assert_string_equal(host, "127.0.0.1");
-    world->troubles += reason != NULL;
-    (void)snprintf(world->reason, sizeof world->reason, "%s", reason == NULL ? "" : reason);
-}
-
-static void listen_anew(struct world *world)
-{
-    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t size = sizeof at;
-    int small = 4096; /* So that a large request arrives only as fast as it is read. */
-    world->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    assert_int_equal(setsockopt(world->listener, SOL_SOCKET, SO_RCVBUF, &small, sizeof small), 0);
-    assert_int_equal(bind(world->listener, (struct sockaddr *)&at, size), 0);
-    assert_int_equal(listen(world->listener, 512), 0);
-    assert_int_equal(getsockname(world->listener, (struct sockaddr *)&at, &size), 0);
-    world->asker.port = ntohs(at.sin_port);
-}
-
-static void world_start(struct world *world, int64_t silence_ms, int64_t lane_idle_ms)
-{
-    *world = (struct world){0};
-    listen_anew(world);
-    assert_int_equal(monitor_new(1, NULL, NULL, &world->asker.monitor), ERROR_NONE);
-    struct peers_options options = {
-        .monitor = world->asker.monitor,
-        .address = address,
-        .context = world,
-        .attempt_timeout_ms = silence_ms,
-        .client = {.greet = greet,
-                   .reported = reported,
-                   .id = "laptop",
-                   .lane_idle_ms = lane_idle_ms},
-    };
-    assert_int_equal(peers_open(&options, &world->asker.peers, NULL), ERROR_NONE);
-}
-
-static void world_stop(struct world *world)
-{
-    asker_stop(&world->asker);
-    (void)close(world->listener);
-}
-
-static void beat_init(struct world *world, struct beat *beat, int32_t number, uint32_t lane)
-{
-    *beat = (struct beat){0};
-    call_init(&beat->asked.call, peers_caller(world->asker.peers), api_find(API_HEARTBEAT),
-              BROKER_ID, CALL_CONTROL, WAIT_MS);
-    heartbeat_request_init(&beat->body);
-    beat->body.generation_id = number;
-    beat->asked.call.body = &beat->body;
-    beat->asked.call.lane = lane;
-    beat->asked.call.user = slice_of("User:ann");
-}
-
-static void beat_start(struct world *world, struct beat *beat, int32_t number, uint32_t lane)
-{
-    beat_init(world, beat, number, lane);
-    asked_begin(&world->asker, &beat->asked);
-}
-
-static void reason_check(struct world *world, const char *part)
-{
-    monitor_enter(world->asker.monitor);
-    if (strstr(world->reason, part) == NULL)
-        assert_string_equal(world->reason, part);
-    monitor_leave(world->asker.monitor);
-}
-
-/* ---- the broker ---- */
-
-static bool is_readable(int descriptor, int wait_ms)
-{
-    return poll(&(struct pollfd){descriptor, POLLIN, 0}, 1, wait_ms) == 1;
-}
-
-static int connection_accept(struct world *world)
-{
-    assert_true(is_readable(world->listener, WAIT_MS));
-    return accept(world->listener, NULL, NULL);
-}
-
-static void bytes_read(int descriptor, uint8_t *bytes, size_t size)
-{
-    assert_true(is_readable(descriptor, WAIT_MS));
-    assert_int_equal(recv(descriptor, bytes, size, MSG_WAITALL), size);
-}
-
-/* Gives the correlation id. A negative `number`: any request. */
-static uint32_t request_read(int descriptor, int32_t number)
-{
-    uint8_t bytes[256];
-    struct reader reader;
-    struct frame_request header;
-    struct heartbeat_request body;
-    bytes_read(descriptor, bytes, 4);
-    uint32_t size = load_be32(bytes);
-    assert_in_range(size, 1, sizeof bytes);
-    bytes_read(descriptor, bytes, size);
-    reader_init(&reader, slice_from(bytes, size));
-    assert_int_equal(frame_request_decode(&reader, &header), ERROR_NONE);
-    assert_true(slice_equals(header.client_id, slice_of("laptop")));
-    assert_int_equal(header.user.size, 0);
-    if (number >= 0) {
-        assert_int_equal(header.api->request.decode(&reader, header.version, NULL, &body), 0);
-        assert_int_equal(body.generation_id, number);
-    }
-    return (uint32_t)header.correlation_id;
-}
-
-static void response_write(int descriptor, uint32_t correlation_id)
-{
-    uint8_t bytes[16] = {0, 0, 0, 12};
-    store_be32(bytes + 4, correlation_id);
-    assert_int_equal(send(descriptor, bytes, sizeof bytes, MSG_NOSIGNAL), sizeof bytes);
-}
-
-static void serve(int descriptor, struct beat *beat)
-{
-    response_write(descriptor, request_read(descriptor, beat->body.generation_id));
-    assert_int_equal(asked_wait(&beat->asked), ERROR_NONE);
-}
-
-static void end_await(int descriptor)
-{
-    uint8_t byte;
-    assert_true(is_readable(descriptor, WAIT_MS));
-    assert_true(read(descriptor, &byte, 1) <= 0);
-    (void)close(descriptor);
-}
-
-/* A connection that has served a call. */
-static int connection_make(struct world *world)
-{
-    struct beat beat;
-    beat_start(world, &beat, 0, 0);
-    int descriptor = connection_accept(world);
-    serve(descriptor, &beat);
-    return descriptor;
-}
-
-/* ---- tests ---- */
 
 static void a_lane_holds_up_no_other_call_and_ends_with_its_own(void **state)
 {
@@ -337,35 +142,94 @@ static void a_refused_login_ends_calls_and_is_tried_again_later(void **state)
     end_await(descriptor);
 }
 
-static void an_old_login_is_replaced_without_failing_or_reordering_calls(void **state)
+/* A later timer of the same thread shows that a lifetime of 50 ms is over. */
+static void lifetime_await(struct world *world)
+{
+    struct beat beat;
+    beat_init(world, &beat, 1, 0);
+    beat.asked.call.channel = CALL_READ;
+    beat.asked.call.timeout_ms = 50;
+    asked_begin(&world->asker, &beat.asked);
+    int other = connection_accept(world);
+    assert_int_not_equal(asked_wait(&beat.asked), ERROR_NONE);
+    (void)close(other);
+}
+
+/* If the broker refuses the renewal, a new connection serves the calls. */
+static void an_old_login_is_renewed_without_failing_or_reordering_calls(void **state)
+{
+    (void)state;
+    for (int is_refused = 0; is_refused <= 1; is_refused++) {
+        struct world world;
+        struct beat beats[3];
+        world_start(&world, 0, 0);
+        world.lifetime_ms = 50;
+        world.renewal_error = is_refused ? ERROR_SASL_AUTHENTICATION_FAILED : ERROR_NONE;
+        beat_start(&world, &beats[0], 0, 0);
+        int descriptor = connection_accept(&world);
+        uint32_t pending = request_read(descriptor, 0);
+        world.lifetime_ms = 0;
+        lifetime_await(&world);
+        beat_start(&world, &beats[1], 1, 0);
+        beat_start(&world, &beats[2], 2, 0);
+        assert_int_equal(world.renewals, 0);
+        response_write(descriptor, pending);
+        assert_int_equal(asked_wait(&beats[0].asked), ERROR_NONE);
+        if (is_refused) {
+            end_await(descriptor);
+            descriptor = connection_accept(&world);
+        }
+        serve(descriptor, &beats[1]);
+        serve(descriptor, &beats[2]);
+        assert_int_equal(world.renewals, 1);
+        world_stop(&world);
+        end_await(descriptor);
+    }
+}
+
+static void an_idle_lane_stays_and_logs_in_at_its_next_call(void **state)
 {
     (void)state;
     struct world world;
-    struct beat beats[3];
+    struct beat beat;
+    struct timespec start, end;
     world_start(&world, 0, 0);
     world.lifetime_ms = 50;
-    beat_start(&world, &beats[0], 0, 0);
-    int old = connection_accept(&world);
-    uint32_t pending = request_read(old, 0);
-    world.lifetime_ms = 0;
-    /* A later timer of the same thread shows that the lifetime is over. */
-    beat_init(&world, &beats[1], 1, 0);
-    beats[1].asked.call.channel = CALL_READ;
-    beats[1].asked.call.timeout_ms = 50;
-    asked_begin(&world.asker, &beats[1].asked);
-    int other = connection_accept(&world);
-    assert_int_not_equal(asked_wait(&beats[1].asked), ERROR_NONE);
-    beat_start(&world, &beats[1], 1, 0);
-    beat_start(&world, &beats[2], 2, 0);
-    response_write(old, pending);
-    assert_int_equal(asked_wait(&beats[0].asked), ERROR_NONE);
-    end_await(old);
-    int fresh = connection_accept(&world);
-    serve(fresh, &beats[1]);
-    serve(fresh, &beats[2]);
+    (void)clock_gettime(CLOCK_MONOTONIC, &start);
+    beat_start(&world, &beat, 1, 5);
+    int lane = connection_accept(&world);
+    serve(lane, &beat);
+    wait_for(&world.renewals, 1);
+    assert_false(is_readable(lane, 200));
+    assert_int_equal(world.renewals, 1);
+    for (; world.renewals < 2; serve(lane, &beat))
+        beat_start(&world, &beat, 2, 5);
+    (void)clock_gettime(CLOCK_MONOTONIC, &end);
+    /* Kafka's pause between two renewals. */
+    assert_true((end.tv_sec - start.tv_sec) * 1000 + (end.tv_nsec - start.tv_nsec) / 1000000 >=
+                1000);
     world_stop(&world);
-    end_await(fresh);
-    (void)close(other);
+    end_await(lane);
+}
+
+static void closing_ends_a_renewal(void **state)
+{
+    (void)state;
+    struct world world;
+    struct beat beat;
+    world_start(&world, 0, 0);
+    world.lifetime_ms = 50;
+    beat_start(&world, &beat, 1, 0);
+    int descriptor = connection_accept(&world);
+    uint32_t pending = request_read(descriptor, 1);
+    world.greeting_waits = true;
+    response_write(descriptor, pending);
+    assert_int_equal(asked_wait(&beat.asked), ERROR_NONE);
+    wait_for(&world.renewals, 1);
+    beat_start(&world, &beat, 2, 0);
+    world_stop(&world);
+    assert_int_equal(asked_wait(&beat.asked), ERROR_CLOSING);
+    end_await(descriptor);
 }
 
 static void a_connection_closed_when_idle_costs_no_error(void **state)
@@ -569,7 +433,9 @@ int main(void)
         cmocka_unit_test(lanes_and_greetings_are_bounded),
         cmocka_unit_test(an_unused_lane_makes_room),
         cmocka_unit_test(a_refused_login_ends_calls_and_is_tried_again_later),
-        cmocka_unit_test(an_old_login_is_replaced_without_failing_or_reordering_calls),
+        cmocka_unit_test(an_old_login_is_renewed_without_failing_or_reordering_calls),
+        cmocka_unit_test(an_idle_lane_stays_and_logs_in_at_its_next_call),
+        cmocka_unit_test(closing_ends_a_renewal),
         cmocka_unit_test(a_connection_closed_when_idle_costs_no_error),
         cmocka_unit_test(a_silent_broker_is_noticed),
         cmocka_unit_test(a_slow_link_is_kept),
