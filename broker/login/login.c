@@ -169,18 +169,21 @@ static enum error greet(struct login *login, struct conversation *conversation,
     struct sasl sasl = {.login = login, .conversation = conversation, .host = greeting->host};
     bool has_sasl = login->mechanism != LOGIN_NONE;
     enum error error = ERROR_NONE;
+    int64_t spared_ms = greeting->has_next_address ? greeting->timeout_ms / 2 : 0;
+    conversation->deadline_ms -= spared_ms;
     if (login->tls != NULL) {
         conversation->close_advice =
             "it is starting, or has no TLS: then set security.protocol to PLAINTEXT or "
             "SASL_PLAINTEXT";
         error = tls_client_handshake(login->tls, conversation, greeting->host);
         conversation->close_advice = "it is stopping, or does not accept the client certificate";
-    } else if (!has_sasl && login->has_greeted) {
+    } else if (!has_sasl && login->has_greeted && !greeting->has_next_address) {
         return ERROR_NONE;
     }
     /* With TLS 1.3 only this first read shows that the client's certificate is refused. */
     if (error == ERROR_NONE && !login_lacks_api_versions(login))
         error = conversation_versions(conversation, &versions);
+    conversation->deadline_ms += spared_ms;
     if (error == ERROR_SASL_AUTHENTICATION_FAILED)
         tls_client_explain(login->tls, conversation->failure);
     if (error == ERROR_NONE && has_sasl)

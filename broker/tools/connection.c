@@ -74,7 +74,8 @@ static bool address_open(struct connection *connection, const char *host,
         return lost(connection, &failure);
     struct greeting greeting = {.descriptor = conversation->descriptor,
                                 .host = host[0] == '\0' ? "localhost" : host,
-                                .timeout_ms = connection->deadline_ms - tool_now_ms()};
+                                .timeout_ms = connection->deadline_ms - tool_now_ms(),
+                                .has_next_address = address->ai_next != NULL};
     struct api_versions_response *versions = tool_allocate(connection->tool, 1, sizeof *versions);
     if (login_greet(connection->login, &greeting) != ERROR_NONE)
         return lost(connection, &greeting.failure);
@@ -121,20 +122,12 @@ bool connection_connect(struct connection *connection)
         connection->problem = gai_strerror(status);
         return false;
     }
-    /* A silent address uses up the time of an attempt, so the next attempt begins behind it. */
-    const struct addrinfo *first = found;
-    for (uint32_t i = 0; i < connection->silent_addresses; i++)
-        first = first->ai_next != NULL ? first->ai_next : found;
     const char *problem = NULL;
-    for (const struct addrinfo *each = first; !address_open(connection, host, each);) {
+    for (const struct addrinfo *each = found; each != NULL && !address_open(connection, host, each);
+         each = each->ai_next) {
         /* An address that has accepted the connection tells more than one that refuses it. */
         if (problem == NULL || strcmp(connection->problem, strerror(ECONNREFUSED)) != 0)
             problem = connection->problem;
-        bool is_late = tool_now_ms() >= connection->deadline_ms;
-        connection->silent_addresses += is_late;
-        each = each->ai_next != NULL ? each->ai_next : found;
-        if (each == first || is_late)
-            break;
     }
     connection->problem = problem;
     freeaddrinfo(found);

@@ -15,7 +15,6 @@ struct connection {
     int64_t deadline_ms; /* For every wait, by tool_now_ms. */
 
     bool is_open;
-    uint32_t silent_addresses; /* How many of a name's addresses an attempt skips at first. */
     struct conversation conversation;
     const struct api_versions_response *versions;
     const char *problem; /* The reason of the last failure. */

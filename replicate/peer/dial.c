@@ -393,8 +393,10 @@ static void greeted(void *context, const struct greeting *greeting)
 /* The greeting has a deadline of its own. */
 static void dial_greet(struct dial *dial)
 {
-    const struct greeting greeting = {
-        .descriptor = dial->descriptor, .host = dial->host, .port = dial->options.port};
+    const struct greeting greeting = {.descriptor = dial->descriptor,
+                                      .host = dial->host,
+                                      .port = dial->options.port,
+                                      .has_next_address = dial->address_next < dial->found.count};
     dial->greeter = greeter_start(dial->peers, &greeting, greeted, dial);
     if (dial->greeter == NULL) {
         dial_fail(dial, ERROR_OUT_OF_MEMORY, "%s", error_text(ERROR_OUT_OF_MEMORY));

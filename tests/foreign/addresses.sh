@@ -45,6 +45,9 @@ mount_remote far "$named"
 check_equal 'and so does the mount' first "$(cat "$TEST_DIR/far/orders/0")"
 unmount_remote far
 touch "$TEST_DIR/silent"
-check_equal 'a tool passes a silent one' orders "$(topics request.timeout.ms=1000)"
+check_equal 'a tool passes a silent one' orders "$(topics request.timeout.ms=2000)"
+mount_remote far "$named"
+check_equal 'and so does the mount, within timeo' first "$(cat "$TEST_DIR/far/orders/0")"
+unmount_remote far
 stop_node
 finish
