@@ -163,7 +163,7 @@ static int descriptor_limit_of(void)
 static enum error directory_open(struct storage *storage, const char *path, unsigned flags,
                                  struct storage_file **ret_file)
 {
-    ASSERT((flags & STORAGE_WRITE) != 0 || flags == STORAGE_READ);
+    ASSERT((flags & STORAGE_WRITE) != 0 || (flags & ~STORAGE_UNCACHED) == STORAGE_READ);
     enum error error = path_prepare(storage, path);
     if (error != ERROR_NONE)
         return error;
@@ -191,7 +191,9 @@ static enum error directory_open(struct storage *storage, const char *path, unsi
         return ERROR_TOO_MANY_OPEN_FILES;
     }
     struct stat status;
-    if (fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode)) {
+    /* A reader that asks for no cache wants to see what the disk has. */
+    if (fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode) ||
+        (flags == STORAGE_UNCACHED && posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED) != 0)) {
         (void)close(descriptor);
         memory_free(file);
         return ERROR_STORAGE;
@@ -199,8 +201,8 @@ static enum error directory_open(struct storage *storage, const char *path, unsi
 
     file->base.storage = storage;
     file->descriptor = descriptor;
-    file->is_uncached =
-        (flags & STORAGE_UNCACHED) != 0 && fcntl(descriptor, F_SETFL, O_DIRECT) == 0;
+    file->is_uncached = (flags & STORAGE_WRITE) != 0 && (flags & STORAGE_UNCACHED) != 0 &&
+                        fcntl(descriptor, F_SETFL, O_DIRECT) == 0;
     *ret_file = &file->base;
     return ERROR_NONE;
 }

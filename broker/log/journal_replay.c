@@ -20,7 +20,12 @@
 
 #define JOURNAL_ADVICE "see FILES in topicfs(1)"
 
-enum { TARGETS_OPEN_MAX = 128 };
+enum {
+    TARGETS_OPEN_MAX = 128,
+    COMPARED_BYTES = 16 << 10, /* At a time. */
+    /* With fewer free bytes than so many times the journal's, the replay spares space. */
+    FREE_SPACE_FACTOR = 8,
+};
 
 struct found_record {
     uint64_t sequence;
@@ -36,6 +41,7 @@ struct target {
     uint8_t key[ENTRY_POSITION_AT]; /* The ticket and the base offset, as in an entry. */
     bool is_void;                   /* It was cut, replaced or deleted since. */
     bool has_gap;
+    bool is_uncached; /* Reads show what the disk has, and the writes of this replay. */
     uint64_t size;
     struct storage_file *file; /* NULL: it is opened for each use. */
     char path[FILE_PATH_BYTES];
@@ -51,6 +57,8 @@ struct replay {
     size_t size;
     struct found_record *records;
     size_t record_count;
+    uint64_t journal_bytes;
+    bool spares_space; /* Bytes that the disk has are not written again. */
     struct target *targets;
     uint32_t open_count;
     uint64_t entry_count;
@@ -116,6 +124,7 @@ static enum error file_scan(struct replay *replay, uint32_t index)
     enum error error = file_load(replay, index);
     if (error == ERROR_NONE)
         error = header_check(replay, index);
+    replay->journal_bytes += replay->size;
     size_t block_count = replay->size / JOURNAL_BLOCK_BYTES;
     if (error != ERROR_NONE || block_count == 0)
         return error;
@@ -221,8 +230,49 @@ static enum error target_get(struct replay *replay, const uint8_t *entry, const 
     return target_check(replay, target, directory);
 }
 
-/* The bytes are written even where they are there: after a failed sync the page cache has them, and
- * the disk does not. */
+/* After a failed sync the page cache has bytes that the disk lacks. */
+static enum error target_uncache(struct replay *replay, struct target *target)
+{
+    struct storage_file *file = NULL;
+    if (target->is_uncached)
+        return ERROR_NONE;
+    enum error error = storage_sync(target->file);
+    if (error == ERROR_NONE)
+        error = storage_open(replay->storage, target->path, STORAGE_READ | STORAGE_UNCACHED, &file);
+    storage_close(file);
+    target->is_uncached = error == ERROR_NONE;
+    return error;
+}
+
+static bool file_has(struct storage_file *file, uint64_t position, struct slice bytes)
+{
+    uint8_t found[COMPARED_BYTES];
+    for (size_t at = 0; at < bytes.size; at += sizeof found) {
+        size_t size = bytes.size - at < sizeof found ? bytes.size - at : sizeof found, got = 0;
+        if (storage_read(file, position + at, found, size, &got) != ERROR_NONE || got != size ||
+            memcmp(found, bytes.data + at, size) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* Overwriting is faster than asking the disk what it has. But it needs space on btrfs and ZFS. */
+static enum error target_restore(struct replay *replay, struct target *target, uint64_t position,
+                                 struct slice batches)
+{
+    enum error error;
+    if (!replay->spares_space) {
+        error = storage_write(target->file, position, batches.data, batches.size);
+        if (error != ERROR_DISK_FULL && error != ERROR_DISK_QUOTA)
+            return error;
+        replay->spares_space = true;
+    }
+    error = target_uncache(replay, target);
+    if (error != ERROR_NONE || file_has(target->file, position, batches))
+        return error;
+    return storage_write(target->file, position, batches.data, batches.size);
+}
+
 static enum error target_write(struct replay *replay, struct target *target, uint64_t position,
                                struct slice batches)
 {
@@ -234,7 +284,7 @@ static enum error target_write(struct replay *replay, struct target *target, uin
     }
     enum error error = target_open(replay, target);
     if (error == ERROR_NONE)
-        error = storage_write(target->file, position, batches.data, batches.size);
+        error = target_restore(replay, target, position, batches);
     if (position + batches.size > target->size)
         target->size = position + batches.size;
     replay->entry_count++;
@@ -363,6 +413,13 @@ static enum error journal_set_aside(struct replay *replay)
     return ERROR_NONE;
 }
 
+static bool space_is_scarce(const struct replay *replay)
+{
+    struct storage_space space;
+    return storage_space(replay->storage, &space) == ERROR_NONE &&
+           space.free_bytes / FREE_SPACE_FACTOR < replay->journal_bytes;
+}
+
 enum error journal_replay(struct storage *storage, const struct journal_mark *mark,
                           bool *ret_is_damaged, struct failure *failure)
 {
@@ -375,6 +432,7 @@ enum error journal_replay(struct storage *storage, const struct journal_mark *ma
     (void)snprintf(replay.subject, sizeof replay.subject, "journal=%016" PRIx64, mark->id);
     for (uint32_t i = 0; error == ERROR_NONE && i < mark->file_count; i++)
         error = file_scan(&replay, i);
+    replay.spares_space = space_is_scarce(&replay);
     if (error == ERROR_NONE)
         error = records_replay(&replay);
     if (error == ERROR_NONE)

@@ -191,6 +191,54 @@ static void a_segment_that_cannot_be_synced_stops_the_start(void **state)
     assert_int_equal(replay(c), CRASH_END);
 }
 
+/* A replay that gets as far as its sync leaves the bytes in the page cache, as a kill does. */
+static void replay_until_sync_fails(struct crashed *c, const char *path_part)
+{
+    struct simulated_fault fault = {SIMULATED_SYNC, path_part, 0, ERROR_STORAGE, true};
+    simulated_storage_fail(c->disk.disk, &fault);
+    assert_int_equal(directory_recover(c->disk.storage, c->disk.executor, NULL), ERROR_STORAGE);
+    simulated_storage_fail_end(c->disk.disk);
+}
+
+static void leave_little_room(struct crashed *c)
+{
+    struct storage_space space;
+    assert_int_equal(storage_space(c->disk.storage, &space), ERROR_NONE);
+    simulated_storage_limit(c->disk.disk, space.total_bytes - space.free_bytes + 10000);
+}
+
+/* A filesystem that copies on write needs space to overwrite. */
+static void a_disk_with_little_room_gets_no_bytes_that_it_has(void **state)
+{
+    struct crashed *c = *state;
+    struct simulated_fault fault = {SIMULATED_WRITE, ".log", 0, ERROR_DISK_FULL, true};
+    replay_until_sync_fails(c, PROPERTIES_NAME);
+    leave_little_room(c);
+    simulated_storage_fail(c->disk.disk, &fault);
+    assert_int_equal(directory_recover(c->disk.storage, c->disk.executor, NULL), ERROR_NONE);
+    assert_int_equal(simulated_storage_faults_met(c->disk.disk), 0);
+    assert_int_equal(replay(c), CRASH_END);
+}
+
+static void a_quota_refuses_no_start_if_the_bytes_are_there(void **state)
+{
+    struct crashed *c = *state;
+    struct simulated_fault fault = {SIMULATED_WRITE, ".log", 0, ERROR_DISK_QUOTA, true};
+    simulated_storage_fail(c->disk.disk, &fault);
+    expect_refusal(c, ERROR_DISK_QUOTA, "replay the journal into");
+    replay_until_sync_fails(c, PROPERTIES_NAME);
+    simulated_storage_fail(c->disk.disk, &fault);
+    assert_int_equal(replay(c), CRASH_END);
+}
+
+static void a_disk_with_little_room_gets_the_bytes_that_only_the_cache_has(void **state)
+{
+    struct crashed *c = *state;
+    replay_until_sync_fails(c, ".log");
+    leave_little_room(c);
+    assert_int_equal(replay(c), CRASH_END);
+}
+
 static void sweep_prepare(struct storage *storage, void *context)
 {
     struct crashed *c = context;
@@ -214,6 +262,7 @@ static void sweep_check(struct storage *storage, void *context, enum error got)
 static void a_replay_that_fails_or_crashes_is_repeated(void **state)
 {
     struct sweep sweep = {sweep_prepare, sweep_replay, sweep_check, *state, .seed = 1};
+    sweep.operations = SIMULATED_ANY & ~SIMULATED_SPACE; /* A replay can do without that answer. */
     assert_true(sweep_faults(&sweep) > 20);
     assert_true(sweep_memory(&sweep) > 5);
     assert_true(sweep_crashes(&sweep, 6) > 10);
@@ -250,6 +299,9 @@ int main(void)
         TEST(a_missing_file_stops_the_start_until_the_loss_is_accepted),
         TEST(a_file_of_another_node_or_place_stops_the_start),
         TEST(a_segment_that_cannot_be_synced_stops_the_start),
+        TEST(a_disk_with_little_room_gets_no_bytes_that_it_has),
+        TEST(a_quota_refuses_no_start_if_the_bytes_are_there),
+        TEST(a_disk_with_little_room_gets_the_bytes_that_only_the_cache_has),
         TEST(a_replay_that_fails_or_crashes_is_repeated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -203,6 +203,13 @@ void simulated_contents_sync_failed(struct simulated_contents *contents, struct 
     }
 }
 
+void simulated_contents_uncache(struct simulated_contents *contents)
+{
+    bytes_copy(&contents->current, &contents->synced);
+    list_for_each(link, &contents->changes)
+        change_apply(container_of(link, struct simulated_change, link), &contents->current);
+}
+
 void simulated_contents_crash(struct simulated_contents *contents, struct random *random)
 {
     list_for_each(link, &contents->changes)

@@ -46,6 +46,9 @@ void simulated_contents_sync(struct simulated_contents *contents);
 /* Some changes are on the disk, some still wait, some are lost though reads see them. */
 void simulated_contents_sync_failed(struct simulated_contents *contents, struct random *random);
 
+/* Reads no longer see the changes that a failed sync has lost. */
+void simulated_contents_uncache(struct simulated_contents *contents);
+
 /* Without `random` everything unsynced is lost. */
 void simulated_contents_crash(struct simulated_contents *contents, struct random *random);
 

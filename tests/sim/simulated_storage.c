@@ -81,7 +81,6 @@ static enum error open_inode(struct simulated_storage *simulated, const char *pa
     enum error error = simulated_tree_find(&simulated->tree, path, &place);
     if (error != ERROR_NONE)
         return error;
-
     if (place.inode == NULL) {
         if ((flags & STORAGE_CREATE) == 0)
             return ERROR_NOT_FOUND;
@@ -96,6 +95,8 @@ static enum error open_inode(struct simulated_storage *simulated, const char *pa
         return ERROR_STORAGE;
     if ((flags & STORAGE_TRUNCATE) != 0)
         simulated_contents_truncate(&place.inode->contents, 0);
+    if (flags == STORAGE_UNCACHED)
+        simulated_contents_uncache(&place.inode->contents);
     *ret_inode = place.inode;
     return ERROR_NONE;
 }
@@ -103,14 +104,13 @@ static enum error open_inode(struct simulated_storage *simulated, const char *pa
 static enum error simulated_open(struct storage *storage, const char *path, unsigned flags,
                                  struct storage_file **ret_file)
 {
-    ASSERT((flags & STORAGE_WRITE) != 0 || flags == STORAGE_READ);
+    ASSERT((flags & STORAGE_WRITE) != 0 || (flags & ~STORAGE_UNCACHED) == STORAGE_READ);
     struct simulated_storage *simulated = simulated_of(storage);
     simulated->counters.opens++;
     size_t path_size = strlen(path) + 1;
     struct simulated_handle *handle = memory_allocate(sizeof *handle + path_size);
     if (handle == NULL)
         return ERROR_OUT_OF_MEMORY;
-
     struct simulated_inode *inode = NULL;
     enum error error = begin(simulated, SIMULATED_OPEN, path);
     if (error == ERROR_NONE)
