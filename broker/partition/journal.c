@@ -6,7 +6,10 @@
  *        append, append ...... (meanwhile) ...... --> wanted --> the next record --> ...
  *
  * The segments have the same bytes, so a partition that cannot use the journal for any reason is
- * synced in place (sync.c), and loses nothing but time. */
+ * synced in place (sync.c), and loses nothing but time.
+ *
+ * After a record has failed, the disk may hold any part of it. The journal resumes when a record
+ * without entries has been written over it, with the same sequence, and synced. */
 #include "partition/replica.h"
 
 #include "base/assertion.h"
@@ -17,11 +20,17 @@ enum {
     ENTRY_BYTES_MAX = 512 << 10,
     /* A longer record would keep its first members waiting, while the disk gains little. */
     RECORD_BYTES_MAX = 1 << 20,
+    RETRY_MS = 5000,
 };
 
 static struct partition *member_at(struct list *link)
 {
     return container_of(link, struct partition, journal.link);
+}
+
+static int64_t now_ms(const struct partition_table *table)
+{
+    return executor_monotonic_ms(table->options.executor);
 }
 
 /* Takes the caller's hold. */
@@ -66,15 +75,20 @@ static void record_done(struct work *work)
 {
     struct partition_table *table = container_of(work, struct partition_table, journal.work);
     struct journal *journal = &table->journal;
-    if (journal->error == ERROR_NONE) {
+    bool has_failed = journal->error != ERROR_NONE;
+    if (has_failed)
+        journal->resume_ms = now_ms(table) + RETRY_MS;
+    else
         ring_advance(&journal->ring, journal->record.size);
-    } else {
-        journal->has_failed = true;
+    if (has_failed && !journal->has_failed)
         report(REPORT_ERROR, "journal_failed", "",
-               "error=\"%s\" lost=nothing do=\"check the disk, then restart the node: until then "
-               "partitions are synced one by one\"",
-               error_text(journal->error));
-    }
+               "error=\"%s\" lost=nothing do=\"%s; partitions are synced one by one until the "
+               "journal can be written again\"",
+               error_text(journal->error),
+               error_is_shortage(journal->error) ? "free space on the disk" : "check the disk");
+    else if (!has_failed && journal->has_failed)
+        report(REPORT_NOTICE, "journal_resumed", "", "lost=nothing");
+    journal->has_failed = has_failed;
     for (struct list *link; (link = list_take(&journal->members)) != NULL;)
         member_done(member_at(link), journal->error);
     journal->is_writing = false;
@@ -127,22 +141,30 @@ static size_t members_take(struct partition_table *table)
     return list_empty(&journal->members) ? 0 : size;
 }
 
+static bool resumption_is_due(const struct partition_table *table)
+{
+    return table->journal.has_failed && !table->closing &&
+           now_ms(table) >= table->journal.resume_ms;
+}
+
 static void record_start(struct partition_table *table)
 {
     struct journal *journal = &table->journal;
-    if (journal->is_writing || members_take(table) == 0)
+    if (journal->is_writing || (members_take(table) == 0 && !resumption_is_due(table)))
         return;
     journal->is_writing = true;
-    journal->begun_ms = executor_monotonic_ms(table->options.executor);
+    journal->begun_ms = now_ms(table);
     journal->record.bytes = journal_align(journal->record_memory);
     journal->record.id = journal->ring.mark.id;
-    journal->record.sequence++;
+    if (!journal->has_failed)
+        journal->record.sequence++;
     journal->record.live_from = ring_live_from(&journal->ring);
     journal->record.size = JOURNAL_RECORD_HEADER_BYTES;
     journal->file = ring_active(&journal->ring)->file;
     journal->position = journal->ring.position;
     journal->work = (struct work){.run = record_run, .done = record_done};
-    table->round_waiting = 0; /* These appends do not wait for a round in place. */
+    if (!journal->has_failed)
+        table->round_waiting = 0; /* These appends do not wait for a round in place. */
     table->works_under_way++;
     executor_work(table->options.executor, &journal->work);
 }
@@ -154,11 +176,20 @@ static void record_asked(struct task *task)
 
 /* ---- asking for one ---- */
 
+/* As a task: appends that come in one go are in one record. */
+static void record_ask(struct partition_table *table)
+{
+    if (!table->journal.is_writing && list_empty(&table->journal.task.link))
+        executor_post(table->options.executor, &table->journal.task);
+}
+
 bool journal_sync(struct partition *partition)
 {
     struct partition_table *table = partition->table;
     struct journal *journal = &table->journal;
     const struct log *log = partition->log;
+    if (resumption_is_due(table))
+        record_ask(table);
     if (log == NULL || table->closing || journal->has_failed || !log_journal_qualifies(log))
         return false;
     if (journal->ring.mark.file_count == 0) {
@@ -172,9 +203,7 @@ bool journal_sync(struct partition *partition)
     if (journal->record_memory == NULL)
         return false;
     list_push(&journal->wanted, &partition_ref(partition)->journal.link);
-    /* As a task: appends that come in one go are in one record. */
-    if (!journal->is_writing && list_empty(&journal->task.link))
-        executor_post(table->options.executor, &journal->task);
+    record_ask(table);
     return true;
 }
 

@@ -43,7 +43,8 @@ struct journal {
     struct list wanted; /* struct partition by journal.link, counted: for the next record. */
     struct task task;
     bool is_writing;
-    bool has_failed;
+    bool has_failed;   /* The last record did. No partition uses the journal until it resumes. */
+    int64_t resume_ms; /* Monotonic: the next attempt is not before it. */
     int64_t begun_ms;
     /* While a record is written, the pool thread owns these and the members' entries. */
     struct work work;

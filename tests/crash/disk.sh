@@ -5,7 +5,7 @@ has_xfs() {
     command -v mkfs.xfs > /dev/null && { grep -qw xfs /proc/filesystems || modprobe -qn xfs 2> /dev/null; }
 }
 
-# format_image FILE SIZE ext4|ext4_unjournaled|xfs
+# format_image FILE SIZE ext4|ext4_unjournaled|xfs|btrfs
 format_image() {
     local ext4=(mkfs.ext4 -q -F -m 0 -E 'lazy_itable_init=0,lazy_journal_init=0')
     truncate -s "$2" "$1"
@@ -13,6 +13,7 @@ format_image() {
     ext4) "${ext4[@]}" "$1" ;;
     ext4_unjournaled) "${ext4[@]}" -O ^has_journal "$1" ;;
     xfs) mkfs.xfs -q -f "$1" ;;
+    btrfs) mkfs.btrfs -q -f "$1" > /dev/null ;;
     esac
 }
 
@@ -23,7 +24,7 @@ mount_device() {
         return
     fi
     # Without a journal ext4 is repaired first, as at boot. Status 1 means that it was.
-    if [[ $(dumpe2fs -h "$1" 2> /dev/null) != *has_journal* ]]; then
+    if [[ $(blkid -p -o value -s TYPE "$1") != btrfs && $(dumpe2fs -h "$1" 2> /dev/null) != *has_journal* ]]; then
         e2fsck -fy "$1" >> "$TEST_DIR/fsck.log" 2>&1
         [ $? -le 1 ] || return 1
     fi

@@ -6,7 +6,7 @@
 #include <string.h>
 
 /* A log's second sync gives it a ticket. */
-enum { WARM_ROUNDS = 2 };
+enum { WARM_ROUNDS = 2, RETRY_MS = 5000 };
 
 static uint64_t all_syncs(const struct partition_fixture *f)
 {
@@ -67,6 +67,37 @@ static void after_a_failed_sync_of_the_journal_partitions_are_synced_in_place(vo
     assert_string_equal(f->reported, "");
     load_expect_durable(f, 1, 7);
     assert_int_equal(fixture_end(load_partition(f, 2)), 4);
+}
+
+/* Fails the journal at its record `records`, for two attempts to resume. */
+static void fail_and_resume(struct partition_fixture *f, struct simulated_fault fault, int records)
+{
+    load_rounds(f, 3, WARM_ROUNDS + records);
+    simulated_storage_fail(f->disk, &fault);
+    for (int i = 0; i < 3; i++) {
+        load_rounds(f, 3, 1);
+        simulated_executor_run_for(f->events, RETRY_MS);
+    }
+    assert_true(f->table->journal.has_failed);
+    simulated_storage_fail_end(f->disk);
+    load_rounds(f, 3, 1);
+    uint64_t before = f->table->journal.record.sequence;
+    load_rounds(f, 3, 2);
+    assert_true(f->table->journal.record.sequence >= before + 2);
+    load_expect_durable(f, 3, WARM_ROUNDS + records + 6);
+}
+
+/* At every place in the ring. The record that failed may be on the disk, in part or whole. */
+static void the_journal_resumes_after_a_full_disk_or_a_failed_sync(void **state)
+{
+    static const struct simulated_fault faults[] = {
+        {SIMULATED_WRITE, "topicfs.journal", 0, ERROR_DISK_FULL, true},
+        {SIMULATED_SYNC, "topicfs.journal", 0, ERROR_STORAGE, true}};
+    for (int i = 0; i < 2 * (LOAD_RECORDS_PER_TURN + 4); i++) {
+        fail_and_resume(*state, faults[i % 2], 1 + i / 2);
+        (void)partition_fixture_teardown(state);
+        (void)load_setup(state);
+    }
 }
 
 static void a_segment_that_cannot_be_read_is_synced_in_place(void **state)
@@ -180,6 +211,7 @@ int main(void)
         LOAD_TEST(a_clean_stop_leaves_no_journal),
         LOAD_TEST(a_stop_whose_sync_fails_keeps_the_journal),
         LOAD_TEST(after_a_failed_sync_of_the_journal_partitions_are_synced_in_place),
+        LOAD_TEST(the_journal_resumes_after_a_full_disk_or_a_failed_sync),
         LOAD_TEST(a_segment_that_cannot_be_read_is_synced_in_place),
         LOAD_TEST(a_log_without_a_ticket_is_synced_in_place),
         LOAD_TEST(no_answer_is_wrong_when_memory_is_short),

@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# On btrfs overwriting needs space. A node that is killed on a full disk starts again, and the journal resumes when there is room.
+. "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/disk.sh"
+
+needs mkfs.btrfs
+make_disk 300M btrfs
+data=$TEST_DIR/data
+
+fill_disk() {
+    for _ in 1 2 3; do # A commit gives space back.
+        cat /dev/zero >> "$data/others" 2> /dev/null
+        sync -f "$data"
+    done
+}
+
+free_disk() {
+    rm "$data/others"
+    sync -f "$data"
+}
+
+is_journaled() {
+    append_line "$MOUNT/marks/0" "$1" 2> /dev/null && grep -qsa "$1" "$data"/topicfs.journal.*
+}
+
+start_node
+mkdir "$MOUNT/orders" "$MOUNT/marks"
+check 'a node that is written to makes a journal' wait_for 20 is_journaled first-mark
+# More than topicfs.reserve gives back, in records that are small enough for the journal.
+seq -f %030000.0f 100 > "$TEST_DIR/sent"
+while read -r line; do append_line "$MOUNT/orders/0" "$line"; done < "$TEST_DIR/sent"
+kill_node
+fill_disk
+start_node
+check_same 'on a full disk it starts and serves all records' "$TEST_DIR/sent" "$MOUNT/orders/0"
+stop_node
+free_disk
+
+start_node
+check 'it makes a new journal' wait_for 20 is_journaled second-mark
+# The node has to meet the end of the space itself: it stops writing when it sees that others have taken it.
+head -c 100M /dev/zero > "$data/others"
+yes "$(printf %01000d 0)" | dd bs=200200 iflag=fullblock status=none 2> /dev/null >> "$MOUNT/orders/0"
+if grep -q event=journal_failed "$NODE_LOG"; then pass 'the journal fails on the full disk'; else skip 'a segment met the full disk before the journal did'; fi
+free_disk
+check 'with room the journal is used again' wait_for 30 is_journaled third-mark
+stop_node
+finish
