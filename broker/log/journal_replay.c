@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Replaying the journal after a crash.
+/* Replaying the journal: after a crash, or for logs whose sync has failed.
  *
  *   find the records in all files --> sort by sequence --> write each entry --> sync the segments
  *
  * Only the last record can be torn: the next one is written after its sync. Any other record that
  * is missing or fails its checksum has rotted. */
+#include "log/journal_replay.h"
+
 #include "base/byteorder.h"
 #include "base/crc32c.h"
 #include "base/report.h"
@@ -51,6 +53,7 @@ struct target {
 struct replay {
     struct storage *storage;
     const struct journal_mark *mark;
+    const struct journal_rewrite *rewrite; /* NULL: after a crash, for all logs. */
     struct failure *failure;
     uint8_t *bytes; /* Holds file `loaded`, which has `size` bytes. */
     uint32_t loaded;
@@ -158,13 +161,24 @@ static int by_sequence(const void *a, const void *b)
 
 /* ---- segments ---- */
 
+/* While the node runs, the next topic of that name may take the path. Its ticket is another. */
+static enum error target_confirm(struct replay *replay, const struct target *target)
+{
+    char directory[FILE_PATH_BYTES];
+    uint64_t ticket = 0;
+    (void)snprintf(directory, sizeof directory, "%.*s", (int)strcspn(target->path, "/"),
+                   target->path);
+    enum error error = journal_ticket_read(replay->storage, directory, &ticket);
+    return error == ERROR_NONE && ticket != load_be64(target->key) ? ERROR_STORAGE : error;
+}
+
 static enum error target_open(struct replay *replay, struct target *target)
 {
     if (target->file != NULL)
         return ERROR_NONE;
     enum error error = storage_open(replay->storage, target->path, STORAGE_WRITE, &target->file);
     replay->open_count += error == ERROR_NONE;
-    return error;
+    return error == ERROR_NONE && replay->rewrite != NULL ? target_confirm(replay, target) : error;
 }
 
 static void target_rest(struct replay *replay, struct target *target)
@@ -188,9 +202,21 @@ static void target_give_up(struct replay *replay, struct target *target, const c
            reason);
 }
 
+static bool is_wanted(const struct journal_rewrite *rewrite, uint64_t ticket)
+{
+    for (uint32_t i = 0; rewrite != NULL && i < rewrite->ticket_count; i++) {
+        if (rewrite->tickets[i] == ticket)
+            return true;
+    }
+    return rewrite == NULL;
+}
+
 static enum error target_check(struct replay *replay, struct target *target, const char *directory)
 {
     uint64_t ticket;
+    target->is_void = !is_wanted(replay->rewrite, load_be64(target->key));
+    if (target->is_void)
+        return ERROR_NONE;
     struct file_place place = {replay->storage, directory,
                                (int64_t)load_be64(target->key + ENTRY_BASE_OFFSET_AT)};
     file_path(&place, LOG_SUFFIX, target->path);
@@ -204,9 +230,9 @@ static enum error target_check(struct replay *replay, struct target *target, con
         return error;
     error = target_open(replay, target);
     target->is_void = error == ERROR_NOT_FOUND; /* Retention has removed it. */
-    if (error == ERROR_NONE)
-        error = storage_size(target->file, &target->size);
-    return target->is_void ? ERROR_NONE : error;
+    if (target->is_void) /* A power cut must not bring it back without its entries. */
+        return storage_sync_directory(replay->storage, directory);
+    return error == ERROR_NONE ? storage_size(target->file, &target->size) : error;
 }
 
 static enum error target_get(struct replay *replay, const uint8_t *entry, const char *directory,
@@ -263,7 +289,8 @@ static enum error target_restore(struct replay *replay, struct target *target, u
     enum error error;
     if (!replay->spares_space) {
         error = storage_write(target->file, position, batches.data, batches.size);
-        if (error != ERROR_DISK_FULL && error != ERROR_DISK_QUOTA)
+        /* A node that runs can try later, and its readers need the cached pages. */
+        if ((error != ERROR_DISK_FULL && error != ERROR_DISK_QUOTA) || replay->rewrite != NULL)
             return error;
         replay->spares_space = true;
     }
@@ -311,7 +338,9 @@ static enum error targets_run(struct replay *replay, enum target_step step)
 
 static enum error targets_sync(struct replay *replay)
 {
-    bool at_once = storage_can_sync_all(replay->storage, HASH_COUNT(replay->targets));
+    /* A sync of the whole storage could take the error that another one is owed. */
+    bool at_once = replay->rewrite == NULL &&
+                   storage_can_sync_all(replay->storage, HASH_COUNT(replay->targets));
     enum error error = targets_run(replay, WRITE_BACK_START);
     if (error == ERROR_NONE)
         error = targets_run(replay, at_once ? WRITE_BACK_WAIT : SYNC_FILE);
@@ -420,23 +449,41 @@ static bool space_is_scarce(const struct replay *replay)
            space.free_bytes / FREE_SPACE_FACTOR < replay->journal_bytes;
 }
 
+static enum error replay_run(struct replay *replay)
+{
+    replay->bytes = memory_allocate_raw(JOURNAL_FILE_BYTES_MAX);
+    replay->loaded = UINT32_MAX;
+    enum error error = replay->bytes == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    (void)snprintf(replay->subject, sizeof replay->subject, "journal=%016" PRIx64,
+                   replay->mark->id);
+    for (uint32_t i = 0; error == ERROR_NONE && i < replay->mark->file_count; i++)
+        error = file_scan(replay, i);
+    replay->spares_space = replay->rewrite == NULL && space_is_scarce(replay);
+    if (error == ERROR_NONE)
+        error = records_replay(replay);
+    if (error == ERROR_NONE)
+        error = targets_sync(replay);
+    return error;
+}
+
+static void replay_done(struct replay *replay)
+{
+    struct target *target = replay->targets;
+    HASH_CLEAR(hh, replay->targets);
+    for (struct target *next; target != NULL; target = next) {
+        next = target->hh.next;
+        storage_close(target->file);
+        memory_free(target);
+    }
+    memory_free(replay->records);
+    memory_free(replay->bytes);
+}
+
 enum error journal_replay(struct storage *storage, const struct journal_mark *mark,
                           bool *ret_is_damaged, struct failure *failure)
 {
-    struct replay replay = {.storage = storage,
-                            .mark = mark,
-                            .failure = failure,
-                            .bytes = memory_allocate_raw(JOURNAL_FILE_BYTES_MAX),
-                            .loaded = UINT32_MAX};
-    enum error error = replay.bytes == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-    (void)snprintf(replay.subject, sizeof replay.subject, "journal=%016" PRIx64, mark->id);
-    for (uint32_t i = 0; error == ERROR_NONE && i < mark->file_count; i++)
-        error = file_scan(&replay, i);
-    replay.spares_space = space_is_scarce(&replay);
-    if (error == ERROR_NONE)
-        error = records_replay(&replay);
-    if (error == ERROR_NONE)
-        error = targets_sync(&replay);
+    struct replay replay = {.storage = storage, .mark = mark, .failure = failure};
+    enum error error = replay_run(&replay);
     if (error == ERROR_NONE && replay.faults > 0)
         error = journal_set_aside(&replay);
     else if (error == ERROR_NONE && replay.is_tail_cut)
@@ -448,14 +495,20 @@ enum error journal_replay(struct storage *storage, const struct journal_mark *ma
                "entries=%" PRIu64 " skipped=%" PRIu64 " segments=%u", replay.entry_count,
                replay.void_count, HASH_COUNT(replay.targets));
     *ret_is_damaged = replay.faults > 0;
-    struct target *target = replay.targets;
-    HASH_CLEAR(hh, replay.targets);
-    for (struct target *next; target != NULL; target = next) {
-        next = target->hh.next;
-        storage_close(target->file);
-        memory_free(target);
-    }
-    memory_free(replay.records);
-    memory_free(replay.bytes);
+    replay_done(&replay);
     return error == ERROR_NONE ? error : failure_at(failure, error, "replay the journal");
+}
+
+enum error journal_rewrite(struct storage *storage, const struct journal_rewrite *rewrite)
+{
+    struct failure failure = {0};
+    struct replay replay = {
+        .storage = storage, .mark = &rewrite->mark, .rewrite = rewrite, .failure = &failure};
+    enum error error = replay_run(&replay);
+    if (error == ERROR_NONE &&
+        (replay.faults > 0 || replay.is_tail_cut || replay.record_count == 0 ||
+         replay.records[replay.record_count - 1].sequence != rewrite->last_sequence))
+        error = ERROR_CORRUPT_MESSAGE;
+    replay_done(&replay);
+    return error;
 }

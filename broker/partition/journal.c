@@ -21,6 +21,7 @@ enum {
     /* A longer record would keep its first members waiting, while the disk gains little. */
     RECORD_BYTES_MAX = 1 << 20,
     RETRY_MS = 5000,
+    REWRITE_PAUSE_MAX_MS = 64 * RETRY_MS, /* Each attempt reads the whole journal. */
 };
 
 static struct partition *member_at(struct list *link)
@@ -96,12 +97,17 @@ static void record_done(struct work *work)
     record_start(table);
 }
 
+static bool is_paused(const struct journal *journal)
+{
+    return journal->has_failed || journal->is_rewriting;
+}
+
 /* Fills the partition's entry. False: the journal is not for it now. */
 static bool entry_begin(struct partition *partition)
 {
     const struct journal *journal = &partition->table->journal;
     size_t size_max = journal->ring.file_bytes / 4;
-    return !journal->has_failed && !partition->table->closing && !partition->deleted &&
+    return !is_paused(journal) && !partition->table->closing && !partition->deleted &&
            partition->log != NULL && log_journal_qualifies(partition->log) &&
            log_journal_begin(partition->log,
                              size_max < ENTRY_BYTES_MAX ? size_max : ENTRY_BYTES_MAX,
@@ -141,6 +147,82 @@ static size_t members_take(struct partition_table *table)
     return list_empty(&journal->members) ? 0 : size;
 }
 
+/* ---- the entries of logs that have failed ---- */
+
+static void rewrite_run(struct work *work)
+{
+    struct partition_table *table = container_of(work, struct partition_table, journal.work);
+    table->journal.error = journal_rewrite(table->options.storage, &table->journal.rewrite);
+}
+
+static void rewrite_leave(void *journal, struct partition *partition)
+{
+    if (partition->journal.is_rewritten && ((struct journal *)journal)->error == ERROR_NONE)
+        pins_release(partition);
+    partition->journal.is_rewritten = false;
+}
+
+static void rewrite_done(struct work *work)
+{
+    struct partition_table *table = container_of(work, struct partition_table, journal.work);
+    struct journal *journal = &table->journal;
+    partition_table_each(table, rewrite_leave, journal);
+    memory_free(journal->rewrite.tickets);
+    if (journal->error == ERROR_NONE) {
+        journal->rewrite_pause_ms = RETRY_MS;
+    } else {
+        report(REPORT_WARNING, "journal_held", "",
+               "error=\"%s\" partitions=%u lost=nothing do=\"check the disk; partitions are synced "
+               "one by one while the journal is full\"",
+               error_text(journal->error), journal->rewrite.ticket_count);
+        journal->rewrite_after_ms = now_ms(table) + journal->rewrite_pause_ms;
+        if (journal->rewrite_pause_ms < REWRITE_PAUSE_MAX_MS)
+            journal->rewrite_pause_ms *= 2;
+    }
+    journal->is_writing = journal->is_rewriting = false;
+    table->works_under_way--;
+}
+
+/* Without `tickets` it only counts. A sync or write under way could take the rewrite's error. */
+static void rewrite_join(void *context, struct partition *partition)
+{
+    struct journal_rewrite *rewrite = context;
+    if (!pin_is_stuck(partition) || partition->syncing || queue_is_busy(partition))
+        return;
+    if (rewrite->tickets != NULL) {
+        rewrite->tickets[rewrite->ticket_count] = partition->journal.entry.ticket;
+        partition->journal.is_rewritten = true;
+    }
+    rewrite->ticket_count++;
+}
+
+/* The logs stay failed. Their acknowledged bytes become durable in place, so the ring can turn. */
+static void rewrite_consider(struct partition_table *table)
+{
+    struct journal *journal = &table->journal;
+    struct journal_rewrite *rewrite = &journal->rewrite;
+    if (!journal->ring.is_held || journal->has_failed || table->closing ||
+        now_ms(table) < journal->rewrite_after_ms)
+        return;
+    journal->ring.is_held = false; /* The next flush looks again. */
+    *rewrite = (struct journal_rewrite){.mark = journal->ring.mark,
+                                        .last_sequence = journal->record.sequence};
+    partition_table_each(table, rewrite_join, rewrite);
+    if (rewrite->ticket_count > 0)
+        rewrite->tickets = memory_allocate_array(rewrite->ticket_count, sizeof *rewrite->tickets);
+    if (rewrite->tickets == NULL)
+        return;
+    rewrite->ticket_count = 0;
+    partition_table_each(table, rewrite_join, rewrite);
+    journal->is_writing = journal->is_rewriting = true;
+    (void)members_take(table); /* Those who wait are synced in place. */
+    journal->work = (struct work){.run = rewrite_run, .done = rewrite_done};
+    table->works_under_way++;
+    executor_work(table->options.executor, &journal->work);
+}
+
+/* ---- the next work ---- */
+
 static bool resumption_is_due(const struct partition_table *table)
 {
     return table->journal.has_failed && !table->closing &&
@@ -150,6 +232,8 @@ static bool resumption_is_due(const struct partition_table *table)
 static void record_start(struct partition_table *table)
 {
     struct journal *journal = &table->journal;
+    if (!journal->is_writing)
+        rewrite_consider(table);
     if (journal->is_writing || (members_take(table) == 0 && !resumption_is_due(table)))
         return;
     journal->is_writing = true;
@@ -190,7 +274,7 @@ bool journal_sync(struct partition *partition)
     const struct log *log = partition->log;
     if (resumption_is_due(table))
         record_ask(table);
-    if (log == NULL || table->closing || journal->has_failed || !log_journal_qualifies(log))
+    if (log == NULL || table->closing || is_paused(journal) || !log_journal_qualifies(log))
         return false;
     if (journal->ring.mark.file_count == 0) {
         (void)ring_prepare(table); /* The first attempt may have failed. */
@@ -213,6 +297,7 @@ void journal_init(struct partition_table *table)
     ring_init(table);
     journal->record_room =
         journal->ring.file_bytes < RECORD_BYTES_MAX ? journal->ring.file_bytes : RECORD_BYTES_MAX;
+    journal->rewrite_pause_ms = RETRY_MS;
     list_init(&journal->wanted);
     list_init(&journal->members);
     list_init(&journal->task.link);

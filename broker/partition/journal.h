@@ -6,6 +6,7 @@
 
 #include "base/executor.h"
 #include "log/directory.h"
+#include "log/journal_replay.h"
 
 struct partition;
 struct partition_table;
@@ -30,6 +31,7 @@ struct journal_ring {
     int64_t flushed_ms;    /* Monotonic: when the last flush was asked for. */
     int64_t grow_after_ms; /* Monotonic: the last file could not be made. */
     bool is_full_told;
+    bool is_held; /* A flush has met the pin of a log that has failed. */
     /* While a file is made, the pool thread owns these. */
     struct work work;
     bool is_making;
@@ -46,6 +48,10 @@ struct journal {
     bool has_failed;   /* The last record did. No partition uses the journal until it resumes. */
     int64_t resume_ms; /* Monotonic: the next attempt is not before it. */
     int64_t begun_ms;
+    bool is_rewriting; /* With is_writing: the work is `rewrite`, and nobody waits for it. */
+    struct journal_rewrite rewrite;
+    int64_t rewrite_after_ms; /* Monotonic. */
+    int64_t rewrite_pause_ms; /* It doubles with each rewrite that fails. */
     /* While a record is written, the pool thread owns these and the members' entries. */
     struct work work;
     struct list members;
@@ -61,6 +67,7 @@ struct partition_journal {
     struct list link;
     struct journal_entry entry;
     bool is_member;                 /* It is in the record that is being written. */
+    bool is_rewritten;              /* The rewrite that is under way has its ticket. */
     bool writes_ticket;             /* The sync in place that is under way does. */
     struct journal_file *pin;       /* NULL: no entry since the last sync in place began. */
     struct journal_file *flush_pin; /* The pin that the sync in place releases if it succeeds. */
@@ -99,5 +106,7 @@ void pin_flush_end(struct partition *partition);
 /* The segments need no entry any more. */
 void pins_release(struct partition *partition);
 bool is_pinning(const struct partition *partition);
+/* No sync will release its pins. */
+bool pin_is_stuck(const struct partition *partition);
 
 #endif

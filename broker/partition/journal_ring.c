@@ -5,7 +5,7 @@
  *
  * A partition pins the file of its oldest entry, and with it all later files. When half of the ring
  * is live, the pinning partitions are synced in the background. A partition whose sync fails keeps
- * its pin, because the journal may hold the only copy of its records. */
+ * its pin until journal.c has written its entries again: the journal may hold the only copy. */
 #include "partition/replica.h"
 
 #include "base/assertion.h"
@@ -147,7 +147,9 @@ uint64_t ring_live_from(const struct journal_ring *ring)
 
 static void flush_add(void *active, struct partition *partition)
 {
-    if (partition->journal.pin != NULL && partition->journal.pin != active)
+    if (pin_is_stuck(partition))
+        partition->table->journal.ring.is_held = true;
+    else if (partition->journal.pin != NULL && partition->journal.pin != active)
         flush_member_add(partition);
 }
 
@@ -255,4 +257,9 @@ void pins_release(struct partition *partition)
 bool is_pinning(const struct partition *partition)
 {
     return partition->journal.pin != NULL || partition->journal.flush_pin != NULL;
+}
+
+bool pin_is_stuck(const struct partition *partition)
+{
+    return is_pinning(partition) && partition->log != NULL && log_has_failed(partition->log);
 }

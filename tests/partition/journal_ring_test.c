@@ -4,7 +4,11 @@
 
 #include <string.h>
 
-enum { TURNS_ROUNDS = 3 * LOAD_RECORDS_PER_TURN, GROW_RETRY_MS = 10000 };
+enum {
+    TURNS_ROUNDS = 3 * LOAD_RECORDS_PER_TURN,
+    GROW_RETRY_MS = 10000,
+    REWRITE_RETRY_MAX_MS = 320000
+};
 
 static uint64_t records_written(const struct partition_fixture *f)
 {
@@ -55,18 +59,81 @@ static void idle_and_deleted_partitions_do_not_hold_the_ring(void **state)
 }
 
 /* The journal has the only copy then: the ring fills up, and the others are synced in place. */
-static void a_segment_whose_sync_fails_keeps_its_entries_in_a_full_ring(void **state)
+static void fill_ring_behind_failing_segment(struct partition_fixture *f)
 {
-    struct partition_fixture *f = *state;
+    struct simulated_fault fault = {SIMULATED_SYNC, "orders-1/", 0, ERROR_STORAGE, true};
     load_rounds(f, 2, 5);
-    load_fail(f, SIMULATED_SYNC, "orders-1/");
+    simulated_storage_fail(f->disk, &fault);
     load_rounds(f, 1, TURNS_ROUNDS);
     assert_string_equal(f->reported, "sync_failed orders-1;");
     assert_true(f->table->journal.ring.is_full_told);
     assert_true(records_written(f) <= LOAD_RECORDS_PER_TURN);
+}
+
+static void a_segment_whose_syncs_fail_keeps_its_entries_in_a_full_ring(void **state)
+{
+    struct partition_fixture *f = *state;
+    fill_ring_behind_failing_segment(f);
     assert_int_equal(load_try_round(f, 2), 1);
     load_expect_durable(f, 1, 5 + TURNS_ROUNDS + 1);
     assert_int_equal(fixture_end(load_partition(f, 1)), 5);
+}
+
+/* The failed sync has dropped pages, and a second one alone would succeed without them. */
+static void one_failed_flush_does_not_hold_the_ring(void **state)
+{
+    struct partition_fixture *f = *state;
+    load_rounds(f, 2, 8);
+    load_fail(f, SIMULATED_SYNC, "orders-1/");
+    expect_turning(f, 1);
+    assert_string_equal(f->reported, "sync_failed orders-1;");
+    assert_int_equal(load_try_round(f, 2), 1);
+    load_expect_durable(f, 1, 8 + TURNS_ROUNDS + 1);
+    assert_int_equal(fixture_end(load_partition(f, 1)), 8);
+}
+
+static void a_full_ring_turns_again_when_the_segment_can_be_synced(void **state)
+{
+    struct partition_fixture *f = *state;
+    fill_ring_behind_failing_segment(f);
+    simulated_storage_fail_end(f->disk);
+    simulated_executor_run_for(f->events, REWRITE_RETRY_MAX_MS);
+    expect_turning(f, 1);
+    load_expect_durable(f, 1, 5 + 2 * TURNS_ROUNDS);
+    assert_int_equal(fixture_end(load_partition(f, 1)), 5);
+}
+
+static void any_call_of_a_rewrite_may_fail(void **state)
+{
+    for (long countdown = 0; countdown < 40; countdown++) {
+        struct partition_fixture *f = *state;
+        struct simulated_fault fault = {SIMULATED_ANY, "orders-1", countdown, ERROR_STORAGE, false};
+        fill_ring_behind_failing_segment(f);
+        simulated_storage_fail_end(f->disk);
+        simulated_executor_run_for(f->events, REWRITE_RETRY_MAX_MS);
+        simulated_storage_fail(f->disk, &fault);
+        load_rounds(f, 1, TURNS_ROUNDS);
+        bool was_met = simulated_storage_faults_met(f->disk) > 0;
+        assert_int_equal(is_pinning(load_partition(f, 1)), was_met);
+        load_power_cut(f);
+        assert_int_equal(fixture_end(load_partition(f, 1)), 5);
+        (void)partition_fixture_teardown(state);
+        (void)load_setup(state);
+        if (!was_met)
+            return;
+    }
+    fail();
+}
+
+static void a_rotten_entry_keeps_the_pin(void **state)
+{
+    struct partition_fixture *f = *state;
+    fill_ring_behind_failing_segment(f);
+    simulated_storage_fail_end(f->disk);
+    simulated_storage_rot(f->disk, "topicfs.journal.0", 2 * JOURNAL_BLOCK_BYTES + 50, 0);
+    simulated_executor_run_for(f->events, REWRITE_RETRY_MAX_MS);
+    load_rounds(f, 1, 3);
+    assert_true(is_pinning(load_partition(f, 1)));
 }
 
 static void a_disk_with_little_room_gets_no_journal(void **state)
@@ -123,7 +190,11 @@ int main(void)
         LOAD_TEST(a_power_cut_after_any_round_loses_nothing),
         LOAD_TEST(the_ring_grows_to_its_limit_and_turns),
         LOAD_TEST(idle_and_deleted_partitions_do_not_hold_the_ring),
-        LOAD_TEST(a_segment_whose_sync_fails_keeps_its_entries_in_a_full_ring),
+        LOAD_TEST(a_segment_whose_syncs_fail_keeps_its_entries_in_a_full_ring),
+        LOAD_TEST(one_failed_flush_does_not_hold_the_ring),
+        LOAD_TEST(a_full_ring_turns_again_when_the_segment_can_be_synced),
+        LOAD_TEST(any_call_of_a_rewrite_may_fail),
+        LOAD_TEST(a_rotten_entry_keeps_the_pin),
         LOAD_TEST(a_disk_with_little_room_gets_no_journal),
         LOAD_TEST(a_journal_that_met_a_full_disk_grows_later),
         LOAD_TEST(any_call_may_fail_once),
