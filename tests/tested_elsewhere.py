@@ -265,6 +265,8 @@ TESTED_ELSEWHERE = {
     "fs/tree/refresh.c": "needs a mount of a cluster: tests/foreign/topics.sh",
     "broker/foreign/poller.c": "through watches: tests/foreign/watch_test.c",
     "fs/kinds/records/read_cut.c": "tests/foreign/truncation.sh",
+    "fs/kinds/records/size_budget.c": "tests/foreign/size_budget.sh",
+    "fs/process/size_need.c": "tests/foreign/size_budget.sh",
     "fs/kinds/records/read_damage.c": "over scripted brokers: tests/foreign/read_test.c",
     **{f"fs/kinds/records/{name}.c": "needs a mount of a cluster: tests/foreign/many_files.sh and reads.sh"
        for name in ("end_wait", "foreign_read", "next_piece")},

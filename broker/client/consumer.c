@@ -219,6 +219,7 @@ static void decode_run(struct work *work)
     if (error == ERROR_NONE)
         error = batches_decode(&decoder, bytes);
     consumer->decode_error = error;
+    consumer->fetched_bytes += decoder.data->records.data.size;
     buffer_unref(buffer);
     client_aborted_done(&decoder.aborted);
     codec_context_done(&decoder.codecs);

@@ -67,10 +67,11 @@ struct client_consumer {
     void (*ended)(struct client_consumer *consumer);
 
     /* Results. */
-    struct list records; /* struct client_record: fetched, and not taken by the owner yet. */
-    enum error error;    /* Final. STALE: the topic was deleted, or its log was cut. */
-    int64_t cut_offset;  /* With STALE: the log has lost its records from here on. Else -1. */
-    bool is_held;        /* It fetches nothing until the owner clears this. */
+    struct list records;    /* struct client_record: fetched, and not taken by the owner yet. */
+    enum error error;       /* Final. STALE: the topic was deleted, or its log was cut. */
+    int64_t cut_offset;     /* With STALE: the log has lost its records from here on. Else -1. */
+    uint64_t fetched_bytes; /* From other brokers. The owner may use it unless it is busy. */
+    bool is_held;           /* It fetches nothing until the owner clears this. */
     struct client_damage damage; /* Explains `error`, if the records are damaged. */
 
     /* The implementation's own. */

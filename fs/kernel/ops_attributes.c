@@ -3,6 +3,7 @@
  * truncate may change. */
 #include "fs/kernel/ops.h"
 
+#include "fs/process/size_need.h"
 #include "handle/broker.h"
 
 enum { PERMISSION_BITS = 07777 };
@@ -73,9 +74,11 @@ static bool is_sized_by_text(const struct inode *inode)
 }
 
 /* A read-only `topicfs mount` says 0, as scripts expect: `ls -l` must not wait for leaders. */
-static bool tells_text_sizes(const struct tree *tree)
+static bool tells_text_sizes(const struct node_op *op)
 {
-    return tree->broker->foreign == NULL || !tree->options.read_only || tree->options.counts_sizes;
+    const struct tree *tree = op->op.tree;
+    return tree->broker->foreign == NULL || !tree->options.read_only ||
+           tree->options.counts_sizes || size_need_of(op->program) == SIZE_TRUSTED;
 }
 
 static void stat_start(struct node_op *op)
@@ -88,7 +91,7 @@ static void stat_start(struct node_op *op)
         return;
     }
     guard_stat(tree, op->op.caller, inode, &op->found_stat);
-    if (is_sized_by_text(inode) && tells_text_sizes(tree) &&
+    if (is_sized_by_text(inode) && tells_text_sizes(op) &&
         guard_allows(tree, op->op.caller, inode, NEED_READ))
         inode->class->render(op);
     else
@@ -124,6 +127,7 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     bool is_seen = guard_allows(tree, caller, inode, NEED_SEE);
     bool must_wait = alive && (is_sized_by_text(inode) ||
                                (ops->must_wait != NULL && ops->must_wait(tree, inode)));
+    bool is_open = inode->open_files > 0;
     if (alive && !must_wait)
         guard_stat(tree, caller, inode, &stat);
     monitor_leave(tree->monitor);
@@ -131,9 +135,10 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
         struct node_op *op = stat_op_new(request, inode, info, NULL);
         if (op == NULL)
             return;
-        /* A size of 0 misleads some programs, which are known by their names. */
-        if (tree->broker->foreign != NULL && !tree->options.counts_sizes)
-            (void)writer_describe(op->thread, fuse_req_ctx(request)->uid, op->program);
+        _Static_assert(sizeof op->program >= SIZE_CALLER_BYTES, "it holds the description");
+        if (tree->broker->foreign != NULL) /* A size of 0 misleads some programs. */
+            size_caller_describe(op->thread, fuse_req_ctx(request)->uid,
+                                 is_open && !tree->options.counts_sizes, op->program);
         node_op_run(op, NEED_SEE, stat_start);
     } else if (!alive || !is_seen) {
         (void)fuse_reply_err(request, alive ? ENOENT : ESTALE);

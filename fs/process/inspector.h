@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The process that reads the /proc files of other users for the node.
  *
- *   node --thread, question--> topicfs-inspect: /proc/THREAD/{fdinfo,syscall} --one byte--> node
+ *   node --thread, question--> topicfs-inspect: /proc/THREAD/... --one byte--> node
  *
  * That takes the right to trace, which would let a node that is broken into read the memory of any
  * process. So only the inspector keeps it, under a filter that allows little more than opening

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The files fdinfo/FD and syscall of a thread, reduced to a verdict. */
+/* The files fdinfo/FD, syscall and maps of a thread, reduced to a verdict. */
 #include "fs/process/proc.h"
 
 #include <dirent.h>
@@ -16,6 +16,7 @@ enum {
     ARGUMENTS_MAX = 3,
     /* A thread with more gets no verdict, so that it does not hold up the questions of others. */
     DESCRIPTORS_MAX = 16384,
+    MAPS_READS_MAX = 512,
 };
 
 static bool read_text(int directory, const char *path, char text[PROC_TEXT_BYTES])
@@ -122,11 +123,56 @@ enum proc_verdict proc_system_call_verdict(const char *syscall)
     return opens_to_change || always_changes(number) ? PROC_WRITES : PROC_NO;
 }
 
+bool proc_maps_have_duckdb(const char *maps)
+{
+    for (const char *at = maps; (at = strstr(at, "duckdb")) != NULL; at++) {
+        size_t size = strcspn(at, "/\n"); /* A directory may have any name. */
+        if (at[size] != '/' &&
+            (memmem(at, size, ".so", 3) != NULL || memmem(at, size, ".node", 5) != NULL))
+            return true;
+    }
+    return false;
+}
+
+static enum proc_verdict maps_verdict(int file)
+{
+    char text[2 * PROC_TEXT_BYTES];
+    size_t kept = 0; /* The line that the last read has begun. */
+    for (int i = 0; i < MAPS_READS_MAX; i++) {
+        ssize_t size = read(file, text + kept, sizeof text - 1 - kept);
+        if (size <= 0)
+            return size == 0 ? PROC_NO : PROC_UNKNOWN;
+        char *end = text + kept + size, *last = memrchr(text, '\n', (size_t)(end - text));
+        if (last == NULL)
+            return PROC_UNKNOWN;
+        *last = '\0';
+        if (proc_maps_have_duckdb(text))
+            return PROC_HAS_DUCKDB;
+        kept = (size_t)(end - last - 1);
+        memmove(text, last + 1, kept);
+    }
+    return PROC_UNKNOWN;
+}
+
+static enum proc_verdict libraries_verdict(pid_t thread)
+{
+    char path[PATH_BYTES];
+    (void)snprintf(path, sizeof path, "/proc/%d/maps", (int)thread);
+    int file = openat(AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
+    if (file < 0)
+        return verdict_of_errno();
+    enum proc_verdict verdict = maps_verdict(file);
+    (void)close(file);
+    return verdict;
+}
+
 enum proc_verdict proc_answer(const struct proc_question *question)
 {
     char path[PATH_BYTES], text[PROC_TEXT_BYTES];
     if (question->thread <= 0)
         return PROC_UNKNOWN;
+    if (question->topic == PROC_LIBRARIES)
+        return libraries_verdict(question->thread);
     if (question->topic == PROC_SYSTEM_CALL)
         return proc_read(question->thread, "syscall", text) ? proc_system_call_verdict(text)
                                                             : verdict_of_errno();

@@ -17,6 +17,7 @@ bool proc_read(pid_t thread, const char *name, char text[PROC_TEXT_BYTES]);
 enum proc_topic {
     PROC_DESCRIPTORS, /* Does it have the inode open for writing? */
     PROC_SYSTEM_CALL, /* Is it creating something that must not exist yet, or changing a file? */
+    PROC_LIBRARIES,   /* Has it loaded DuckDB? */
 };
 
 struct proc_question {
@@ -33,12 +34,16 @@ enum proc_verdict {
     PROC_RUNS, /* The kernel shows the system call of a sleeping thread only. */
     PROC_CREATES_FILE,
     PROC_CREATES_DIRECTORY,
+    PROC_HAS_DUCKDB,
 };
 
 enum proc_verdict proc_answer(const struct proc_question *question);
 
 /* Whether a descriptor writes to the file, from the text of /proc/PID/fdinfo/FD. Pure. */
 bool proc_fdinfo_writes(const char *fdinfo, uint64_t inode_number);
+
+/* Whether whole lines of /proc/PID/maps name a library of DuckDB. Pure. */
+bool proc_maps_have_duckdb(const char *maps);
 
 /* From the text of /proc/TID/syscall. Pure. */
 enum proc_verdict proc_system_call_verdict(const char *syscall);

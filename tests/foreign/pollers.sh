@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Programs that look at a size before they read get every record, and those that copy are told the way out.
+# Programs that look at a size before they read get every record, and those that restore a copy are told the way.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/mounts.bash"
-needs busybox python3 rsync tar
+needs busybox python3 rsync
 
 start_node
 mount_remote far "$BOOTSTRAP"
@@ -56,12 +56,6 @@ mkdir "$writable/keyed" "$writable/back"
 touch "$writable"/{keyed,back}/1
 printf 'a\t1\nb\t\xff\n' >> "$writable/keyed/.kv/0"
 printf 'c\t3\n' >> "$writable/keyed/.kv/1"
-ls -l "$any/keyed" > /dev/null
-check_equal 'ls -l causes no warning' 0 "$(grep -c size_unknown "$any/.errors")"
-tar -C "$any" -cf "$TEST_DIR/empty.tar" keyed/0
-check 'tar does' grep -q 'size_unknown.*-o sizes' "$any/.errors"
-rsync "$far/keyed/.kv/0" "$TEST_DIR/empty"
-check 'and rsync, also in the log' wait_for 5 grep -q 'size_unknown.*-o sizes' "$TEST_DIR/far.log"
 
 cp "$any/keyed/0" "$TEST_DIR/same"
 check 'rsync --inplace may write the same bytes again' rsync -I --inplace "$TEST_DIR/same" "$writable/keyed/0"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A size that would cost a download is 0 or exact, and programs that go by sizes get every record.
+# A size that would cost more download than its budget is 0 or exact, and programs that go by sizes get every record.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/mounts.bash"
 needs busybox python3 ss tar
@@ -19,16 +19,15 @@ records() { awk -v from="$1" -v to="$2" 'BEGIN { for (i = from; i <= to; i++) pr
 
 start_node
 mkdir "$MOUNT/big" "$MOUNT/live"
-records 1 6000 >> "$MOUNT/big/0"
+records 1 18000 >> "$MOUNT/big/0"
 seq 100 >> "$MOUNT/live/0"
 mount_remote far "$BOOTSTRAP"
 mount_remote any "$BOOTSTRAP" -o compat
 mount_remote sized "$BOOTSTRAP" -o compat,sizes
 far=$TEST_DIR/far any=$TEST_DIR/any
 
-check 'ls -lR downloads nothing' downloads_little any 20000 ls -lRa "$any"
-check 'nor does it from topicfs' downloads_little far 20000 ls -lRa "$far"
-check_equal 'sizes are 0' '0 0 0 0' "$(size "$any"/big/{0,.kv/0,0@-1,.all})"
+check 'ls -l downloads nothing for plain files of topicfs' downloads_little far 20000 ls -l "$far"/{big,live}
+check_equal 'sizes are 0' '0 0 0 0' "$(size "$any"/big/{0,.kv/0,0@1,.all})"
 check_equal 'but those of plain files of topicfs are exact' "$(size "$MOUNT"/big/{0,0@-1,.all}) 0" "$(size "$far"/big/{0,0@-1,.all,.kv/0})"
 check 'tail of a selection is quick' downloads_little any 3000000 tail -n 1 "$any/big/0@-10"
 
@@ -44,10 +43,9 @@ done
 check 'a file that was read to its end is not read again by tail' downloads_little any 3000000 tail -n 1 "$any/big/0"
 check_equal 'which has the newest record' 'after the second' "$(cat "$TEST_DIR/out")"
 check_equal 'wc -c is exact' "$(wc -c < "$MOUNT/big/0")" "$(wc -c < "$any/big/0")"
-records 6001 18000 >> "$MOUNT/big/0"
-check 'ls -l does not count what has come since' downloads_little any 20000 ls -l "$any/big"
-check_equal 'nor does fstat count all of it' 0 "$(size - < "$any/big/0")"
-check_equal 'tail then reads the file' "$(records 18000 18000)" "$(tail -n 1 "$any/big/0")"
+records 18001 54000 >> "$MOUNT/big/0"
+check_equal 'fstat does not count all that has come since' 0 "$(size - < "$any/big/0")"
+check_equal 'tail then reads the file' "$(records 54000 54000)" "$(tail -n 1 "$any/big/0")"
 
 # sendfile(2) stops at the size that the kernel holds, which other programs must not lower.
 exec 3< "$any/live/0"
@@ -56,7 +54,7 @@ cat "$any/live/0" > /dev/null
 check_same 'sendfile gets all beside other programs' "$MOUNT/live/0" <(busybox cat <&3)
 exec 3<&-
 python3 -c 'import shutil, sys; [shutil.copyfile(f"{sys.argv[1]}/{name}", f"{sys.argv[2]}/copy{name}") for name in ("0", ".all")]' "$any/live" "$TEST_DIR"
-check_equal 'and after fstat has said 0' "$(seq 100; seq 100)" "$(cat "$TEST_DIR"/copy{0,.all})"
+check_equal 'and after fstat' "$(seq 100; seq 100)" "$(cat "$TEST_DIR"/copy{0,.all})"
 
 # lseek(2) returns that size too.
 check_equal 'tails that start together all find the end' 48 \

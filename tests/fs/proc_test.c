@@ -46,12 +46,25 @@ static void a_thread_that_is_in_no_call_creates_nothing(void **state)
     assert_int_equal(proc_system_call_verdict(""), PROC_UNKNOWN);
 }
 
+static void only_a_library_of_that_name_is_duckdb(void **state)
+{
+    (void)state;
+    assert_true(proc_maps_have_duckdb("7f-8f r-xp 0 08:01 5 /lib/libc.so.6\n"
+                                      "8f-9f r-xp 0 08:01 6 /duckdb/_duckdb.cpython-311.so"));
+    assert_true(proc_maps_have_duckdb("8f-9f r-xp 0 08:01 6 /tmp/libduckdb_java1.so (deleted)"));
+    assert_true(proc_maps_have_duckdb("8f-9f r-xp 0 08:01 6 /app/duckdb.node"));
+    assert_false(proc_maps_have_duckdb("8f-9f r-xp 0 08:01 6 /duckdb.sources/lib/libz.so"));
+    assert_false(proc_maps_have_duckdb("7f-8f r--s 0 08:01 5 /data/orders.duckdb\n"
+                                       "8f-9f r-xp 0 08:01 6 libz.so"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_what_must_not_be_there_is_a_creation),
         cmocka_unit_test(a_call_that_changes_a_file_is_told_from_one_that_reads),
         cmocka_unit_test(a_thread_that_is_in_no_call_creates_nothing),
+        cmocka_unit_test(only_a_library_of_that_name_is_duckdb),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,6 +10,7 @@
 #include "fs/kinds/records/foreign_file.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/schema_fetch.h"
+#include "fs/process/size_need.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -121,6 +122,17 @@ static void stat_end(struct node_op *op, uint64_t size, int64_t newest_ms)
     node_op_done(op, ERROR_NONE);
 }
 
+/* A size that was stated to the file's reader stays. */
+static void budget_fail(struct node_op *op, enum error error, const char *reason)
+{
+    if (records_of(op->op.inode)->counted_size > 0 && size_need_of(op->program) != SIZE_TRUSTED) {
+        op->reason[0] = '\0';
+        stat_end(op, records_of(op->op.inode)->counted_size, -1);
+    } else {
+        size_unknown_end(op, error, reason);
+    }
+}
+
 static void counted(struct all_stream_owner *owner, size_t got, enum error error)
 {
     struct all_count *count = container_of(owner, struct all_count, owner);
@@ -128,6 +140,14 @@ static void counted(struct all_stream_owner *owner, size_t got, enum error error
     struct inode *inode = op->op.inode;
     uint64_t size = count->size + got;
     int64_t newest_ms = count->range->newest_ms;
+    bool has_budget = owner->budget != NULL;
+    /* A read that has got bytes keeps its failure for the next one. The size would be too small. */
+    if (error == ERROR_NONE && got > 0 && !all_stream_is_over(count->stream) &&
+        (has_budget || size_need_of(op->program) == SIZE_TRUSTED)) {
+        count->size = size;
+        all_stream_read(count->stream, NULL, SIZE_MAX);
+        return;
+    }
     if (error == ERROR_NONE && !inode->class->is_selection && !count->is_for_reader) {
         memory_free(all_inode_of(inode)->counted_range);
         all_inode_of(inode)->counted_range = count->range;
@@ -137,6 +157,12 @@ static void counted(struct all_stream_owner *owner, size_t got, enum error error
     (void)snprintf(text, sizeof text, "%s", owner->reason == NULL ? "" : owner->reason);
     const char *reason = owner->reason == NULL ? NULL : text;
     count_stop(count);
+    if (has_budget)
+        size_budget_end(op, error);
+    if (has_budget && error != ERROR_NONE) {
+        budget_fail(op, error, reason);
+        return;
+    }
     if (reason != NULL)
         op->op.verb = "stat"; /* So that .errors has it. */
     if (error == ERROR_NONE)
@@ -146,7 +172,7 @@ static void counted(struct all_stream_owner *owner, size_t got, enum error error
 }
 
 /* Goes through the records, but for those that were counted for a reader before. */
-static void count_begin(struct node_op *op, struct range *range)
+static void count_begin(struct node_op *op, struct range *range, struct size_budget *budget)
 {
     struct inode *inode = op->op.inode;
     const struct range *before = inode->open_files > 0 ? all_inode_of(inode)->counted_range : NULL;
@@ -156,7 +182,8 @@ static void count_begin(struct node_op *op, struct range *range)
         memory_free(range);
         return;
     }
-    *count = (struct all_count){.owner = {.read = counted}, .op = op, .range = range};
+    *count =
+        (struct all_count){.owner = {.read = counted, .budget = budget}, .op = op, .range = range};
     const struct range *read = all_inode_of(inode)->read_range;
     if (read != NULL) {
         range_continue(range, read);
@@ -184,7 +211,8 @@ static void stat_ranged(struct node_op *op)
     enum error error;
     struct inode *inode = op->op.inode;
     struct range *range = range_new(op, inode, &error);
-    bool is_promised = op->op.tree->options.counts_sizes && inode->open_files == 0;
+    bool is_promised = (op->op.tree->options.counts_sizes && inode->open_files == 0) ||
+                       size_need_of(op->program) == SIZE_TRUSTED;
     if (range == NULL && error == ERROR_REQUEST_TIMED_OUT && !is_promised) {
         op->reason[0] = '\0';
         stat_end(op, all_inode_of(inode)->read_range != NULL ? 0 : records_of(inode)->counted_size,
@@ -193,13 +221,30 @@ static void stat_ranged(struct node_op *op)
         node_op_done(op, error);
     } else if (inode_is_counted(op->op.tree, inode) || range->skip > 0 ||
                all_inode_of(inode)->read_range != NULL) {
-        count_begin(op, range);
+        count_begin(op, range, NULL);
     } else {
         uint64_t size = range->text_bytes;
         int64_t newest_ms = range->newest_ms;
         memory_free(range);
         stat_end(op, size, newest_ms);
     }
+}
+
+static void budget_ranged(struct node_op *op)
+{
+    enum error error;
+    uint64_t start = 0;
+    struct range *range = range_new(op, op->op.inode, &error);
+    for (uint32_t i = 0; range != NULL && i < range->count; i++)
+        start += (uint64_t)range->each[i].from;
+    if (range != NULL && !size_budget_is_hopeless(op, start)) {
+        count_begin(op, range, size_budget_of(op));
+        return;
+    }
+    error = range == NULL ? error : ERROR_TOO_LARGE;
+    memory_free(range);
+    size_budget_end(op, error);
+    budget_fail(op, error, NULL);
 }
 
 /* The size is that of the records which a reader would get now. For formats and for `@-N` the
@@ -213,9 +258,12 @@ static void all_getattr(struct node_op *op)
         is_hidden = !foreign_size_is_polled(op->op.tree, inode, all->reached);
     if (is_hidden && all->is_read_through) {
         stat_end(op, 0, -1);
-    } else if (is_hidden || is_by_appender(op)) {
+    } else if (is_by_appender(op)) {
         guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
         node_op_done(op, ERROR_NONE);
+    } else if (is_hidden) {
+        if (size_budget_begin(op, partition_file_is_read(op->op.tree, inode)))
+            range_ask(op, inode, size_budget_of(op)->wait_ms, budget_ranged);
     } else if (all->read_range != NULL) {
         range_ask_end(op, inode, PARTITION_STAT_WAIT_MS, stat_ranged);
     } else {

@@ -141,7 +141,10 @@ static void consumers_fetch(struct all_stream *stream)
         if (client_consumer_is_busy(consumer) ||
             !(merge_needs(merge, i) || has_room_ahead(stream, &merge->sources[i])))
             continue;
-        client_consumer_fetch(consumer);
+        if (!size_budget_is_spent(stream->tree, stream->owner->budget))
+            client_consumer_fetch(consumer);
+        else if (merge_needs(merge, i))
+            stream->error = ERROR_TOO_LARGE;
         busy += client_consumer_is_busy(consumer);
     }
 }
@@ -183,6 +186,9 @@ static void consumer_arrived(struct client_consumer *consumer)
         stream->error = consumer->error;
     if (stream->closing)
         return;
+    if (stream->owner->budget != NULL)
+        stream->owner->budget->bytes += consumer->fetched_bytes;
+    consumer->fetched_bytes = 0;
     if (client_error_is_damage(consumer->error))
         stream->owner->reason = reason_of_damage(stream->tree, &consumer->topic_id,
                                                  &consumer->damage, stream->owner->text);

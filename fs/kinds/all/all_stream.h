@@ -15,6 +15,7 @@
 enum { STREAM_BYTES_MAX = 8 << 20 };
 
 struct all_stream;
+struct size_budget;
 
 struct all_stream_owner {
     const struct principal *caller; /* The reader. NULL: no rights are checked. */
@@ -25,8 +26,9 @@ struct all_stream_owner {
     /* A new stream's consumers begin with these (client/place.h). May be NULL. */
     struct client_place *places;
     uint32_t place_count;
-    const char *reason;      /* Set by the stream where it knows more than the error says. */
-    char text[REASON_BYTES]; /* `reason` may point to it. */
+    struct size_budget *budget; /* When it is spent, reads end with TOO_LARGE. May be NULL. */
+    const char *reason;         /* Set by the stream where it knows more than the error says. */
+    char text[REASON_BYTES];    /* `reason` may point to it. */
     /* Records have come. May be NULL. */
     void (*arrived)(struct all_stream_owner *owner);
 };

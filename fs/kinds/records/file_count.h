@@ -11,12 +11,14 @@
 
 struct inode;
 struct read_op;
+struct size_budget;
 struct tree;
 
 struct file_count {
     struct read_op *read; /* Under way; NULL otherwise. */
     uint64_t size_max;    /* Set before. The count ends with TOO_LARGE beyond it; 0: no limit. */
-    enum error error;     /* Results. */
+    struct size_budget *budget; /* The same when this is spent. May be NULL. */
+    enum error error;           /* Results. */
     uint64_t size;
     void (*done)(struct file_count *count);
 };

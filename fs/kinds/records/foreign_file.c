@@ -2,11 +2,11 @@
 /* Gives readers inodes of their own, decides which marks outlast a reader, and states sizes. */
 #include "fs/kinds/records/foreign_file.h"
 
-#include "base/report.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/foreign_settings.h"
 #include "fs/kinds/records/op_look.h"
 #include "fs/kinds/records/text_position.h"
+#include "fs/process/size_need.h"
 
 enum {
     /* A smaller file is read again in fewer round trips than seeking in it takes. */
@@ -26,11 +26,15 @@ static int64_t now_of(struct tree *tree)
     return executor_monotonic_ms(tree_executor(tree));
 }
 
-static struct marks_end end_of(const struct inode *inode)
+static uint64_t start_of(const struct inode *inode)
 {
     const struct inode_records *records = records_of(inode);
-    return marks_end_of(records->marks,
-                        inode->class->is_selection ? records->view_from.text : records->text_base);
+    return inode->class->is_selection ? records->view_from.text : records->text_base;
+}
+
+static struct marks_end end_of(const struct inode *inode)
+{
+    return marks_end_of(records_of(inode)->marks, start_of(inode));
 }
 
 /* An open file of the same name whose reader has been at the end. Failing that, one that the thread
@@ -85,6 +89,7 @@ static struct inode *successor_of(struct tree *tree, struct inode *inode)
     records->keeps_number = old->keeps_number;
     records->modified_ms = old->modified_ms;
     records->text_end_seen = old->text_end_seen;
+    records->excess = old->excess;
     if (old->pins == 0 && !inode->class->is_selection)
         marks_inherit(fresh, inode);
     inode_unref(&tree->inodes, inode, 1);
@@ -279,7 +284,8 @@ static enum error unless_passing(enum error error)
 
 static void shown_end(struct node_op *op, enum error error)
 {
-    bool is_promised = op->op.tree->options.counts_sizes && records_of(op->op.inode)->pins == 0;
+    bool is_promised = (op->op.tree->options.counts_sizes && records_of(op->op.inode)->pins == 0) ||
+                       size_need_of(op->program) == SIZE_TRUSTED;
     stat_end(op, is_promised ? error : unless_passing(error));
 }
 
@@ -370,6 +376,43 @@ static void hidden_size_state(struct node_op *op, struct inode *sizing)
     stat_set_size(&op->found_stat, size);
 }
 
+static void budget_counted(struct file_count *count)
+{
+    struct node_op *op = container_of(count, struct op_look, count)->op;
+    size_budget_end(op, count->error);
+    if (count->error != ERROR_NONE) {
+        size_unknown_end(op, count->error, NULL);
+        return;
+    }
+    records_of(op->op.inode)->counted_size = count->size;
+    stat_fill(op);
+    stat_set_size(&op->found_stat, count->size);
+    node_op_done(op, ERROR_NONE);
+}
+
+static void budget_looked(struct node_op *op)
+{
+    struct op_look *look = op_look_of(op);
+    struct inode *inode = op->op.inode;
+    look->count = (struct file_count){
+        .budget = size_budget_of(op), .error = look->remote.error, .done = budget_counted};
+    if (size_budget_is_hopeless(op, start_of(inode)) && end_of(inode).state == MARKS_END_UNKNOWN)
+        look->count.error = ERROR_TOO_LARGE;
+    if (look->count.error == ERROR_NONE)
+        file_count_start(op->op.tree, inode, &look->count);
+    else
+        budget_counted(&look->count);
+}
+
+/* No reader gives the size. */
+static void budget_getattr(struct node_op *op)
+{
+    struct inode *inode = op->op.inode;
+    stat_fill(op);
+    if (size_budget_begin(op, records_of(inode)->pins > 0))
+        renewal_start(op, inode, PARTITION_STAT_AGE_MS, size_budget_of(op)->wait_ms, budget_looked);
+}
+
 static void hidden_counted(struct file_count *count)
 {
     struct node_op *op = container_of(count, struct op_look, count)->op;
@@ -377,6 +420,10 @@ static void hidden_counted(struct file_count *count)
     struct inode *sizing = sizing_inode(op, &is_followed);
     enum error error =
         count->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : count->error;
+    if (!is_followed && (error == ERROR_TOO_LARGE || sizing == NULL)) {
+        budget_getattr(op);
+        return;
+    }
     stat_fill(op);
     if (sizing != NULL &&
         (error == ERROR_NONE || (is_followed && end_of(sizing).state == MARKS_END_REACHED)))
@@ -411,27 +458,16 @@ static bool is_for_appender(struct node_op *op)
     return op->file != NULL ? !op->file->keeps_positions : is_by_appender(op);
 }
 
-/* These programs copy as many bytes as the size says, and report nothing. */
-static void copier_warn(const struct node_op *op)
-{
-    if (strstr(op->program, "(tar)") != NULL || strstr(op->program, "(rsync)") != NULL)
-        report(REPORT_WARNING, "size_unknown", "",
-               "reason=\"tar or rsync was told the size 0 for a partition, so a copy that it makes "
-               "of it is empty\" do=\"mount with -o sizes, or copy with cp\"");
-}
-
 static void hidden_getattr(struct node_op *op, int64_t wait_ms)
 {
     bool is_own, is_followed;
     struct inode *read = read_inode(op, &is_own);
     if (is_own && end_of(read).state != MARKS_END_REACHED)
         (void)foreign_size_is_polled(op->op.tree, read, end_of(read).size); /* See sizing_inode. */
-    if (sizing_inode(op, &is_followed) != NULL) {
+    if (sizing_inode(op, &is_followed) != NULL && size_need_of(op->program) != SIZE_TRUSTED)
         node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, wait_ms, hidden_looked);
-        return;
-    }
-    copier_warn(op);
-    stat_end(op, ERROR_NONE);
+    else
+        budget_getattr(op);
 }
 
 void foreign_file_getattr(struct node_op *op)

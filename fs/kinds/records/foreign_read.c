@@ -225,6 +225,8 @@ void foreign_read_arrived(struct read_op *read, int64_t took_ms)
     if (!read->is_sequel && reader->next_offset > 0)
         partition_file_of(read->file)->ask_bytes = PIECE_BYTES_MIN; /* The program seeks. */
     reader->next_offset = piece->end_offset;
+    if (read->count != NULL && read->count->budget != NULL)
+        read->count->budget->bytes += piece->bytes.size;
     if (batch_header_peek(piece->bytes.data, piece->bytes.size, &header) == ERROR_NONE)
         reader->batch_bytes = (int32_t)header.size;
     size_adapt(read, took_ms);

@@ -6,6 +6,7 @@
 #include "client/producer.h"
 #include "fs/kinds/records/foreign_read.h"
 #include "fs/kinds/records/remote.h"
+#include "fs/kinds/records/size_budget.h"
 #include "fs/kinds/records/topic_check.h"
 #include "fs/tree/tree.h"
 
@@ -15,6 +16,7 @@ struct kinds_state {
     struct topic_check topic_check;
     struct remotes remotes;
     struct foreign_readers foreign_readers;
+    struct size_spender size_spenders[SIZE_SPENDERS];
     struct notifier *notifier; /* NULL: watchers are not notified. */
     struct growth *growth;     /* NULL: the kernel is not notified. */
     struct list transactions;  /* struct tx: open files, and aborts under way. */

@@ -170,9 +170,11 @@ static void schemas_fetch(struct read_op *read)
 
 static bool is_overgrown(const struct read_op *read)
 {
-    return read->count != NULL && read->count->size_max != 0 &&
-           (read->from.starved || read->from.source.paused) &&
-           partition_file_of(read->file)->reader.output_position > read->count->size_max;
+    if (read->count == NULL || !(read->from.starved || read->from.source.paused))
+        return false;
+    return size_budget_is_spent(read->op.tree, read->count->budget) ||
+           (read->count->size_max != 0 &&
+            partition_file_of(read->file)->reader.output_position > read->count->size_max);
 }
 
 static void walk_done(struct work *work)

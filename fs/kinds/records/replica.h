@@ -58,6 +58,7 @@ struct inode_records {
     pid_t looked_up_by; /* The thread of the last look-up, until its stat(2) or open(2). */
     int64_t counted_ms; /* Monotonic: when stat(2) counted all of the file; 0: it has not. */
     struct size_asks asks;
+    struct size_excess excess;
     struct client_place place; /* Its reader, its marks and its size rely on these records. */
     /* Files of `.decoded`: see schema_fetch.h. Any thread may use the set. */
     struct schema_set schemas;

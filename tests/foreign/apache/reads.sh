@@ -36,7 +36,7 @@ cp "$TEST_DIR/reads.kcat/0" "$TEST_DIR/reads.kcat/.all"
 cp "$TEST_DIR/reads.kcat/0" "$TEST_DIR/reads.kcat/0@-1h"
 sed -n 1235,4321p "$TEST_DIR/reads.kcat/0" > "$TEST_DIR/reads.kcat/0@1234:4321"
 tail -n 3 "$TEST_DIR/reads.kcat/0" | tee "$TEST_DIR/reads.kcat/.all@-3" > "$TEST_DIR/reads.kcat/0@-3"
-check_equal 'Apache: a size is 0 before the file is read' 0 "$(stat -c %s "$reads_files/0")"
+check_equal 'Apache: a size is exact before the file is read' "$(stat -c %s "$TEST_DIR/reads.kcat/0")" "$(stat -c %s - < "$reads_files/0")"
 check 'Apache: files, views and selections hold what kcat reads' python3 "$(dirname "${BASH_SOURCE[0]}")/../same_bytes.py" \
     "$TEST_SEED" "$TEST_DIR/reads.kcat" "$reads_files" 0 .kv/0 .all .all@-3 0@-1h 0@1234:4321 0@-3
 check_equal 'Apache: with -o sizes the size is exact' "$(stat -c %s "$TEST_DIR/reads.kcat/0")" \
