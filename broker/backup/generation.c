@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The format object of a generation: cluster id | parent | created_ms | parent_ms | the cluster's
- * name. */
+ * name. A partial generation has parent_ms negated, so that earlier releases still read it. */
 #include "backup/generation.h"
 
 #include "base/byteorder.h"
@@ -24,7 +24,8 @@ struct buffer *generation_encode(const struct generation *generation)
     memcpy(object->data, generation->cluster_id.bytes, UUID_BYTES);
     memcpy(object->data + PARENT_AT, generation->parent.bytes, UUID_BYTES);
     store_be64(object->data + CREATED_AT, (uint64_t)generation->created_ms);
-    store_be64(object->data + PARENT_MS_AT, (uint64_t)generation->parent_ms);
+    store_be64(object->data + PARENT_MS_AT,
+               (uint64_t)(generation->is_partial ? -generation->parent_ms : generation->parent_ms));
     memcpy(object->data + NAME_AT, generation->cluster_name.text, name_size);
     object->size = NAME_AT + name_size;
     char key[BUCKET_KEY_BYTES];
@@ -38,10 +39,14 @@ bool generation_decode(const struct uuid *id, struct slice payload,
 {
     if (payload.size < NAME_AT)
         return false;
+    int64_t parent_ms = (int64_t)load_be64(payload.data + PARENT_MS_AT);
+    if (parent_ms == INT64_MIN)
+        return false;
     *ret_generation =
         (struct generation){.id = *id,
                             .created_ms = (int64_t)load_be64(payload.data + CREATED_AT),
-                            .parent_ms = (int64_t)load_be64(payload.data + PARENT_MS_AT)};
+                            .parent_ms = llabs(parent_ms),
+                            .is_partial = parent_ms < 0};
     memcpy(ret_generation->cluster_id.bytes, payload.data, UUID_BYTES);
     memcpy(ret_generation->parent.bytes, payload.data + PARENT_AT, UUID_BYTES);
     return ret_generation->created_ms >= 0 &&
@@ -60,4 +65,10 @@ int64_t generation_noted_parent_ms(const struct catalog *catalog)
 {
     const char *text = catalog_note_find(catalog, catalog_cluster_note(NOTE_PARENT));
     return text == NULL ? 0 : strtoll(text + strcspn(text, " "), NULL, 10);
+}
+
+bool generation_noted_partial(const struct catalog *catalog)
+{
+    const char *text = catalog_note_find(catalog, catalog_cluster_note(NOTE_PARENT));
+    return text != NULL && strstr(text, NOTE_PARENT_PARTIAL) != NULL;
 }

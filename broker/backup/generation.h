@@ -15,6 +15,7 @@ struct generation {
     int64_t created_ms;
     struct uuid parent; /* The generation that the cluster was restored from; zero: none. */
     int64_t parent_ms;  /* The time of the checkpoint that it was restored from. */
+    bool is_partial;    /* That restore was cancelled, or skipped damage. */
 };
 
 /* The sealed object; NULL: out of memory. */
@@ -27,10 +28,12 @@ bool generation_decode(const struct uuid *id, struct slice payload,
 /* The catalog's notes about the cluster. Each begins with a generation in hexadecimal. */
 #define NOTE_GENERATION "generation" /* The one that this cluster writes to. */
 #define NOTE_PARENT "parent"         /* Set by a restore of the whole cluster. parent_ms follows. */
+#define NOTE_PARENT_PARTIAL " partial" /* Ends that note if the restore left something out. */
 
 /* Zero: there is no such note. */
 struct uuid generation_noted(const struct catalog *catalog, const char *kind);
 /* 0: there is no parent. */
 int64_t generation_noted_parent_ms(const struct catalog *catalog);
+bool generation_noted_partial(const struct catalog *catalog);
 
 #endif

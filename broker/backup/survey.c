@@ -199,7 +199,7 @@ bool backup_survey_is_current(const struct backup_survey *survey,
         return false;
     for (uint32_t i = 0; i < survey->generation_count; i++) {
         const struct surveyed_generation *child = &survey->generations[i];
-        if (child != found && child->checkpoint_count > 0 &&
+        if (child != found && child->checkpoint_count > 0 && !child->generation.is_partial &&
             uuid_equals(&child->generation.parent, &found->generation.id) &&
             newest_ms(found) <= child->generation.created_ms)
             return false;
@@ -235,7 +235,7 @@ static enum error current_find(const struct backup_survey *survey,
                                struct failure *failure)
 {
     enum { SHOWN = 3 };
-    char list[SHOWN * 48] = "", hex[OBJECT_HEX_BYTES], time[TIME_TEXT_BYTES];
+    char list[SHOWN * 64] = "", hex[OBJECT_HEX_BYTES], time[TIME_TEXT_BYTES];
     uint32_t count = 0;
     for (uint32_t i = survey->generation_count; i-- > 0;) {
         const struct surveyed_generation *found = &survey->generations[i];
@@ -246,8 +246,9 @@ static enum error current_find(const struct backup_survey *survey,
             continue;
         size_t size = strlen(list);
         object_hex(&found->generation.id, hex);
-        (void)snprintf(list + size, sizeof list - size, "%s%.8s until %.20s", size > 0 ? ", " : "",
-                       hex, text_time(newest_ms(found), time));
+        (void)snprintf(list + size, sizeof list - size, "%s%.8s until %.20s%s",
+                       size > 0 ? ", " : "", hex, text_time(newest_ms(found), time),
+                       found->generation.is_partial ? " restored in part" : "");
     }
     if (count == 0)
         return failure_because(failure, ERROR_NOT_FOUND, "%.200s has no checkpoint",

@@ -36,7 +36,8 @@ enum error backup_survey_find(const struct backup_survey *survey, const char *ge
                               struct failure *failure);
 
 /* Whether it has a checkpoint, and no restored cluster has taken its place. A generation that wrote
- * a checkpoint after a restore from it has lived on: that restore was a rehearsal. */
+ * a checkpoint after a restore from it has lived on: that restore was a rehearsal. A restore that
+ * left something out takes no generation's place. */
 bool backup_survey_is_current(const struct backup_survey *survey,
                               const struct surveyed_generation *found);
 

@@ -332,6 +332,45 @@ static void test_cancelling_removes_the_unfinished_topic(void **state)
     scene_free(&scene);
 }
 
+static void pieces_damage(struct scene *scene, const char *generation)
+{
+    char folder[BUCKET_KEY_BYTES];
+    (void)snprintf(folder, sizeof folder, "%s/pieces/", generation);
+    for (const struct simulated_object *object = NULL;
+         (object = simulated_store_next(scene->store, folder, object)) != NULL;)
+        simulated_store_damage(scene->store, object->key, 30);
+}
+
+static void test_a_restore_in_part_does_not_replace_the_backup(void **state)
+{
+    (void)state;
+    for (int skips = 0; skips < 2; skips++) {
+        char lost[OBJECT_HEX_BYTES];
+        struct scene scene = scene_new(NULL);
+        orders_write(scene.old, "");
+        object_hex(&scene.old->node.core.backup->generation, lost);
+        pieces_damage(&scene, lost);
+        struct backup_node *fresh = scene.fresh = backup_node_new(scene.store, 3, NULL);
+        begin(fresh, whole);
+        await(fresh, RESTORE_STUCK);
+        if (skips) {
+            restore(fresh, (struct restore_order){.skips_damage = true});
+        } else {
+            assert_int_equal(give(fresh, whole, restore_cancel).error, ERROR_NONE);
+            await(fresh, RESTORE_CANCELLED);
+        }
+        pieces_damage(&scene, lost); /* The second change undoes the first. */
+        (void)backup_node_checkpoint(fresh);
+        assert_refused(fresh, whole, "restored in part");
+
+        fresh = fresh_start(&scene);
+        assert_refused(fresh, whole, "restored in part");
+        restore(fresh, (struct restore_order){.generation = lost});
+        assert_orders(&scene);
+        scene_free(&scene);
+    }
+}
+
 /* Objects of older checkpoints are in the bucket too, and do not matter. */
 static void test_a_damaged_object_is_named_and_stops_only_its_partitions(void **state)
 {
@@ -499,6 +538,7 @@ int main(void)
         cmocka_unit_test(test_a_trash_whose_time_is_over_does_not_hold_up_the_restore),
         cmocka_unit_test(test_one_topic_comes_back_beside_its_producers),
         cmocka_unit_test(test_cancelling_removes_the_unfinished_topic),
+        cmocka_unit_test(test_a_restore_in_part_does_not_replace_the_backup),
         cmocka_unit_test(test_a_damaged_object_is_named_and_stops_only_its_partitions),
         cmocka_unit_test(test_slow_partitions_share_their_requests),
         cmocka_unit_test(test_a_tiered_topic_comes_back_beside_its_producers),

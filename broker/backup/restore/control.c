@@ -122,6 +122,8 @@ static void copying_step(struct restorer *restorer)
     if (progress.partitions_done + progress.partitions_failed < restorer->plan.entry_count)
         return;
     prepare_last_rules(restorer);
+    if ((restorer->job.flags & RESTORE_HAS_SKIPPED) != 0)
+        prepare_partial(restorer);
     if (progress.partitions_failed == 0 && step_found_nothing(restorer))
         job_move(restorer, RESTORE_DONE, NULL);
 }
@@ -138,6 +140,7 @@ void control_step(struct restorer *restorer)
     restorer->is_step_cut = false;
     if (job->state == RESTORE_CANCELLING) {
         catalog_held_each(broker->catalog, remove_if_unfinished, restorer);
+        prepare_partial(restorer);
         if (step_found_nothing(restorer))
             job_move(restorer, RESTORE_CANCELLED, NULL);
     } else if (plan_is_of(&restorer->plan, job)) {

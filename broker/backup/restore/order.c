@@ -402,9 +402,13 @@ static void checkpoint_choose(struct ordering *ordering)
     const struct backup_survey *survey = &ordering->survey;
     struct uuid own = generation_noted(ordering->restorer->broker->catalog, NOTE_GENERATION);
     bool takes_own = false;
-    for (uint32_t i = 0; i < survey->generation_count; i++)
-        if (uuid_equals(&survey->generations[i].generation.id, &own))
-            takes_own = survey->generations[i].checkpoint_count > 0;
+    for (uint32_t i = 0; i < survey->generation_count; i++) {
+        const struct surveyed_generation *found = &survey->generations[i];
+        /* After a cancelled restore, a second attempt does not mean what the first one left. */
+        bool is_remnant = found->generation.is_partial && ordering->job.topic[0] == '\0';
+        if (uuid_equals(&found->generation.id, &own))
+            takes_own = found->checkpoint_count > 0 && !is_remnant;
+    }
     (void)backup_survey_choose(survey, ordering->generation, takes_own ? &own : NULL,
                                ordering->checkpoint, &ordering->job.checkpoint, &ordering->failure);
 }

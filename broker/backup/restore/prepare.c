@@ -261,6 +261,21 @@ static void parent_prepare(struct restorer *restorer)
         (void)control_propose(restorer, &command);
 }
 
+void prepare_partial(struct restorer *restorer)
+{
+    const struct catalog *catalog = restorer->broker->catalog;
+    struct catalog_note note = catalog_cluster_note(NOTE_PARENT);
+    const char *present = catalog_note_find(catalog, note);
+    char parent[OBJECT_HEX_BYTES + 24 + sizeof NOTE_PARENT_PARTIAL];
+    if (!restore_job_is_whole(&restorer->job) || present == NULL ||
+        generation_noted_partial(catalog))
+        return;
+    (void)snprintf(parent, sizeof parent, "%.*s" NOTE_PARENT_PARTIAL, OBJECT_HEX_BYTES + 23,
+                   present);
+    struct catalog_command command = catalog_note_command(note, -1, present, parent);
+    (void)control_propose(restorer, &command); /* The next step proposes it otherwise. */
+}
+
 void prepare_catalog(struct restorer *restorer)
 {
     restore_topic_each(restorer->plan.image, &restorer->job, topic_prepare, restorer);

@@ -194,6 +194,8 @@ bool control_propose(struct restorer *restorer, const struct catalog_command *co
 /* Propose what the catalog still lacks of the plan. The rules on the cluster itself come last. */
 void prepare_catalog(struct restorer *restorer);
 void prepare_last_rules(struct restorer *restorer);
+/* Notes that the cluster lacks a part of its parent's checkpoint, before its generation begins. */
+void prepare_partial(struct restorer *restorer);
 
 /* ---- groups.c ---- */
 

@@ -168,7 +168,8 @@ static void surveyed(struct backup_survey *survey)
         .cluster_name = rounds->broker->cluster_name,
         .created_ms = executor_wall_clock_ms(rounds->executor),
         .parent = generation_noted(rounds->broker->catalog, NOTE_PARENT),
-        .parent_ms = generation_noted_parent_ms(rounds->broker->catalog)};
+        .parent_ms = generation_noted_parent_ms(rounds->broker->catalog),
+        .is_partial = generation_noted_partial(rounds->broker->catalog)};
     const struct surveyed_generation *stranger =
         stranger_find(rounds, &generation.parent, &generation.id);
     if (stranger != NULL) {

@@ -62,7 +62,7 @@ static void generation_print(const struct backup_survey *survey,
     tool_print("cluster %s, begun %s", name.text, text_time(generation->created_ms, time));
     object_hex(&generation->parent, hex);
     if (!uuid_is_zero(&generation->parent))
-        tool_print(", restored from %.8s", hex);
+        tool_print(", restored from %.8s%s", hex, generation->is_partial ? " in part" : "");
     bool is_replaced = found->checkpoint_count > 0 && !backup_survey_is_current(survey, found);
     tool_print("%s\n", is_replaced ? ", replaced by a restore" : "");
 }
