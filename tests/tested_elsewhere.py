@@ -59,6 +59,9 @@ TESTED_ELSEWHERE = {
        for name in ("checkpoint_extents", "generation", "tail")},
     **{f"broker/backup/rounds/{name}.c": "a step of a round: tests/backup/rounds_test.c, rounds.sh"
        for name in ("access", "assembly", "gone", "marks", "opening", "plan", "round", "status", "tails")},
+    **{f"broker/backup/{name}.c": "with the bucket's losses: tests/backup/losses_test.c"
+       for name in ("inventory", "rounds/watch")},
+    "broker/backup/rounds/age.c": "with the bucket's absence: tests/backup/losses_test.c",
     "broker/handle/cluster/backup_round.c": "between nodes: tests/backup/rounds.sh",
     "broker/daemon/backup/cluster.c": "tests/backup/commands.sh",
     "broker/daemon/backup/command.c": "tests/backup/commands.sh",

@@ -59,7 +59,8 @@ static bool troubles_fill(const struct backup_status *status, struct request *re
     bool is_complete = response->troubles != NULL;
     for (enum backup_job job = 0; is_complete && job < BACKUP_JOBS; job++) {
         const struct failure *trouble = &status->troubles[job];
-        if (job == BACKUP_JOB_CHECKPOINTS && trouble->code == ERROR_NONE)
+        if (job == BACKUP_JOB_CHECKPOINTS && trouble->code == ERROR_NONE &&
+            strcmp(status->round.where, status->troubles[BACKUP_JOB_CHECK].where) != 0)
             trouble = &status->round;
         if (trouble->code != ERROR_NONE)
             response->troubles[response->troubles_count++] = (struct backup_response_trouble){

@@ -5,6 +5,8 @@ NODE_NUMBER(LONG, "topicfs.backup.interval.ms", "10000", 10, 86400000, LIVE,
 NODE_NUMBER(LONG, "topicfs.backup.age.max.ms", "120000", 100, INT64_MAX / 4, LIVE,
             "The age in milliseconds above which .health says that the backup is behind; at least "
             "three intervals."),
+NODE_NUMBER(LONG, "topicfs.backup.check.ms", "3600000", 1000, INT64_MAX / 4, LIVE,
+            "Milliseconds between two checks that the bucket has all objects of the backup."),
 NODE_NUMBER(LONG, "topicfs.backup.keep.ms", "604800000", 1000, INT64_MAX / 4, LIVE,
             "For how long checkpoints are kept, and with them the records of deleted topics."),
 NODE_NUMBER(LONG, "topicfs.backup.grace.ms", "86400000", 1000, INT64_MAX / 4, LIVE,

@@ -54,8 +54,7 @@ static void add_age(struct text *text, const struct broker *broker)
     if (!figures.is_written || figures.whole_age_ms <= figures.age_max_ms)
         return;
     if (!figures.has_checkpoint)
-        text_add(text,
-                 "backup behind: it has not been complete since this node started, %lld s ago",
+        text_add(text, "backup behind: it has not been complete for %lld s or longer",
                  (long long)(figures.age_ms / 1000));
     else if (figures.age_ms > figures.age_max_ms)
         text_add(text, "backup behind: by %lld s, since %s", (long long)(figures.age_ms / 1000),

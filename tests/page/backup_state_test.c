@@ -48,7 +48,7 @@ static void an_old_backup_is_a_fault(void **state)
     expect(f, backup_write_health, "");
     expect(f, backup_write_file, "url s3://b/p\nmode write\ncheckpoint -\nage_seconds -\n");
     status->started_ms = now_ms - 10 * MINUTE_MS;
-    expect(f, backup_write_health, "not been complete since this node started, 600 s ago");
+    expect(f, backup_write_health, "not been complete for 600 s or longer");
 
     status->current_ms = status->whole_ms = now_ms - 4000;
     expect(f, backup_write_health, "");

@@ -51,6 +51,7 @@ void cluster_backups_configure(struct cluster_node *node)
     } rows[] = {
         {"log.retention.check.interval.ms", 1000},
         {"offsets.topic.segment.bytes", 4000},
+        {"topicfs.backup.check.ms", 1000 + 2 * backups->interval_ms * IDLE_INTERVALS},
         {"topicfs.backup.grace.ms", backups->grace_ms},
         {"topicfs.backup.interval.ms", backups->interval_ms},
         {"topicfs.backup.keep.ms", KEEPS_GRACES * backups->grace_ms},
@@ -118,6 +119,9 @@ void cluster_backups_stepped(struct cluster_node *node)
     if (cluster->backups == NULL || !core_is_open(&node->core))
         return;
     history_extend_from(node);
+    const struct failure *check = &node->core.backup->service.status.troubles[BACKUP_JOB_CHECK];
+    if (check->code == ERROR_NOT_FOUND)
+        cluster_fail(cluster, "no object was lost, but a check says: %s", check->where);
     bool holds = node->core.broker.transactions->holds;
     if (holds && !cluster->backups->holds[node->number])
         commits_hurry(cluster);

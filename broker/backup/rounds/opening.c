@@ -48,6 +48,7 @@ static void finish(struct rounds *rounds, const struct failure *failure)
     rounds->check.told = rounds->check.found = opening->generation;
     rounds->round_begun_ms = INT64_MIN / 2;
     rounds->telling.is_due = true;
+    watch_begin(rounds);
     generation_review(rounds);
 }
 
@@ -61,11 +62,11 @@ static bool has_ended(struct rounds *rounds, enum error error, const struct fail
 }
 
 /* Ends with the way out of a generation that the cluster cannot go on with. */
-static void refuse_generation(struct rounds *rounds, const char *why)
+static void refuse_generation(struct rounds *rounds, const struct uuid *generation, const char *why)
 {
     char hex[OBJECT_HEX_BYTES];
     struct failure failure = {0};
-    object_hex(&rounds->opening.noted, hex);
+    object_hex(generation, hex);
     (void)failure_because(&failure, ERROR_INVALID_CONFIG,
                           "%.160s; to begin a new generation, set "
                           "topicfs.backup.leave.generation=%.8s",
@@ -76,8 +77,9 @@ static void refuse_generation(struct rounds *rounds, const char *why)
 
 static void refuse_halted(struct rounds *rounds)
 {
-    refuse_generation(rounds, "the backup has a checkpoint that this cluster did not write: a copy "
-                              "of the cluster writes there, or its disks went back in time");
+    refuse_generation(rounds, &rounds->opening.noted,
+                      "the backup has a checkpoint that this cluster did not write: a copy "
+                      "of the cluster writes there, or its disks went back in time");
 }
 
 /* A zero `expected` stands for no note. */
@@ -100,6 +102,54 @@ static bool proposal_has_failed(struct rounds *rounds)
     if (error != ERROR_NONE)
         (void)failure_at(&failure, error, "note the backup's generation");
     return has_ended(rounds, error, &failure);
+}
+
+/* ---- tiered topics ---- */
+
+struct tier_search {
+    const struct rounds *rounds;
+    const struct backup_survey *survey; /* Its generations are not missing. May be NULL. */
+    const struct catalog_topic *found;  /* Its old records are in a missing generation. */
+    struct uuid generation;             /* That one. */
+    bool borrows;                       /* Some topic's old records are in a surveyed one. */
+};
+
+static bool is_surveyed(const struct backup_survey *survey, const struct uuid *generation)
+{
+    for (uint32_t i = 0; survey != NULL && i < survey->generation_count; i++)
+        if (uuid_equals(&survey->generations[i].generation.id, generation))
+            return true;
+    return false;
+}
+
+static bool tier_look(void *context, const struct catalog_topic *topic)
+{
+    struct tier_search *search = context;
+    for (uint32_t i = 0; tiers_topic_is_tiered(topic) && i < topic->partition_count; i++) {
+        struct manifest_head head =
+            manifest_head_of(search->rounds->broker->catalog, &topic->id, (int32_t)i);
+        if (uuid_is_zero(&head.id))
+            continue;
+        if (is_surveyed(search->survey, &head.generation)) {
+            search->borrows = true;
+        } else {
+            search->found = topic;
+            search->generation = head.generation;
+        }
+    }
+    return search->found == NULL;
+}
+
+static void refuse_tiers(struct rounds *rounds, const struct uuid *generation, const char *whose,
+                         const struct catalog_topic *topic)
+{
+    char why[160];
+    rounds->check.told = UUID_ZERO;
+    (void)snprintf(why, sizeof why,
+                   "%s generation is missing, and with it old records of the tiered "
+                   "topic %.40s: bring it back",
+                   whose, topic->name);
+    refuse_generation(rounds, generation, why);
 }
 
 /* ---- a new generation ---- */
@@ -172,13 +222,22 @@ static void surveyed(struct backup_survey *survey)
         .is_partial = generation_noted_partial(rounds->broker->catalog)};
     const struct surveyed_generation *stranger =
         stranger_find(rounds, &generation.parent, &generation.id);
-    if (stranger != NULL) {
+    /* A restore leaves the old records of a tiered topic where they are. A cluster that has them
+     * belongs in that prefix, even if it has never written there. */
+    struct tier_search search = {.rounds = rounds, .survey = survey};
+    if (uuid_is_zero(&opening->noted))
+        catalog_held_each(rounds->broker->catalog, tier_look, &search);
+    if (stranger != NULL && !search.borrows) {
         refuse_prefix(rounds, stranger);
         return;
     }
     backup_survey_done(survey);
     if (has_ended(rounds, survey->error, &survey->failure))
         return;
+    if (search.found != NULL && !opening_is_left(rounds, &search.generation)) {
+        refuse_tiers(rounds, &search.generation, "a restored", search.found);
+        return;
+    }
     if (!uuid_is_zero(&generation.id)) {
         note_propose(rounds, NOTE_GENERATION, &opening->noted, &generation.id,
                      generation_was_noted);
@@ -304,37 +363,14 @@ static void checkpoints_list(struct rounds *rounds)
 
 /* ---- the format object ---- */
 
-struct tier_search {
-    const struct catalog *catalog;
-    const struct catalog_topic *found;
-};
-
-static bool tier_look(void *context, const struct catalog_topic *topic)
-{
-    struct tier_search *search = context;
-    for (uint32_t i = 0; tiers_topic_is_tiered(topic) && i < topic->partition_count; i++) {
-        struct manifest_head head = manifest_head_of(search->catalog, &topic->id, (int32_t)i);
-        if (!uuid_is_zero(&head.id))
-            search->found = topic;
-    }
-    return search->found == NULL;
-}
-
 static void generation_is_missing(struct rounds *rounds)
 {
-    struct tier_search search = {.catalog = rounds->broker->catalog};
-    char why[160];
-    catalog_held_each(search.catalog, tier_look, &search);
-    if (search.found == NULL) {
+    struct tier_search search = {.rounds = rounds};
+    catalog_held_each(rounds->broker->catalog, tier_look, &search);
+    if (search.found == NULL)
         generation_make(rounds);
-        return;
-    }
-    rounds->check.told = UUID_ZERO;
-    (void)snprintf(why, sizeof why,
-                   "the cluster's generation is missing, and with it old records of the tiered "
-                   "topic %.40s: bring it back",
-                   search.found->name);
-    refuse_generation(rounds, why);
+    else
+        refuse_tiers(rounds, &rounds->opening.noted, "the cluster's", search.found);
 }
 
 static void format_was_read(struct bucket_request *request)
@@ -347,7 +383,7 @@ static void format_was_read(struct bucket_request *request)
     if (error == ERROR_NOT_FOUND && !opening->is_cancelled) {
         generation_is_missing(rounds);
     } else if (error == ERROR_CORRUPT_MESSAGE) {
-        refuse_generation(rounds, failure.where);
+        refuse_generation(rounds, &opening->noted, failure.where);
     } else if (!has_ended(rounds, error, &failure)) {
         opening->generation = opening->noted;
         checkpoints_list(rounds);
@@ -382,6 +418,7 @@ void opening_close(struct rounds *rounds)
 {
     struct opening *opening = &rounds->opening;
     ASSERT(!rounds->round.is_running);
+    watch_cancel(rounds);
     if (!opening->is_running) {
         base_drop(opening);
         return;

@@ -97,6 +97,7 @@ enum error plan_begin(struct rounds *rounds)
 
 struct planning {
     struct rounds *rounds;
+    uint32_t doubted_tails;
     bool fills; /* Otherwise the partitions of each node are counted. */
     enum error error;
 };
@@ -166,6 +167,9 @@ static void partition_plan(struct planning *planning, const struct catalog_topic
     const struct checkpoint *base = planning->rounds->opening.base;
     const struct checkpoint_row *row =
         base == NULL ? NULL : checkpoint_row_find(base, &topic->id, partition->index);
+    /* Without its last row the leader begins again at the end of the pieces. */
+    if (row != NULL && row->span_count > 0 && row->first_tail < planning->doubted_tails)
+        row = NULL;
     body->partitions[body->partitions_count++] = (struct backup_round_request_partition){
         .topic_id = topic->id,
         .partition_index = partition->index,
@@ -224,7 +228,7 @@ static void coordinators_plan(struct planning *planning)
 enum error plan_stage(struct rounds *rounds)
 {
     struct round *round = &rounds->round;
-    struct planning planning = {.rounds = rounds};
+    struct planning planning = {.rounds = rounds, .doubted_tails = watch_doubted_tails(rounds)};
     for (uint32_t i = 0; i < round->node_count; i++)
         round->nodes[i].request = NULL;
     if (round->is_held && (round->stage == ROUND_HOLD || round->stage == ROUND_SAVE))

@@ -38,10 +38,17 @@ static void finish(struct rounds *rounds, bool is_saved)
     round->is_running = false;
     if (base != NULL)
         memcpy(status->checkpoint, base->name.text, sizeof status->checkpoint);
-    if (is_saved && round->is_complete)
+    if (is_saved && round->is_complete) {
         status->current_ms = round->started_ms;
+        rounds->complete_round = rounds->rounds_begun;
+    }
     if (is_good)
         status->whole_ms = round->started_ms;
+    /* Nobody who waits for a save gets a checkpoint that is known to lack objects. */
+    if (is_good && watch_losses(rounds).code != ERROR_NONE) {
+        round->failure = watch_losses(rounds);
+        is_good = false;
+    }
     int64_t interval_ms = rounds_setting(rounds, "topicfs.backup.interval.ms");
     if (is_good)
         rounds->round_retry = (struct retry){0};

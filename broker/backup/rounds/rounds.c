@@ -43,6 +43,7 @@ static int64_t round_due_ms(const struct rounds *rounds)
 
 static void controller_resign(struct rounds *rounds)
 {
+    watch_cancel(rounds);
     round_cancel(rounds);
     if (!rounds->round.is_running)
         opening_close(rounds);
@@ -81,9 +82,10 @@ static int64_t controller_review(struct rounds *rounds)
     }
     struct uuid noted = generation_noted(catalog, NOTE_GENERATION);
     struct uuid halted = generation_noted(catalog, NOTE_HALTED);
-    if (opening->is_open && (!uuid_equals(&opening->generation, &noted) ||
+    if (opening->is_open && (rounds->watch.reopens || !uuid_equals(&opening->generation, &noted) ||
                              uuid_equals(&halted, &noted) || opening_is_left(rounds, &noted)))
         opening_close(rounds);
+    rounds->watch.reopens = false;
     int64_t due_ms = opening->is_open ? round_due_ms(rounds) : opening->retry.due_ms;
     if (due_ms > rounds_now_ms(rounds))
         return due_ms;
@@ -143,6 +145,7 @@ static void review(struct timer *timer)
         due_ms = controller_review(rounds);
         generation_review(rounds);
         status_review(rounds);
+        watch_review(rounds);
         due_ms = due_ms - now_ms < REVIEW_MS ? due_ms : now_ms + REVIEW_MS;
     }
     trouble_tell(rounds);
@@ -240,6 +243,7 @@ static void rounds_stop(struct backup *backup)
     saves_refuse(rounds, &failure);
     bucket_cancel(&rounds->access.probe);
     bucket_cancel(&rounds->check.format);
+    watch_cancel(rounds);
     client_gather_cancel(&rounds->telling.gather);
     client_request_cancel(&rounds->telling.question);
     /* No other node would save the newest records of a single node. */
@@ -259,6 +263,7 @@ static bool rounds_idle(const struct backup *backup)
     return rounds == NULL || (rounds->last_chance_ms == 0 && !rounds->access.is_running &&
                               !rounds->check.is_running && rounds->marking.request == NULL &&
                               !rounds->opening.is_running && !rounds->round.is_running &&
+                              !rounds->age.is_running && !rounds->watch.is_running &&
                               !rounds->telling.is_running && !rounds->telling.question.is_running);
 }
 
@@ -269,6 +274,7 @@ static void rounds_free(struct backup *backup)
         return;
     opening_close(rounds);
     marking_free(&rounds->marking);
+    id_set_done(&rounds->watch.lost_tails);
     memory_free(rounds);
     backup->rounds = NULL;
     backup->service.round = NULL;

@@ -3,6 +3,7 @@
 #ifndef BROKER_BACKUP_ROUNDS_STATE_H
 #define BROKER_BACKUP_ROUNDS_STATE_H
 
+#include "backup/inventory.h"
 #include "backup/listing.h"
 #include "backup/rounds.h"
 #include "backup/survey.h"
@@ -159,6 +160,29 @@ struct telling {
     struct failure setting;
 };
 
+/* ---- age.c ---- */
+
+struct age_note {
+    struct proposal proposal;
+    bool is_running;
+    struct retry retry;
+};
+
+/* ---- watch.c: on the controller ---- */
+
+struct watch {
+    bool is_running, is_cancelled;
+    int64_t begun_ms, ended_ms;
+    uint64_t ended_round; /* rounds_begun when the last check ended. */
+    struct inventory inventory;
+    struct proposal proposal;
+    size_t next_repair;
+    struct id_set lost_tails;
+    bool reopens; /* The format object or the newest checkpoint is missing. */
+    struct retry retry;
+    struct failure failure; /* Why the last check has no verdict. */
+};
+
 struct rounds {
     struct backup *backup;
     struct broker *broker;
@@ -172,7 +196,10 @@ struct rounds {
     struct opening opening;
     struct round round;
     struct telling telling;
+    struct age_note age;
+    struct watch watch;
     uint64_t rounds_begun;
+    uint64_t complete_round; /* The last one that has saved everything. */
     int64_t round_begun_ms;
     struct retry round_retry; /* pause_ms is 0 after a good round. */
     /* A single node that stops runs the round of this number until then; 0: it does not. */
@@ -266,6 +293,23 @@ enum error assembly_run(struct rounds *rounds);
 enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
                      struct checkpoint *next);
 bool gone_has_expired(const struct rounds *rounds, const struct checkpoint *base);
+
+/* ---- age.c ---- */
+
+/* Takes the noted times that this node lacks. The controller also writes or removes the note. */
+void age_review(struct rounds *rounds);
+
+/* ---- watch.c ---- */
+
+/* Every node shows the noted losses. The controller also starts a check that is due. */
+void watch_review(struct rounds *rounds);
+/* The generation has been opened. */
+void watch_begin(struct rounds *rounds);
+void watch_cancel(struct rounds *rounds);
+/* The code is NONE unless the last check has found objects missing. */
+struct failure watch_losses(const struct rounds *rounds);
+/* The tails of the last checkpoint up to the newest one that is missing. */
+uint32_t watch_doubted_tails(const struct rounds *rounds);
 
 /* ---- status.c ---- */
 

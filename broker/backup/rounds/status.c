@@ -53,6 +53,7 @@ void rounds_save_start(struct backup *backup, struct rounds_save *save)
         save_end(rounds, save, &failure);
     rounds->round_retry = (struct retry){0};
     rounds->opening.retry = (struct retry){0};
+    rounds->watch.retry = (struct retry){0};
     rounds_review_soon(rounds);
 }
 
@@ -298,6 +299,7 @@ void status_review(struct rounds *rounds)
     saves_expire(rounds);
     if (catalog_level(rounds->broker->catalog) < CATALOG_LEVEL_BACKUP)
         return;
+    age_review(rounds);
     if (rounds_is_controller(rounds))
         tell(rounds);
     else

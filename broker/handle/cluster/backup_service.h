@@ -20,13 +20,14 @@ enum backup_job {
     BACKUP_JOB_COLLECTION,
     BACKUP_JOB_READS,
     BACKUP_JOB_RESTORE,
+    BACKUP_JOB_CHECK, /* The controller's search for missing objects. Every node has its losses. */
     BACKUP_JOBS
 };
 
 static inline const char *backup_job_name(enum backup_job job)
 {
-    static const char *const names[BACKUP_JOBS] = {"access",     "checkpoints", "pieces",
-                                                   "collection", "reads",       "restore"};
+    static const char *const names[BACKUP_JOBS] = {"access", "checkpoints", "pieces", "collection",
+                                                   "reads",  "restore",     "check"};
     return names[job];
 }
 
@@ -49,7 +50,7 @@ struct backup_status {
     char checkpoint[32];
     struct failure round; /* Why the last round failed, or was torn. */
     /* Of this node. */
-    int64_t started_ms;
+    int64_t started_ms; /* Or the start of an earlier process, if the backup was behind then. */
     struct failure troubles[BACKUP_JOBS];
     struct backup_damage *damages;
     int64_t cache_bytes;
