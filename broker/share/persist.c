@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "share/dead_letters.h"
+#include "share/state_coordinator.h"
 #include "wire/api_key.h"
 #include "wire/api_read_share_group_state.h"
 #include "wire/api_write_share_group_state.h"
@@ -48,7 +49,7 @@ void persist_consider(struct share_partition *share)
 {
     struct share_leader *leader = share->leader;
     if (share->phase == SHARE_FAILED || share->call != NULL || !list_empty(&share->due) ||
-        timer_running(&share->retry_timer) ||
+        timer_running(&share->retry_timer) || log_lookup_is_waiting(&share->opening) ||
         (window_is_stored(&share->window) && !reads_next(share)))
         return;
     list_push(&leader->due, &share->due);
@@ -69,6 +70,7 @@ void persist_cancel(struct share_partition *share)
 {
     struct share_leader *leader = share->leader;
     list_remove(&share->due);
+    log_lookup_end(&share->opening);
     executor_timer_stop(leader->executor, &share->retry_timer);
     /* Other share partitions have their answers in the same call, unless all are stopped. */
     if (share->call != NULL && leader->is_stopped)
@@ -194,6 +196,12 @@ static void read_answered(struct persist_call *call,
             if (slot == NULL)
                 continue;
             enum error error = error_from_kafka(state->error_code);
+            if (error == ERROR_NONE && state->cut_to > state->cut_from)
+                share_partition_report(
+                    slot->share, REPORT_WARNING, "share_start_moved",
+                    "first=%lld last=%lld outcome=\"the log has lost these records; new ones with "
+                    "their offsets are delivered\"",
+                    (long long)state->cut_from, (long long)state->cut_to - 1);
             if (error == ERROR_NONE && slot->share->phase != SHARE_FAILED)
                 error = state_take(slot->share, state);
             slot_end(slot, error);
@@ -246,6 +254,31 @@ static bool begins_topic(const struct persist_call *call, uint32_t at)
                                    &call->slots[at - 1].share->key.topic_id);
 }
 
+/* Lets the coordinator compare the state with the log, as a follower compares its own. */
+static bool epoch_ends_add(struct persist_call *call, const struct share_partition *share,
+                           struct read_share_group_state_request_partition_data *part)
+{
+    struct partition_glance glance;
+    partition_glance(share->partition, &glance);
+    part->epoch_ends =
+        arena_allocate_array(&call->arena, STATE_EPOCH_ENDS_MAX, sizeof *part->epoch_ends);
+    if (part->epoch_ends == NULL)
+        return false;
+    for (int32_t epoch = share->leader_epoch - 1;
+         epoch >= 0 && part->epoch_ends_count < STATE_EPOCH_ENDS_MAX; epoch--) {
+        int64_t end_offset;
+        if (partition_epoch_end(share->partition, epoch, &epoch, &end_offset) != ERROR_NONE ||
+            end_offset < 0)
+            break;
+        part->epoch_ends[part->epoch_ends_count++] =
+            (struct read_share_group_state_request_epoch_end){
+                .epoch = epoch,
+                .end_offset =
+                    end_offset > glance.log_start_offset ? end_offset : glance.log_start_offset};
+    }
+    return true;
+}
+
 /* NULL: out of memory. */
 static void *read_body(struct persist_call *call)
 {
@@ -267,6 +300,8 @@ static void *read_body(struct persist_call *call)
         topics[body->topics_count - 1].partitions_count++;
         parts[i].partition = share->key.partition;
         parts[i].leader_epoch = share->leader_epoch;
+        if (share->phase == SHARE_LOADING && !epoch_ends_add(call, share, &parts[i]))
+            return NULL;
         share->reads_begun++;
     }
     return body;
@@ -382,14 +417,36 @@ static void call_start(struct share_leader *leader)
         call_ended(&call->call, error, NULL);
 }
 
+static void log_opened(struct log_lookup *lookup)
+{
+    struct share_partition *share = container_of(lookup, struct share_partition, opening);
+    if (share_partition_check(share) == ERROR_NONE)
+        persist_consider(share);
+}
+
+/* A share partition whose log is not open is no longer due. */
+static void log_await(struct share_partition *share)
+{
+    enum error error = partition_await_stored(share->partition, &share->opening);
+    if (log_lookup_wait(&share->opening, share->leader->executor, log_opened)) {
+        list_remove(&share->due);
+        return;
+    }
+    log_lookup_end(&share->opening);
+    if (error != ERROR_NONE)
+        share_partition_fail(share, error);
+}
+
 void persist_flush(struct task *task)
 {
     struct share_leader *leader = container_of(task, struct share_leader, flush);
     list_init(&leader->flush.link);
-    list_for_each(link, &leader->due)
+    list_for_each_safe(link, &leader->due)
     {
         struct share_partition *share = container_of(link, struct share_partition, due);
         share->coordinator = leader->link->coordinator(leader->link, &share->key);
+        if (share->phase == SHARE_LOADING && share->leader_epoch > 0)
+            log_await(share);
     }
     while (!list_empty(&leader->due))
         call_start(leader);

@@ -61,7 +61,8 @@ struct share_partition {
     struct list due;
     struct persist_call *call; /* NULL: none is under way. */
     struct timer retry_timer;
-    uint32_t failures; /* In a row. */
+    struct log_lookup opening; /* The first read waits for the log. */
+    uint32_t failures;         /* In a row. */
     int32_t coordinator;
     uint64_t reads_wanted, reads_begun, reads_done;
     uint64_t read_follows; /* The write that has to be committed before the next read. */

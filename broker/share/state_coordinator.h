@@ -71,11 +71,23 @@ enum state_operation {
     STATE_SUMMARIZE, /* As STATE_READ, but changes nothing and also answers for a missing key. */
 };
 
+/* In the leader's log, the records of this epoch and of all earlier ones end there. */
+struct state_epoch_end {
+    int32_t epoch;
+    int64_t end_offset;
+};
+
+enum { STATE_EPOCH_ENDS_MAX = 8 };
+
 struct state_request {
     enum state_operation operation;
     struct state_key key; /* Borrowed until state_request_start returns, as are the ranges. */
     /* The argument, then the result of a read. Read the ranges of a result before the next call. */
     struct state_value value;
+    /* Of a read, the newest first. State beyond the end of its own epoch is of lost records. */
+    const struct state_epoch_end *epoch_ends;
+    uint32_t epoch_end_count;
+    int64_t cut_from, cut_to; /* The read has removed the state of these offsets; equal: none. */
     enum error error;
     const char *message; /* NULL: the error says it all. */
     void (*done)(struct state_request *request);

@@ -2,6 +2,8 @@
 /* The five operations on the state of a key, and the epochs that fence them. */
 #include "share/state_internal.h"
 
+#include "base/memory.h"
+
 static enum error refuse(struct state_request *request, enum error error, const char *message)
 {
     request->message = message;
@@ -35,6 +37,47 @@ static enum error initialize(struct state_store *store, struct state_entry *entr
     return error;
 }
 
+/* The epochs that the leader has left out end no later than the oldest one that it names. */
+static int64_t epoch_end_of(const struct state_request *request, int32_t epoch)
+{
+    int64_t end_offset = INT64_MAX;
+    for (uint32_t i = 0; i < request->epoch_end_count; i++) {
+        end_offset = request->epoch_ends[i].end_offset;
+        if (request->epoch_ends[i].epoch <= epoch)
+            break;
+    }
+    return end_offset < 0 ? INT64_MAX : end_offset;
+}
+
+/* The log has lost the records from `end_offset` on, and gives their offsets to new ones. */
+static enum error cut(struct state_store *store, struct state_entry *entry,
+                      struct state_request *request, int64_t end_offset, int64_t known_end)
+{
+    const struct state_ranges *ranges = &entry->value.ranges;
+    struct state_value value = entry->value;
+    value.leader_epoch = request->value.leader_epoch;
+    value.start_offset = value.start_offset < end_offset ? value.start_offset : end_offset;
+    value.completed_count = 0;
+    value.ranges =
+        (struct state_ranges){memory_allocate_array(ranges->count + 1, sizeof *ranges->each), 0};
+    if (value.ranges.each == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (size_t i = 0; i < ranges->count && ranges->each[i].first < end_offset; i++) {
+        struct state_range *kept = &value.ranges.each[value.ranges.count++];
+        *kept = ranges->each[i];
+        kept->last = kept->last < end_offset ? kept->last : end_offset - 1;
+        value.completed_count = -1; /* The leader's next write has the count. */
+    }
+    enum error error = state_entry_snapshot(store, entry, &value);
+    if (error != ERROR_NONE) {
+        state_ranges_done(&value.ranges);
+        return error;
+    }
+    request->cut_from = end_offset;
+    request->cut_to = known_end;
+    return ERROR_NONE;
+}
+
 static enum error read_state(struct state_store *store, struct state_entry *entry,
                              struct state_request *request)
 {
@@ -43,7 +86,17 @@ static enum error read_state(struct state_store *store, struct state_entry *entr
         return refuse(request, ERROR_INVALID_REQUEST, "The share partition is not initialized.");
     if (leader_epoch != -1 && leader_epoch < entry->value.leader_epoch)
         return ERROR_FENCED_LEADER_EPOCH;
-    if (leader_epoch > entry->value.leader_epoch) {
+    const struct state_ranges *ranges = &entry->value.ranges;
+    int64_t known_end =
+        ranges->count > 0 ? ranges->each[ranges->count - 1].last + 1 : entry->value.start_offset;
+    int64_t end_offset = epoch_end_of(request, entry->value.leader_epoch);
+    /* A start offset that no leader has read yet was set by an operator, for this log. */
+    if (leader_epoch > entry->value.leader_epoch && entry->value.leader_epoch >= 0 &&
+        known_end > end_offset) {
+        enum error error = cut(store, entry, request, end_offset, known_end);
+        if (error != ERROR_NONE)
+            return error;
+    } else if (leader_epoch > entry->value.leader_epoch) {
         struct state_value change = entry->value;
         change.leader_epoch = leader_epoch;
         change.ranges.count = 0;

@@ -19,6 +19,7 @@ enum { PRUNE_MS = 300000, AVAILABLE = 0, ACKNOWLEDGED = 2 };
 
 typedef struct write_share_group_state_request_partition_data written;
 typedef struct write_share_group_state_request_state_batch range;
+typedef struct read_share_group_state_request_epoch_end epoch_end;
 
 static struct uuid topic_id;
 
@@ -125,13 +126,16 @@ static enum error write_state(struct broker_fixture *f, written part)
                .state_batches_count = sizeof((range[]){__VA_ARGS__}) / sizeof(range)})
 
 /* "EPOCH START FIRST-LAST:STATE*COUNT ...", or the error's name. */
-static const char *read_state(struct broker_fixture *f, int32_t index, int32_t leader_epoch)
+static const char *read_beside_log(struct broker_fixture *f, int32_t index, int32_t leader_epoch,
+                                   epoch_end *ends, uint32_t end_count)
 {
     static char text[256];
     struct exchange exchange;
     struct read_share_group_state_request *body =
         exchange_begin(f, &exchange, API_READ_SHARE_GROUP_STATE, 0);
     ONE_PARTITION(body, &exchange.arena, index)->leader_epoch = leader_epoch;
+    body->topics->partitions->epoch_ends = ends;
+    body->topics->partitions->epoch_ends_count = end_count;
     const struct read_share_group_state_response *answer = exchange_run(f, &exchange);
     const struct read_share_group_state_response_partition_result *part =
         answer->results->partitions;
@@ -143,8 +147,16 @@ static const char *read_state(struct broker_fixture *f, int32_t index, int32_t l
                        (long long)batch->first_offset, (long long)batch->last_offset,
                        batch->delivery_state, batch->delivery_count);
     }
+    if (part->cut_to != part->cut_from)
+        (void)snprintf(text + at, sizeof text - (size_t)at, " cut %lld-%lld",
+                       (long long)part->cut_from, (long long)part->cut_to);
     enum error error = end(&exchange, part->error_code);
     return error == ERROR_NONE ? text : error_name(error);
+}
+
+static const char *read_state(struct broker_fixture *f, int32_t index, int32_t leader_epoch)
+{
+    return read_beside_log(f, index, leader_epoch, NULL, 0);
 }
 
 static void expect_summary(struct broker_fixture *f, int32_t index, int64_t start,
@@ -490,6 +502,36 @@ static void requests_survive_each_refused_allocation(void **state)
     SWEEP(API_READ_SHARE_GROUP_STATE_SUMMARY, read_share_group_state_summary);
 }
 
+static void state_beyond_the_end_of_its_epoch_is_cut(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct {
+        epoch_end ends[3]; /* The state is of epoch 2. */
+        const char *kept, *cut;
+    } cases[] = {
+        {{{4, 90}, {2, 30}, {0, 5}}, "1 10 20-29:2*1", ""},
+        {{{4, 90}, {2, 25}, {0, 5}}, "1 10 20-24:2*1", " cut 25-30"},
+        {{{4, 90}, {1, 20}, {0, 5}}, "1 10", " cut 20-30"},
+        {{{4, 90}, {3, 80}, {0, 5}}, "1 5", " cut 5-30"},
+        {{{5, 90}, {4, 80}, {3, 0}}, "1 0", " cut 0-30"},
+    };
+    prepare(f);
+    for (int32_t i = 0; i < (int32_t)(sizeof cases / sizeof *cases); i++) {
+        char expected[64];
+        written part = WRITE(i, 10, {20, 29, ACKNOWLEDGED, 1});
+        part.leader_epoch = 2;
+        assert_int_equal(initialize(f, i, 1, 8), ERROR_NONE);
+        assert_string_equal(read_beside_log(f, i, 2, &(epoch_end){1, 0}, 1), "1 8");
+        assert_int_equal(write_state(f, part), ERROR_NONE);
+        assert_string_equal(read_beside_log(f, i, 2, &(epoch_end){1, 0}, 1), "1 10 20-29:2*1");
+        (void)snprintf(expected, sizeof expected, "%s%s", cases[i].kept, cases[i].cut);
+        assert_string_equal(read_beside_log(f, i, 6, cases[i].ends, 3), expected);
+        assert_int_equal(write_state(f, part), ERROR_FENCED_LEADER_EPOCH);
+        reload(f);
+        assert_string_equal(read_beside_log(f, i, 6, cases[i].ends, 3), cases[i].kept);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -504,6 +546,7 @@ int main(void)
         WITH_BROKER(many_bytes_bring_the_cut_forward),
         WITH_BROKER(a_load_at_any_step_of_a_round_finds_the_same_state),
         WITH_BROKER(state_stays_in_the_trash_and_goes_with_its_topic),
+        WITH_BROKER(state_beyond_the_end_of_its_epoch_is_cut),
         WITH_BROKER(keys_are_placed_as_in_kafka),
         WITH_BROKER(clients_need_the_right_of_nodes),
         WITH_BROKER(loading_and_pruning_survive_each_refused_allocation),

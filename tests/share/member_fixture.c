@@ -73,7 +73,7 @@ void expect_state(struct share_rig *rig, const char *expected)
 {
     char text[200] = "";
     struct exchange exchange;
-    struct read_share_group_state_request_partition_data data = {0, -1};
+    struct read_share_group_state_request_partition_data data = {.leader_epoch = -1};
     struct read_share_group_state_request_read_state_data topic = {rig->topic_id, &data, 1};
     simulated_executor_run_until_idle(rig->f->executor);
     struct read_share_group_state_request *body =

@@ -66,8 +66,19 @@ static bool read_one(struct part *part,
 {
     const struct state_value *value = &part->state.value;
     part->state.value.leader_epoch = asked->leader_epoch;
-    if (!part_start(part, STATE_READ))
+    struct state_epoch_end ends[STATE_EPOCH_ENDS_MAX];
+    uint32_t count = 0;
+    for (; count < asked->epoch_ends_count && count < STATE_EPOCH_ENDS_MAX; count++)
+        ends[count] = (struct state_epoch_end){asked->epoch_ends[count].epoch,
+                                               asked->epoch_ends[count].end_offset};
+    part->state.epoch_ends = ends;
+    part->state.epoch_end_count = count;
+    bool has_result = part_start(part, STATE_READ);
+    part->state.epoch_ends = NULL;
+    if (!has_result)
         return true;
+    answer->cut_from = part->state.cut_from;
+    answer->cut_to = part->state.cut_to;
     answer->state_epoch = value->state_epoch;
     answer->start_offset = value->start_offset;
     answer->state_batches = arena_allocate_array(&part->request->arena, value->ranges.count,
