@@ -46,7 +46,9 @@ static void forget(struct tree *tree, fuse_ino_t number, uint64_t count)
     atomic_fetch_sub(&inode->look_ups, count);
     if (is_forgotten)
         inode->is_former = false;
-    inode_unref(&tree->inodes, inode, count + is_forgotten);
+    /* Some look-ups of this life may be newer than this request, so the kernel may still use the
+     * inode. It then keeps its reference for good. */
+    inode_unref(&tree->inodes, inode, count + (is_forgotten && here == 0));
 }
 
 static void ops_forget(fuse_req_t request, fuse_ino_t number, uint64_t count)

@@ -556,6 +556,25 @@ static void a_commit_takes_effect_once_wherever_the_program_ends(void **state)
     end_last(&kernel);
 }
 
+/* The kernel drops an inode and looks its name up again. The look-up is answered first. */
+static void a_late_forget_spares_a_newer_look_up(void **state)
+{
+    struct kernel kernel;
+    fuse_ino_t node, again;
+    begin_first(&kernel, *state);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(kernel_path(&kernel, "orders", &node), 0);
+    end_and_begin(&kernel, *state);
+    assert_int_equal(kernel_path(&kernel, "orders", &again), 0);
+    assert_int_equal(again, node);
+    struct fuse_req *request = request_new(&kernel);
+    kernel.ops.forget(request, node, 2);
+    request_free(request);
+    assert_int_equal(kernel_lookup(&kernel, node, "0", &again), 0);
+    kernel_forget(&kernel, again);
+    end_last(&kernel);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -569,6 +588,7 @@ int main(void)
         WITH_BROKER(fsync_covers_the_partitions_written_before_a_restart),
         WITH_BROKER(old_numbers_tell_which_batches_were_acknowledged),
         WITH_BROKER(inodes_are_found_by_their_old_numbers),
+        WITH_BROKER(a_late_forget_spares_a_newer_look_up),
         WITH_BROKER(what_was_made_and_removed_before_is_no_error),
         WITH_BROKER(a_commit_takes_effect_once_wherever_the_program_ends),
         WITH_BROKER(memory_that_runs_out_loses_nothing),
