@@ -62,6 +62,7 @@ TESTED_ELSEWHERE = {
     **{f"broker/backup/{name}.c": "with the bucket's losses: tests/backup/losses_test.c"
        for name in ("inventory", "rounds/watch")},
     "broker/backup/rounds/age.c": "with the bucket's absence: tests/backup/losses_test.c",
+    "broker/catalog/setback.c": "with its user: tests/cluster/setbacks.sh",
     "broker/handle/cluster/backup_round.c": "between nodes: tests/backup/rounds.sh",
     "broker/daemon/backup/cluster.c": "tests/backup/commands.sh",
     "broker/daemon/backup/command.c": "tests/backup/commands.sh",

@@ -34,6 +34,7 @@ catalog_sources = files(
     'roles.c',
     'repeated.c',
     'snapshot.c',
+    'setback.c',
     'survivors.c',
     'topic_name.c',
 )

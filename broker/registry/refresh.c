@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/report.h"
+#include "catalog/setback.h"
 #include "handle/broker.h"
 #include "registry/change.h"
 #include "wire/api_metadata.h"
@@ -36,7 +37,12 @@ static void aborted_line_write(const struct record_place *place, const struct re
     text_add_bytes(line, &parsed, sizeof parsed);
 }
 
-/* ---- a deleted topic ---- */
+/* ---- a topic that is deleted, or has lost records ---- */
+
+static int32_t setback_of(const struct registry *registry, const struct catalog_topic *topic)
+{
+    return topic == NULL ? 0 : catalog_setback_epoch(registry->broker->catalog, topic, 0);
+}
 
 /* Known ids are answered without a refresh, so the state must go as soon as its topic does. */
 static void topic_check(struct registry *registry)
@@ -44,13 +50,17 @@ static void topic_check(struct registry *registry)
     const struct catalog_topic *topic =
         catalog_topic_find(registry->broker->catalog, slice_of(REGISTRY_TOPIC));
     const struct uuid id = topic == NULL ? UUID_ZERO : topic->id;
-    atomic_store(&registry->topic_mark, load_be64(id.bytes) ^ load_be64(id.bytes + 8));
-    if (uuid_is_zero(&registry->topic_id) || uuid_equals(&id, &registry->topic_id))
+    int32_t setback_epoch = setback_of(registry, topic);
+    bool is_same_topic = uuid_equals(&id, &registry->topic_id);
+    atomic_store(&registry->topic_mark,
+                 load_be64(id.bytes) ^ load_be64(id.bytes + 8) ^ (uint32_t)setback_epoch);
+    if (uuid_is_zero(&registry->topic_id) ||
+        (is_same_topic && setback_epoch == registry->setback_epoch))
         return;
     registry->is_whole = false;
     if (registry->reader.is_reading) /* The end of the round empties the state. */
         return;
-    if (registry->highest_id > 0)
+    if (registry->highest_id > 0 && !is_same_topic)
         report(REPORT_WARNING, "schemas_topic_deleted", "",
                "lost=\"the schemas up to id %d; their ids will be given again\" do=\"if that was a "
                "mistake, move _schemas back from .trash before a schema is registered\"",
@@ -174,6 +184,7 @@ static void round_read(struct registry *registry)
     const struct catalog_topic *topic =
         catalog_topic_find(registry->broker->catalog, slice_of(REGISTRY_TOPIC));
     topic_follow(registry, topic == NULL ? UUID_ZERO : topic->id);
+    registry->setback_epoch = setback_of(registry, topic);
     reader->error = registry->is_stopping ? ERROR_CLOSING : ERROR_NONE;
     if (topic == NULL || registry->is_stopping) {
         round_finish(registry);

@@ -125,6 +125,8 @@ void schema_record_key(const struct schema_record *record, struct text *key)
         /* The blank makes it a key of its own for compaction. Another member would do so too, but
          * Karapace then changes the order of the members in the keys that it writes. */
         json_print_word(key, "{\"keytype\":\"NOOP\",\"magic\":0 }");
+    } else if (record->kind == SCHEMA_RECORD_ID_GAP) {
+        json_print_word(key, "{ \"keytype\":\"NOOP\",\"magic\":0}");
     } else if (record->kind >= SCHEMA_RECORD_NOOP) {
         json_print_word(key, "{\"keytype\":\"NOOP\",\"magic\":0}");
     } else {
@@ -186,6 +188,10 @@ void schema_record_value(const struct schema_record *record, struct text *value)
         number_print(value, ",\"highestId\":", record->id);
     else if (record->kind == SCHEMA_RECORD_CLAIM)
         number_print(value, ",\"nextWriter\":", record->id);
+    if (record->kind == SCHEMA_RECORD_ID_GAP) {
+        number_print(value, ",\"idGap\":", record->id);
+        number_print(value, ",\"leaderEpoch\":", record->version);
+    }
     text_add_bytes(value, record->extra.data, record->extra.size);
     json_print_word(value, value->size == begin ? ",}" : "}");
     if (!value->failed)
@@ -407,6 +413,7 @@ static bool value_read(struct reading *reading, json_t *value, struct schema_rec
         if (record->id < 0) {
             record->kind = SCHEMA_RECORD_ID_GAP;
             record->id = number_of(value, "idGap");
+            record->version = number_of(value, "leaderEpoch");
         }
         return record->id >= 0;
     default:

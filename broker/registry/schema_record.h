@@ -23,8 +23,12 @@ enum schema_record_kind {
     /* Other registries take these three for a NOOP. */
     SCHEMA_RECORD_HIGHEST_ID, /* No id up to `id` may be given again. */
     SCHEMA_RECORD_CLAIM,      /* The node `id` asks the others to let it write next. */
-    SCHEMA_RECORD_ID_GAP,     /* The next `id` ids are skipped. Only a restore writes it. */
+    SCHEMA_RECORD_ID_GAP,     /* The next `id` ids are skipped, for the setback in the leader epoch
+                                 `version`. */
 };
+
+/* More ids than a registry gives while its records are on their way to a replica or the backup. */
+enum { SCHEMA_ID_GAP = 100000 };
 
 struct schema_record {
     enum schema_record_kind kind;

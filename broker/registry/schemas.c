@@ -267,6 +267,18 @@ static const struct registry_schema *schema_shared(const struct change *change,
     return registry_schema_find(change->registry, &tag) == deleted->schema ? deleted->schema : NULL;
 }
 
+/* After a setback, clients and stored records may have ids that the topic has lost. */
+static int32_t id_take(struct change *change)
+{
+    const struct registry *registry = change->registry;
+    if (registry->gap_epoch >= registry->setback_epoch)
+        return registry->highest_id + 1;
+    const struct schema_record gap = {
+        .kind = SCHEMA_RECORD_ID_GAP, .id = SCHEMA_ID_GAP, .version = registry->setback_epoch};
+    change_add(change, &gap, NULL);
+    return state_id_after_gap(registry, SCHEMA_ID_GAP) + 1;
+}
+
 static void step_add(struct change *change, const struct registry_subject *subject)
 {
     struct registry_request *request = change->request;
@@ -290,7 +302,7 @@ static void step_add(struct change *change, const struct registry_subject *subje
         change_refuse(change, CODE_BAD_SCHEMA, "the next version is %d, not %d", number,
                       change->version);
     } else {
-        version_write(change, known, known != NULL ? known->id : highest_id + 1, number);
+        version_write(change, known, known != NULL ? known->id : id_take(change), number);
     }
 }
 

@@ -541,6 +541,13 @@ static bool subject_apply(struct registry *registry, struct stored_subject *subj
     return true;
 }
 
+/* Near the end of the ids a full gap would leave none to give. */
+int32_t state_id_after_gap(const struct registry *registry, int32_t gap)
+{
+    int32_t most = (INT32_MAX - registry->highest_id) / 2;
+    return registry->highest_id + (gap < most ? gap : most);
+}
+
 bool state_apply(struct registry *registry, const struct schema_record *record)
 {
     if (record->kind == SCHEMA_RECORD_CLAIM) {
@@ -549,9 +556,9 @@ bool state_apply(struct registry *registry, const struct schema_record *record)
         return true;
     }
     if (record->kind == SCHEMA_RECORD_ID_GAP) {
-        /* Near the end of the ids a full gap would leave none to give. */
-        int32_t most = (INT32_MAX - registry->highest_id) / 2;
-        registry->highest_id += record->id < most ? record->id : most;
+        registry->highest_id = state_id_after_gap(registry, record->id);
+        if (record->version > registry->gap_epoch)
+            registry->gap_epoch = record->version;
         return true;
     }
     /* Ids of other contexts count too: an id that is skipped costs nothing. */
@@ -582,7 +589,7 @@ void state_empty(struct registry *registry)
     index_done(&registry->guids);
     index_done(&registry->referrers);
     registry->upheaval = ++registry->generation;
-    registry->highest_id = 0;
+    registry->highest_id = registry->gap_epoch = 0;
     registry->claim_until_ms = 0;
     registry->next = -1;
     registry->topic_id = UUID_ZERO;

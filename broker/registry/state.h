@@ -106,7 +106,9 @@ struct registry {
     uint64_t generation;
     uint64_t upheaval; /* The generation of the last change that may concern every subject. */
     int32_t highest_id;
-    int32_t claimant; /* The node that is to write next, until the time below. */
+    int32_t setback_epoch; /* The topic's, when the reading began (catalog/setback.h). */
+    int32_t gap_epoch;     /* Ids have been skipped for the setbacks up to this one. */
+    int32_t claimant;      /* The node that is to write next, until the time below. */
     int64_t claim_until_ms;
     struct stored_subject *subjects;
     bool is_sorted;
@@ -146,6 +148,8 @@ void state_done(struct registry *registry);
 /* False: out of memory. The state is then incomplete, and has to be emptied. */
 bool state_apply(struct registry *registry, const struct schema_record *record);
 void state_empty(struct registry *registry);
+/* The highest id once so many are skipped. */
+int32_t state_id_after_gap(const struct registry *registry, int32_t gap);
 
 /* A null name gives the settings of the whole registry. */
 struct stored_subject *stored_subject_find(const struct registry *registry, struct slice name);

@@ -53,7 +53,9 @@ static void id_gap_append(struct copy *copy, int64_t end_offset)
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
     struct buffer *made = NULL;
-    char key[RESTORES_MAX + 40];
+    char key[RESTORES_MAX + 40], value[48];
+    (void)snprintf(value, sizeof value, "{\"idGap\":100000,\"leaderEpoch\":%d}",
+                   copy->leader_epoch);
     (void)snprintf(key, sizeof key, "{\"keytype\":\"NOOP\",\"magic\":0 %*s}",
                    (int)((uint32_t)copy->leader_epoch / SURVIVORS_EPOCH_GAP % RESTORES_MAX), "");
     options.base_offset = end_offset;
@@ -61,7 +63,7 @@ static void id_gap_append(struct copy *copy, int64_t end_offset)
     batch_builder_init(&builder, &options);
     enum error error = batch_builder_append_next(
         &builder, executor_wall_clock_ms(copy->restorer->broker->executor), slice_of(key),
-        slice_of("{\"idGap\":100000}"));
+        slice_of(value));
     if (error == ERROR_NONE)
         error = batch_builder_finish(&builder, NULL, &made);
     batch_builder_done(&builder);

@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A log loses committed records, by a lost disk and by a recovery. No queue skips the new records, and no schema id is given twice.
+limit_seconds=300
+# shellcheck source=tests/harness.sh
+. "$(dirname "$0")/../harness.sh"
+# shellcheck source=tests/cluster/cluster.sh
+. "$(dirname "$0")/cluster.sh"
+
+# Registers a schema for the topic $2 through node $1, and prints its id.
+register() {
+    local subject
+    subject=$(mount_of "$1")/.schemas/$2-value
+    echo "{\"type\":\"record\",\"name\":\"$2\",\"fields\":[]}" > "$subject/new" && awk '$1 == 1 { print $2 }' "$subject/.versions"
+}
+
+# Takes $2 jobs through node $1, and prints them.
+work() {
+    local count job
+    exec 5<> "$(mount_of "$1")/.groups/workers/jobs/next"
+    for ((count = 0; count < $2; count++)); do
+        read -r -t $((20 * PATIENCE)) job <&5 && echo ack >&5 && echo "$job" || break
+    done
+    exec 5<&-
+}
+
+has_no_leader() {
+    local leader
+    leader=$(leader_of "$1" 0) && [[ ! $leader =~ ^[0-9]+$ ]]
+}
+
+cluster_open 3
+cluster_start
+one=$(mount_of 1)
+mkdir "$one/.groups/workers"
+echo share > "$one/.groups/workers/.type"
+make_placed jobs 3
+make_placed _schemas 3
+echo compact > "$one/_schemas/.config/cleanup.policy"
+seq 20 >> "$one/jobs/0"
+check_equal 'the queue does its jobs' "$(seq 20)" "$(work 1 20)"
+check_equal 'the first schema has the id 1' 1 "$(register 1 first)"
+
+# ---- the only disk is lost ----
+member_kill 3
+rm -r "${TEST_DIR:?}/3/data"
+for topic in jobs _schemas; do check "$topic has no leader" wait_for 30 has_no_leader "$topic"; done
+member_start 3
+new_id=$(sed -n 's/^node.id=//p' "$TEST_DIR/3/data/meta.properties")
+for topic in jobs _schemas; do
+    echo true > "$one/$topic/.config/unclean.leader.election.enable"
+    check "$topic starts empty" wait_for 30 is_known leader_of "$topic" 0
+done
+seq 101 130 >> "$one/jobs/0"
+check_equal 'the queue gets every new job, though the log has grown past its start offset' "$(seq 101 130)" "$(work 1 30)"
+check 'the leader reports that' wait_for 5 grep -q 'event=share_start_moved.* first=0 last=19 ' "$TEST_DIR"/?/node.log
+check_equal 'the lost schema ids are skipped' 100001 "$(register 1 second)"
+check_equal 'once, also for another node' 100002 "$(register 2 third)"
+
+# ---- a recovery on a node that has missed a registration ----
+placing 1 move _schemas "0=1,2,$new_id"
+check '_schemas gets three replicas' wait_for 30 isr_is_full _schemas 0 3
+member_stop 3
+check_equal 'a schema is registered without node 3' 100003 "$(register 1 fourth)"
+member_kill 1
+member_kill 2
+check 'node 3 is recovered' member_recover 3
+member_start 3
+check_equal 'that id is not given again' 200003 "$(register 3 fifth)"
+member_stop 3
+member_start 3
+check_equal 'a restart skips none' 200004 "$(register 3 sixth)"
+member_stop 3
+finish
