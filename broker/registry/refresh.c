@@ -52,8 +52,7 @@ static void topic_check(struct registry *registry)
     const struct uuid id = topic == NULL ? UUID_ZERO : topic->id;
     int32_t setback_epoch = setback_of(registry, topic);
     bool is_same_topic = uuid_equals(&id, &registry->topic_id);
-    atomic_store(&registry->topic_mark,
-                 load_be64(id.bytes) ^ load_be64(id.bytes + 8) ^ (uint32_t)setback_epoch);
+    atomic_store(&registry->topic_mark, load_be64(id.bytes) ^ load_be64(id.bytes + 8));
     if (uuid_is_zero(&registry->topic_id) ||
         (is_same_topic && setback_epoch == registry->setback_epoch))
         return;
@@ -183,6 +182,8 @@ static void round_read(struct registry *registry)
     struct client_consumer *consumer = &reader->consumer;
     const struct catalog_topic *topic =
         catalog_topic_find(registry->broker->catalog, slice_of(REGISTRY_TOPIC));
+    if (setback_of(registry, topic) != registry->setback_epoch)
+        state_empty(registry);
     topic_follow(registry, topic == NULL ? UUID_ZERO : topic->id);
     registry->setback_epoch = setback_of(registry, topic);
     reader->error = registry->is_stopping ? ERROR_CLOSING : ERROR_NONE;
