@@ -230,6 +230,7 @@ static void test_slow_partitions_go_one_by_one_despite_restarts(void **state)
     (void)state;
     backup_node_configure(node, NULL,
                           "topicfs.backup.piece.ms=3600000 topicfs.backup.interval.ms=600000");
+    backup_node_configure(node, NULL, "topicfs.backup.check.ms=86400000"); /* It reads manifests. */
     id = backup_node_topic(node, "t", 8, "");
     for (int32_t i = 0; i < 8; i++)
         (void)backup_node_produce(node, "t", i, "slow");

@@ -206,8 +206,9 @@ void watch_begin(struct rounds *rounds)
 {
     int64_t period_ms = rounds_setting(rounds, "topicfs.backup.check.ms");
     /* A controller that changes more often than the period must not put the check off for ever. */
+    int64_t first_ms = period_ms / 12 > FIRST_CHECK_MS ? period_ms / 12 : FIRST_CHECK_MS;
     rounds->watch.ended_ms =
-        rounds_now_ms(rounds) - (period_ms > FIRST_CHECK_MS ? period_ms - FIRST_CHECK_MS : 0);
+        rounds_now_ms(rounds) - (period_ms > first_ms ? period_ms - first_ms : 0);
     rounds->watch.ended_round = rounds->rounds_begun;
 }
 
