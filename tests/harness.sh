@@ -205,6 +205,14 @@ consume() {
     kcat -C -q -e -b "$BOOTSTRAP" -t "$1" -p "$2" -o beginning
 }
 
+# A mount namespace that another test has made meanwhile has a copy of the mount at $1, which keeps its program running
+# after umount. Removing the empty mount point detaches all copies.
+detach_copies() {
+    local mode owner
+    ! grep -qF " $1 " /proc/self/mounts && read -r mode owner < <(stat -c '%a %u:%g' "$1" 2> /dev/null) && rmdir "$1" 2> /dev/null || return 0
+    mkdir -m "$mode" "$1" && chown "$owner" "$1"
+}
+
 port_answers() {
     (exec 3<> "/dev/tcp/127.0.0.1/$1") 2> /dev/null
 }

@@ -119,6 +119,7 @@ check_equal 'and the offsets of groups' "$committed" "$(cat "$files/.groups/read
 check 'records are decoded by the saved schemas' grep -q '"cents":7' "$files/payments/.decoded/0"
 check_error 'it is read-only' 'Read-only' append_line "$files/orders/0" more
 fusermount3 -u "$files"
+detach_copies "$files"
 check 'umount removes the temporary directory' wait_for 10 nothing_is_left
 check_error 'an unknown checkpoint is refused' "no checkpoint 'soon'" show -o checkpoint=soon ./bucket
 check 'which leaves nothing either' wait_for 10 nothing_is_left

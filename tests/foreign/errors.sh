@@ -46,6 +46,7 @@ check_error 'a follower of a topic that was made anew gets an error' 'read error
 exec 5<&-
 
 wait_for 10 umount "$prod"
+detach_copies "$prod"
 wait "$mounter"
 check_equal 'the program ends cleanly' 0 $?
 stop_node

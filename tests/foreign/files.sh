@@ -61,6 +61,7 @@ check 'a reader that waits can be stopped' kill "$follower"
 kill "$tail"
 wait "$follower" "$tail" 2> /dev/null
 check 'it is unmounted' wait_for 10 umount "$prod"
+detach_copies "$prod"
 check 'and its program ends' wait_for 10 gone
 
 check 'it knows sizes when told to' mount_prod -o sizes

@@ -37,6 +37,7 @@ mount_remote() {
 }
 
 remote_ends() {
+    detach_copies "$TEST_DIR/$1"
     wait_for 20 remote_has_ended "$1" || kill -KILL "${REMOTE_PID[$1]}"
     wait "${REMOTE_PID[$1]}"
 }

@@ -17,6 +17,7 @@ mount_prod() {
 
 unmount_prod() {
     wait_for 10 umount "$prod"
+    detach_copies "$prod"
     check 'the program ends cleanly' wait "$mounter"
     mounter=
 }

@@ -54,6 +54,7 @@ node_stopped() { ! kill -0 "$NODE_PID" 2> /dev/null; }
 detach() { fusermount3 -u "$MOUNT" 2> /dev/null || umount "$MOUNT"; }
 check_error 'a mount in use is not taken away' busy sh -c "cd '$MOUNT' && umount '$MOUNT'"
 check 'fusermount3 -u or umount' detach
+detach_copies "$MOUNT"
 check 'stops the node' wait_for 20 node_stopped
 wait "$NODE_PID"
 check_equal 'cleanly' 0 $?
