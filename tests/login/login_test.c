@@ -434,6 +434,8 @@ static void *endpoint_echo(void *listener)
 {
     char request[2000] = "", token[1000], basic[100] = "none";
     int caller = accept(*(int *)listener, NULL, NULL);
+    if (caller < 0)
+        return NULL;
     const char *form = NULL;
     for (ssize_t got = 1, size = 0; got > 0 && form == NULL; size += got) {
         got = read(caller, request + size, sizeof request - 1 - (size_t)size);
