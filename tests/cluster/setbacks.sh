@@ -19,7 +19,9 @@ work() {
     local count job
     exec 5<> "$(mount_of "$1")/.groups/workers/jobs/next"
     for ((count = 0; count < $2; count++)); do
-        read -r -t $((20 * PATIENCE)) job <&5 && echo ack >&5 && echo "$job" || break
+        read -r -t $((20 * PATIENCE)) job <&5 || break
+        echo ack >&5 || break
+        echo "$job"
     done
     exec 5<&-
 }
