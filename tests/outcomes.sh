@@ -32,6 +32,11 @@ print_log() {
     tail -n 30 "$1" | indent
 }
 
+# Prints the first failed checks in log $1, each with the lines that follow it. A script may go on for long after them.
+print_details() {
+    awk '/^(ok|not ok|skip) - / { left = /^not/ && ++checks <= 3 ? 8 : 0 } left-- > 0' "$1" | indent
+}
+
 # Prints the logs in directory $1 of a script: those of all nodes, and the three newest of other programs.
 print_kept_logs() {
     local file others=0
@@ -58,6 +63,7 @@ print_failures() {
             head -n 20 | indent
         [ -s "$log" ] || continue
         echo "  seed: $(seed_in "$log")"
+        print_details "$log"
         print_log "$log"
         while read -r directory; do
             [ ! -d "$directory" ] || print_kept_logs "$directory"
