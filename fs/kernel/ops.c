@@ -170,34 +170,14 @@ static void ops_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
     node_op_run(op, NEED_SEE, op->op.inode->class->lookup);
 }
 
-static void directory_make(fuse_req_t request, fuse_ino_t parent, const char *name)
+static void ops_mkdir(fuse_req_t request, fuse_ino_t parent, const char *name, mode_t mode)
 {
+    (void)mode;
     struct node_op *op = name_op(request, parent, name, "mkdir", reply_entry);
     if (op == NULL)
         return;
     op->thread = fuse_req_ctx(request)->pid;
     ops_run(op, op->op.inode->class->make_directory);
-}
-
-/* What the program before has made is the answer. */
-static bool reply_made_before(struct op *op)
-{
-    if (op->error != ERROR_NOT_FOUND || op->inside)
-        return reply_entry(op);
-    directory_make(op->fuse, op->inode->kernel_number, op->name);
-    return true;
-}
-
-static void ops_mkdir(fuse_req_t request, fuse_ino_t parent, const char *name, mode_t mode)
-{
-    (void)mode;
-    if (!op_asked_again() || parent != FUSE_ROOT_ID) {
-        directory_make(request, parent, name);
-        return;
-    }
-    struct node_op *op = name_op(request, parent, name, NULL, reply_made_before);
-    if (op != NULL)
-        node_op_run(op, NEED_SEE, op->op.inode->class->lookup);
 }
 
 /* Asked again, what is not there any more is what the program before has removed. */

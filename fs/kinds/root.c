@@ -131,7 +131,8 @@ static void root_list(struct node_op *op)
 /* An earlier attempt, whose answer was lost, may be the cause of this refusal. */
 static bool is_own_doing(const struct node_op *op, int16_t error_code, enum error refusal)
 {
-    return op->request.maybe_applied && error_from_kafka(error_code) == refusal;
+    return (op->request.maybe_applied || op->op.is_again) &&
+           error_from_kafka(error_code) == refusal;
 }
 
 /* False when the op was refused: no topic can be made under that name. */
@@ -184,6 +185,10 @@ static void root_make_directory(struct node_op *op)
     char name[FILE_NAME_BYTES_MAX + 1];
     if (!topic_name_allowed(op, name))
         return;
+    if (op->op.is_again && topic_named(op->op.tree, op->name) != NULL) {
+        topic_lookup(op); /* The previous program has made it. */
+        return;
+    }
     if (!node_op_request(op, API_CREATE_TOPICS, CREATE_TOPICS_VERSION))
         return;
     struct create_topics_request *body = op->request.body;

@@ -5,11 +5,6 @@
 #include "fs/tree/op.h"
 #include "fs/tree/tree.h"
 
-/* After a restart the kernel repeats its requests in any order, so an open may come before the
- * release that it followed. The release is then in the queue already, and comes within this time.
- */
-enum { REPEATED_RELEASE_MS = 1000 };
-
 void late_begin(struct tree *tree, struct late_store *store, const struct inode *inode,
                 int64_t wait_ms)
 {

@@ -27,6 +27,11 @@ struct uuid;
 enum { LATE_RELEASE_MS = 200, LATE_WAIT_MS = 5000 };
 enum { LATE_LOOK_MS = 1 /* How often an operation that waits looks again. */ };
 
+/* After a restart the kernel repeats its requests in any order, so a request may come before the
+ * release that it followed. The release is then in the queue already, and comes within this time.
+ */
+enum { REPEATED_RELEASE_MS = 1000 };
+
 /* Part of an open file or of the op that stores. Its owner ends it with list_remove. */
 struct late_store {
     struct list link; /* In tree->late_stores. */

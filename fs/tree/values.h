@@ -230,6 +230,7 @@ struct kept_value {
     int32_t result;       /* The errno of that close or fsync. */
     uint8_t is_taken;     /* `request` is a close or an fsync. */
     uint8_t is_resolved;  /* See value_resolve. For older programs `is_refused` is set too. */
+    uint8_t is_left;      /* A close has left the value for the release. */
 };
 
 /* Copies as much as both sides know, and gives what lies behind the struct. Null: it is none. */

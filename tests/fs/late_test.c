@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Stores after close(2): who waits for them, and for how long. */
-#include "fs/kernel_fixture.h"
+#include "fs/resume_fixture.h"
 
 #include <cmocka.h>
 #include <fcntl.h>
@@ -89,11 +89,51 @@ static void an_open_that_is_asked_again_waits_for_the_release(void **state)
     kernel_umount(&kernel);
 }
 
+static void a_reader_waits_for_a_release_that_is_asked_again(void **state)
+{
+    struct kernel kernel;
+    struct fuse_file_info info;
+    fuse_ino_t node;
+    size_t count;
+    begin_first(&kernel, *state);
+    kernel.caller.pid = 0;
+    assert_int_equal(kernel_path(&kernel, SETTING, &node), 0);
+    assert_int_equal(kernel_open(&kernel, node, O_WRONLY | O_APPEND, &info), 0);
+    assert_int_equal(kernel_write(&kernel, node, &info, "8640", &count), 0);
+    assert_int_equal(kernel_flush(&kernel, node, &info), 0);
+    end_and_begin(&kernel, *state);
+
+    bool waits = late_is_pending(&kernel.tree, inode_of(&kernel.tree, node));
+    kernel_release(&kernel, node, &info);
+    assert_reads(&kernel, SETTING, "8640\n");
+    end_last(&kernel);
+    assert_true(waits);
+}
+
+static void a_mkdir_that_is_asked_again_succeeds_after_a_wait(void **state)
+{
+    struct kernel kernel;
+    struct late_store store;
+    kernel_mount(&kernel, *state, "");
+    list_init(&store.link);
+    monitor_enter(kernel.monitor);
+    late_begin(&kernel.tree, &store, kernel.tree.root, LATE_RELEASE_MS);
+    monitor_leave(kernel.monitor);
+    op_ask(7, true);
+    int error = kernel_mkdir(&kernel, "orders");
+    op_ask(0, false);
+    list_remove(&store.link);
+    kernel_umount(&kernel);
+    assert_int_equal(error, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(only_the_release_stores_and_readers_wait_for_it),
         WITH_BROKER(an_open_that_is_asked_again_waits_for_the_release),
+        WITH_BROKER(a_reader_waits_for_a_release_that_is_asked_again),
+        WITH_BROKER(a_mkdir_that_is_asked_again_succeeds_after_a_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

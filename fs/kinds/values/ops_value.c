@@ -340,6 +340,8 @@ static void leave_value(struct tree *tree, struct fuse_req *request, struct open
     (void)pthread_mutex_lock(&state_of(file)->writing);
     enum error refused = state_of(file)->value.refused;
     struct text input = refused == ERROR_NONE ? copy_value(file) : (struct text){0};
+    state_of(file)->kept.is_left = refused == ERROR_NONE;
+    kept_value(tree, file);
     (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (refused != ERROR_NONE) {
         (void)reply_error(tree, request, refused);
@@ -435,6 +437,8 @@ static enum error value_resume(struct tree *tree, struct open_file *file,
     state_of(file)->is_within_line = value->is_lost || ends_within_line(text);
     if (value->is_lost)
         value_refuse(value, ERROR_INVALID_REQUEST);
+    else if (was.is_left)
+        late_begin(tree, &file->late, file->inode, REPEATED_RELEASE_MS);
     kept_value(tree, file);
     return ERROR_NONE;
 }
