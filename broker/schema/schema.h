@@ -66,6 +66,8 @@ struct schema {
     /* Why it should not be registered anew, although other registries hold such schemas and its
      * records can be read: a default of the wrong type, for one. NULL: it is sound. */
     const char *flaw;
+    /* Protobuf: records name some message by other indexes in the normal form than in this text. */
+    bool normal_moves_messages;
 };
 
 /* `references` is all that the schema needs, each behind those that it needs itself. MALFORMED and
