@@ -94,6 +94,18 @@ static bool take_minutes(struct slice *text, int64_t *ret_seconds)
     return is_taken;
 }
 
+/* Behind the sign: "02:00", "0200" as `date +%z` prints it, or "02" as PostgreSQL does. */
+static bool take_offset(struct slice *text, int64_t *ret_seconds)
+{
+    int hour = 0;
+    int minute = 0;
+    bool is_taken = take_number(text, 2, 23, &hour);
+    if (is_taken && (take_one_of(text, ":") || text->size > 0))
+        is_taken = take_number(text, 2, 59, &minute);
+    *ret_seconds = (int64_t)hour * 3600 + (int64_t)minute * 60;
+    return is_taken;
+}
+
 bool calendar_parse(struct slice text, struct calendar_time *ret_time)
 {
     int year = 0;
@@ -110,15 +122,16 @@ bool calendar_parse(struct slice text, struct calendar_time *ret_time)
         !take_number(&text, 2, 59, &second))
         return false;
     ret_time->nanoseconds = 0;
-    if (take_one_of(&text, ".")) {
+    if (take_one_of(&text, ".,")) { /* `date -Ins` prints a comma. */
         int32_t unit = 100000000;
         for (int digit = 0; unit > 0 && take_number(&text, 1, 9, &digit); unit /= 10)
             ret_time->nanoseconds += digit * unit;
         if (unit == 100000000)
             return false;
     }
+    (void)take_one_of(&text, " ");
     bool is_east = take_one_of(&text, "+");
-    if (is_east || take_one_of(&text, "-") ? !take_minutes(&text, &offset)
+    if (is_east || take_one_of(&text, "-") ? !take_offset(&text, &offset)
                                            : !take_one_of(&text, "Zz"))
         return false;
     ret_time->seconds = (days_before(year, month) + day - 1 - DAYS_BEFORE_1970) * DAY_SECONDS +

@@ -15,7 +15,7 @@ struct calendar_time {
 /* Writes "2026-08-23T10:00:00.123Z" with 0 to 9 decimals and no NUL, and returns its size. 0: the
  * year is out of range. */
 size_t calendar_print(struct calendar_time time, int decimals, char out[CALENDAR_TEXT_BYTES]);
-/* Takes that form, also with an offset such as "+02:00" for the Z. */
+/* Takes that form, also with an offset such as "+02:00", "+0200" or "+02" for the Z. */
 bool calendar_parse(struct slice text, struct calendar_time *ret_time);
 
 #endif

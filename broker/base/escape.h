@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the bytes of a text that need an escape, and writes those of JSON. Pure; any thread. */
+/* Finds the bytes of a text that need an escape, and writes and reads those of JSON. Pure. */
 #ifndef BROKER_BASE_ESCAPE_H
 #define BROKER_BASE_ESCAPE_H
 
@@ -18,5 +18,9 @@ extern const char json_letters[CONTROL_CHARACTERS];
 
 /* Appends the inside of a JSON string, without its quotes. */
 void escape_json(struct text *text, struct slice bytes);
+
+/* Reads the text behind a backslash and moves `at` over it. Writes its UTF-8, never more bytes than
+ * were read, and returns their number; 0: it is no escape. */
+size_t unescape_json(const uint8_t **at, const uint8_t *end, uint8_t *ret_bytes);
 
 #endif

@@ -47,6 +47,9 @@ struct schema_datum {
     /* Null if the id stood in front of `bytes`. Otherwise the bytes behind the id in the record's
      * header. Protobuf's path to the message comes first in whichever of the two follows the id. */
     struct slice header_rest;
+    /* A budget that several records share, or NULL. Validating Avro or JSON takes its steps from
+     * it, and leaves it below 0 if it runs out: TOO_LARGE. A record keeps its own limit too. */
+    int64_t *steps;
 };
 
 enum schema_form {
@@ -107,6 +110,18 @@ enum error schema_name(const struct schema *schema, struct schema_datum datum, s
                        struct schema_problem *problem);
 
 /* ---- for the formats ---- */
+
+/* The steps for one record, whose own limit is `most`. */
+static inline int64_t schema_steps_grant(struct schema_datum datum, int64_t most)
+{
+    return datum.steps != NULL && *datum.steps < most ? *datum.steps : most;
+}
+
+static inline void schema_steps_spend(struct schema_datum datum, int64_t spent)
+{
+    if (datum.steps != NULL)
+        *datum.steps -= spent;
+}
 
 /* The functions above check the limits on text and references, compare formats, and cut the text
  * back after an error. They also turn a text that has failed into OUT_OF_MEMORY. */

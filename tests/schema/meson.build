@@ -8,6 +8,7 @@ foreach name : [
     'avro_parse_test',
     'json_print_test',
     'json_schema_test',
+    'jvalue_test',
     'protobuf_test',
 ]
     test(name, executable(name, name + '.c', dependencies: schema_fixture_dep), suite: 'unit')

@@ -299,16 +299,20 @@ enum error avro_decode(const struct schema *schema, struct schema_datum datum, s
                        struct schema_problem *problem)
 {
     const struct avro_type *type = avro_of(schema)->type;
+    int64_t steps =
+        schema_steps_grant(datum, FREE_STEPS + STEPS_PER_BYTE * (int64_t)datum.bytes.size);
     struct decoder decoder = {.at = datum.bytes.data,
                               .end = datum.bytes.data + datum.bytes.size,
                               .json = json,
                               .size_max =
                                   (json != NULL ? json->size : 0) + SCHEMA_DECODED_BYTES_MAX,
-                              .steps = FREE_STEPS + STEPS_PER_BYTE * (int64_t)datum.bytes.size,
+                              .steps = steps,
                               .problem = problem};
     /* Confluent's serializers write a datum of the schema "bytes" without its length. */
     struct avro_type bare = {.kind = AVRO_FIXED, .size = (json_int_t)datum.bytes.size};
-    if (!decode(&decoder, type->kind == AVRO_BYTES ? &bare : type, NULL))
+    bool is_decoded = decode(&decoder, type->kind == AVRO_BYTES ? &bare : type, NULL);
+    schema_steps_spend(datum, steps - decoder.steps);
+    if (!is_decoded)
         return decoder.error;
     if (decoder.at < decoder.end)
         return schema_refuse(problem, ERROR_INVALID_RECORD, "%td bytes follow the last field",

@@ -4,10 +4,18 @@
 
 #include "schema/formats.h"
 #include "schema/json_print.h"
+#include "schema/json_scan.h"
 
 static const json_t *json_of(const struct schema *schema)
 {
     return ((const struct json_schema *)schema)->root->json;
+}
+
+static enum error json_schema_decode(const struct schema *schema, struct schema_datum datum,
+                                     struct text *json, struct schema_problem *problem)
+{
+    (void)schema;
+    return json_compact(datum.bytes, json, problem);
 }
 
 static void json_schema_free(struct schema *schema)

@@ -142,8 +142,5 @@ enum error json_schema_reads(const struct schema *reader, const struct schema *w
                              unsigned flags, struct text *reasons);
 enum error json_schema_validate(const struct schema *schema, struct schema_datum datum,
                                 struct schema_problem *problem);
-/* compact.c: copies one JSON value without its blanks. It does not look at the schema. */
-enum error json_schema_decode(const struct schema *schema, struct schema_datum datum,
-                              struct text *json, struct schema_problem *problem);
 
 #endif

@@ -371,8 +371,9 @@ static enum error validate(struct validator *validator, const struct json_node *
 enum error json_schema_validate(const struct schema *schema, struct schema_datum datum,
                                 struct schema_problem *problem)
 {
-    struct validator validator = {.steps = FREE_STEPS + STEPS_PER_BYTE * (int64_t)datum.bytes.size,
-                                  .problem = problem};
+    int64_t steps =
+        schema_steps_grant(datum, FREE_STEPS + STEPS_PER_BYTE * (int64_t)datum.bytes.size);
+    struct validator validator = {.steps = steps, .problem = problem};
     struct instance instance = {0};
     struct arena arena;
     arena_init(&arena, JSON_ARENA_BYTES_MAX);
@@ -380,6 +381,7 @@ enum error json_schema_validate(const struct schema *schema, struct schema_datum
     if (error == ERROR_NONE)
         error = validate(&validator, ((const struct json_schema *)schema)->root, instance);
     arena_done(&arena);
+    schema_steps_spend(datum, steps - validator.steps);
     if (error == ERROR_TOO_LARGE)
         return schema_refuse(problem, error,
                              "the check takes too many steps: a pattern backtracks, or subschemas "
