@@ -17,6 +17,14 @@ enum {
     SURVIVORS_PRODUCER_ID_BITS = 40
 };
 
+/* How many schema ids to skip after a setback: more than a registry gives while its records are on
+ * their way to a replica or the backup. The next setback may lose the record of this gap, and then
+ * begins at the same id. So the gap grows with the clock, by ten ids a second within 25 hours. */
+static inline int32_t survivors_schema_id_gap(int64_t wall_clock_ms)
+{
+    return 100000 + (int32_t)((uint64_t)wall_clock_ms / 100 % 900000);
+}
+
 /* What the survivors have of a partition, as far as the image knows. */
 enum survivors_share {
     SURVIVORS_IN_SYNC, /* One of them is in sync or eligible. */

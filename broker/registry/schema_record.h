@@ -27,9 +27,6 @@ enum schema_record_kind {
                                  `version`. */
 };
 
-/* More ids than a registry gives while its records are on their way to a replica or the backup. */
-enum { SCHEMA_ID_GAP = 100000 };
-
 struct schema_record {
     enum schema_record_kind kind;
     bool is_tombstone;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules of the requests that bring a schema: register, look up and check. */
+#include "catalog/survivors.h"
 #include "handle/broker.h"
 #include "registry/change.h"
 
@@ -274,9 +275,11 @@ static int32_t id_take(struct change *change)
     if (registry->gap_epoch >= registry->setback_epoch)
         return registry->highest_id + 1;
     const struct schema_record gap = {
-        .kind = SCHEMA_RECORD_ID_GAP, .id = SCHEMA_ID_GAP, .version = registry->setback_epoch};
+        .kind = SCHEMA_RECORD_ID_GAP,
+        .id = survivors_schema_id_gap(executor_wall_clock_ms(registry->broker->executor)),
+        .version = registry->setback_epoch};
     change_add(change, &gap, NULL);
-    return state_id_after_gap(registry, SCHEMA_ID_GAP) + 1;
+    return state_id_after_gap(registry, gap.id) + 1;
 }
 
 static void step_add(struct change *change, const struct registry_subject *subject)

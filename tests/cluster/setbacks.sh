@@ -56,21 +56,23 @@ done
 seq 101 130 >> "$one/jobs/0"
 check_equal 'the queue gets every new job, though the log has grown past its start offset' "$(seq 101 130)" "$(work 1 30)"
 check 'the leader reports that' wait_for 5 grep -q 'event=share_start_moved.* first=0 last=19 ' "$TEST_DIR"/?/node.log
-check_equal 'the lost schema ids are skipped' 100001 "$(register 1 second)"
-check_equal 'once, also for another node' 100002 "$(register 2 third)"
+second=$(register 1 second)
+check 'the lost schema ids are skipped' test "$second" -gt 100000
+check_equal 'once, also for another node' $((second + 1)) "$(register 2 third)"
 
 # ---- a recovery on a node that has missed a registration ----
 placing 1 move _schemas "0=1,2,$new_id"
 check '_schemas gets three replicas' wait_for 30 isr_is_full _schemas 0 3
 member_stop 3
-check_equal 'a schema is registered without node 3' 100003 "$(register 1 fourth)"
+check_equal 'a schema is registered without node 3' $((second + 2)) "$(register 1 fourth)"
 member_kill 1
 member_kill 2
 check 'node 3 is recovered' member_recover 3
 member_start 3
-check_equal 'that id is not given again' 200003 "$(register 3 fifth)"
+fifth=$(register 3 fifth)
+check 'that id is not given again' test "$fifth" -gt $((second + 100001))
 member_stop 3
 member_start 3
-check_equal 'a restart skips none' 200004 "$(register 3 sixth)"
+check_equal 'a restart skips none' $((fifth + 1)) "$(register 3 sixth)"
 member_stop 3
 finish

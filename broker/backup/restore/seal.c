@@ -53,9 +53,11 @@ static void id_gap_append(struct copy *copy, int64_t end_offset)
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
     struct buffer *made = NULL;
-    char key[RESTORES_MAX + 40], value[48];
-    (void)snprintf(value, sizeof value, "{\"idGap\":100000,\"leaderEpoch\":%d}",
-                   copy->leader_epoch);
+    char key[RESTORES_MAX + 40], value[56];
+    (void)snprintf(
+        value, sizeof value, "{\"idGap\":%d,\"leaderEpoch\":%d}",
+        survivors_schema_id_gap(executor_wall_clock_ms(copy->restorer->broker->executor)),
+        copy->leader_epoch);
     (void)snprintf(key, sizeof key, "{\"keytype\":\"NOOP\",\"magic\":0 %*s}",
                    (int)((uint32_t)copy->leader_epoch / SURVIVORS_EPOCH_GAP % RESTORES_MAX), "");
     options.base_offset = end_offset;
