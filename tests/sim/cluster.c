@@ -4,8 +4,8 @@
  *   simulate_cluster --seed N [--nodes 3..7] [--count K] [--steps M] [--twice] [--verbose]
  *                    [--reach]
  *
- * With --reach the seeds together must meet every situation that groups.h, backups.h or mounts.h
- * lists. */
+ * With --reach the seeds together must meet every situation that groups.h, backups.h, mounts.h
+ * or combined.h lists. */
 #include "sim/cluster.h"
 
 #include "base/assertion.h"
@@ -164,7 +164,7 @@ static int next_of(struct cluster *cluster)
     return next;
 }
 
-static bool cluster_step(struct cluster *cluster)
+bool cluster_step(struct cluster *cluster)
 {
     int next = next_of(cluster);
     if (next < 0)
@@ -322,6 +322,8 @@ static enum cluster_disaster disaster_of(uint64_t seed)
 {
     static const enum cluster_disaster kinds[] = {
         DISASTER_OLD_DISK, DISASTER_OLD_DISK, DISASTER_OLD_DISK, DISASTER_MAJORITY, DISASTER_RACK};
+    if (seed >= CLUSTER_COMBINED_SEEDS) /* Their nodes must be able to follow a recovery. */
+        return DISASTER_MAJORITY;
     if (seed_has_backup(seed) || seed >= CLUSTER_MOUNT_SEEDS ||
         (seed >= CLUSTER_GROUP_SEEDS && seed % 13 != 0))
         return DISASTER_NONE;
@@ -373,6 +375,7 @@ static void cluster_prepare(struct cluster *cluster, uint64_t seed, uint32_t nod
 static void nodes_start(struct cluster *cluster)
 {
     cluster_backups_init(cluster);
+    cluster_combined_init(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         cluster_node_init(cluster, i);
         cluster_node_start(&cluster->nodes[i]);
@@ -408,7 +411,8 @@ void cluster_reopen(struct cluster *cluster, uint32_t nodes)
     cluster_close(cluster);
     *lost = *cluster;
     cluster_prepare(cluster, lost->seed, nodes, lost->verbose);
-    cluster->is_second = true;
+    cluster->predecessors = lost->predecessors + 1;
+    cluster->combined = lost->combined;
     cluster->backups = lost->backups;
     cluster->clock = lost->clock;
     cluster->step = lost->step;
@@ -420,13 +424,8 @@ void cluster_reopen(struct cluster *cluster, uint32_t nodes)
     nodes_start(cluster);
 }
 
-static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verbose)
+static void run_steps(struct cluster *cluster, int64_t steps)
 {
-    struct cluster *cluster = simulation_allocate(sizeof *cluster);
-    printf("seed %" PRIu64, seed);
-    (void)fflush(stdout);
-    cluster_prepare(cluster, seed, nodes, verbose);
-    nodes_start(cluster);
     if (!cluster_has_classic_clients(cluster)) /* The others do more in a step. */
         steps = steps * 2 / 3;
     for (cluster->step = 0; cluster->step < steps; cluster->step++)
@@ -441,9 +440,23 @@ static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verb
            cluster_now_ms(cluster));
     if (cluster->backups != NULL)
         cluster_backups_restore(cluster);
+}
+
+static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verbose)
+{
+    struct cluster *cluster = simulation_allocate(sizeof *cluster);
+    printf("seed %" PRIu64, seed);
+    (void)fflush(stdout);
+    cluster_prepare(cluster, seed, nodes, verbose);
+    nodes_start(cluster);
+    if (cluster->combined != NULL)
+        cluster_combined_run(cluster->combined);
+    else
+        run_steps(cluster, steps);
     uint64_t trace = cluster->trace;
     cluster_close(cluster);
     cluster_backups_done(cluster->backups);
+    cluster_combined_done(cluster->combined);
     free(cluster);
     return trace;
 }
@@ -490,6 +503,8 @@ int main(int count, char **words)
             return 1;
         }
     }
+    if (reach && seed >= CLUSTER_COMBINED_SEEDS)
+        return !cluster_combined_reached_all();
     if (reach && seed >= CLUSTER_MOUNT_SEEDS)
         return !cluster_mounts_reached_all();
     return reach &&

@@ -37,7 +37,8 @@ enum {
     CLUSTER_DISASTER_SEEDS = 100000,
     CLUSTER_BACKUP_SEEDS = 5000000, /* Up to the next: the cluster has a backup (backups.h). */
     CLUSTER_GROUP_SEEDS = 10000000, /* Up to the next: the clients are those of groups.h. */
-    CLUSTER_MOUNT_SEEDS = 30000000, /* From here on the clients are in the nodes (mounts.h). */
+    CLUSTER_MOUNT_SEEDS = 30000000, /* Up to the next: the clients are in the nodes (mounts.h). */
+    CLUSTER_COMBINED_SEEDS = 40000000, /* From here on disasters meet features (combined.h). */
 };
 
 #define CLUSTER_MOUNTS_TOPIC "files"
@@ -45,6 +46,7 @@ enum {
 struct backups;
 struct client_call;
 struct cluster;
+struct combined;
 struct create_topics_request_creatable_topic;
 struct ledger;
 struct client_producer;
@@ -210,7 +212,8 @@ struct cluster {
     struct client_copies *copies; /* NULL in most seeds. */
     struct cluster_facts *facts;
     struct backups *backups;                           /* NULL in seeds without a backup. */
-    bool is_second;                                    /* It replaces a cluster that was lost. */
+    struct combined *combined;                         /* NULL below CLUSTER_COMBINED_SEEDS. */
+    uint32_t predecessors;                             /* Clusters that were lost before it. */
     bool rotten[CLUSTER_NODE_IDS][CLUSTER_PARTITIONS]; /* Replicas that may hold what has rotted. */
     uint64_t rots;
     int64_t trash_next_ms; /* Of cluster_trash.c; 0: nobody deletes the topic. */
@@ -226,6 +229,8 @@ void cluster_say(const struct cluster *cluster, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 int64_t cluster_now_ms(const struct cluster *cluster);
 
+/* Runs one event. False: there is none. */
+bool cluster_step(struct cluster *cluster);
 /* Lets the nodes and the network run; no client begins anything meanwhile. */
 void cluster_run_for(struct cluster *cluster, int64_t ms);
 static inline bool cluster_has_fixed_ids(const struct cluster *cluster)
@@ -240,7 +245,7 @@ static inline bool cluster_has_groups(const struct cluster *cluster)
 
 static inline bool cluster_has_mounts(const struct cluster *cluster)
 {
-    return cluster->seed >= CLUSTER_MOUNT_SEEDS;
+    return cluster->seed >= CLUSTER_MOUNT_SEEDS && cluster->seed < CLUSTER_COMBINED_SEEDS;
 }
 
 /* Groups and mounts take the place of committers, classic members and copiers. */
@@ -291,7 +296,30 @@ void cluster_backups_finish(struct cluster *cluster);
 void cluster_backups_restore(struct cluster *cluster);
 bool cluster_backups_reached_all(void);
 
+/* ---- combined.c ---- */
+
+void cluster_combined_init(struct cluster *cluster);
+void cluster_combined_done(struct combined *all);
+/* The whole run, in place of the steps. */
+void cluster_combined_run(struct combined *all);
+struct simulated_bucket *cluster_combined_view(const struct cluster_node *node);
+void cluster_combined_configure(struct cluster_node *node);
+void cluster_combined_reported(struct combined *all, const char *event, const char *topic,
+                               int32_t partition, const char *detail);
+bool cluster_combined_reached_all(void);
+
 /* ---- cluster_old_disk.c ---- */
+
+/* `bytes` is NULL for a directory, which comes before its entries. */
+void cluster_disk_walk(struct simulated_storage *disk,
+                       void (*each)(void *context, const char *path, const uint8_t *bytes,
+                                    uint64_t size),
+                       void *context);
+struct simulated_storage *cluster_disk_copy(const struct cluster_node *node);
+/* The node is down, and takes the copy over. */
+void cluster_disk_put_back(struct cluster_node *node, struct simulated_storage *copy);
+/* Every node serves under its newest registration, with all metadata and all records. */
+bool cluster_is_whole(struct cluster *cluster);
 
 /* Copies a node's disk, or puts the copy back while the promise covers that. */
 void cluster_old_disk_act(struct cluster *cluster);
@@ -329,6 +357,7 @@ void cluster_faults_end(struct cluster *cluster);
 
 void cluster_node_init(struct cluster *cluster, uint32_t number);
 void cluster_node_done(struct cluster_node *node);
+void cluster_node_configure(struct cluster_node *node, const char *const (*rows)[2], size_t count);
 /* Begins to start; the rest comes with events. */
 void cluster_node_start(struct cluster_node *node);
 /* Only a process with a network, which answers nobody. Its memory must be selected. */

@@ -27,11 +27,13 @@ static struct executor *executor_of(struct cluster_node *node)
 void cluster_node_init(struct cluster *cluster, uint32_t number)
 {
     struct cluster_node *node = &cluster->nodes[number];
-    uint64_t seed = cluster->seed * 1000 + number + (cluster->is_second ? 500 : 0);
+    uint64_t seed = cluster->seed * 1000 + number +
+                    (cluster->predecessors > 0 ? 490 + 10 * cluster->predecessors : 0);
     *node = (struct cluster_node){.cluster = cluster, .number = number, .fixed_id = -1};
     node->disk = simulated_storage_new(seed);
     node->events = simulated_executor_new(seed ^ 0x5eed, &cluster->clock);
-    node->bucket = cluster_backups_view(cluster, node->events);
+    node->bucket = cluster->combined != NULL ? cluster_combined_view(node)
+                                             : cluster_backups_view(cluster, node->events);
 }
 
 void cluster_node_done(struct cluster_node *node)
@@ -50,7 +52,7 @@ void cluster_node_failed(struct cluster_node *node, enum error error, const char
 
 /* ---- its core ---- */
 
-static void config_put(struct cluster_node *node, const char *const (*rows)[2], size_t count)
+void cluster_node_configure(struct cluster_node *node, const char *const (*rows)[2], size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         char reason[CONFIG_REASON_BYTES];
@@ -116,12 +118,14 @@ static void config_make(struct cluster_node *node)
     };
     enum error error = config_set_new(&node->config);
     ASSERT(error == ERROR_NONE);
-    config_put(node, rows, sizeof rows / sizeof *rows);
+    cluster_node_configure(node, rows, sizeof rows / sizeof *rows);
     if (!cluster_has_classic_clients(node->cluster))
-        config_put(node, group_rows, sizeof group_rows / sizeof *group_rows);
+        cluster_node_configure(node, group_rows, sizeof group_rows / sizeof *group_rows);
     if (cluster_has_mounts(node->cluster))
-        config_put(node, mount_rows, sizeof mount_rows / sizeof *mount_rows);
-    if (node->bucket != NULL)
+        cluster_node_configure(node, mount_rows, sizeof mount_rows / sizeof *mount_rows);
+    if (node->cluster->combined != NULL)
+        cluster_combined_configure(node);
+    else if (node->bucket != NULL)
         cluster_backups_configure(node);
 }
 
@@ -133,7 +137,9 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
                 (int)partition, detail);
     if (strcmp(topic, "t") == 0)
         cluster_moment_reported(node, event, partition);
-    if (strcmp(event, "share_delivery_limit") == 0)
+    if (node->cluster->combined != NULL)
+        cluster_combined_reported(node->cluster->combined, event, topic, partition, detail);
+    else if (strcmp(event, "share_delivery_limit") == 0)
         cluster_groups_limit_reported(node, topic, partition, detail);
 }
 

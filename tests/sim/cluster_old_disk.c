@@ -52,10 +52,10 @@ static void walk_entry(void *context, const struct storage_entry *entry)
     ASSERT(error == ERROR_NONE);
 }
 
-static void walk_disk(struct simulated_storage *disk,
-                      void (*each)(void *context, const char *path, const uint8_t *bytes,
-                                   uint64_t size),
-                      void *context)
+void cluster_disk_walk(struct simulated_storage *disk,
+                       void (*each)(void *context, const char *path, const uint8_t *bytes,
+                                    uint64_t size),
+                       void *context)
 {
     struct walk walk = {.disk = disk, .path = "", .each = each, .context = context};
     enum error error = OUTSIDE(storage_list(simulated_storage_seam(disk), "", walk_entry, &walk));
@@ -68,6 +68,15 @@ static void copy_entry(void *context, const char *path, const uint8_t *bytes, ui
     enum error error = bytes == NULL ? storage_make_directory(to, path)
                                      : storage_write_over(to, path, bytes, size);
     ASSERT(error == ERROR_NONE);
+}
+
+struct simulated_storage *cluster_disk_copy(const struct cluster_node *node)
+{
+    const struct cluster *cluster = node->cluster;
+    struct simulated_storage *copy =
+        simulated_storage_new(cluster->seed * 1000 + 500 + (uint64_t)cluster->step);
+    cluster_disk_walk(node->disk, copy_entry, copy);
+    return copy;
 }
 
 /* ---- taking the copy, and putting it back ---- */
@@ -97,8 +106,7 @@ static void take_copy(struct cluster *cluster)
                 stopped ? "stopped" : "running");
     old->slot = node->number;
     old->node_uuid = node->founding.node_uuid;
-    old->copy = simulated_storage_new(cluster->seed * 1000 + 500 + (uint64_t)cluster->step);
-    walk_disk(node->disk, copy_entry, old->copy);
+    old->copy = cluster_disk_copy(node);
 }
 
 static void forget_copy(struct cluster *cluster)
@@ -134,18 +142,22 @@ static void take_all_down(struct cluster *cluster)
         take_down(&cluster->nodes[(first + i) % cluster->node_count], cleanly);
 }
 
+void cluster_disk_put_back(struct cluster_node *node, struct simulated_storage *copy)
+{
+    ASSERT(!cluster_node_is_up(node));
+    cluster_say(node->cluster, "node %u: its disk goes back to the copy", node->number);
+    simulated_storage_syncs_all(copy, true);
+    enum error error = storage_sync_all(simulated_storage_seam(copy));
+    ASSERT(error == ERROR_NONE);
+    simulated_storage_syncs_all(copy, false);
+    simulated_storage_free(node->disk);
+    node->disk = copy;
+}
+
 static void put_back(struct cluster_node *node)
 {
     struct cluster_old_disk *old = &node->cluster->old_disk;
-    struct storage *copy = simulated_storage_seam(old->copy);
-    ASSERT(!cluster_node_is_up(node));
-    cluster_say(node->cluster, "node %u: its disk goes back to the copy", node->number);
-    simulated_storage_syncs_all(old->copy, true);
-    enum error error = storage_sync_all(copy);
-    ASSERT(error == ERROR_NONE);
-    simulated_storage_syncs_all(old->copy, false);
-    simulated_storage_free(node->disk);
-    node->disk = old->copy;
+    cluster_disk_put_back(node, old->copy);
     old->copy = NULL;
     old->is_healing = true;
 }
@@ -165,8 +177,7 @@ static bool topic_is_in_sync(void *context, const struct catalog_topic *topic)
     return true;
 }
 
-/* Every node serves under its newest registration, with all metadata and all records. */
-static bool is_whole(struct cluster *cluster)
+bool cluster_is_whole(struct cluster *cluster)
 {
     int32_t controller = cluster_controller(cluster);
     if (controller < 0)
@@ -192,7 +203,7 @@ static bool is_whole(struct cluster *cluster)
 static bool becomes_whole(struct cluster *cluster, int64_t within_ms, bool with_clients)
 {
     int64_t end_ms = cluster_now_ms(cluster) + within_ms;
-    while (!is_whole(cluster) && cluster_now_ms(cluster) < end_ms) {
+    while (!cluster_is_whole(cluster) && cluster_now_ms(cluster) < end_ms) {
         cluster_restart_all(cluster);
         if (with_clients)
             cluster_clients_act(cluster, true);
@@ -200,7 +211,7 @@ static bool becomes_whole(struct cluster *cluster, int64_t within_ms, bool with_
         if (with_clients)
             cluster_check(cluster);
     }
-    return is_whole(cluster);
+    return cluster_is_whole(cluster);
 }
 
 static void heal(struct cluster *cluster, bool with_clients)
@@ -300,7 +311,7 @@ static void note_disks(struct cluster *cluster, struct batches *batches, bool li
                                                  cluster->nodes[i].founding.node_id) == NULL;
         bool any_set_aside = batches->any_set_aside;
         if (!live_only || (!removed && i != cluster->old_disk.slot && (stale >> i & 1) == 0))
-            walk_disk(cluster->nodes[i].disk, note_batches, batches);
+            cluster_disk_walk(cluster->nodes[i].disk, note_batches, batches);
         if (removed || is_unknown) /* Health tells only of the cluster's own nodes. */
             batches->any_set_aside = any_set_aside;
     }

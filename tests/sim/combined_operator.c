@@ -1,0 +1,346 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The operator of a combined seed acts only on what health says, as the manual tells. Checked:
+ *
+ *   that is enough to make every partition serve, and health ok again */
+#include "sim/combined.h"
+
+#include "log/set_aside.h"
+#include "page/health.h"
+#include "partition/replica.h"
+#include "sim/process_memory.h"
+#include "sim/simulated_file.h"
+#include "wire/api_write_txn_markers.h"
+
+#include <stdio.h>
+
+enum {
+    HEALTH_BYTES = 16384,
+    NAME_BYTES = 64,
+    PATH_BYTES = 512,
+    OFFLINE_MS = 2500 /* Longer than a failover. */
+};
+
+/* ---- health ---- */
+
+/* The lines of all nodes that serve. */
+static void health_read(struct combined *all, char ret_text[HEALTH_BYTES])
+{
+    ret_text[0] = '\0';
+    for (uint32_t i = 0; i < COMBINED_NODES; i++) {
+        struct cluster_node *node = &all->cluster->nodes[i];
+        struct text text = {0};
+        size_t used = strlen(ret_text);
+        if (node->state != NODE_SERVING)
+            continue;
+        uint32_t before = process_memory_select(i + 1);
+        health_write(&text, &node->core.broker, HEALTH_PARTITIONS_MAX);
+        ASSERT(!text.failed && used + text.size < HEALTH_BYTES);
+        memcpy(ret_text + used, text.bytes, text.size + 1);
+        text_done(&text);
+        (void)process_memory_select(before);
+    }
+}
+
+bool combined_is_healthy(struct combined *all)
+{
+    char health[HEALTH_BYTES];
+    health_read(all, health);
+    return strcmp(health, "ok\nok\nok\n") == 0;
+}
+
+void combined_health_tell(struct combined *all)
+{
+    char health[HEALTH_BYTES];
+    health_read(all, health);
+    printf("\n%s", health);
+}
+
+/* ---- restores ---- */
+
+struct ordering {
+    struct restore_order order;
+    bool is_done;
+};
+
+static void ordered(struct restore_order *order)
+{
+    container_of(order, struct ordering, order)->is_done = true;
+}
+
+enum error combined_order(struct combined *all,
+                          void (*give)(struct backup *backup, struct restore_order *order),
+                          struct restore_order *order)
+{
+    struct cluster_node *node = combined_controller(all);
+    struct ordering run = {.order = *order};
+    run.order.done = ordered;
+    uint32_t before = process_memory_select(node->number + 1);
+    give(node->core.backup, &run.order);
+    (void)process_memory_select(before);
+    if (!combined_await(node, &run.is_done))
+        return ERROR_NETWORK;
+    order->name = run.order.name;
+    cluster_say(all->cluster, "combined: %s %s: %s %s",
+                give == restore_cancel ? "cancel" : "restore", order->name.text,
+                error_name(run.order.error), run.order.failure.where);
+    return run.order.error;
+}
+
+enum restore_state combined_restore_state(struct combined *all)
+{
+    struct cluster_node *node = combined_controller(all);
+    struct restore_progress progress;
+    uint32_t before = process_memory_select(node->number + 1);
+    restore_progress(node->core.backup, &progress);
+    (void)process_memory_select(before);
+    return progress.state;
+}
+
+/* ---- remedies ---- */
+
+static void offline_mend(struct combined *all, const char *line)
+{
+    static const char key[] = "unclean.leader.election.enable";
+    char topic[NAME_BYTES];
+    struct combined_log offline = {.topic = topic};
+    int64_t since_ms = cluster_now_ms(all->cluster);
+    int fields = sscanf(line, "offline: %63[^/]/%d", topic, &offline.partition);
+    ASSERT(fields == 2);
+    if (!combined_log_is_there(all, &offline) || combined_leader(all, &offline, NULL) >= 0)
+        return;
+    for (struct combined_log *log = all->logs; log < all->logs + COMBINED_LOGS; log++) {
+        if (strcmp(log->topic, topic) == 0 && combined_leader(all, log, NULL) < 0) {
+            log->given_up |= all->away | HELD_BY_CHECKPOINT;
+            log->may_go_back = false;
+        }
+    }
+    while (!combined_set(all, OF_TOPIC, topic, key, "true"))
+        combined_wait(all, since_ms, "no unclean election can be ordered");
+    while (combined_leader(all, &offline, NULL) < 0)
+        combined_wait(all, since_ms, "an unclean election finds no leader");
+    while (!combined_set(all, OF_TOPIC, topic, key, "false"))
+        combined_wait(all, since_ms, "unclean elections cannot be switched off");
+    all->elections++;
+}
+
+/* The replica that leads by the controller's catalog; NULL: none runs. */
+static struct partition *leader_of(struct combined *all, const struct uuid *topic_id, int32_t index,
+                                   int32_t leader)
+{
+    int32_t slot = leader < 0 ? -1 : all->cluster->slots[leader];
+    if (slot < 0 || all->cluster->nodes[slot].state != NODE_SERVING ||
+        all->cluster->nodes[slot].founding.node_id != leader)
+        return NULL;
+    return partition_table_find_id(all->cluster->nodes[slot].core.broker.partitions, topic_id,
+                                   index);
+}
+
+static void transaction_abort(struct combined *all, const char *line)
+{
+    char topic[NAME_BYTES];
+    struct combined_log log = {.topic = topic};
+    struct log_producer producer;
+    struct uuid id;
+    int fields = sscanf(line, "records wait in %63[^/]/%d", topic, &log.partition);
+    ASSERT(fields == 2);
+    int32_t leader = combined_leader(all, &log, &id);
+    const struct partition *partition = leader_of(all, &id, log.partition, leader);
+    if (partition == NULL || !partition_oldest_transaction(partition, &producer))
+        return;
+    struct write_txn_markers_request *body = combined_open(all, API_WRITE_TXN_MARKERS, 1, leader);
+    COMBINED_ONE(all, body->markers)->producer_id = producer.producer_id;
+    body->markers->producer_epoch = producer.producer_epoch;
+    body->markers->coordinator_epoch = producer.coordinator_epoch;
+    COMBINED_ONE(all, body->markers->topics)->name = slice_of(topic);
+    *COMBINED_ONE(all, body->markers->topics->partition_indexes) = log.partition;
+    cluster_say(all->cluster, "combined: the operator aborts in %s-%d", topic, log.partition);
+    /* The order names the transaction, whatever its producer was told. */
+    for (uint32_t i = 0; i < all->record_count; i++) {
+        struct combined_record *record = &all->records[i];
+        if (record->transaction != 0 && record->fate == ENDS_COMMITTED &&
+            strcmp(record->log->topic, topic) == 0 &&
+            record->offset >= producer.current_transaction_start_offset)
+            record->fate = ENDS_UNKNOWN;
+    }
+    combined_seen(SEEN_ABORTED, combined_call(all) != NULL);
+}
+
+static void last_aside_find(void *context, const char *path, const uint8_t *bytes, uint64_t size)
+{
+    (void)bytes;
+    (void)size;
+    if (strstr(path, SET_ASIDE_DIRECTORY) == path)
+        (void)snprintf(context, PATH_BYTES, "%s", path);
+}
+
+static void aside_remove(struct cluster_node *node)
+{
+    while (node->core.broker.has_set_aside) {
+        char path[PATH_BYTES] = "";
+        cluster_disk_walk(node->disk, last_aside_find, path);
+        if (path[0] == '\0')
+            return;
+        enum error error = OUTSIDE(storage_remove(simulated_storage_seam(node->disk), path));
+        ASSERT(error == ERROR_NONE);
+    }
+}
+
+static void generation_leave(struct combined *all, const char *setting)
+{
+    char value[NAME_BYTES];
+    int fields = sscanf(setting, "leave.generation=%63[0-9a-f]", value);
+    ASSERT(fields == 1);
+    for (int i = 0; i < COMBINED_LOGS; i++)
+        all->logs[i].is_reported = true;
+    combined_seen(SEEN_LEFT,
+                  combined_set(all, OF_CLUSTER, "", "topicfs.backup.leave.generation", value));
+}
+
+/* Whether a node that is away has all replicas of the partition. Then no election can help. */
+static bool is_away(const struct combined *all, const struct catalog_partition *partition)
+{
+    for (uint32_t i = 0; i < partition->replica_count; i++)
+        if ((all->away >> all->cluster->slots[partition->replicas[i]] & 1) == 0)
+            return false;
+    return true;
+}
+
+bool combined_log_is_there(struct combined *all, struct combined_log *log)
+{
+    const struct catalog *catalog = combined_controller(all)->catalog;
+    const struct catalog_topic *topic = catalog_topic_find(catalog, slice_of(log->topic));
+    struct catalog_partition found;
+    bool exists = topic != NULL && catalog_partition_find(catalog, topic, log->partition, &found);
+    log->is_away = exists && is_away(all, &found);
+    return exists && !log->is_away;
+}
+
+void combined_operate(struct combined *all)
+{
+    char health[HEALTH_BYTES];
+    int64_t now_ms = cluster_now_ms(all->cluster);
+    health_read(all, health);
+    uint64_t hash = simulated_hash(1, health, strlen(health));
+    if (hash != all->health_hash)
+        cluster_say(all->cluster, "combined: health is\n%s", health);
+    all->health_hash = hash;
+    const char *line = strstr(health, "offline: ");
+    if (line == NULL || all->offline_since_ms == 0)
+        all->offline_since_ms = line == NULL ? 0 : now_ms;
+    for (; line != NULL && now_ms - all->offline_since_ms > OFFLINE_MS;
+         line = strstr(line + 1, "offline: "))
+        offline_mend(all, line);
+    line = strstr(health, "records wait in ");
+    if (line != NULL)
+        transaction_abort(all, line);
+    line = strstr(health, "leave.generation=");
+    if (strstr(health, " it back") != NULL || strstr(health, "put the object back") != NULL) {
+        if (all->versions.count > 0)
+            cluster_say(all->cluster, "combined: the objects are put back");
+        combined_seen(SEEN_PUT_BACK, all->versions.count > 0);
+        combined_bucket_put_back(all, &all->versions);
+    } else if (line != NULL) {
+        generation_leave(all, line);
+    }
+    if (strstr(health, "read its records again") != NULL)
+        for (int i = LOG_TIERED; i <= LOG_EXPIRING; i++)
+            (void)combined_read(all, &all->logs[i], &(struct combined_reading){.offset = 0});
+    if (strstr(health, "set aside: ") != NULL && cluster_is_whole(all->cluster)) {
+        combined_owed_check(all, HELD_ASIDE);
+        for (uint32_t i = 0; i < COMBINED_NODES; i++)
+            aside_remove(&all->cluster->nodes[i]);
+    }
+}
+
+/* ---- waiting ---- */
+
+struct service {
+    struct combined *all;
+    const struct catalog *catalog;
+    bool is_complete;
+};
+
+/* A new leader's high watermark may lag, and a reader would take that for the log's end. */
+static bool topic_serves(void *context, const struct catalog_topic *topic)
+{
+    struct service *service = context;
+    struct catalog_partition found;
+    for (int32_t i = 0; catalog_partition_find(service->catalog, topic, i, &found); i++) {
+        const struct partition *partition = leader_of(service->all, &topic->id, i, found.leader);
+        if (!is_away(service->all, &found) &&
+            (partition == NULL || found.comparing || !partition_leads(partition) ||
+             (partition->log != NULL &&
+              partition->high_watermark < log_end_offset(partition->log))))
+            service->is_complete = false;
+    }
+    return service->is_complete;
+}
+
+static bool serves(struct combined *all)
+{
+    struct checkpoint_name name;
+    struct service service = {
+        .all = all, .catalog = combined_controller(all)->catalog, .is_complete = true};
+    catalog_topic_each(service.catalog, topic_serves, &service);
+    for (uint32_t i = 0; i < COMBINED_NODES; i++)
+        if ((all->away >> i & 1) == 0 && all->cluster->nodes[i].state != NODE_SERVING)
+            return false;
+    return service.is_complete && !restore_checkpoint(service.catalog, &name);
+}
+
+static bool has_its_nodes(struct combined *all)
+{
+    const struct catalog *catalog = combined_controller(all)->catalog;
+    if (!cluster_is_whole(all->cluster) || catalog_node_count(catalog) != COMBINED_NODES ||
+        catalog_level(catalog) < CATALOG_LEVEL_NEWEST)
+        return false;
+    for (uint32_t i = 0; i < COMBINED_NODES; i++) {
+        struct quorum_member members[CLUSTER_NODE_IDS];
+        uint32_t count =
+            quorum_members(&all->cluster->nodes[i].quorum.quorum, members, CLUSTER_NODE_IDS);
+        for (uint32_t k = 0; k < count; k++)
+            if (count != COMBINED_NODES || members[k].role != QUORUM_VOTER)
+                return false;
+    }
+    return serves(all);
+}
+
+static void operate_until(struct combined *all, bool (*holds)(struct combined *all),
+                          const char *otherwise)
+{
+    for (int64_t since_ms = cluster_now_ms(all->cluster); !holds(all);) {
+        combined_operate(all);
+        combined_wait(all, since_ms, otherwise);
+    }
+    all->offline_since_ms = 0;
+}
+
+void combined_await_service(struct combined *all)
+{
+    operate_until(all, serves, "not every partition serves again");
+}
+
+void combined_await_nodes(struct combined *all)
+{
+    operate_until(all, has_its_nodes, "not every replica and voter returns");
+}
+
+/* Health may be ok while the backup is younger than its limit, so it has to stay ok for longer. */
+void combined_await_health(struct combined *all)
+{
+    struct cluster *cluster = all->cluster;
+    int64_t since_ms = cluster_now_ms(cluster), unwell_ms = since_ms;
+    (void)combined_transaction_end(all);
+    while (cluster_now_ms(cluster) <= unwell_ms + COMBINED_AGE_MS ||
+           cluster_now_ms(cluster) <= all->bucket_changed_ms + COMBINED_CHECK_MS) {
+        combined_wait(all, since_ms, "health does not become ok");
+        if (combined_is_healthy(all)) {
+            combined_backup_check(all);
+        } else {
+            combined_operate(all);
+            unwell_ms = cluster_now_ms(cluster);
+        }
+    }
+    combined_owed_check(all, HELD_ASIDE);
+    combined_owed_check(all, HELD_BY_CHECKPOINT);
+}
