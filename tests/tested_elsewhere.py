@@ -132,6 +132,9 @@ TESTED_ELSEWHERE = {
     "broker/share/session.c": SHARE_LEADER,
     **{f"broker/backup/restore/{name}.c": "through whole restores: tests/backup/restore_test.c, restore.sh"
        for name in ("control", "copy", "download", "groups", "job", "order", "plan", "positions", "prepare", "restorer", "seal")},
+    **{f"broker/backup/{name}.c": "with disks that go back: tests/backup/refill_test.c, tests/readme/disaster_backup.sh"
+       for name in ("restore/order_newer", "restore/refill_catalog", "restore/refill_log", "restore/refill_order",
+                    "rounds/ahead")},
     "broker/share/share_partition.c": SHARE_LEADER,
     "broker/login/command.c": LOGINS,
     "broker/login/conversation.c": LOGINS,
@@ -260,6 +263,7 @@ TESTED_ELSEWHERE = {
     "broker/daemon/node_formation.c": PROCESS,
     "broker/daemon/core_reading.c": RECOVERY,
     "broker/daemon/node_minority.c": RECOVERY,
+    "broker/daemon/recover_backup.c": "needs a lost majority: tests/readme/disaster_backup.sh",
     "broker/daemon/recover_command.c": RECOVERY,
     "replicate/core/bootstrap_answer.c": "the other side of tests/replicate/bootstrap_test.c",
     "replicate/core/regrowth.c": RECOVERY,

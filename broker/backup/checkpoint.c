@@ -85,6 +85,19 @@ int checkpoint_row_compare(const void *a, const void *b)
                       : (one->partition > other->partition) - (one->partition < other->partition);
 }
 
+enum error checkpoint_image_open(struct executor *executor, const struct checkpoint *checkpoint,
+                                 struct catalog **ret_image, struct failure *failure)
+{
+    *ret_image = NULL;
+    enum error error = catalog_new(executor, ret_image);
+    if (error == ERROR_NONE)
+        error = catalog_restore(*ret_image, checkpoint->image.data, checkpoint->image.size);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "read the catalog of checkpoint %s",
+                          checkpoint->name.text);
+    return ERROR_NONE;
+}
+
 struct failure checkpoint_behind(const struct checkpoint *checkpoint, const struct catalog *image,
                                  const struct uuid *topic_id)
 {

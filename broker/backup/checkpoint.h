@@ -54,6 +54,12 @@ struct checkpoint_gone {
     int64_t gone_ms; /* When a round first missed it. */
 };
 
+/* The entry is "TOPIC-PARTITION" instead: a log has lost records that `last` has. */
+static inline bool checkpoint_gone_is_partition(const struct checkpoint_gone *gone)
+{
+    return uuid_is_zero(&gone->topic_id);
+}
+
 struct checkpoint {
     struct checkpoint_name name;
     struct slice image;          /* For catalog_restore. It has the topic of every row. */
@@ -99,6 +105,10 @@ static inline int64_t checkpoint_row_floor(const struct checkpoint_row *row)
 /* NULL: there is none. */
 const struct checkpoint_row *checkpoint_row_find(const struct checkpoint *checkpoint,
                                                  const struct uuid *topic_id, int32_t partition);
+
+/* The catalog in a checkpoint. The caller frees it, also after an error. */
+enum error checkpoint_image_open(struct executor *executor, const struct checkpoint *checkpoint,
+                                 struct catalog **ret_image, struct failure *failure);
 
 /* Names the partitions that were behind, of one topic or with a zero id of all. `image` is the
  * checkpoint's catalog. The code is NONE if there is none. */

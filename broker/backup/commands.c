@@ -83,6 +83,7 @@ static bool restore_fill(const struct backup *backup, struct request *request)
     if (progress.remark.code != ERROR_NONE)
         response->error_message = text_keep(request, progress.remark.where, &is_complete);
     response->restore_state = (int8_t)progress.state;
+    response->restore_kind = (int8_t)progress.kind;
     response->restore_checkpoint = text_keep(request, progress.checkpoint.text, &is_complete);
     response->restore_checkpoint_ms = progress.checkpoint.time_ms;
     response->restore_generation = id_keep(request, progress.checkpoint.generation, &is_complete);
@@ -238,12 +239,14 @@ static void ordered(struct restore_order *order)
         refuse(request, order->error, &order->failure);
         return;
     }
-    (void)snprintf(change, sizeof change, "restore checkpoint=%s%s%s", order->name.text,
+    (void)snprintf(change, sizeof change, "restore %scheckpoint=%s%s%s",
+                   order->is_offline ? "offline " : "", order->name.text,
                    order->new_name[0] == '\0' ? "" : " as=", order->new_name);
     audit(request, order->topic, body->action == BACKUP_CANCEL ? "cancel restore" : change);
     if (order->behind.code != ERROR_NONE) /* The order lives in the request's arena. */
         ((struct backup_response *)request->response)->error_message =
             slice_of(order->behind.where);
+    ((struct backup_response *)request->response)->newer = slice_of(order->newer.where);
     if (waiting->removed != NULL)
         ((struct backup_response *)request->response)->error_message = slice_of(waiting->removed);
     answer(waiting->backup, request, order->name.text);
@@ -304,13 +307,16 @@ static void restore(struct waiting *waiting)
     const struct backup_request *body = request->body;
     struct restore_order *order = &waiting->order;
     bool is_complete = true;
-    *order =
-        (struct restore_order){.generation = name_keep(request, body->generation, &is_complete),
-                               .checkpoint = name_keep(request, body->checkpoint, &is_complete),
-                               .topic = name_keep(request, body->topic, &is_complete),
-                               .new_name = name_keep(request, body->new_name, &is_complete),
-                               .skips_damage = body->skips_damage,
-                               .done = ordered};
+    *order = (struct restore_order){
+        .generation = name_keep(request, body->generation, &is_complete),
+        .checkpoint = name_keep(request, body->checkpoint, &is_complete),
+        .topic = name_keep(request, body->topic, &is_complete),
+        .new_name = name_keep(request, body->new_name, &is_complete),
+        .skips_damage = body->skips_damage,
+        .is_offline = body->action == BACKUP_REFILL,
+        .has_partition = body->action == BACKUP_REFILL && body->partition >= 0,
+        .partition = body->partition,
+        .done = ordered};
     if (!is_complete)
         request_fail(request);
     else if (order->generation == NULL || order->checkpoint == NULL || order->topic == NULL ||

@@ -25,10 +25,12 @@ struct buffer *generation_encode(const struct generation *generation);
 bool generation_decode(const struct uuid *id, struct slice payload,
                        struct generation *ret_generation);
 
-/* The catalog's notes about the cluster. Each begins with a generation in hexadecimal. */
-#define NOTE_GENERATION "generation" /* The one that this cluster writes to. */
-#define NOTE_PARENT "parent"         /* Set by a restore of the whole cluster. parent_ms follows. */
+/* The catalog's notes about the cluster. As NOTE_GENERATION, each begins with a generation in
+ * hexadecimal. */
+#define NOTE_PARENT "parent" /* Set by a restore of the whole cluster. parent_ms follows. */
 #define NOTE_PARENT_PARTIAL " partial" /* Ends that note if the restore left something out. */
+/* The cluster writes no more to this generation, because another cluster does. */
+#define NOTE_HALTED "halted"
 
 /* Zero: there is no such note. */
 struct uuid generation_noted(const struct catalog *catalog, const char *kind);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Restores the whole cluster, or one topic, from a checkpoint. The job is a note in the catalog, so
- * any node may begin, watch or cancel it, and it outlives each of them. A cluster runs one job at a
- * time. Inside the monitor. */
+/* Restores the whole cluster or one topic from a checkpoint, or refills existing partitions with
+ * the records that they lack. The job is a note in the catalog, so any node may begin, watch or
+ * cancel it, and it outlives each of them. A cluster runs one job at a time. Inside the monitor. */
 #ifndef BROKER_BACKUP_RESTORE_H
 #define BROKER_BACKUP_RESTORE_H
 
@@ -21,6 +21,10 @@ struct restore_order {
      * a backup. */
     bool is_by_reference;
     bool skips_damage; /* Leaves out the records of damaged and missing objects. */
+    /* Refills the offline partitions from the newest checkpoint: all, or those of `topic`. */
+    bool is_offline;
+    bool has_partition; /* The same for one partition of `topic`. */
+    int32_t partition;
     void (*done)(struct restore_order *order);
 
     /* INVALID_REQUEST, NOT_FOUND, TOPIC_ALREADY_EXISTS, INVALID_TOPIC, or an error of the bucket or
@@ -29,6 +33,7 @@ struct restore_order {
     struct failure failure;
     struct checkpoint_name name; /* The checkpoint that was chosen. */
     struct failure behind;       /* checkpoint_behind of the topics to restore. */
+    struct failure newer;        /* The records of theirs that only later, torn checkpoints have. */
     struct task task;            /* The implementation's own. */
 };
 
@@ -36,7 +41,7 @@ struct restore_order {
  * job joins it, and has its failed partitions tried again. */
 void restore_begin(struct backup *backup, struct restore_order *order);
 /* Reads only `done`. The job then removes its unfinished topics and ends as RESTORE_CANCELLED.
- * NOT_FOUND: no job runs. */
+ * A refill opens its partitions as they are instead. NOT_FOUND: no job runs. */
 void restore_cancel(struct backup *backup, struct restore_order *order);
 
 enum restore_state {
@@ -50,9 +55,16 @@ enum restore_state {
     RESTORE_CANCELLED /* By the operator, or by the error in `failure`. */
 };
 
+enum restore_kind {
+    RESTORE_OF_TOPICS,   /* It makes its topics. */
+    RESTORE_OF_OFFLINE,  /* A refill on an operator's order. */
+    RESTORE_OF_SURVIVORS /* The refill of all partitions after a recovery. */
+};
+
 /* The progress of the running job in the whole cluster, or else of the last job. */
 struct restore_progress {
     enum restore_state state;
+    enum restore_kind kind;
     struct checkpoint_name checkpoint;
     char topic[TOPIC_NAME_BYTES_MAX + 1]; /* The name that it gets; "": the whole cluster. */
     int64_t started_ms;                   /* Wall clock. */
@@ -71,10 +83,13 @@ void restore_progress(const struct backup *backup, struct restore_progress *ret_
 /* An unfinished partition serves nobody: partition_leads is false on its leader too. */
 bool restore_has_partition(const struct catalog *catalog, const struct uuid *topic_id,
                            int32_t partition);
-/* Whether any of its partitions is unfinished. A checkpoint must not offer such a topic. */
+/* Whether the topic is being made, and is unfinished. A checkpoint must not offer such a topic. */
 bool restore_has_topic(const struct catalog *catalog, const struct catalog_topic *topic);
-/* Whether a restore of the whole cluster runs. A checkpoint would hold only a part of it. */
+/* Whether the whole cluster is restored or refilled. A checkpoint would hold only a part of it. */
 bool restore_has_cluster(const struct catalog *catalog);
+/* Whether the last job is a refill that began after that time, and that the operator has
+ * cancelled. */
+bool restore_gave_up(const struct catalog *catalog, int64_t after_ms);
 /* False: no job runs. */
 bool restore_checkpoint(const struct catalog *catalog, struct checkpoint_name *ret_name);
 

@@ -310,6 +310,16 @@ static const struct surveyed_generation *generation_of(const struct backup_surve
     return NULL;
 }
 
+const struct checkpoint_name *backup_survey_last(const struct backup_survey *survey,
+                                                 const struct uuid *generation, int64_t before_ms)
+{
+    const struct surveyed_generation *found = generation_of(survey, generation);
+    for (uint32_t i = found == NULL ? 0 : found->checkpoint_count; i-- > 0;)
+        if (found->checkpoints[i].time_ms < before_ms)
+            return &found->checkpoints[i];
+    return NULL;
+}
+
 /* NULL also if the cluster has left a generation since its restore: the history has a hole there.
  * Restored checkpoints get older from child to parent, so no walk goes round. */
 static const struct surveyed_generation *parent_of(const struct backup_survey *survey,

@@ -35,6 +35,10 @@ enum error backup_survey_find(const struct backup_survey *survey, const char *ge
                               const struct surveyed_generation **ret_found,
                               struct failure *failure);
 
+/* The newest checkpoint of that generation before a time, whole or torn. NULL: there is none. */
+const struct checkpoint_name *backup_survey_last(const struct backup_survey *survey,
+                                                 const struct uuid *generation, int64_t before_ms);
+
 /* Whether it has a checkpoint, and no restored cluster has taken its place. A generation that wrote
  * a checkpoint after a restore from it has lived on: that restore was a rehearsal. A restore that
  * left something out takes no generation's place. */

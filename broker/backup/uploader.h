@@ -23,6 +23,9 @@ struct uploader_standing {
 /* Of a partition that this node leads. Needs neither the disk nor the bucket. */
 struct uploader_standing uploader_standing(struct backup *backup, struct partition *partition);
 
+/* Whether the log has, or once had, the piece or the row that ends so. */
+bool upload_log_agrees(const struct log *log, int64_t end_offset, int32_t last_epoch);
+
 /* A leader's log lacks records behind `offset`, which is not below the manifest's end. True: it may
  * have been compacted without a backup. It is uploaded whole, and is outdated until then. */
 bool uploader_takes_gap(struct backup *backup, struct partition *partition, int64_t offset);

@@ -3,6 +3,7 @@
 #include "catalog/lost_nodes.h"
 
 #include "catalog/election.h"
+#include "catalog/restoring.h"
 #include "catalog/state.h"
 
 #include <string.h>
@@ -41,14 +42,23 @@ bool lost_node_had_last_copy(const struct catalog *catalog,
     return true;
 }
 
-bool lost_node_partition_is_given_up(const struct catalog *catalog,
-                                     const struct catalog_topic *topic,
-                                     const struct catalog_partition *partition)
+bool lost_node_had_all_replicas(const struct catalog *catalog,
+                                const struct catalog_partition *partition)
 {
     for (uint32_t i = 0; i < partition->replica_count; i++) {
         const struct catalog_node *node = catalog_node_find(catalog, partition->replicas[i]);
         if (node != NULL && !(node->fenced && node->draining))
             return false;
     }
-    return election_unclean_enabled(topic->config, election_in(catalog->image).cluster);
+    return true;
+}
+
+bool lost_node_partition_is_given_up(const struct catalog *catalog,
+                                     const struct catalog_topic *topic,
+                                     const struct catalog_partition *partition)
+{
+    return lost_node_had_all_replicas(catalog, partition) &&
+           (election_unclean_enabled(topic->config, election_in(catalog->image).cluster) ||
+            (catalog_restore_refills(catalog) &&
+             catalog_is_restoring(catalog, &topic->id, partition->index)));
 }

@@ -17,8 +17,12 @@ bool lost_node_is_gone(const struct catalog *catalog, int32_t node_id);
 bool lost_node_had_last_copy(const struct catalog *catalog,
                              const struct catalog_partition *partition);
 
-/* Whether the partition is to start empty on another node: all its replicas are on nodes that are
- * removed, or are fenced and drain, and the topic allows unclean elections. */
+/* Whether all its replicas are on nodes that are removed, or are fenced and drain. */
+bool lost_node_had_all_replicas(const struct catalog *catalog,
+                                const struct catalog_partition *partition);
+
+/* Whether such a partition is to start empty on another node: its topic allows unclean elections,
+ * or the backup refills it. */
 bool lost_node_partition_is_given_up(const struct catalog *catalog,
                                      const struct catalog_topic *topic,
                                      const struct catalog_partition *partition);

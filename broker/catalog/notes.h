@@ -14,7 +14,10 @@ struct catalog_note {
     int32_t partition;    /* -1: the topic, or the cluster. */
 };
 
-#define NOTE_MANIFEST "manifest" /* Of a partition that has pieces in the bucket. */
+#define NOTE_MANIFEST "manifest"     /* Of a partition that has pieces in the bucket. */
+#define NOTE_GENERATION "generation" /* The folder of the bucket that the cluster writes to. */
+/* Of the cluster, as a sentence: the backup has records that a log has lost without an order. */
+#define NOTE_AHEAD "ahead"
 
 static inline struct catalog_note catalog_cluster_note(const char *kind)
 {

@@ -6,7 +6,7 @@
 #include "catalog/notes.h"
 
 #define NOTE_RESTORE "restore"     /* Of the cluster: the job. */
-#define NOTE_RESTORING "restoring" /* Of a partition, from its creation until it is complete. */
+#define NOTE_RESTORING "restoring" /* Of a partition, which is closed until it is complete. */
 
 /* The feature that holds catalog_group_places. */
 #define CATALOG_GROUP_PLACES_FEATURE "topicfs.groups"
@@ -32,6 +32,26 @@ static inline bool catalog_restore_closes_all(const struct catalog *catalog)
 {
     const char *job = catalog_note_find(catalog, catalog_cluster_note(NOTE_RESTORE));
     return job != NULL && job[0] == NOTE_RESTORE_CLOSES[0];
+}
+
+/* The job's note begins with this if it is a refill, which adds the records that existing
+ * partitions lack. Those have NOTE_RESTORING meanwhile. Since CATALOG_LEVEL_SETBACKS, as
+ * NOTE_RECOVERED. */
+#define NOTE_RESTORE_REFILLS "+"
+
+static inline bool catalog_restore_refills(const struct catalog *catalog)
+{
+    const char *job = catalog_note_find(catalog, catalog_cluster_note(NOTE_RESTORE));
+    return job != NULL && job[0] == NOTE_RESTORE_REFILLS[0];
+}
+
+/* Closes every partition from a recovery until its refill has given them notes of their own. The
+ * value is the term and the index at which the survivor's metadata ended. */
+#define NOTE_RECOVERED "recovered"
+
+static inline bool catalog_awaits_refill(const struct catalog *catalog)
+{
+    return catalog_note_find(catalog, catalog_cluster_note(NOTE_RECOVERED)) != NULL;
 }
 
 /* Turns a TOPIC_CREATE or a PARTITIONS_ADD into that of a restore. The new partitions begin in

@@ -4,6 +4,7 @@
 
 #include "catalog/election.h"
 #include "catalog/ids.h"
+#include "catalog/restoring.h"
 #include "catalog/state.h"
 
 #include <stdio.h>
@@ -224,14 +225,34 @@ static enum error nodes_sort_out(struct image *image, const int32_t *ids, uint32
     return ERROR_NONE;
 }
 
-/* Only nodes that support this level take part in a recovery, and their elections need it. */
-static enum error level_raise(struct catalog *catalog)
+static enum error level_raise(struct catalog *catalog, int16_t level)
 {
     struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
                                       .feature = slice_of(catalog_level_feature),
-                                      .feature_level = CATALOG_LEVEL_RECOVERY};
+                                      .feature_level = level};
     struct apply apply = {.catalog = catalog, .image = catalog->image, .command = &command};
-    return catalog_level(catalog) < CATALOG_LEVEL_RECOVERY ? apply_feature_set(&apply) : ERROR_NONE;
+    return catalog_level(catalog) < level ? apply_feature_set(&apply) : ERROR_NONE;
+}
+
+static enum error cluster_note_put(struct image *image, const char *kind, const char *value)
+{
+    struct uuid cluster = UUID_ZERO;
+    return note_put(image, &cluster, -1, &(struct catalog_pair){slice_of(kind), slice_of(value)});
+}
+
+enum error survivors_await_refill(struct catalog *catalog)
+{
+    struct image *image = catalog->image;
+    char position[40];
+    (void)snprintf(position, sizeof position, "%d %lld", (int)image->applied_term,
+                   (long long)image->applied_index);
+    enum error error = level_raise(catalog, CATALOG_LEVEL_SETBACKS);
+    if (error == ERROR_NONE && !catalog_awaits_refill(catalog))
+        error = cluster_note_put(image, NOTE_RECOVERED, position);
+    /* An earlier refill ends: its checkpoint may be old. The next one takes its partitions over. */
+    if (error == ERROR_NONE && catalog_restore_refills(catalog))
+        error = cluster_note_put(image, NOTE_RESTORE, NOTE_RESTORE_REFILLS);
+    return error;
 }
 
 enum error survivors_take_over(struct catalog *catalog, const int32_t *ids, uint32_t count,
@@ -243,8 +264,9 @@ enum error survivors_take_over(struct catalog *catalog, const int32_t *ids, uint
     enum error error = counters_raise(image, term);
     if (error == ERROR_NONE)
         error = nodes_sort_out(image, ids, count);
+    /* Only nodes that support this level take part in a recovery, and their elections need it. */
     if (error == ERROR_NONE)
-        error = level_raise(catalog);
+        error = level_raise(catalog, CATALOG_LEVEL_RECOVERY);
     for (uint32_t t = 0; error == ERROR_NONE && t < image->topics.count; t++)
         error = topic_hand_over(catalog, image_topic_at(image, t), ids, count);
     return error;

@@ -41,6 +41,17 @@ enum survivors_share survivors_share_of(const struct catalog_partition *partitio
 enum error survivors_take_over(struct catalog *catalog, const int32_t *ids, uint32_t count,
                                int64_t term);
 
+/* Before survivors_take_over: all partitions will be closed until they have been compared with the
+ * backup (restoring.h). Every survivor must support CATALOG_LEVEL_SETBACKS. OUT_OF_MEMORY. */
+enum error survivors_await_refill(struct catalog *catalog);
+
+/* Whether `other` has changes that metadata which ends at this term and index lacks. */
+static inline bool survivors_missed(const struct catalog *other, int64_t term, int64_t index)
+{
+    return catalog_applied_term(other) > term ||
+           (catalog_applied_term(other) == term && catalog_applied_index(other) > index);
+}
+
 /* For a node that serves reads without a quorum: its partitions have no leader. Leader epochs stay,
  * because clients ignore metadata with a lower epoch than they have seen. The catalog must have no
  * watchers. OUT_OF_MEMORY. */

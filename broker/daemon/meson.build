@@ -44,6 +44,7 @@ daemon_sources = files(
     'probes.c',
     'process.c',
     'reaper.c',
+    'recover_backup.c',
     'recover_command.c',
     'registry_port.c',
     'reserve.c',

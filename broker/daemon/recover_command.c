@@ -6,6 +6,7 @@
 #include "daemon/certificates.h"
 #include "daemon/data.h"
 #include "daemon/node_cluster.h"
+#include "daemon/recover_backup.h"
 #include "replicate/recovery/changeover.h"
 #include "replicate/recovery/recovery.h"
 
@@ -138,6 +139,7 @@ static enum error plan_print(const struct command *command, struct failure *fail
 {
     struct text text = {0};
     recovery_describe(command->recovery, &text);
+    recover_backup_describe(command->recovery, command->settings->config, &text);
     if (command->settings->cluster.self < 0)
         text_add(&text, "\nThis node is not in topicfs.nodes. Add it to the list of every new "
                         "node, or they may\nfound a cluster of their own.\n");
@@ -164,6 +166,7 @@ static enum error command_run(struct command *command, const char *confirmation,
         printf("An earlier recovery was interrupted after it had been confirmed.\n");
         return changeover_finish(recovery->storage, &recovery->founding, failure);
     }
+    recovery->lacks_backup = !recover_backup_is_configured(command->settings->config);
     enum error error = nodes_ask(command, failure);
     if (error == ERROR_NONE)
         error = recovery_plan(recovery, failure);

@@ -241,6 +241,7 @@ static bool leads(const struct broker *broker, const struct catalog_topic *topic
 static bool is_closed(const struct broker *broker, const struct catalog_topic *topic, int32_t index)
 {
     return catalog_is_restoring(broker->catalog, &topic->id, index) ||
+           catalog_awaits_refill(broker->catalog) ||
            (!topic->internal && catalog_restore_closes_all(broker->catalog));
 }
 
@@ -409,13 +410,15 @@ static void node_config_changed(struct broker_follower *follower)
     configure_parts(broker);
 }
 
-static void close_or_open(void *context, struct partition *local)
+static bool closes_all(const struct catalog *catalog)
 {
-    const struct broker *broker = context;
-    struct uuid id = partition_topic_id(local);
-    const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &id);
-    if (topic != NULL && !topic->internal)
-        partition_set_restoring(local, is_closed(broker, topic, partition_index(local)));
+    return catalog_restore_closes_all(catalog) || catalog_awaits_refill(catalog);
+}
+
+static bool close_or_open(void *context, const struct catalog_topic *topic)
+{
+    follow_topic(context, topic);
+    return true;
 }
 
 /* A restored partition opens when its note is removed. */
@@ -424,9 +427,9 @@ static void note_changed(struct catalog_watcher *watcher, struct slice name)
     struct broker_follower *follower = container_of(watcher, struct broker_follower, watcher);
     struct broker *broker = follower->broker;
     struct catalog_note note;
-    if (follower->is_all_closed != catalog_restore_closes_all(broker->catalog)) {
+    if (follower->is_all_closed != closes_all(broker->catalog)) {
         follower->is_all_closed = !follower->is_all_closed;
-        partition_table_each(broker->partitions, close_or_open, broker);
+        catalog_held_each(broker->catalog, close_or_open, follower);
     }
     if (!catalog_note_of_name(name, &note))
         return;
@@ -505,7 +508,7 @@ enum error broker_follow_catalog(struct broker *broker, struct broker_follower *
                                                  .topic_renamed = topic_renamed,
                                                  .config_changed = config_changed};
     follower->retry_timer.fire = retry;
-    follower->is_all_closed = catalog_restore_closes_all(broker->catalog);
+    follower->is_all_closed = closes_all(broker->catalog);
     catalog_held_each(broker->catalog, take_up, follower);
     catalog_watch(broker->catalog, &follower->watcher);
     configure_parts(broker);

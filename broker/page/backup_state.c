@@ -2,7 +2,7 @@
 /* The age of the backup is the time since it last had everything. An idle cluster's is not old. */
 #include "page/backup_state.h"
 
-#include "catalog/notes.h"
+#include "catalog/restoring.h"
 #include "handle/broker.h"
 #include "handle/cluster/backup_service.h"
 #include "handle/topics/tier_keys.h"
@@ -132,8 +132,52 @@ static bool awaits_restore(const struct broker *broker, const struct failure *tr
     return !has_topics;
 }
 
+struct closed_count {
+    const struct catalog *catalog;
+    uint32_t count;
+};
+
+static bool closed_count(void *context, const struct catalog_topic *topic)
+{
+    struct closed_count *closed = context;
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
+        closed->count += catalog_is_restoring(closed->catalog, &topic->id, i);
+    return true;
+}
+
+static void add_closed(struct text *text, const struct broker *broker)
+{
+    struct closed_count closed = {.catalog = broker->catalog};
+    const char *advice = broker->backup == NULL ? "set topicfs.backup.url and restart this node"
+                                                : "see topicfs backup status";
+    if (catalog_awaits_refill(broker->catalog)) {
+        text_add(text,
+                 "restoring: all partitions are closed until the recovered cluster has read "
+                 "its backup; %s\n",
+                 advice);
+        return;
+    }
+    if (catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_RESTORE)) != NULL)
+        catalog_topic_each(broker->catalog, closed_count, &closed);
+    if (closed.count > 0)
+        text_add(text,
+                 "restoring: %u partition%s closed until the backup's records are copied; %s\n",
+                 closed.count, closed.count == 1 ? " is" : "s are", advice);
+}
+
+static void add_ahead(struct text *text, const struct broker *broker)
+{
+    const char *ahead = catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_AHEAD));
+    if (ahead != NULL)
+        text_add(text,
+                 "backup ahead: %s; topicfs backup list names all such partitions. Restore "
+                 "them or give them up: see AFTER A DISASTER in topicfs-cluster(7)\n",
+                 ahead);
+}
+
 void backup_write_health(struct text *text, const struct broker *broker)
 {
+    add_closed(text, broker);
     if (broker->backup == NULL) {
         catalog_topic_each(broker->catalog, add_bucket_need, &(struct bucket_need){text, broker});
         return;
@@ -153,6 +197,7 @@ void backup_write_health(struct text *text, const struct broker *broker)
         text_add(text, "\n");
     }
     add_damages(text, broker);
+    add_ahead(text, broker);
     if (!waits)
         add_age(text, broker);
 }

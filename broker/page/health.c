@@ -442,7 +442,8 @@ static void add_partitions(struct health *health)
         text_add(
             health->text,
             "disk lost: the last current copy of %u offline partition%s was on a node that was "
-            "replaced or removed. Restore the topic from a backup, or give the lost records up: "
+            "replaced or removed. Run topicfs backup restore --offline, or give the lost records "
+            "up: "
             "echo true > TOPIC/.config/unclean.leader.election.enable\n",
             health->lost, health->lost == 1 ? "" : "s");
     if (health->offline == 0 && health->under_replicated == 0)

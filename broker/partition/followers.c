@@ -203,6 +203,15 @@ void followers_epoch_begun(struct partition *partition)
         followers->each[i].mark_offset = partition->epoch_start;
 }
 
+void followers_begin_anew(struct partition *partition)
+{
+    struct followers *followers = partition->followers;
+    int64_t now_ms = executor_monotonic_ms(partition->table->options.executor);
+    partition->epoch_start = -1;
+    for (uint32_t i = 0; followers != NULL && i < followers->count; i++)
+        follower_forget(&followers->each[i], own_end(partition), now_ms);
+}
+
 int64_t partition_epoch_start(struct partition *partition)
 {
     if (partition->role != PARTITION_LEADER)

@@ -279,6 +279,9 @@ void replica_append_written(struct partition_replica_append *append, uint32_t co
     if (error == ERROR_NONE)
         append->next += count;
     if (error == ERROR_NONE && append->partition->role == PARTITION_LEADER) {
+        /* These records were committed before, so no end is told until they count again. */
+        if (log_epoch_latest(append->partition->log) < append->leader_epoch)
+            append->partition->epoch_start = log_end_offset(append->partition->log);
         partition_tell(append->partition, PARTITION_NEWS_END);
         partition_commit(append->partition);
     }

@@ -453,6 +453,8 @@ enum error followers_assign(struct partition *partition,
 
 /* Where the epoch begins, once the log is open. */
 void followers_epoch_begun(struct partition *partition);
+/* The log was cut. A leader does that after the bucket's example, and its votes are void then. */
+void followers_begin_anew(struct partition *partition);
 
 /* Whether it has all there is, or had within replica.lag.time.max.ms. */
 bool follower_caught_up(const struct partition *partition, const struct follower *follower,

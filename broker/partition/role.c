@@ -158,6 +158,9 @@ void partition_set_restoring(struct partition *partition, bool is_restoring)
     if (partition->is_restoring == is_restoring)
         return;
     partition->is_restoring = is_restoring;
+    /* A cancelled refill may still be writing at the offsets that producers get now. */
+    if (partition->role == PARTITION_LEADER && partition->queue.replica != NULL)
+        queue_revoke(partition, ERROR_NOT_LEADER_OR_FOLLOWER);
     tiering_consider(partition);
     partition_wake_waits(partition);
 }

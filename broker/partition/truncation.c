@@ -139,6 +139,7 @@ static void cut_done(struct log_loan *loan, struct partition *partition, enum er
     int64_t end = log_end_offset(partition->log);
     if (end < partition->high_watermark)
         partition->high_watermark = end;
+    followers_begin_anew(partition);
     partition_report(partition, REPORT_INFO, "truncated", "offset=%lld end=%lld leader_epoch=%d",
                      (long long)end, (long long)partition->lent.position.end_offset,
                      (int)partition->leader_epoch);
@@ -191,7 +192,7 @@ static void adopt_done(struct log_loan *loan, struct partition *partition, enum 
                          "log_start_offset=%lld local_start=%lld",
                          (long long)log_start_offset(partition->log),
                          (long long)log_local_start(partition->log));
-        partition->epoch_start = -1;
+        followers_begin_anew(partition);
     }
     reset_done(loan, partition, error);
     if (partition->role == PARTITION_LEADER)

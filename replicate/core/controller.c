@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "catalog/notes.h"
 #include "replicate/core/controller_state.h"
 #include "wire/api_node_heartbeat.h"
 
@@ -106,12 +107,14 @@ static void topic_renamed(struct catalog_watcher *watcher, const struct catalog_
     topic_changed(watcher, topic);
 }
 
-/* Balancing may have been switched on, or unclean elections. */
+/* Balancing may have been switched on, or unclean elections, or a refill may have begun. */
 static void config_changed(struct catalog_watcher *watcher, enum catalog_resource resource,
                            struct slice name)
 {
-    (void)name;
-    if (resource == CATALOG_RESOURCE_NODE || resource == CATALOG_RESOURCE_TOPIC)
+    struct catalog_note note;
+    if (resource == CATALOG_RESOURCE_NODE || resource == CATALOG_RESOURCE_TOPIC ||
+        (resource == CATALOG_RESOURCE_NOTE && catalog_note_of_name(name, &note) &&
+         uuid_is_zero(&note.topic_id)))
         container_of(watcher, struct controller, catalog_watcher)->placements_changed = true;
 }
 

@@ -151,7 +151,9 @@ void recovery_describe(const struct recovery *recovery, struct text *text)
                         "Partitions with no survivor in sync (their last records may be lost):");
     partitions_describe(&description, SURVIVORS_NOTHING,
                         "Partitions with no replica on a survivor (they start empty):");
-    text_add(text, "\nIf the cluster went on after this metadata was written, any partition may "
-                   "lack records.\nNewer topics and settings are then lost, and removed users, "
-                   "passwords and access\nrules may be back.\n");
+    text_add(text,
+             "\nIf the cluster went on after this metadata was written, any partition may "
+             "lack records.\nNewer topics and settings are then lost, and removed users, "
+             "passwords and access\nrules may be back%s.\n",
+             recovery->refills ? ", unless the backup has them" : "");
 }

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "catalog/notes.h"
 #include "catalog/survivors.h"
 #include "replicate/engine/engine_quorum.h"
 #include "replicate/recovery/changeover.h"
@@ -189,6 +190,7 @@ static void code_make(struct recovery *recovery)
     code = crc32c(code, founding->lineage.id.bytes, UUID_BYTES);
     code = crc32c(code, image, sizeof image);
     code = crc32c(code, recovery->survivors, recovery->survivor_count * sizeof(int32_t));
+    code ^= recovery->refills;
     (void)snprintf(recovery->code, sizeof recovery->code, "%08" PRIx32, code);
 }
 
@@ -217,6 +219,12 @@ enum error recovery_plan(struct recovery *recovery, struct failure *failure)
                                (int)current->node_id, current->address.host, current->address.port);
     recovery->survivor_count = 0;
     catalog_node_each(recovery->catalog, survivor_add, recovery);
+    /* Below that level another survivor may run a release that would not wait. */
+    recovery->refills =
+        !recovery->lacks_backup &&
+        catalog_note_find(recovery->catalog, catalog_cluster_note(NOTE_GENERATION)) != NULL &&
+        (catalog_level(recovery->catalog) >= CATALOG_LEVEL_SETBACKS ||
+         recovery->survivor_count == 1);
     code_make(recovery);
     return ERROR_NONE;
 }
@@ -247,10 +255,12 @@ static enum error log_write(struct recovery *recovery, struct failure *failure)
 {
     struct engine_member *members =
         memory_allocate_array(recovery->survivor_count, sizeof *members);
-    enum error error = members == NULL ? ERROR_OUT_OF_MEMORY
-                                       : survivors_take_over(recovery->catalog, recovery->survivors,
-                                                             recovery->survivor_count,
-                                                             (int64_t)recovery->stored.term);
+    enum error error = members == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    if (error == ERROR_NONE && recovery->refills)
+        error = survivors_await_refill(recovery->catalog);
+    if (error == ERROR_NONE)
+        error = survivors_take_over(recovery->catalog, recovery->survivors,
+                                    recovery->survivor_count, (int64_t)recovery->stored.term);
     if (error == ERROR_NONE)
         error = stored_metadata_write(recovery->storage, CHANGEOVER_NEXT_LOG, recovery->catalog,
                                       members, members_make(recovery, members), failure);

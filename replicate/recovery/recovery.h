@@ -23,7 +23,9 @@ struct recovery {
     struct catalog *catalog; /* The whole log, applied. */
     struct stored_metadata stored;
     struct survey survey;
+    bool lacks_backup; /* Set before the plan: the node is not configured to write a backup. */
     /* The plan: */
+    bool refills; /* The survivors take the records that they lack from the backup. */
     uint32_t survivor_count;
     int32_t survivors[LINEAGE_SURVIVORS_MAX]; /* Node ids, ascending. */
     char code[RECOVERY_CODE_BYTES];           /* The same only for the same plan. */

@@ -21,4 +21,6 @@ foreach name : ['restore_test', 'restore_groups_test', 'losses_test']
     test(name, executable(name, name + '.c', 'restore_scene.c', dependencies: backup_fixture_dep,
         link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit')
 endforeach
+test('refill_test', executable('refill_test', 'refill_test.c', 'restore_scene.c', dependencies: [backup_fixture_dep, page_dep],
+    link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit')
 test('outage_test', executable('outage_test', 'outage_test.c', dependencies: [backup_fixture_dep, page_dep]), suite: 'unit')

@@ -1,7 +1,8 @@
 # The simulated seams. Tests use them as "sim/....h" through simulation_dep.
 simulation_include = include_directories('..')
 simulation_library = static_library('simulation',
-    ['settled.c', 'simulated_bucket.c', 'simulated_executor.c', 'simulated_file.c', 'simulated_storage.c', 'simulated_tree.c', 'sweep.c'],
+    ['settled.c', 'simulated_bucket.c', 'simulated_disk.c',
+    'simulated_executor.c', 'simulated_file.c', 'simulated_storage.c', 'simulated_tree.c', 'sweep.c'],
     include_directories: [root_include, simulation_include], dependencies: [base_dep, cmocka])
 simulation_dep = declare_dependency(link_with: simulation_library, include_directories: simulation_include,
     dependencies: [base_dep, cmocka])

@@ -53,9 +53,29 @@ bool control_propose(struct restorer *restorer, const struct catalog_command *pr
     return true;
 }
 
-static bool step_found_nothing(const struct restorer *restorer)
+bool control_note(struct restorer *restorer, struct catalog_note note, const char *value)
+{
+    const char *present = catalog_note_find(restorer->broker->catalog, note);
+    struct catalog_command command = catalog_note_command(note, -1, present, value);
+    return slice_equals(slice_of(present), slice_of(value)) || control_propose(restorer, &command);
+}
+
+bool control_is_settled(const struct restorer *restorer)
 {
     return restorer->commands_running == 0 && !restorer->is_step_cut;
+}
+
+static void job_measure(const struct restorer *restorer, struct restore_job *job)
+{
+    job->bytes = 0;
+    job->partitions = 0;
+    for (uint32_t i = 0; i < restorer->plan.entry_count; i++) {
+        const struct restore_entry *entry = &restorer->plan.entries[i];
+        if (!catalog_is_restoring(restorer->broker->catalog, &entry->topic_id, entry->partition))
+            continue;
+        job->bytes += entry->bytes;
+        job->partitions++;
+    }
 }
 
 /* With a NULL failure the job keeps its own. */
@@ -69,16 +89,12 @@ static void job_move(struct restorer *restorer, enum restore_state state,
     struct restore_job job = restorer->job;
     char text[RESTORE_JOB_BYTES];
     job.state = state;
-    if (state == RESTORE_COPYING) {
-        job.bytes = restorer->plan.bytes;
-        job.partitions = restorer->plan.entry_count;
-    }
+    if (state == RESTORE_COPYING)
+        job_measure(restorer, &job);
     if (failure != NULL)
         job.failure = *failure;
     restore_job_write(&job, text);
-    struct catalog_command command = catalog_note_command(
-        catalog_cluster_note(NOTE_RESTORE), -1, restore_job_text(restorer->broker->catalog), text);
-    if (control_propose(restorer, &command))
+    if (control_note(restorer, catalog_cluster_note(NOTE_RESTORE), text))
         restorer_report(restorer, REPORT_NOTICE, events[state], job.topic, -1,
                         "checkpoint=%s partitions=%u bytes=%lld", job.checkpoint.text,
                         job.partitions, (long long)job.bytes);
@@ -105,7 +121,7 @@ static void preparing_step(struct restorer *restorer)
         restorer->refusal = plan->failure;
     if (restorer->refusal.code == ERROR_NONE && plan->state == PLAN_READY) {
         prepare_catalog(restorer);
-        if (restorer->refusal.code == ERROR_NONE && step_found_nothing(restorer) &&
+        if (restorer->refusal.code == ERROR_NONE && control_is_settled(restorer) &&
             groups_restore(restorer, &remark))
             job_move(restorer, RESTORE_COPYING, &remark);
     }
@@ -119,12 +135,38 @@ static void copying_step(struct restorer *restorer)
     if (restorer->plan.state != PLAN_READY)
         return;
     restore_progress(restorer->backup, &progress);
-    if (progress.partitions_done + progress.partitions_failed < restorer->plan.entry_count)
+    if (progress.partitions_done + progress.partitions_failed < progress.partitions_all)
         return;
     prepare_last_rules(restorer);
     if ((restorer->job.flags & RESTORE_HAS_SKIPPED) != 0)
         prepare_partial(restorer);
-    if (progress.partitions_failed == 0 && step_found_nothing(restorer))
+    if (progress.partitions_failed == 0 && control_is_settled(restorer))
+        job_move(restorer, RESTORE_DONE, NULL);
+}
+
+/* Only the operator cancels a refill, because that gives records up. */
+static void refill_step(struct restorer *restorer)
+{
+    enum restore_state state = restorer->job.state;
+    struct restore_progress progress;
+    if (state == RESTORE_CANCELLING) {
+        refill_open(restorer);
+        if (control_is_settled(restorer))
+            job_move(restorer, RESTORE_CANCELLED, NULL);
+        return;
+    }
+    if (!plan_is_of(&restorer->plan, &restorer->job) || restorer->plan.state != PLAN_READY)
+        return;
+    if (state == RESTORE_PREPARING) {
+        refill_close(restorer);
+        if (control_is_settled(restorer))
+            job_move(restorer, RESTORE_COPYING, NULL);
+        return;
+    }
+    restore_progress(restorer->backup, &progress);
+    bool is_done = progress.partitions_done == progress.partitions_all;
+    (is_done ? refill_open : refill_release)(restorer);
+    if (is_done && control_is_settled(restorer))
         job_move(restorer, RESTORE_DONE, NULL);
 }
 
@@ -138,10 +180,12 @@ void control_step(struct restorer *restorer)
         restorer->commands_running > 0 || restorer->commands_retry_ms > restorer_now_ms(restorer))
         return;
     restorer->is_step_cut = false;
-    if (job->state == RESTORE_CANCELLING) {
+    if (restore_job_refills(job)) {
+        refill_step(restorer);
+    } else if (job->state == RESTORE_CANCELLING) {
         catalog_held_each(broker->catalog, remove_if_unfinished, restorer);
         prepare_partial(restorer);
-        if (step_found_nothing(restorer))
+        if (control_is_settled(restorer))
             job_move(restorer, RESTORE_CANCELLED, NULL);
     } else if (plan_is_of(&restorer->plan, job)) {
         (job->state == RESTORE_PREPARING ? preparing_step : copying_step)(restorer);

@@ -37,6 +37,13 @@ static struct catalog_note note_of(const struct copy *copy, const char *kind)
     return (struct catalog_note){kind, copy->entry->topic_id, copy->entry->partition};
 }
 
+static bool is_closed(const struct copy *copy)
+{
+    return partition_restores(copy->partition) &&
+           catalog_note_find(copy->restorer->broker->catalog, note_of(copy, NOTE_RESTORING)) !=
+               NULL;
+}
+
 static void proposed(struct proposal *proposal)
 {
     struct copy *copy = container_of(proposal, struct copy, proposal);
@@ -59,15 +66,14 @@ void copy_propose(struct copy *copy, const char *kind, const char *value)
     struct broker *broker = copy->restorer->broker;
     const char *present = catalog_note_find(broker->catalog, note_of(copy, kind));
     /* A partition that has been opened must not be closed again. */
-    if (copy->is_proposing || slice_equals(slice_of(present), slice_of(value)) ||
-        !partition_restores(copy->partition))
+    if (copy->is_proposing || slice_equals(slice_of(present), slice_of(value)) || !is_closed(copy))
         return;
     struct catalog_command command =
         catalog_note_command(note_of(copy, kind), copy->leader_epoch, present, value);
     command_propose(copy, &command);
 }
 
-static void mark_propose(struct copy *copy)
+void copy_mark(struct copy *copy)
 {
     char text[RESTORE_MARK_BYTES];
     restore_mark_write(&(struct restore_mark){.bytes = copy->bytes_done,
@@ -163,7 +169,7 @@ static void over_step(struct copy *copy)
         download_part_release(first_part(copy));
     /* If the note is lost, the next copy meets the same error. */
     if (!copy->is_proposing && copy->failure.code != ERROR_NONE && !restorer->backup->is_stopped) {
-        mark_propose(copy);
+        copy_mark(copy);
         copy->failure.code = ERROR_NONE;
     }
     if (copy->is_proposing || copy->planned > 0)
@@ -230,7 +236,7 @@ void copy_append(struct copy *copy)
 static void part_step(struct copy *copy, struct download_part *part)
 {
     struct partition_offsets offsets;
-    const struct checkpoint_row *row = copy->entry->row;
+    const struct checkpoint_row *row = &copy->row;
     if (!copy_offsets(copy, &offsets))
         return;
     if (part->error != ERROR_NONE) {
@@ -238,6 +244,8 @@ static void part_step(struct copy *copy, struct download_part *part)
         if (!copy_skips(copy, part->error, &failure, part->from_offset, part->to_offset))
             return;
     }
+    if (copy->is_comparing && !refill_compare(copy, part))
+        return;
     int64_t end = offsets.log_end_offset;
     int64_t from = part->from_offset > end ? part->from_offset : end;
     int64_t to = part->to_offset < row->end_offset ? part->to_offset : row->end_offset;
@@ -267,6 +275,8 @@ static void manifest_loaded(struct manifest_load *load)
     struct copy *copy = container_of(load, struct copy, load);
     copy->is_busy = false;
     copy->manifest = load->manifest;
+    if (load->error == ERROR_NONE && copy->is_comparing)
+        refill_skip_pieces(copy);
     if (load->error != ERROR_NONE &&
         copy_skips(copy, load->error, &load->failure, 0, load->head.end_offset))
         copy_move(copy, COPY_READY);
@@ -277,14 +287,16 @@ static void manifest_loaded(struct manifest_load *load)
 
 static void opening_step(struct copy *copy)
 {
-    const struct checkpoint_row *row = copy->entry->row;
+    const struct checkpoint_row *row = &copy->row;
     struct partition_offsets offsets;
     if (!copy_offsets(copy, &offsets))
         return;
     copy->from_offset =
         offsets.log_end_offset > row->start_offset ? offsets.log_end_offset : row->start_offset;
+    if (restore_job_refills(&copy->restorer->job) && !refill_begin(copy))
+        return;
     if (copy->from_offset >= row->manifest.end_offset) {
-        copy->bytes_done = copy->entry->is_by_reference ? 0 : row->manifest.batch_bytes;
+        copy->bytes_done += copy->entry->is_by_reference ? 0 : row->manifest.batch_bytes;
         copy_move(copy, copy->from_offset >= row->end_offset ? COPY_SEALING : COPY_READY);
         return;
     }
@@ -300,6 +312,7 @@ static void adopted(struct tiers_adoption *adoption)
     struct copy *copy = container_of(adoption, struct copy, adoption);
     copy->is_busy = false;
     copy->is_failed = restore_error_is_damage(adoption->error);
+    copy->is_comparing = false;
     if (adoption->error != ERROR_NONE)
         copy_fail(copy, adoption->error, &adoption->failure);
     else if (copy->stage != COPY_OVER)
@@ -313,9 +326,10 @@ static void adopting_step(struct copy *copy)
     const struct restore_entry *entry = copy->entry;
     struct manifest_head noted =
         manifest_head_of(copy->restorer->broker->catalog, &entry->topic_id, entry->partition);
-    if (!uuid_equals(&noted.id, &entry->row->manifest.id)) {
+    /* A partition that is refilled may have a later manifest already. */
+    if (noted.end_offset < copy->row.manifest.end_offset) {
         char text[MANIFEST_NOTE_BYTES];
-        manifest_head_text(&entry->row->manifest, text);
+        manifest_head_text(&copy->row.manifest, text);
         copy_propose(copy, NOTE_MANIFEST, text);
         return;
     }
@@ -326,7 +340,7 @@ static void adopting_step(struct copy *copy)
                                              .leader_epoch = copy->leader_epoch,
                                              .pieces = copy->manifest->pieces,
                                              .piece_count = copy->manifest->piece_count,
-                                             .start_offset = entry->row->start_offset,
+                                             .start_offset = copy->row.start_offset,
                                              .done = adopted};
     tiers_adoption_start(&copy->adoption);
 }
@@ -337,8 +351,7 @@ static bool copy_is_wanted(const struct copy *copy)
 {
     const struct restorer *restorer = copy->restorer;
     return !restorer->backup->is_stopped && plan_is_of(&restorer->plan, &restorer->job) &&
-           partition_restores(copy->partition) &&
-           partition_leader_epoch(copy->partition) == copy->leader_epoch;
+           is_closed(copy) && partition_leader_epoch(copy->partition) == copy->leader_epoch;
 }
 
 /* False: nothing has changed. */
@@ -387,6 +400,8 @@ static void copy_begin(struct restorer *restorer, struct restore_entry *entry)
         return; /* The next look tries again. */
     copy->restorer = restorer;
     copy->entry = entry;
+    copy->row = *entry->row;
+    copy->bytes_done = restore_job_refills(&restorer->job) && restore_mark_read(text).bytes > 0;
     copy->partition = partition_ref(partition);
     copy->leader_epoch = partition_leader_epoch(partition);
     copy->attempt = restorer->job.attempt;
@@ -418,7 +433,7 @@ void copies_keep(struct restorer *restorer)
         else if (copy != NULL && copy->stage < COPY_SEALING &&
                  copy->bytes_done > copy->bytes_noted && now_ms - copy->noted_ms >= MARK_MS &&
                  restorer->marks_running < MARKS_MAX)
-            mark_propose(copy);
+            copy_mark(copy);
     }
     downloads_pump(restorer);
 }

@@ -215,11 +215,13 @@ static int item_compare(const void *a, const void *b)
 /* False: out of memory. */
 static bool wave_join(struct restore_wave *wave, size_t *capacity, struct copy *copy)
 {
-    const struct checkpoint_extent *extents;
+    const struct checkpoint_extent *extents = NULL;
     struct failure failure = {0};
     uint32_t count = 0;
-    enum error error = checkpoint_extents_of(&copy->restorer->plan.extents, copy->entry->row,
-                                             &extents, &count, &failure);
+    enum error error = ERROR_NONE;
+    if (checkpoint_row_floor(&copy->row) < copy->row.end_offset)
+        error = checkpoint_extents_of(&copy->restorer->plan.extents, copy->entry->row, &extents,
+                                      &count, &failure);
     if (error != ERROR_NONE &&
         !copy_skips(copy, error, &failure, checkpoint_row_floor(copy->entry->row),
                     copy->entry->row->end_offset))

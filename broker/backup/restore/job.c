@@ -53,22 +53,32 @@ static struct failure failure_take(const struct words *words, enum error code)
 void restore_job_write(const struct restore_job *job, char ret_text[RESTORE_JOB_BYTES])
 {
     char generation[OBJECT_HEX_BYTES], source[OBJECT_HEX_BYTES], target[OBJECT_HEX_BYTES];
-    bool closes = job->state == RESTORE_PREPARING && restore_job_is_whole(job);
+    char head[32] = "";
+    if (restore_job_refills(job))
+        (void)snprintf(head, sizeof head, NOTE_RESTORE_REFILLS "%d %d ", (int)job->kind,
+                       job->partition + 1);
+    else if (job->state == RESTORE_PREPARING && restore_job_is_whole(job))
+        head[0] = NOTE_RESTORE_CLOSES[0];
     object_hex(&job->checkpoint.generation, generation);
     object_hex(&job->source, source);
     object_hex(&job->target, target);
     (void)snprintf(ret_text, RESTORE_JOB_BYTES, "%s%d %u %u %lld %lld %u %s %s %lld %d %s %s %s %s",
-                   closes ? NOTE_RESTORE_CLOSES : "", (int)job->state, job->attempt, job->flags,
-                   (long long)job->started_ms, (long long)job->bytes, job->partitions, generation,
-                   job->checkpoint.text, (long long)job->checkpoint.time_ms,
-                   job->checkpoint.is_whole, source, target,
+                   head, (int)job->state, job->attempt, job->flags, (long long)job->started_ms,
+                   (long long)job->bytes, job->partitions, generation, job->checkpoint.text,
+                   (long long)job->checkpoint.time_ms, job->checkpoint.is_whole, source, target,
                    job->topic[0] == '\0' ? "*" : job->topic, job->failure.where);
 }
 
 struct restore_job restore_job_read(const char *text)
 {
     struct words words = {.at = text == NULL ? "" : text + strspn(text, NOTE_RESTORE_CLOSES)};
-    struct restore_job job = {.state = (enum restore_state)number_take(&words, RESTORE_CANCELLED)};
+    struct restore_job job = {.partition = -1};
+    if (words.at[0] == NOTE_RESTORE_REFILLS[0]) {
+        words.at++;
+        job.kind = (enum restore_kind)number_take(&words, RESTORE_OF_SURVIVORS);
+        job.partition = (int32_t)number_take(&words, INT32_MAX) - 1;
+    }
+    job.state = (enum restore_state)number_take(&words, RESTORE_CANCELLED);
     job.attempt = (uint32_t)number_take(&words, INT32_MAX);
     job.flags = (unsigned)number_take(&words, INT32_MAX);
     job.started_ms = number_take(&words, INT64_MAX);
@@ -111,7 +121,7 @@ bool restore_has_partition(const struct catalog *catalog, const struct uuid *top
 
 bool restore_has_topic(const struct catalog *catalog, const struct catalog_topic *topic)
 {
-    if (restore_job_text(catalog) == NULL)
+    if (restore_job_text(catalog) == NULL || catalog_restore_refills(catalog))
         return false;
     for (uint32_t i = 0; i < topic->partition_count; i++)
         if (catalog_is_restoring(catalog, &topic->id, (int32_t)i))
@@ -122,7 +132,15 @@ bool restore_has_topic(const struct catalog *catalog, const struct catalog_topic
 bool restore_has_cluster(const struct catalog *catalog)
 {
     struct restore_job job = restore_job_of(catalog);
-    return restore_job_runs(&job) && restore_job_is_whole(&job);
+    return catalog_awaits_refill(catalog) ||
+           (restore_job_runs(&job) && restore_job_is_whole(&job) && job.kind != RESTORE_OF_OFFLINE);
+}
+
+bool restore_gave_up(const struct catalog *catalog, int64_t after_ms)
+{
+    struct restore_job job = restore_job_of(catalog);
+    return restore_job_refills(&job) && job.state == RESTORE_CANCELLED &&
+           job.failure.code == ERROR_NONE && job.started_ms >= after_ms;
 }
 
 bool restore_checkpoint(const struct catalog *catalog, struct checkpoint_name *ret_name)

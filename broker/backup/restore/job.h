@@ -17,6 +17,8 @@ struct restore_job {
     enum restore_state state; /* Never RESTORE_STUCK: the partitions' notes tell that. */
     uint32_t attempt;         /* From 1. A partition's failure counts only in its attempt. */
     unsigned flags;
+    enum restore_kind kind;
+    int32_t partition; /* A refill of only this one; -1: of any. */
     int64_t started_ms;
     int64_t bytes;
     uint32_t partitions;
@@ -26,7 +28,7 @@ struct restore_job {
     struct failure failure; /* Why it was cancelled. Before that: restore_progress.remark. */
 };
 
-enum { RESTORE_JOB_BYTES = 800, RESTORE_MARK_BYTES = 320 };
+enum { RESTORE_JOB_BYTES = 832, RESTORE_MARK_BYTES = 320 };
 
 void restore_job_write(const struct restore_job *job, char ret_text[RESTORE_JOB_BYTES]);
 /* NULL, and a text that makes no sense, give RESTORE_NONE. */
@@ -52,9 +54,16 @@ static inline bool restore_job_is_whole(const struct restore_job *job)
     return uuid_is_zero(&job->source);
 }
 
+static inline bool restore_job_refills(const struct restore_job *job)
+{
+    return job->kind != RESTORE_OF_TOPICS;
+}
+
+#define RESTORE_MARK_FIRST "0 0"
+
 /* The value of NOTE_RESTORING. */
 struct restore_mark {
-    int64_t bytes;           /* Downloaded so far. */
+    int64_t bytes;           /* Downloaded so far. A refill notes one before it changes the log. */
     uint32_t failed_attempt; /* 0: it has not failed, and `failure` is a passing one. */
     struct failure failure;
 };

@@ -2,42 +2,15 @@
 /* An operator's order becomes the job's note.
  *
  *   survey --> load the checkpoint --> [is the cluster empty? --> raise producer ids] --> note */
-#include "backup/restore/state.h"
-#include "backup/survey.h"
+#include "backup/restore/ordering.h"
 #include "base/arena.h"
 #include "base/memory.h"
 #include "catalog/survivors.h"
-#include "client/consumer.h"
 #include "handle/security/access.h"
 #include "handle/topics/topic_creation.h"
 #include "wire/api_list_offsets.h"
 
 #include <stdio.h>
-
-enum { ORDER_WAIT_MS = 30000, WORD_BYTES = 80, NAMES_BYTES = 120 };
-
-struct ordering {
-    struct list link;
-    struct restorer *restorer;
-    struct restore_order *order;
-    char generation[WORD_BYTES], checkpoint[WORD_BYTES];
-    char topic[TOPIC_NAME_BYTES_MAX + 1]; /* In the backup. */
-    struct restore_job job;
-    struct failure failure;
-    struct backup_survey survey;
-    struct checkpoint_load load;
-    bool has_followed_gone;
-    struct catalog *image;
-    /* The search for records. */
-    struct client_request request;
-    char searched[TOPIC_NAME_BYTES_MAX + 1];
-    int32_t searched_partition;
-    char found[NAMES_BYTES];
-    uint32_t found_count;
-    struct proposal proposal;
-    int64_t awaited_index, awaited_until_ms; /* The note is agreed, but not applied here. */
-    struct task task;
-};
 
 static void order_finished(struct task *task)
 {
@@ -62,8 +35,7 @@ static void order_end(struct ordering *ordering)
     executor_post(ordering->restorer->broker->executor, &ordering->task);
 }
 
-/* Ends the order if it has failed, or the node stops. */
-static bool order_is_over(struct ordering *ordering)
+bool order_is_over(struct ordering *ordering)
 {
     if (ordering->restorer->backup->is_stopped && ordering->failure.code == ERROR_NONE)
         (void)failure_because(&ordering->failure, ERROR_CLOSING, "the node is stopping");
@@ -121,6 +93,7 @@ static bool job_join(struct ordering *ordering)
     if (!restore_job_runs(&running))
         return false;
     if (running.state == RESTORE_CANCELLING || strcmp(running.topic, ordering->job.topic) != 0 ||
+        running.kind != ordering->job.kind || running.partition != ordering->job.partition ||
         (chosen[0] != '\0' && strcmp(chosen, running.checkpoint.text) != 0)) {
         (void)failure_because(&ordering->failure, ERROR_INVALID_REQUEST,
                               "%.120s is being restored from %s: wait for that, or cancel it",
@@ -144,10 +117,17 @@ static bool job_join(struct ordering *ordering)
     return true;
 }
 
-static void job_begin(struct ordering *ordering)
+void order_begin_job(struct ordering *ordering)
 {
     struct broker *broker = ordering->restorer->broker;
     if (job_join(ordering))
+        return;
+    /* After a recovery the refill comes first, and only while it finds all partitions closed. */
+    if ((ordering->job.kind == RESTORE_OF_SURVIVORS) != catalog_awaits_refill(broker->catalog))
+        (void)failure_because(
+            &ordering->failure, ERROR_INVALID_REQUEST,
+            "the refill after a recovery came in between: see topicfs backup status");
+    if (order_is_over(ordering))
         return;
     int64_t now_ms = executor_wall_clock_ms(broker->executor);
     int64_t last_ms = restore_job_of(broker->catalog).started_ms;
@@ -165,7 +145,7 @@ static void ids_raised(struct proposal *proposal)
     if (proposal->outcome.producer_id_first > 0)
         ordering->job.flags |= RESTORE_HIDES_PRODUCERS;
     if (!order_is_over(ordering))
-        job_begin(ordering);
+        order_begin_job(ordering);
 }
 
 static void search_end(struct ordering *ordering)
@@ -272,7 +252,7 @@ static bool topic_check(void *context, const struct catalog_topic *source)
 
 static void checkpoint_loaded(struct checkpoint_load *load);
 
-static void checkpoint_read(struct ordering *ordering)
+void order_read_checkpoint(struct ordering *ordering)
 {
     checkpoint_free(ordering->load.checkpoint);
     ordering->load = (struct checkpoint_load){.bucket = ordering->restorer->backup->bucket,
@@ -291,21 +271,23 @@ static bool gone_follow(struct ordering *ordering)
         /* A topic that left through the trash has the time behind its name. */
         size_t size = strcspn(gone->name, "@");
         if (slice_equals_text(slice_from(gone->name, size), ordering->topic) &&
+            !checkpoint_gone_is_partition(gone) &&
             (last == NULL || gone->last.time_ms > last->last.time_ms))
             last = gone;
     }
     /* A restored cluster does not remember the topics that were deleted before. */
     if (last == NULL && !ordering->has_followed_gone &&
         backup_survey_go_to_parent(&ordering->survey, &ordering->job.checkpoint)) {
-        checkpoint_read(ordering);
+        order_read_checkpoint(ordering);
         return true;
     }
     if (last == NULL)
         return false;
     ordering->has_followed_gone = true;
+    ordering->gone_ms = last->gone_ms;
     ordering->job.checkpoint = last->last;
     ordering->job.source = last->topic_id;
-    checkpoint_read(ordering);
+    order_read_checkpoint(ordering);
     return true;
 }
 
@@ -357,6 +339,14 @@ static void access_check(struct ordering *ordering)
                               "empty value to let everybody in");
 }
 
+static void newer_loaded(struct checkpoint_load *load)
+{
+    struct ordering *ordering = container_of(load, struct ordering, newer);
+    order_newer_end(ordering);
+    if (!order_is_over(ordering))
+        (restore_job_is_whole(&ordering->job) ? search_step : order_begin_job)(ordering);
+}
+
 static void checkpoint_loaded(struct checkpoint_load *load)
 {
     struct ordering *ordering = container_of(load, struct ordering, load);
@@ -368,7 +358,12 @@ static void checkpoint_loaded(struct checkpoint_load *load)
     if (load->error != ERROR_NONE)
         (void)failure_because(&ordering->failure, load->error, "%s", load->failure.where);
     else
-        (void)restore_image_open(executor, load->checkpoint, &ordering->image, &ordering->failure);
+        (void)checkpoint_image_open(executor, load->checkpoint, &ordering->image,
+                                    &ordering->failure);
+    if (restore_job_refills(&ordering->job)) {
+        refill_order_check(ordering);
+        return;
+    }
     if (restore_error_is_damage(ordering->failure.code) && !ordering->has_followed_gone)
         backup_survey_suggest(&ordering->survey, &load->name, &ordering->failure);
     if (order_is_over(ordering))
@@ -392,8 +387,8 @@ static void checkpoint_loaded(struct checkpoint_load *load)
         size_check(ordering);
     if (ordering->failure.code == ERROR_NONE && is_whole)
         access_check(ordering);
-    if (!order_is_over(ordering))
-        (is_whole ? search_step : job_begin)(ordering);
+    if (!order_is_over(ordering) && !order_newer_begin(ordering, newer_loaded))
+        (is_whole ? search_step : order_begin_job)(ordering);
 }
 
 /* A cluster that has just been restored has no checkpoint of its own yet. */
@@ -418,10 +413,14 @@ static void surveyed(struct backup_survey *survey)
     struct ordering *ordering = container_of(survey, struct ordering, survey);
     if (survey->error != ERROR_NONE)
         (void)failure_because(&ordering->failure, survey->error, "%s", survey->failure.where);
-    else
+    else if (!restore_job_refills(&ordering->job))
         checkpoint_choose(ordering);
-    if (!order_is_over(ordering) && !job_join(ordering))
-        checkpoint_read(ordering);
+    if (order_is_over(ordering) || job_join(ordering))
+        return;
+    if (restore_job_refills(&ordering->job))
+        refill_order_choose(ordering);
+    else
+        order_read_checkpoint(ordering);
 }
 
 /* ---- orders ---- */
@@ -442,7 +441,8 @@ static void name_check(struct ordering *ordering)
                               "a topic cannot be restored as %.120s: give it another name", text);
     else if (taken != NULL && !restore_has_topic(catalog, taken))
         (void)failure_because(&ordering->failure, ERROR_TOPIC_ALREADY_EXISTS,
-                              "topic %.120s exists: restore under a new name, or delete it first",
+                              "topic %.120s exists: restore under a new name, or delete it first. "
+                              "--offline restores only its offline partitions",
                               taken->name);
 }
 
@@ -494,7 +494,9 @@ void restore_begin(struct backup *backup, struct restore_order *order)
     word_copy(ordering, ordering->checkpoint, WORD_BYTES, order->checkpoint);
     word_copy(ordering, ordering->topic, sizeof ordering->topic, order->topic);
     word_copy(ordering, job->topic, sizeof job->topic, is_renamed ? order->new_name : order->topic);
-    if (ordering->failure.code == ERROR_NONE && job->topic[0] != '\0')
+    if (ordering->failure.code == ERROR_NONE)
+        refill_order_take(ordering);
+    if (ordering->failure.code == ERROR_NONE && job->topic[0] != '\0' && !restore_job_refills(job))
         name_check(ordering);
     bool names_none = ordering->generation[0] == '\0' && ordering->checkpoint[0] == '\0';
     if (order_is_over(ordering) || (names_none && job_join(ordering)))
@@ -510,6 +512,10 @@ void restore_cancel(struct backup *backup, struct restore_order *order)
     if (ordering == NULL)
         return;
     ordering->job = restore_job_of(backup->broker->catalog);
+    if (!restore_job_runs(&ordering->job) && catalog_awaits_refill(backup->broker->catalog)) {
+        refill_order_give_up(ordering, "");
+        return;
+    }
     if (!restore_job_runs(&ordering->job))
         (void)failure_because(&ordering->failure, ERROR_NOT_FOUND, "no restore is running");
     if (ordering->job.state != RESTORE_CANCELLING)
@@ -526,6 +532,7 @@ void orders_stop(struct restorer *restorer)
         struct ordering *ordering = container_of(link, struct ordering, link);
         backup_survey_cancel(&ordering->survey);
         checkpoint_load_cancel(&ordering->load);
+        checkpoint_load_cancel(&ordering->newer);
         client_request_cancel(&ordering->request);
         if (ordering->awaited_index > 0)
             order_end(ordering);

@@ -3,19 +3,6 @@
 #include "backup/restore/state.h"
 #include "base/memory.h"
 
-enum error restore_image_open(struct executor *executor, const struct checkpoint *checkpoint,
-                              struct catalog **ret_image, struct failure *failure)
-{
-    *ret_image = NULL;
-    enum error error = catalog_new(executor, ret_image);
-    if (error == ERROR_NONE)
-        error = catalog_restore(*ret_image, checkpoint->image.data, checkpoint->image.size);
-    if (error != ERROR_NONE)
-        return failure_at(failure, error, "read the catalog of checkpoint %s",
-                          checkpoint->name.text);
-    return ERROR_NONE;
-}
-
 struct topic_walk {
     const struct catalog *image;
     bool (*each)(void *context, const struct catalog_topic *topic);
@@ -71,10 +58,10 @@ static bool entries_add(void *context, const struct catalog_topic *topic)
             .topic_id = is_whole ? topic->id : job->target,
             .partition = i,
             .is_by_reference = is_by_reference,
-            .has_schemas = i == 0 && strcmp(is_whole ? topic->name : job->topic, "_schemas") == 0,
+            .has_schemas = i == 0 && !restore_job_refills(job) &&
+                           strcmp(is_whole ? topic->name : job->topic, "_schemas") == 0,
             .row = row == NULL ? &no_records : row};
         entry->bytes = bytes_of(plan, entry);
-        plan->bytes += entry->bytes;
     }
     return true;
 }
@@ -120,8 +107,8 @@ static void checkpoint_loaded(struct checkpoint_load *load)
     struct failure failure = load->failure;
     enum error error = restorer->backup->is_stopped ? ERROR_CLOSING : load->error;
     if (error == ERROR_NONE)
-        error = restore_image_open(restorer->broker->executor, load->checkpoint, &plan->image,
-                                   &failure);
+        error = checkpoint_image_open(restorer->broker->executor, load->checkpoint, &plan->image,
+                                      &failure);
     if (error != ERROR_NONE) {
         plan_ended(restorer, error, &failure);
         return;

@@ -85,8 +85,10 @@ static bool partitions_propose(struct restorer *restorer, const struct catalog_t
     command->assignments = assignments;
     command->assignment_count = count;
     command->leader_epoch = shape.leader_epoch + SURVIVORS_EPOCH_GAP;
-    catalog_command_restores(command, restore_job_text(broker->catalog), "0 0",
+    catalog_command_restores(command, restore_job_text(broker->catalog), RESTORE_MARK_FIRST,
                              restore_job_is_whole(&restorer->job) ? source : NULL);
+    if (made != NULL)
+        command->deleted_ms = made->deleted_ms;
     bool is_proposed = control_propose(restorer, command);
     memory_free(assignments);
     if (is_proposed && made == NULL && replicas < shape.replicas && !source->internal)
@@ -97,9 +99,8 @@ static bool partitions_propose(struct restorer *restorer, const struct catalog_t
     return is_proposed;
 }
 
-/* The topic of this cluster that has the name or the directory. NULL: both are free. */
-static const struct catalog_topic *
-obstacle_of(const struct restorer *restorer, const struct catalog_topic *source, struct slice name)
+const struct catalog_topic *prepare_obstacle(const struct restorer *restorer,
+                                             const struct catalog_topic *source, struct slice name)
 {
     const struct catalog *catalog = restorer->broker->catalog;
     const struct catalog_topic *found = catalog_topic_find(catalog, name);
@@ -110,7 +111,7 @@ obstacle_of(const struct restorer *restorer, const struct catalog_topic *source,
     return found;
 }
 
-static bool topic_prepare(void *context, const struct catalog_topic *source)
+bool prepare_topic(void *context, const struct catalog_topic *source)
 {
     struct restorer *restorer = context;
     const struct restore_job *job = &restorer->job;
@@ -124,7 +125,7 @@ static bool topic_prepare(void *context, const struct catalog_topic *source)
     if (made != NULL)
         return made->partition_count >= source->partition_count ||
                partitions_propose(restorer, source, made, &command);
-    const struct catalog_topic *obstacle = obstacle_of(restorer, source, command.topic_name);
+    const struct catalog_topic *obstacle = prepare_obstacle(restorer, source, command.topic_name);
     if (obstacle != NULL && !is_whole) {
         (void)failure_because(&restorer->refusal, ERROR_TOPIC_ALREADY_EXISTS,
                               "topic %s was made in the meantime", obstacle->name);
@@ -250,15 +251,11 @@ static void features_prepare(struct restorer *restorer)
 
 static void parent_prepare(struct restorer *restorer)
 {
-    struct catalog_note note = catalog_cluster_note(NOTE_PARENT);
-    const char *present = catalog_note_find(restorer->broker->catalog, note);
     char hex[OBJECT_HEX_BYTES], parent[OBJECT_HEX_BYTES + 24];
     object_hex(&restorer->job.checkpoint.generation, hex);
     (void)snprintf(parent, sizeof parent, "%s %lld", hex,
                    (long long)restorer->job.checkpoint.time_ms);
-    struct catalog_command command = catalog_note_command(note, -1, present, parent);
-    if (present == NULL || strcmp(present, parent) != 0)
-        (void)control_propose(restorer, &command);
+    (void)control_note(restorer, catalog_cluster_note(NOTE_PARENT), parent);
 }
 
 void prepare_partial(struct restorer *restorer)
@@ -272,15 +269,13 @@ void prepare_partial(struct restorer *restorer)
         return;
     (void)snprintf(parent, sizeof parent, "%.*s" NOTE_PARENT_PARTIAL, OBJECT_HEX_BYTES + 23,
                    present);
-    struct catalog_command command = catalog_note_command(note, -1, present, parent);
-    (void)control_propose(restorer, &command); /* The next step proposes it otherwise. */
+    (void)control_note(restorer, note, parent); /* The next step proposes it otherwise. */
 }
 
 void prepare_catalog(struct restorer *restorer)
 {
-    restore_topic_each(restorer->plan.image, &restorer->job, topic_prepare, restorer);
-    if (!restore_job_is_whole(&restorer->job) || restorer->commands_running > 0 ||
-        restorer->is_step_cut)
+    restore_topic_each(restorer->plan.image, &restorer->job, prepare_topic, restorer);
+    if (!restore_job_is_whole(&restorer->job) || !control_is_settled(restorer))
         return;
     resources_prepare(restorer);
     features_prepare(restorer);

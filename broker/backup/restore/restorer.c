@@ -40,13 +40,14 @@ static void progress_count(const struct restorer *restorer, const struct restore
 {
     const struct restore_plan *plan = &restorer->plan;
     progress->bytes_done = progress->bytes_all;
+    progress->partitions_done = progress->partitions_all;
     for (uint32_t i = 0; i < plan->entry_count; i++) {
         const struct restore_entry *entry = &plan->entries[i];
         const char *text = catalog_note_find(
             restorer->broker->catalog, catalog_restoring_note(&entry->topic_id, entry->partition));
-        progress->partitions_done += text == NULL;
         if (text == NULL)
             continue;
+        progress->partitions_done -= progress->partitions_done > 0;
         struct restore_mark mark = restore_mark_read(text);
         bool is_failed = mark.failed_attempt == job->attempt;
         if (mark.bytes < entry->bytes)
@@ -58,7 +59,7 @@ static void progress_count(const struct restorer *restorer, const struct restore
     if (progress->bytes_done < 0) /* The controller could read fewer tails than this node. */
         progress->bytes_done = 0;
     if (progress->partitions_failed > 0 &&
-        progress->partitions_done + progress->partitions_failed == plan->entry_count)
+        progress->partitions_done + progress->partitions_failed == progress->partitions_all)
         progress->state = RESTORE_STUCK;
 }
 
@@ -66,7 +67,14 @@ void restore_progress(const struct backup *backup, struct restore_progress *ret_
 {
     const struct restorer *restorer = backup->restorer;
     struct restore_job job = restore_job_of(backup->broker->catalog);
+    if (!restore_job_runs(&job) && catalog_awaits_refill(backup->broker->catalog)) {
+        *ret_progress = (struct restore_progress){.state = RESTORE_PREPARING,
+                                                  .kind = RESTORE_OF_SURVIVORS,
+                                                  .failure = restorer->own_order.failure};
+        return;
+    }
     *ret_progress = (struct restore_progress){.state = job.state,
+                                              .kind = job.kind,
                                               .checkpoint = job.checkpoint,
                                               .started_ms = job.started_ms,
                                               .bytes_all = job.bytes,
@@ -84,6 +92,8 @@ void restore_progress(const struct backup *backup, struct restore_progress *ret_
     } else if (plan_is_of(&restorer->plan, &job)) {
         ret_progress->failure =
             restorer->plan.state == PLAN_READY ? groups_failure(restorer) : restorer->plan.failure;
+        if (restore_job_refills(&job) && restorer->refusal.code != ERROR_NONE)
+            ret_progress->failure = restorer->refusal;
     }
 }
 
@@ -93,7 +103,7 @@ static void trouble_tell(struct restorer *restorer)
 {
     struct restore_progress progress;
     restore_progress(restorer->backup, &progress);
-    bool is_troubled = restore_job_runs(&restorer->job) && progress.failure.code != ERROR_NONE;
+    bool is_troubled = progress.state < RESTORE_DONE && progress.failure.code != ERROR_NONE;
     backup_trouble(restorer->backup, BACKUP_JOB_RESTORE, is_troubled ? &progress.failure : NULL);
 }
 
@@ -105,10 +115,12 @@ static void look(struct timer *timer)
     copies_keep(restorer);
     groups_keep(restorer);
     plan_keep(restorer);
+    refill_keep(restorer);
     control_step(restorer);
     trouble_tell(restorer);
     bool goes_on = restore_job_runs(&restorer->job) || restorer->plan.state != PLAN_NONE ||
-                   !list_empty(&restorer->orders);
+                   !list_empty(&restorer->orders) ||
+                   catalog_awaits_refill(restorer->broker->catalog);
     if (goes_on && !timer_running(timer))
         executor_timer_start(restorer->broker->executor, timer,
                              LOOK_MS + restorer->plan.entry_count / ENTRIES_IN_A_MS);
@@ -128,6 +140,8 @@ static void catalog_applied(struct catalog_watcher *watcher, int64_t index)
 {
     struct restorer *restorer = container_of(watcher, struct restorer, watcher);
     (void)index;
+    if (catalog_awaits_refill(restorer->broker->catalog))
+        restorer_wake(restorer);
     if (restore_job_text(restorer->broker->catalog) == NULL)
         return;
     bool ran = restore_job_runs(&restorer->job);
@@ -190,9 +204,9 @@ static bool restorer_idle(const struct backup *backup)
 {
     const struct restorer *restorer = backup->restorer;
     return restorer == NULL ||
-           (list_empty(&restorer->orders) && restorer->plan.state != PLAN_LOADING &&
-            restorer->commands_running == 0 && restorer->copy_count == 0 &&
-            restorer->download_count == 0 && groups_idle(restorer));
+           (list_empty(&restorer->orders) && !restorer->is_ordering &&
+            restorer->plan.state != PLAN_LOADING && restorer->commands_running == 0 &&
+            restorer->copy_count == 0 && restorer->download_count == 0 && groups_idle(restorer));
 }
 
 static void restorer_free(struct backup *backup)

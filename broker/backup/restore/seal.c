@@ -36,6 +36,8 @@ void seal_gap(struct copy *copy, int64_t end_offset, int64_t to_offset, int32_t 
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
     struct buffer *made = NULL;
+    if (end_offset > 0 && to_offset - end_offset > GAP_MAX)
+        to_offset = end_offset + GAP_MAX; /* The next step goes on. */
     options.base_offset = to_offset - end_offset > GAP_MAX ? to_offset - GAP_MAX : end_offset;
     options.last_offset_delta = (int32_t)(to_offset - 1 - options.base_offset);
     options.leader_epoch = leader_epoch;
@@ -122,12 +124,12 @@ void seal_step(struct copy *copy)
     if (!copy_offsets(copy, &offsets))
         return;
     int64_t end = offsets.log_end_offset;
-    if (end < entry->row->end_offset) {
-        seal_gap(copy, end, entry->row->end_offset,
-                 entry->row->last_epoch < 0 ? copy->leader_epoch : entry->row->last_epoch);
+    if (end < copy->row.end_offset) {
+        seal_gap(copy, end, copy->row.end_offset,
+                 copy->row.last_epoch < 0 ? copy->leader_epoch : copy->row.last_epoch);
         return;
     }
-    if (end == entry->row->end_offset && entry->has_schemas && !is_for_reading) {
+    if (end == copy->row.end_offset && entry->has_schemas && !is_for_reading) {
         id_gap_append(copy, end);
         return;
     }
@@ -137,7 +139,7 @@ void seal_step(struct copy *copy)
                               .offset = end};
     if (end > 0)
         marking.error = partition_log(copy->partition, &log);
-    if (end > 0 && marking.error == ERROR_NONE) {
+    if (end > 0 && marking.error == ERROR_NONE && !copy->keeps_transactions) {
         log_producer_expire(log, executor_wall_clock_ms(copy->restorer->broker->executor));
         log_producer_each(log, marker_add, &marking);
     }
@@ -176,7 +178,7 @@ static void replica_compare(void *context, const struct partition_replica_view *
 /* False: the copy waits, or has failed. */
 static bool is_committed(struct copy *copy, int64_t end_offset)
 {
-    struct agreement agreement = {copy->entry->row->start_offset, end_offset, true};
+    struct agreement agreement = {copy->row.start_offset, end_offset, true};
     bool is_durable;
     enum error error = partition_is_durable(copy->partition, end_offset, &is_durable);
     if (error == ERROR_NONE && !is_durable)

@@ -34,7 +34,6 @@ struct restore_plan {
     struct catalog *image;
     struct restore_entry *entries;
     uint32_t entry_count;
-    int64_t bytes;
     struct failure failure; /* Of the last load. */
     int64_t retry_ms;
 };
@@ -59,6 +58,10 @@ struct copy {
     struct restorer *restorer;
     struct restore_entry *entry;
     struct partition *partition; /* Counted. */
+    struct checkpoint_row row;   /* The entry's, unless a refill has found another goal. */
+    bool is_comparing; /* A refill: the log's records from `from_offset` on may not be the backup's.
+                        */
+    bool keeps_transactions; /* A refill: the log lacked nothing. */
     int32_t leader_epoch;
     uint32_t attempt;
     enum copy_stage stage;
@@ -82,6 +85,7 @@ struct copy {
         struct tiers_adoption adoption;
         struct partition_replica_append append;
         struct partition_deletion deletion;
+        struct partition_truncation truncation;
     };
     enum { COPY_LOADS, COPY_ADOPTS, COPY_WRITES } operation;
 };
@@ -130,9 +134,12 @@ struct restorer {
     /* Of the controller. */
     uint32_t commands_running;
     int64_t commands_retry_ms;
-    bool is_step_cut;              /* The step has left something for the next one. */
-    struct failure refusal;        /* The job cannot go on. */
-    struct restore_groups *groups; /* NULL: no offsets of groups are being restored. */
+    bool is_step_cut;               /* The step has left something for the next one. */
+    struct failure refusal;         /* The job cannot go on. */
+    struct restore_groups *groups;  /* NULL: no offsets of groups are being restored. */
+    struct restore_order own_order; /* For the refill after a recovery. */
+    bool is_ordering;
+    int64_t order_retry_ms;
 
     /* Of a leader. */
     struct list stages[COPY_STAGES];
@@ -173,9 +180,6 @@ void orders_stop(struct restorer *restorer);
 
 /* ---- plan.c ---- */
 
-/* The catalog in a checkpoint. The caller frees it, also after an error. */
-enum error restore_image_open(struct executor *executor, const struct checkpoint *checkpoint,
-                              struct catalog **ret_image, struct failure *failure);
 /* Calls `each` for the topics of the image that the job restores, until it returns false. */
 void restore_topic_each(const struct catalog *image, const struct restore_job *job,
                         bool (*each)(void *context, const struct catalog_topic *topic),
@@ -191,11 +195,44 @@ void plan_free(struct restore_plan *plan);
 void control_step(struct restorer *restorer);
 /* False: the step has proposed as much as it may. */
 bool control_propose(struct restorer *restorer, const struct catalog_command *command);
+/* The same for a note, unless it has that value. */
+bool control_note(struct restorer *restorer, struct catalog_note note, const char *value);
+/* Whether the step has proposed nothing, and has left nothing for the next one. */
+bool control_is_settled(const struct restorer *restorer);
 /* Propose what the catalog still lacks of the plan. The rules on the cluster itself come last. */
 void prepare_catalog(struct restorer *restorer);
 void prepare_last_rules(struct restorer *restorer);
+/* The same for one topic of the plan's image; the context is the restorer. */
+bool prepare_topic(void *context, const struct catalog_topic *source);
+/* The topic of this cluster that has the name or the directory. NULL: both are free. */
+const struct catalog_topic *prepare_obstacle(const struct restorer *restorer,
+                                             const struct catalog_topic *source, struct slice name);
 /* Notes that the cluster lacks a part of its parent's checkpoint, before its generation begins. */
 void prepare_partial(struct restorer *restorer);
+
+/* ---- refill.c, refill_catalog.c: the controller's part of a refill ---- */
+
+/* Orders the refill that a recovered cluster waits for. */
+void refill_keep(struct restorer *restorer);
+/* Whether the partition is offline, and an unclean election can give it a leader. */
+bool refill_can_revive(const struct catalog *catalog, const struct catalog_partition *partition);
+/* Propose what is still missing: to close the job's partitions, to let their leaders work, and to
+ * open every partition. */
+void refill_close(struct restorer *restorer);
+void refill_release(struct restorer *restorer);
+void refill_open(struct restorer *restorer);
+/* After a recovery: proposes the changes of metadata that the checkpoint has and the survivors
+ * have missed. */
+void refill_catalog(struct restorer *restorer);
+
+/* ---- refill_log.c: a leader's part ---- */
+
+/* Sets the copy's row, and the offset to read from. False: the copy waits, or has failed. */
+bool refill_begin(struct copy *copy);
+/* Moves that offset behind the pieces that the log has. */
+void refill_skip_pieces(struct copy *copy);
+/* False: the log differs from the part and is being cut, or the copy has failed. */
+bool refill_compare(struct copy *copy, const struct download_part *part);
 
 /* ---- groups.c ---- */
 
@@ -226,6 +263,8 @@ bool copy_offsets(struct copy *copy, struct partition_offsets *ret_offsets);
 void copy_wait(struct copy *copy);
 void copy_append(struct copy *copy);
 void copy_propose(struct copy *copy, const char *kind, const char *value);
+/* Notes the copy's progress, or its failure. */
+void copy_mark(struct copy *copy);
 /* Appends an empty batch that takes the log's end from `end_offset` to `to_offset`. */
 void seal_gap(struct copy *copy, int64_t end_offset, int64_t to_offset, int32_t leader_epoch);
 void seal_step(struct copy *copy);

@@ -283,7 +283,8 @@ static enum error head_fill(struct assembly *assembly)
         return error;
     next->memory = image;
     next->image = slice_from(image, size);
-    return gone_fill(rounds, assembly->base, next);
+    error = gone_fill(rounds, assembly->base, next);
+    return error != ERROR_NONE ? error : ahead_fill(rounds, assembly->base, next);
 }
 
 enum error assembly_run(struct rounds *rounds)

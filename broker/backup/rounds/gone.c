@@ -47,6 +47,9 @@ static bool live_add(void *context, const struct catalog_topic *topic)
 
 static bool is_expired(const struct rounds *rounds, const struct checkpoint_gone *gone)
 {
+    if (checkpoint_gone_is_partition(gone) &&
+        catalog_note_find(rounds->broker->catalog, catalog_cluster_note(NOTE_AHEAD)) != NULL)
+        return false;
     return rounds->round.started_ms - gone->gone_ms >
            rounds_setting(rounds, "topicfs.backup.keep.ms");
 }

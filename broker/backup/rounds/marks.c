@@ -143,6 +143,17 @@ static bool continues(const struct log *log, const struct backup_round_request_p
     return log == NULL || log_epoch_at(log, last->end_offset - 1) == last->last_epoch;
 }
 
+/* A replica that was copied after a compaction may not know where an epoch began. */
+static bool has_lost(const struct partition *partition, const struct log *log,
+                     const struct backup_round_request_partition *last, const struct mark *mark)
+{
+    if (log == NULL || last->last_epoch < 0 || last->end_offset > log_end_offset(log))
+        return last->end_offset > mark->end;
+    return !upload_log_agrees(log, last->end_offset, last->last_epoch) &&
+           (!partition_config(partition)->compacted ||
+            log_epoch_at(log, last->end_offset - 1) > last->last_epoch);
+}
+
 static enum error mark_make(struct rounds *rounds,
                             const struct backup_round_request_partition *last, struct mark *mark)
 {
@@ -164,6 +175,7 @@ static enum error mark_make(struct rounds *rounds,
     /* The last leader may have moved the log start further than this one knows. */
     if (row->manifest.start_offset > row->start_offset)
         row->start_offset = row->manifest.start_offset;
+    mark->has_lost = has_lost(partition, log, last, mark);
     mark->restarts = !continues(log, last, mark);
     mark->from = row->end_offset = mark->restarts ? checkpoint_row_floor(row) : last->end_offset;
     if (mark->from == mark->end)

@@ -11,9 +11,6 @@
 #include "handle/proposal.h"
 #include "wire/api_backup_round.h"
 
-/* The cluster writes no more to this generation, because another cluster does. */
-#define NOTE_HALTED "halted"
-
 enum step { STEP_HOLD, STEP_MARK, STEP_SAVE, STEP_STATUS, STEP_ASK };
 
 /* Tails of one lane hold extents of about the same size. The lane is a byte of the id. */
@@ -56,6 +53,7 @@ struct mark {
     int32_t leader_epoch;
     bool is_made; /* Otherwise the controller keeps the last row. */
     bool restarts;
+    bool has_lost; /* The log lacks records of the last row. */
     int64_t from, end;
     int32_t end_epoch;
     uint32_t log_generation;
@@ -168,6 +166,13 @@ struct age_note {
     struct retry retry;
 };
 
+/* ---- ahead.c: on the controller ---- */
+
+struct ahead_note {
+    struct proposal proposal;
+    bool is_running;
+};
+
 /* ---- watch.c: on the controller ---- */
 
 struct watch {
@@ -197,6 +202,7 @@ struct rounds {
     struct round round;
     struct telling telling;
     struct age_note age;
+    struct ahead_note ahead;
     struct watch watch;
     uint64_t rounds_begun;
     uint64_t complete_round; /* The last one that has saved everything. */
@@ -293,6 +299,13 @@ enum error assembly_run(struct rounds *rounds);
 enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
                      struct checkpoint *next);
 bool gone_has_expired(const struct rounds *rounds, const struct checkpoint *base);
+
+/* ---- ahead.c ---- */
+
+/* Adds the partitions that have lost records of `base` to next->gone, and reports them.
+ * OUT_OF_MEMORY; INTERRUPTED: the loss is being noted, and the next round goes on. */
+enum error ahead_fill(struct rounds *rounds, const struct checkpoint *base,
+                      struct checkpoint *next);
 
 /* ---- age.c ---- */
 

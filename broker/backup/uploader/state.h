@@ -108,8 +108,6 @@ struct upload_view {
 bool upload_is_ours(const struct upload_entry *entry);
 /* Of a partition that this node leads. */
 struct upload_view upload_view_of(struct upload_entry *entry);
-/* Whether the log has, or once had, the piece that ends so. */
-bool upload_log_agrees(const struct log *log, int64_t end_offset, int32_t last_epoch);
 /* Whether compaction has left less than half of the pieces' bytes. */
 bool upload_has_shrunk(const struct upload_entry *entry, const struct upload_view *view);
 /* Measures the backlog, and queues the entry or sets its timer. Afterwards its lookup may be

@@ -141,7 +141,12 @@ static const struct backup_response *look(struct session *session)
 static const char *job_text(struct session *session, const struct backup_response *job)
 {
     char time[TIME_TEXT_BYTES];
-    return tool_format(session->tool, "%s%.*s from checkpoint %.*s of %s",
+    const char *part = job->restore_kind == RESTORE_OF_OFFLINE     ? "offline partitions of "
+                       : job->restore_kind == RESTORE_OF_SURVIVORS ? "the missing records of "
+                                                                   : "";
+    if (job->restore_checkpoint_ms == 0)
+        return tool_format(session->tool, "%sthe cluster", part);
+    return tool_format(session->tool, "%s%s%.*s from checkpoint %.*s of %s", part,
                        job->restore_topic.size > 0 ? "topic " : "the cluster",
                        SLICE_PRINT(job->restore_topic), SLICE_PRINT(job->restore_checkpoint),
                        text_time(job->restore_checkpoint_ms, time));
@@ -277,15 +282,25 @@ static int outcome_print(struct session *session, const struct backup_response *
     }
     if (job->restore_state == RESTORE_CANCELLED && cancels) {
         tool_print("cancelled the restore of %s\n", what);
+        if (job->restore_kind != RESTORE_OF_TOPICS)
+            tool_print("The partitions go on without the records that were not copied yet. The "
+                       "checkpoint is kept for topicfs.backup.keep.ms.\n");
         return EXIT_SUCCESS;
     }
     if (job->restore_state != RESTORE_DONE)
         tool_fail(session->tool, "the restore of %s was cancelled%s%.*s", what,
                   job->restore_failure.size > 0 ? ": " : "", SLICE_PRINT(job->restore_failure));
-    tool_print("restored %s: %d partition%s, %s downloaded\n", what, job->restore_partitions,
-               plural(job->restore_partitions), size_text(job->restore_bytes, size));
+    tool_print("restored %s: %d partition%s", what, job->restore_partitions,
+               plural(job->restore_partitions));
+    if (job->restore_kind == RESTORE_OF_TOPICS)
+        tool_print(", %s downloaded\n", size_text(job->restore_bytes, size));
+    else
+        tool_print("\nRecords that neither the backup nor a running replica had are lost.\n");
     if (job->error_message.size > 0)
         tool_warn(session->tool, "%.*s", SLICE_PRINT(job->error_message));
+    if (job->restore_kind == RESTORE_OF_OFFLINE && job->error_message.size > 0 &&
+        job->restore_failure.size == 0)
+        return EXIT_UNSOUND; /* A partition stays offline. */
     if (job->restore_failure.size == 0)
         return cancels ? EXIT_FAILURE : EXIT_SUCCESS;
     tool_print("records are missing: %.*s\n", SLICE_PRINT(job->restore_failure));
@@ -295,7 +310,10 @@ static int outcome_print(struct session *session, const struct backup_response *
 int backup_restore_run(struct backup_command *command)
 {
     struct session session;
-    struct backup_request request = request_of(command->cancels ? BACKUP_CANCEL : BACKUP_RESTORE);
+    struct backup_request request = request_of(command->cancels      ? BACKUP_CANCEL
+                                               : command->is_offline ? BACKUP_REFILL
+                                                                     : BACKUP_RESTORE);
+    request.partition = command->partition;
     request.generation = slice_of(command->generation);
     request.checkpoint = slice_of(command->checkpoint);
     request.topic = slice_of(command->topic);
@@ -309,7 +327,7 @@ int backup_restore_run(struct backup_command *command)
     const char *name = command->new_name[0] != '\0' ? command->new_name : command->topic;
     bool joins = job_runs(job) && slice_equals_text(job->restore_topic, name);
     /* By now another checkpoint may be the newest. */
-    if (joins && request.checkpoint.size == 0 &&
+    if (joins && job->restore_kind == RESTORE_OF_TOPICS && request.checkpoint.size == 0 &&
         job->restore_generation.size >= request.generation.size &&
         slice_equals(slice_from(job->restore_generation.data, request.generation.size),
                      request.generation))
@@ -320,6 +338,8 @@ int backup_restore_run(struct backup_command *command)
                       job_text(&session, job));
     if (job->error_message.size > 0)
         tool_warn(session.tool, "%.*s", SLICE_PRINT(job->error_message));
+    if (job->newer.size > 0)
+        tool_warn(session.tool, "%.*s", SLICE_PRINT(job->newer));
     job = job_follow(&session, job, command->cancels);
     int status = outcome_print(&session, job, command->cancels);
     admin_close(&session.admin);

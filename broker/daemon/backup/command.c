@@ -24,7 +24,9 @@ enum {
     KEY_GENERATION,
     KEY_TOPIC,
     KEY_AS,
+    KEY_PARTITION,
     KEY_CANCEL,
+    KEY_OFFLINE,
     KEY_SKIP,
     KEY_ALL,
     KEY_YES,
@@ -52,6 +54,8 @@ static const struct argp_option restore_rows[] = {
     CHOICE_ROWS,
     {"topic", KEY_TOPIC, "TOPIC", 0, "Restore only this topic", 0},
     {"as", KEY_AS, "NAME", 0, "Give the restored topic this name", 0},
+    {"offline", KEY_OFFLINE, NULL, 0, "Restore only the offline partitions, in place", 0},
+    {"partition", KEY_PARTITION, "NUMBER", 0, "Restore only this offline partition of --topic", 0},
     {"skip-damaged", KEY_SKIP, NULL, 0, "Leave out the records of damaged objects", 0},
     {"cancel", KEY_CANCEL, NULL, 0, "End the restore that is under way", 0},
     CLUSTER_ROWS,
@@ -78,7 +82,8 @@ static const struct verb {
     {"now", backup_now_run, cluster_rows, NULL,
      "Saves all that is committed, and prints the checkpoint's name."},
     {"restore", backup_restore_run, restore_rows, NULL,
-     "Restores an empty cluster, or one topic.\vThe cluster does the work, and goes on if this "
+     "Restores an empty cluster, one topic, or offline partitions.\vThe cluster does the work, and "
+     "goes on if this "
      "command ends. Run it again to follow. Exit status 3: something was not restored."},
     {"list", backup_list_run, list_rows, "[URL]",
      "Lists generations, checkpoints and topics, without a node.\vURL is s3://BUCKET/PREFIX or a "
@@ -142,6 +147,8 @@ static void words_check(const struct parsing *parsing, struct argp_state *state)
         argp_error(state, "both --all and --checkpoint");
     if (command->new_name[0] != '\0' && command->topic[0] == '\0')
         argp_error(state, "--as needs --topic");
+    if (command->partition >= 0 && command->topic[0] == '\0')
+        argp_error(state, "--partition needs --topic");
     if (command->cancels && (chooses || command->generation[0] || command->topic[0]))
         argp_error(state, "--cancel takes no checkpoint, generation or topic");
 }
@@ -156,9 +163,21 @@ static void timeout_take(struct backup_command *command, const char *text, struc
         command->timeout_ms = (int64_t)seconds * 1000;
 }
 
+static void partition_take(struct backup_command *command, const char *text,
+                           struct argp_state *state)
+{
+    char *end;
+    long number = strtol(text, &end, 10);
+    if (*end != '\0' || number < 0 || number >= INT32_MAX)
+        argp_error(state, "--partition takes the number of one partition");
+    command->partition = (int32_t)number;
+    command->is_offline = true;
+}
+
 static bool flag_take(struct backup_command *command, int key)
 {
     command->cancels |= key == KEY_CANCEL;
+    command->is_offline |= key == KEY_OFFLINE;
     command->skips_damage |= key == KEY_SKIP;
     command->all |= key == KEY_ALL;
     command->is_confirmed |= key == KEY_YES;
@@ -197,6 +216,9 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
         return 0;
     case KEY_TOPIC:
         command->topic = argument;
+        return 0;
+    case KEY_PARTITION:
+        partition_take(command, argument, state);
         return 0;
     case KEY_AS:
         command->new_name = argument;
@@ -248,6 +270,7 @@ int backup_command_run(int argc, char **argv)
         .checkpoint = "",
         .generation = "",
         .topic = "",
+        .partition = -1,
         .new_name = ""};
     struct tool *tool = &command.tool;
     arena_init(&tool->arena, ARENA_BYTES_MAX);

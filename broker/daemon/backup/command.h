@@ -17,6 +17,8 @@ struct backup_command {
     const char *generation;
     const char *topic;
     const char *new_name;
+    bool is_offline;
+    int32_t partition;  /* -1: it is not given. */
     int64_t timeout_ms; /* 0: the client's default. */
     bool all, cancels, skips_damage, is_confirmed, is_forced;
 };

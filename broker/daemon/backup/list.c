@@ -100,11 +100,26 @@ static void loaded(struct checkpoint_load *load)
     offline_done(&container_of(load, struct listing, load)->offline);
 }
 
+static void gone_print(const struct listing *listing, const struct checkpoint *checkpoint,
+                       bool partitions, const char *title)
+{
+    char time[TIME_TEXT_BYTES];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < checkpoint->gone_count; i++) {
+        const struct checkpoint_gone *gone = &checkpoint->gone[i];
+        if (checkpoint_gone_is_partition(gone) != partitions)
+            continue;
+        if (count++ == 0)
+            tool_print("\n%s:\n", title);
+        tool_print("  %-*s  %s  %s\n", listing->name_width, gone->name,
+                   text_time(gone->last.time_ms, time), gone->last.text);
+    }
+}
+
 static void topics_print(struct listing *listing, const struct checkpoint_name *name)
 {
     struct offline *offline = &listing->offline;
     struct catalog *catalog = NULL;
-    char time[TIME_TEXT_BYTES];
     listing->load =
         (struct checkpoint_load){.bucket = offline->bucket, .name = *name, .done = loaded};
     checkpoint_load_start(&listing->load);
@@ -127,13 +142,9 @@ static void topics_print(struct listing *listing, const struct checkpoint_name *
     tool_print("topics of checkpoint %s:\n  %-*s  PARTITIONS       OFFSETS\n", name->text,
                listing->name_width, "TOPIC");
     catalog_held_each(catalog, topic_print, listing);
-    if (checkpoint->gone_count > 0)
-        tool_print("\ndeleted topics, and the last checkpoint that has each:\n");
-    for (uint32_t i = 0; i < checkpoint->gone_count; i++) {
-        const struct checkpoint_gone *gone = &checkpoint->gone[i];
-        tool_print("  %-*s  %s  %s\n", listing->name_width, gone->name,
-                   text_time(gone->last.time_ms, time), gone->last.text);
-    }
+    gone_print(listing, checkpoint, false, "deleted topics, and the last checkpoint that has each");
+    gone_print(listing, checkpoint, true,
+               "partitions that have lost records, and the last checkpoint that has those");
     catalog_free(catalog);
     checkpoint_free(checkpoint);
 }

@@ -45,6 +45,29 @@ static void surveyed(struct backup_survey *survey)
     offline_done(container_of(survey, struct offline, survey));
 }
 
+enum error offline_survey(struct offline *offline, const struct config_set *config,
+                          struct failure *failure)
+{
+    offline->wake = eventfd(0, EFD_CLOEXEC);
+    if (offline->wake < 0)
+        return failure_because(failure, error_from_errno(errno), "eventfd: %s", strerror(errno));
+    enum error error = monitor_new(WORK_THREADS, wake, offline, &offline->monitor);
+    if (error == ERROR_NONE)
+        error = bucket_open(config, offline->monitor, &offline->bucket, failure);
+    if (error != ERROR_NONE) {
+        monitor_free(offline->monitor);
+        (void)close(offline->wake);
+        return error;
+    }
+    monitor_enter(offline->monitor);
+    offline->survey =
+        (struct backup_survey){.bucket = offline->bucket, .is_hurried = true, .done = surveyed};
+    backup_survey_start(&offline->survey);
+    while (offline_waits(offline))
+        continue;
+    return ERROR_NONE;
+}
+
 static enum error bucket_reach(struct offline *offline, struct backup_command *command, bool writes,
                                struct failure *failure)
 {
@@ -62,28 +85,17 @@ static enum error bucket_reach(struct offline *offline, struct backup_command *c
         tool_fail(offline->tool,
                   "name the backup: s3://BUCKET/PREFIX, a directory, or -c and a node's file "
                   "that sets topicfs.backup.url");
-    error = monitor_new(WORK_THREADS, wake, offline, &offline->monitor);
-    if (error != ERROR_NONE)
-        return error;
-    return bucket_open(offline->config, offline->monitor, &offline->bucket, failure);
+    return offline_survey(offline, offline->config, failure);
 }
 
 void offline_open(struct offline *offline, struct backup_command *command, bool writes)
 {
     struct failure failure = {0};
-    *offline = (struct offline){.tool = &command->tool, .wake = eventfd(0, EFD_CLOEXEC)};
-    if (offline->wake < 0)
-        tool_fail(offline->tool, "eventfd: %s", strerror(errno));
+    *offline = (struct offline){.tool = &command->tool};
     enum error error = bucket_reach(offline, command, writes, &failure);
     if (error != ERROR_NONE)
         tool_fail(offline->tool, "%s",
                   failure.code == ERROR_NONE ? error_text(error) : failure.where);
-    monitor_enter(offline->monitor);
-    offline->survey =
-        (struct backup_survey){.bucket = offline->bucket, .is_hurried = true, .done = surveyed};
-    backup_survey_start(&offline->survey);
-    while (offline_waits(offline))
-        continue;
     if (offline->survey.error != ERROR_NONE)
         tool_fail(offline->tool, "cannot read %s: %s", offline->bucket->url,
                   offline->survey.failure.where);

@@ -20,6 +20,10 @@ struct offline {
 
 /* Opens the bucket and surveys it. The bucket is read-only unless `writes`. */
 void offline_open(struct offline *offline, struct backup_command *command, bool writes);
+/* The same for a zeroed one, without ending the process. `config` has a URL. After an error nothing
+ * is open. The survey has an error of its own. */
+enum error offline_survey(struct offline *offline, const struct config_set *config,
+                          struct failure *failure);
 void offline_close(struct offline *offline);
 
 /* Lets the operations that were started run for a moment. False once offline_done was called. */

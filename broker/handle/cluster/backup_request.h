@@ -5,7 +5,7 @@
 
 #include "handle/request.h"
 
-enum backup_action { BACKUP_LOOK, BACKUP_SAVE, BACKUP_RESTORE, BACKUP_CANCEL };
+enum backup_action { BACKUP_LOOK, BACKUP_SAVE, BACKUP_RESTORE, BACKUP_CANCEL, BACKUP_REFILL };
 
 void handle_backup(struct request *request);
 

@@ -132,7 +132,7 @@ static const struct catalog_topic *find_due(struct trash_keeper *keeper)
 {
     const struct broker *broker = keeper->broker;
     /* The restore would make the topic again, and might never get beyond that. */
-    if (catalog_restore_closes_all(broker->catalog))
+    if (catalog_restore_closes_all(broker->catalog) || catalog_awaits_refill(broker->catalog))
         return NULL;
     if (executor_monotonic_ms(broker->executor) >= keeper->room_rests_until_ms &&
         lacks_room(broker)) {

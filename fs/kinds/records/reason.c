@@ -56,7 +56,7 @@ static const char *reason_of_partition(struct tree *tree, const struct inode *in
             out, REASON_BYTES,
             "no node leads the partition: all eligible replicas are down (%s): start one",
             away_count > 0 ? away : "or damaged, see .health");
-    else if (catalog_is_restoring(catalog, &topic->id, index))
+    else if (catalog_is_restoring(catalog, &topic->id, index) || catalog_awaits_refill(catalog))
         (void)snprintf(out, REASON_BYTES,
                        "the partition is being restored: see topicfs backup status");
     else if (partition.leader == tree->broker->node_id)

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* An order on its way to becoming the job's note. */
+#ifndef BROKER_BACKUP_RESTORE_ORDERING_H
+#define BROKER_BACKUP_RESTORE_ORDERING_H
+
+#include "backup/restore/state.h"
+#include "backup/survey.h"
+#include "client/consumer.h"
+
+enum { ORDER_WAIT_MS = 30000, WORD_BYTES = 80, NAMES_BYTES = 120 };
+
+struct ordering {
+    struct list link;
+    struct restorer *restorer;
+    struct restore_order *order;
+    char generation[WORD_BYTES], checkpoint[WORD_BYTES];
+    char topic[TOPIC_NAME_BYTES_MAX + 1]; /* In the backup. */
+    struct restore_job job;
+    struct failure failure;
+    struct backup_survey survey;
+    struct checkpoint_load load;
+    bool has_followed_gone;
+    int64_t gone_ms;              /* When a round first missed the deleted topic. */
+    struct checkpoint_load newer; /* The last torn checkpoint behind the chosen one. */
+    struct catalog *image;
+    /* The search for records. */
+    struct client_request request;
+    char searched[TOPIC_NAME_BYTES_MAX + 1];
+    int32_t searched_partition;
+    char found[NAMES_BYTES];
+    uint32_t found_count;
+    struct proposal proposal;
+    int64_t awaited_index, awaited_until_ms; /* The note is agreed, but not applied here. */
+    struct task task;
+};
+
+/* ---- order.c ---- */
+
+/* Ends the order if it has failed, or the node stops. */
+bool order_is_over(struct ordering *ordering);
+/* Loads job.checkpoint and its image. A refill goes on with refill_order_check. */
+void order_read_checkpoint(struct ordering *ordering);
+/* Notes the job, or joins the one that runs. */
+void order_begin_job(struct ordering *ordering);
+
+/* ---- order_newer.c ---- */
+
+/* Fills restore_order.newer. `done` gets ordering.newer, and calls order_newer_end. False: there is
+ * nothing to read. */
+bool order_newer_begin(struct ordering *ordering, void (*done)(struct checkpoint_load *load));
+void order_newer_end(struct ordering *ordering);
+
+/* ---- refill_order.c ---- */
+
+/* Sets the job's kind. It may set the failure. */
+void refill_order_take(struct ordering *ordering);
+/* These two go on with the order: after the survey, and after the load. */
+void refill_order_choose(struct ordering *ordering);
+void refill_order_check(struct ordering *ordering);
+/* Notes a job that only opens the partitions of a recovered cluster. `why` may be "". */
+void refill_order_give_up(struct ordering *ordering, const char *why);
+
+#endif

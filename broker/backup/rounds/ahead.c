@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The backup is ahead of a log that has lost records. The next checkpoint follows the log, but
+ * keeps the last one as it does for a deleted topic. Unless the operator has given the records up,
+ * a note shows them in `.health`, and keeps that checkpoint without a limit. */
+#include "backup/rounds/state.h"
+
+#include "backup/restore.h"
+#include "base/memory.h"
+#include "base/report.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { PROPOSAL_MS = 10000, NAME_BYTES = TOPIC_NAME_BYTES_MAX - 12 };
+
+/* The topic of a row of the last checkpoint, if its partition has lost records. Else NULL. */
+static const struct catalog_topic *loser_of(const struct rounds *rounds,
+                                            const struct checkpoint_row *row)
+{
+    const struct round *round = &rounds->round;
+    const struct entry *entry = round->entry_count == 0
+                                    ? NULL
+                                    : bsearch(row, round->entries, round->entry_count,
+                                              sizeof *entry, checkpoint_row_compare);
+    /* Metadata that has gone back may lack the partition. */
+    bool has_lost = entry == NULL || (entry->answer != NULL && entry->answer->has_lost);
+    return has_lost && row->start_offset < row->end_offset
+               ? catalog_held_find_id(rounds->broker->catalog, &row->topic_id)
+               : NULL;
+}
+
+/* The operator has allowed unclean elections, or has cancelled a refill since the row was saved. */
+static bool is_given_up(const struct rounds *rounds, const struct checkpoint *base,
+                        const struct catalog_topic *topic, const struct checkpoint_row *row)
+{
+    /* The old row is carried along until the uploader has replaced the pieces. */
+    int64_t carried_ms = row->is_behind ? rounds_setting(rounds, "topicfs.backup.grace.ms") / 4 : 0;
+    return config_topic_boolean(rounds->broker->config, topic->config,
+                                "unclean.leader.election.enable") ||
+           restore_gave_up(rounds->broker->catalog, base->name.time_ms - carried_ms);
+}
+
+static void was_noted(struct proposal *proposal)
+{
+    /* After an error the next round proposes it again. */
+    container_of(proposal, struct rounds, ahead.proposal)->ahead.is_running = false;
+}
+
+static void loss_note(struct rounds *rounds, const struct checkpoint *base,
+                      const struct catalog_topic *topic, const struct checkpoint_row *row)
+{
+    char text[TOPIC_NAME_BYTES_MAX + 160];
+    (void)snprintf(text, sizeof text,
+                   "%s/%d has lost records below offset %lld, which checkpoint %s has", topic->name,
+                   row->partition, (long long)row->end_offset, base->name.text);
+    round_note(&rounds->round, ERROR_REQUEST_TIMED_OUT, "%s", text);
+    if (rounds->ahead.is_running)
+        return;
+    struct catalog_command command =
+        catalog_note_command(catalog_cluster_note(NOTE_AHEAD), -1, NULL, text);
+    rounds->ahead.is_running = true;
+    rounds->ahead.proposal.done = was_noted;
+    proposal_start(rounds->broker, &command, PROPOSAL_MS, &rounds->ahead.proposal);
+}
+
+static void loss_keep(const struct rounds *rounds, const struct checkpoint *base,
+                      const struct catalog_topic *topic, const struct checkpoint_row *row,
+                      struct checkpoint_gone *ret_gone)
+{
+    struct partition_reporter *reporter = rounds->backup->reporter;
+    char detail[REPORT_LINE_BYTES];
+    *ret_gone = (struct checkpoint_gone){.last = base->name, .gone_ms = rounds->round.started_ms};
+    /* The format asks for a topic's name, and one in the trash has the time behind an @. */
+    size_t size = strcspn(topic->name, "@");
+    (void)snprintf(ret_gone->name, sizeof ret_gone->name, "%.*s-%d",
+                   (int)(size < NAME_BYTES ? size : NAME_BYTES), topic->name, row->partition);
+    (void)snprintf(detail, sizeof detail,
+                   "end_offset=%lld checkpoint=%s lost=\"records that only this checkpoint has "
+                   "now\" do=\"see AFTER A DISASTER in topicfs-cluster(7)\"",
+                   (long long)row->end_offset, base->name.text);
+    if (reporter != NULL)
+        reporter->report(reporter, REPORT_WARNING, "backup_ahead", topic->name, row->partition,
+                         detail);
+}
+
+enum error ahead_fill(struct rounds *rounds, const struct checkpoint *base, struct checkpoint *next)
+{
+    bool is_noted =
+        catalog_note_find(rounds->broker->catalog, catalog_cluster_note(NOTE_AHEAD)) != NULL;
+    const struct catalog_topic *named = NULL;
+    const struct checkpoint_row *named_row = NULL;
+    size_t count = 0;
+    for (uint32_t i = 0; i < base->row_count; i++) {
+        const struct catalog_topic *topic = loser_of(rounds, &base->rows[i]);
+        count += topic != NULL;
+        /* A user's topic says more than an internal one. */
+        if (topic != NULL && !is_noted && (named == NULL || named->name[0] == '_') &&
+            !is_given_up(rounds, base, topic, &base->rows[i])) {
+            named = topic;
+            named_row = &base->rows[i];
+        }
+    }
+    if (named != NULL) {
+        loss_note(rounds, base, named, named_row);
+        return ERROR_INTERRUPTED;
+    }
+    if (count == 0)
+        return ERROR_NONE;
+    struct checkpoint_gone *gone =
+        memory_resize(next->gone, (next->gone_count + count) * sizeof *gone);
+    if (gone == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    next->gone = gone;
+    for (uint32_t i = 0; i < base->row_count; i++) {
+        const struct catalog_topic *topic = loser_of(rounds, &base->rows[i]);
+        if (topic != NULL)
+            loss_keep(rounds, base, topic, &base->rows[i], &gone[next->gone_count++]);
+    }
+    return ERROR_NONE;
+}
