@@ -387,6 +387,7 @@ TESTED_ELSEWHERE = {
     "broker/schema/json/validate.c": JSON_SCHEMA,
     "broker/schema/path.c": AVRO,
     "broker/schema/protobuf/builtins.c": PROTOBUF,
+    "broker/schema/protobuf/numbering.c": PROTOBUF,
     "broker/schema/protobuf/protobuf_decode.c": PROTOBUF,
     "broker/schema/protobuf/protobuf_encode.c": PROTOBUF,
     "broker/schema/protobuf/protobuf_match.c": PROTOBUF,

@@ -19,6 +19,7 @@ schema_sources = files(
     'number.c',
     'path.c',
     'protobuf/builtins.c',
+    'protobuf/numbering.c',
     'protobuf/protobuf_decode.c',
     'protobuf/protobuf_encode.c',
     'protobuf/protobuf_match.c',

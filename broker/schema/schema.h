@@ -47,7 +47,7 @@ struct schema_datum {
     /* Null if the id stood in front of `bytes`. Otherwise the bytes behind the id in the record's
      * header. Protobuf's path to the message comes first in whichever of the two follows the id. */
     struct slice header_rest;
-    /* A budget that several records share, or NULL. Validating Avro or JSON takes its steps from
+    /* A budget that several records share, or NULL. Validating a record takes its steps from
      * it, and leaves it below 0 if it runs out: TOO_LARGE. A record keeps its own limit too. */
     int64_t *steps;
 };

@@ -4,6 +4,7 @@
 
 #include "fs/formats/json.h"
 #include "schema/json_print.h"
+#include "schema/protobuf/numbering.h"
 
 /* The key or the value of a record. */
 struct part {
@@ -56,6 +57,45 @@ static enum error value_put(struct text *line, struct part *part)
     return schema_decode(schema, part->datum, line, &part->problem);
 }
 
+static bool is_protobuf(const struct part *part)
+{
+    return part->has_tag && part->found.schema != NULL &&
+           schema_format_of(part->found.schema) == SCHEMA_PROTOBUF;
+}
+
+static void warning_put(struct text *line, const struct part *part)
+{
+    const char *former = NULL;
+    enum protobuf_numbering numbering =
+        protobuf_numbering_compare(part->found.schema, part->datum, &former);
+    if (former == NULL)
+        return;
+    name_put(line, part, "_warning\":\"");
+    text_add(line,
+             "%s counted maps and groups in the message indexes, as older releases of topicfs did, "
+             "%s %s\"",
+             numbering == PROTOBUF_TWO_MESSAGES ? "if the writer" : "the writer",
+             numbering == PROTOBUF_TWO_MESSAGES ? "the message is" : "so Java clients do not find",
+             former);
+}
+
+/* Whether releases up to data format 4 may have shown the part in another way. They had the former
+ * numbering, and left out what JSON could not hold. */
+static bool has_changed(const struct part *part, const struct text *line)
+{
+    static const char unknown[] = "\"@unknown\":";
+    struct schema_problem problem;
+    const char *former;
+    if (!is_protobuf(part))
+        return false;
+    if (protobuf_numbering_compare(part->found.schema, part->datum, &former) !=
+        PROTOBUF_SAME_MESSAGE)
+        return true;
+    if (part->error != ERROR_NONE)
+        return schema_validate(part->found.schema, part->datum, &problem) == ERROR_NONE;
+    return memmem(line->bytes, line->size, unknown, sizeof unknown - 1) != NULL;
+}
+
 static void part_put(struct text *line, struct part *part)
 {
     if (!part->has_tag) {
@@ -67,6 +107,8 @@ static void part_put(struct text *line, struct part *part)
         name_put(line, part, "_schema_id\":");
         json_print_integer(line, part->found.id);
     }
+    if (is_protobuf(part))
+        warning_put(line, part);
     size_t size = line->size;
     if (part->error == ERROR_NONE)
         part->error = value_put(line, part);
@@ -96,6 +138,8 @@ enum error decoded_write(struct schema_cursor *cursor, const struct record_place
     part_put(line, &value);
     if (key.error == ERROR_OUT_OF_MEMORY || value.error == ERROR_OUT_OF_MEMORY)
         return ERROR_OUT_OF_MEMORY;
+    if (cursor->set->has_former_lines && (has_changed(&key, line) || has_changed(&value, line)))
+        return ERROR_STALE;
     if (key.error != ERROR_NONE)
         reason_put(line, ",\"error\":\"key: ", key.problem.reason);
     if (value.error != ERROR_NONE)

@@ -239,6 +239,8 @@ static const struct field {
     {"payload_schema_id", FIELD_SCHEMA_ID, false},
     {"key_message", FIELD_MESSAGE, false},
     {"payload_message", FIELD_MESSAGE, false},
+    {"key_warning", FIELD_ERROR, false},
+    {"payload_warning", FIELD_ERROR, false},
     {"error", FIELD_ERROR, false},
 };
 

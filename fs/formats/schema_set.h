@@ -32,6 +32,7 @@ struct schema_set {
     const atomic_uint_fast64_t *current_mark;
     uint32_t unknown_count;
     bool has_forgotten;
+    bool has_former_lines; /* An older release counted the positions. Set before the first read. */
     /* See schema_set_save. Changes are saved one by one until they outnumber the entries. */
     bool saves_changes;
     uint32_t change_count;

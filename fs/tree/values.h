@@ -64,7 +64,8 @@ struct kept_inode {
     uint8_t is_partition; /* The next one and the anchor mean something. */
     int32_t index;
     char class_name[24];
-    int64_t base_offset; /* The log start that text_base stands for. */
+    int64_t base_offset;      /* The log start that text_base stands for. */
+    uint64_t decoded_edition; /* Of the lines that positions in `.decoded` were counted by. */
 };
 
 struct kept_anchor {

@@ -10,7 +10,7 @@
 #define HEAD "{\"topic\":\"orders\",\"partition\":0,\"offset\":7,\"tstype\":\"create\",\"ts\":5,"
 #define GUID "0123456789abcde\xff"
 
-enum { ORDER = 1, NAME, MAYBE, OPEN, SCHEMA_COUNT };
+enum { ORDER = 1, NAME, MAYBE, OPEN, EVENTS, SCHEMA_COUNT };
 
 static const struct record_place place = {.topic = "orders"};
 
@@ -27,15 +27,20 @@ static int fixture_up(void **state)
         "{\"type\":\"record\",\"name\":\"Order\",\"fields\":[{\"name\":\"id\",\"type\":"
         "\"long\"},{\"name\":\"tags\",\"type\":{\"type\":\"array\",\"items\":\"string\"},"
         "\"default\":[]}]}";
+    static const char events[] = "syntax='proto3'; message E { map<bool, bool> m = 1; message A { "
+                                 "string a = 1; } message B { int32 b = 1; } }";
     static const char *const texts[SCHEMA_COUNT] = {[ORDER] = order,
                                                     [NAME] = "\"string\"",
                                                     [MAYBE] = "[\"null\",\"int\"]",
+                                                    [EVENTS] = events,
                                                     [OPEN] = "{\"type\":\"object\"}"};
     struct schema_problem problem;
     struct fixture *f = *state = memory_allocate(sizeof *f);
     for (int id = ORDER; id < SCHEMA_COUNT; id++)
-        assert_int_equal(schema_parse(id == OPEN ? SCHEMA_JSON : SCHEMA_AVRO, slice_of(texts[id]),
-                                      NULL, 0, &f->schemas[id], &problem),
+        assert_int_equal(schema_parse(id == OPEN     ? SCHEMA_JSON
+                                      : id == EVENTS ? SCHEMA_PROTOBUF
+                                                     : SCHEMA_AVRO,
+                                      slice_of(texts[id]), NULL, 0, &f->schemas[id], &problem),
                          ERROR_NONE);
     line_encoder_init(&f->encoder);
     f->input = (struct record_input){.encoder = &f->encoder, .topic = "orders"};
@@ -265,10 +270,48 @@ static void ids_without_a_schema_are_bounded(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_up, fixture_down)
 
+#define WARNED                                                                                     \
+    HEAD "\"key\":null,\"payload_schema_id\":5,\"payload_warning\":\"if the writer counted maps "  \
+         "and groups in the message indexes, as older releases of topicfs did, the message is "    \
+         "E.A\","
+
+static void a_line_names_the_message_of_the_former_numbering(void **state)
+{
+    struct fixture *f = *state;
+    assert_round_trip(f, (struct record){.value = BYTES("\0\0\0\0\5\4\0\2\x08\1")},
+                      WARNED "\"payload_message\":\"E.B\",\"payload\":{\"b\":1}}\n");
+    assert_round_trip(f, (struct record){.value = BYTES("\0\0\0\0\5\4\0\2\x0a\1x")},
+                      WARNED "\"payload_b64\":\"AAAAAAUEAAIKAXg=\",\"error\":\"payload: b: the "
+                             "value has another wire type; expected int32\"}\n");
+    struct record last = {.key = BYTES("\0\0\0\0\5\4\0\4")};
+    assert_int_equal(decoded_write(&f->encoder.cursor, &place, &last, &f->line), ERROR_NONE);
+    assert_non_null(
+        strstr(f->line.bytes, "Java clients do not find E.B\",\"key_message\":\"E.B\""));
+}
+
+static void positions_of_an_older_release_end_at_a_changed_line(void **state)
+{
+    const struct slice changed[] = {BYTES("\0\0\0\0\5\4\0\0"), BYTES("\0\0\0\0\5\4\0\2"),
+                                    BYTES("\0\0\0\0\5\0\x78\1"), BYTES("\0\0\0\0\5\0\x0a\2\x78\1")};
+    struct fixture *f = *state;
+    f->encoder.set.has_former_lines = true;
+    assert_round_trip(
+        f, (struct record){.value = BYTES("\0\0\0\0\5\0")},
+        HEAD
+        "\"key\":null,\"payload_schema_id\":5,\"payload_message\":\"E\",\"payload\":{\"m\":{}}}\n");
+    for (size_t i = 0; i < sizeof changed / sizeof changed[0]; i++) {
+        struct record record = {.value = changed[i]};
+        f->line.size = 0;
+        assert_int_equal(decoded_write(&f->encoder.cursor, &place, &record, &f->line), ERROR_STALE);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(every_line_gives_its_record_back),
+        TEST(a_line_names_the_message_of_the_former_numbering),
+        TEST(positions_of_an_older_release_end_at_a_changed_line),
         TEST(a_header_names_the_schema_of_a_bare_value),
         TEST(a_line_without_an_id_takes_the_latest_version),
         TEST(a_refusal_says_what_would_do),

@@ -59,7 +59,8 @@ static void check_form(const struct schema *schema, enum schema_form form)
     ASSERT(schema_parse(SCHEMA_PROTOBUF, bytes_of(&texts[0]), NULL, 0, &again, &problem) ==
            ERROR_NONE);
     ASSERT(schema_print(again, form, &texts[1]) == ERROR_NONE);
-    ASSERT(slice_equals(bytes_of(&texts[0]), bytes_of(&texts[1])));
+    /* The normal form of a descriptor keeps the entries of maps that hold a position. */
+    ASSERT(again->normal_moves_messages || slice_equals(bytes_of(&texts[0]), bytes_of(&texts[1])));
     ASSERT(schema_reads(again, schema, 0, &texts[1]) == ERROR_NONE);
     schema_release(again);
     text_done(&texts[0]);

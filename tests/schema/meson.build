@@ -9,6 +9,7 @@ foreach name : [
     'json_print_test',
     'json_schema_test',
     'jvalue_test',
+    'protobuf_forms_test',
     'protobuf_test',
 ]
     test(name, executable(name, name + '.c', dependencies: schema_fixture_dep), suite: 'unit')

@@ -3,6 +3,7 @@
 """Compares our Protobuf format with protoc and the library for Python: protobuf_library.py DRIVER [RECORDS]"""
 
 import base64
+import decimal
 import json
 import pathlib
 import random
@@ -76,6 +77,26 @@ def compiled(text: str) -> Any:
         return descriptor_pb2.FileDescriptorSet.FromString(pathlib.Path(folder, "set").read_bytes()).file
 
 
+def declarations(part: Any) -> Any:
+    """A descriptor without the order of its lists, and without the messages that only hold a position."""
+    if hasattr(part, "uninterpreted_option"):
+        return sorted(part.SerializeToString())
+    if hasattr(part, "ListFields"):
+        return [(field.name, declarations(value)) for field, value in part.ListFields()]
+    if isinstance(part, (str, int)):
+        return part
+    return sorted(repr(declarations(item)) for item in part if not getattr(item, "name", "").endswith("__position"))
+
+
+def check_positions(messages: Any, scope: str, path: list[int]) -> None:
+    """The sender of a descriptor counts all of its messages."""
+    for index, message in enumerate(messages):
+        name, indexes = f"{scope}.{message.name}", [*path, index]
+        if message.name in ("First", "Second", "Third", "B"):
+            assert ask(encode="{}", message=name) == in_base64(bytes(2 * n for n in [len(indexes), *indexes])), name
+        check_positions(message.nested_type, name, indexes)
+
+
 def check_forms(text: str) -> None:
     descriptor = compiled(text)[-1]
     references = {"options.proto": OPTIONS}
@@ -84,8 +105,11 @@ def check_forms(text: str) -> None:
     assert ask(schema=normal, references=references)[1] == normal
     assert ask(schema=serialized, references=references)[2] == identity
     forms = ask(schema=in_base64(descriptor.SerializeToString()), references=references)
-    assert forms[1:] == [normal, identity, serialized], forms
-    assert compiled(forms[0])[-1].SerializeToString() == descriptor.SerializeToString(), forms[0]
+    check_positions(descriptor.message_type, descriptor.package, [])
+    complete = normal if normal.startswith("syntax") else f'syntax = "proto2"; {normal}'
+    assert declarations(compiled(complete)[-1]) == declarations(descriptor), normal
+    assert declarations(compiled(forms[0])[-1]) == declarations(descriptor), forms[0]
+    assert (forms[2] == identity) == (text != SHAPES), forms  # Only there do maps and groups move messages.
 
 
 def schema_of_all() -> str:
@@ -188,6 +212,9 @@ def check_records(count: int) -> None:
         assert are_equal(ours, shown(data)), (ours, shown(data))
         for text in (json.dumps(ours), json_format.MessageToJson(message, descriptor_pool=pool)):
             assert shown(base64.b64decode(ask(encode=text))[1:]) == shown(data), text
+        unknown = b"\xf8\xff\x03" + bytes([chance.randrange(128)])
+        copy = base64.b64decode(ask(encode=json.dumps(ask(decode=in_base64(b"\0" + unknown + data)))))
+        assert copy.endswith(unknown) and shown(copy[1:]) == shown(data), data
         # Two records in a row are one, merged.
         assert are_equal(ask(decode=in_base64(b"\0" + before + data)), shown(before + data)), (before, data)
         before = data
@@ -200,11 +227,46 @@ def check_records(count: int) -> None:
         assert "error" in ours if expected is None else are_equal(ours, expected), cut
 
 
+def any_number() -> str:
+    whole = chance.choice([-1, 1]) * (2**chance.choice([0, 7, 24, 31, 32, 53, 63, 64]) + chance.randint(-1, 1))
+    digits = chance.randrange(10**chance.randint(1, 20))
+    return chance.choice([f"{whole}", f"{whole}.0", f"{whole}.00000000000000000001", f"{whole * 10}e-1",
+                          f"{digits}e{chance.randint(-50, 40)}", f"0.{digits}", "1e400", "1e-400"])
+
+
+def nearest(kind: str, text: str) -> float | None:
+    """The value that a field of this type stores for the number. None: it would differ in a written digit."""
+    exact = decimal.Decimal(text).normalize()
+    if kind in INTEGERS:
+        return int(exact) if exact == int(exact) and int(exact) in range(*INTEGERS[kind]) else None
+    value: float = struct.unpack(kind[0], struct.pack(kind[0], float(text)))[0]
+    return value if 2 * abs(decimal.Decimal(value) - exact) <= decimal.Decimal(10)**int(exact.as_tuple().exponent) else None
+
+
+def check_numbers(count: int) -> None:
+    """A number is stored as written or refused, in every place that takes one."""
+    decimal.getcontext().prec = 1000
+    for kind in [*INTEGERS, "float", "double"]:
+        ask(schema='syntax = "proto3"; import "google/protobuf/struct.proto";'
+                   f"message M {{ {kind} one = 1; repeated {kind} list = 2; map<bool, {kind}> map = 3; google.protobuf.Value value = 4; }}")
+        places = ['{"one":%s}', '{"one":"%s"}', '{"list":[%s]}', '{"map":{"true":%s}}'] + ['{"value":%s}'] * (kind == "double")
+        for _ in range(count):
+            text, place = any_number(), chance.choice(places)
+            record, expected = ask(encode=place % text), nearest(kind, text)
+            assert isinstance(record, dict) == (expected is None), (kind, text, record)
+            if expected is not None:
+                shown = ask(decode=record)
+                value = [*shown["list"], *shown["map"].values(), shown.get("value", shown["one"])][0]
+                assert nearest(kind, str(value)) == expected, (kind, text, shown)
+                assert ask(encode=json.dumps(shown)) == record, (kind, text, shown)
+
+
 if not shutil.which("protoc"):
     print("needs protobuf-compiler")
     sys.exit(77)
 for sample in (SHAPES, OPTIONS, schema_of_all(), pathlib.Path("/usr/include/google/protobuf/descriptor.proto").read_text()):
     check_forms(sample)
 check_records(int(sys.argv[2]) if len(sys.argv) > 2 else 40)
+check_numbers(200)
 driver.communicate()
 sys.exit(driver.returncode)

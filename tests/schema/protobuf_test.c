@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Protobuf: forms, imports, limits, compatibility and records. protobuf_library.py compares random
+/* Protobuf: imports, limits, compatibility and records. protobuf_library.py compares random
  * records with the real library. */
 #include "schema/schema_fixture.h"
 
@@ -31,57 +31,6 @@ static void assert_shown(const struct schema *schema, struct slice bytes, const 
         fail_msg("%s: %s", expected, problem.reason);
     assert_string_equal(text.bytes, json(expected));
     text_done(&text);
-}
-
-static bool have_one_form(const char *one, const char *other, enum schema_form form)
-{
-    struct text texts[2] = {0};
-    for (int i = 0; i < 2; i++) {
-        struct schema *schema = proto(i == 0 ? one : other);
-        assert_int_equal(schema_print(schema, form, &texts[i]), ERROR_NONE);
-        schema_release(schema);
-    }
-    bool are_equal = strcmp(texts[0].bytes, texts[1].bytes) == 0;
-    text_done(&texts[0]);
-    text_done(&texts[1]);
-    return are_equal;
-}
-
-static void text_is_kept_and_its_descriptor_has_the_same_identity(void **state)
-{
-    static const char text[] = P3 "package p; // Orders.\n"
-                                  "message A { map<string, B> m = 2; message B {} B b = 1; }";
-    struct schema *schema = proto(text);
-    struct text descriptor = {0};
-    (void)state;
-    assert_printed(schema, SCHEMA_FORM_STORED, text);
-    assert_printed(schema, SCHEMA_FORM_NORMAL,
-                   json("syntax = 'proto3';\npackage p;\n\nmessage A {\n  .p.A.B b = 1;\n"
-                        "  map<string, .p.A.B> m = 2;\n\n  message B {\n  }\n}\n"));
-    assert_int_equal(schema_print(schema, SCHEMA_FORM_SERIALIZED, &descriptor), ERROR_NONE);
-    assert_true(have_one_form(text, descriptor.bytes, SCHEMA_FORM_IDENTITY));
-    assert_true(have_one_form(text, descriptor.bytes, SCHEMA_FORM_SERIALIZED));
-    /* Java's serializer spells a map out. */
-    assert_true(have_one_form(text,
-                              P3 "package p; message A { repeated .p.A.MEntry m = 2;"
-                                 "p.A.B b = 1 [json_name='b']; message MEntry {"
-                                 "option map_entry = true; string key = 1; B value = 2; }"
-                                 "message B {} }",
-                              SCHEMA_FORM_IDENTITY));
-    text_done(&descriptor);
-    schema_release(schema);
-}
-
-static void the_order_of_messages_counts_and_that_of_fields_until_normalized(void **state)
-{
-    static const char one[] = P3 "message A { int32 a = 1; int32 b = 2; }";
-    static const char other[] = P3 "message A { int32 b = 2; int32 a = 1; }";
-    (void)state;
-    assert_false(have_one_form(one, other, SCHEMA_FORM_IDENTITY));
-    assert_true(have_one_form(one, other, SCHEMA_FORM_NORMAL));
-    assert_false(have_one_form(P3 "message A { message B {} map<int32, B> m = 1; }",
-                               P3 "message A { map<int32, B> m = 1; message B {} }",
-                               SCHEMA_FORM_NORMAL));
 }
 
 static void every_builtin_file_is_imported_without_a_reference(void **state)
@@ -135,15 +84,22 @@ static void imports_come_from_references(void **state)
 static void a_wrong_file_is_refused_with_its_place(void **state)
 {
     static const char *const cut_off[] = {"", P3 "message A {", P3 "message A { int32 a =\n"};
-    struct schema *schema = proto(P3 "message A { map<int32, int32> a = 1 [(nowhere) = 1]; }");
+    struct schema *schema = proto(P3 "message A { map<int32, int32> a = 1 [deprecated = 1]; }");
     struct schema_problem problem;
     (void)state;
-    assert_contains(schema->flaw, "(nowhere)");
+    assert_contains(schema->flaw, "deprecated");
     assert_codec(schema, json("{'a':{'1':2}}"), SLICE_NULL, NULL);
     schema_release(schema);
     assert_refused(slice_of(P3 "\nmessage A { int32 = 1; }"), ERROR_MALFORMED, "line 2, column 19");
     assert_refused(slice_of(P3 "message A { B b = 1; }"), ERROR_MALFORMED, "A.b: \"B\" is not");
     assert_refused(slice_of("edition = '2023';"), ERROR_MALFORMED, "Editions are not supported");
+    assert_refused(slice_of("// A\rmessage A {}\r"), ERROR_MALFORMED, "line 1: a carriage return");
+    assert_refused(slice_of(P3 "message A { A a = 1; A a = 2; }"), ERROR_MALFORMED,
+                   "already defined");
+    assert_refused(slice_of(P3 "message A { map<float, A> m = 1; }"), ERROR_MALFORMED,
+                   "A.m: a map has a key");
+    assert_refused(slice_of(P3 "message A { map<bool, A> m = 1; MEntry e = 2; }"), ERROR_MALFORMED,
+                   "A.e: the entry of a map");
     assert_refused(BYTES(P3 "// \xff"), ERROR_MALFORMED, "UTF-8");
     for (size_t i = 0; i <= 3; i++) {
         struct slice text = slice_of(i < 3 ? cut_off[i] : P3 "message 1 {");
@@ -246,7 +202,15 @@ static void changes_of_fields_are_judged(void **state)
         {"", "map<int32,B> a=1;"},
         {"oneof o {int32 a=1; int32 n=2;}", "optional int32 a=1;"},
         {"oneof p {int32 a=1; int32 b=2;}", "oneof o {int32 a=1; int32 b=2;}"},
-        {"optional int32 a=1;", "oneof o {int32 a=1; int32 b=2;}"},
+        {"", "oneof o {int32 a=1; int32 b=2;}"},
+        {"oneof o {int32 a=1;} optional int32 b=2;", "oneof o {int32 a=1; int32 b=2;}"},
+        {"oneof o {int32 a=1;} oneof p {int32 b=2;}", "oneof o {int32 a=1; int32 b=2;}"},
+        {"repeated int32 a=1;", "oneof o {int32 a=1;}"},
+        {"", "optional group G=1 {}"},
+        {"optional int32 a=1;", "oneof o {int32 a=1; int32 b=2;}", "A.b: the reader lacks"},
+        {"oneof p {int32 a=1;}", "oneof o {int32 a=1; int32 b=2;}", "A.b: the reader lacks"},
+        {"oneof o {int32 c=3;}", "oneof o {int32 a=1;}", "A.a: the reader lacks"},
+        {"repeated B a=1;", "map<int32,B> a=1;", "written as a map and read as B"},
         {"optional sint32 a=1;", "optional int32 a=1;",
          "A.a: field 1 is written as int32 and read as sint32; keep int32, int64, uint32"},
         {"optional fixed64 a=1;", "optional fixed32 a=1;", "keep fixed32 or sfixed32"},
@@ -259,7 +223,7 @@ static void changes_of_fields_are_judged(void **state)
         {"required int32 a=1;", "", "A.a: field 1 is required"},
         {"", "required int32 a=1;", "lacks the required field 1"},
         {"", "message C {}", "A.C: the reader lacks this message"},
-        {"oneof o {int32 a=1;}", "oneof o {int32 a=1; int32 b=2;}", "A.b: the reader's oneof"},
+        {"oneof o {int32 a=1;}", "oneof o {int32 a=1; int32 b=2;}", "A.b: the reader lacks"},
         {"oneof o {int32 a=1; int32 b=2;}", "optional int32 a=1; optional int32 b=2;",
          "A.b: field 2 may be written together with \"a\""},
         {"oneof o {int32 a=1; int32 b=2;}", "oneof o {int32 a=1;} optional int32 b=2;",
@@ -273,6 +237,22 @@ static void changes_of_fields_are_judged(void **state)
         assert_reads(SCHEMA_PROTOBUF, texts[0], texts[1], rows[i][2]);
     }
     assert_reads(SCHEMA_PROTOBUF, P3 "package a;", P3 "package b;", "keep the package");
+    assert_reads(SCHEMA_PROTOBUF, P3 "message A { repeated bool a=1; }",
+                 P3 "message A { bool a=1; }", NULL);
+    assert_reads(SCHEMA_PROTOBUF, P3 "message A { bool a=1; }",
+                 P3 "message A { repeated bool a=1; }", "keep the label");
+}
+
+static void an_imported_message_may_move_to_another_package(void **state)
+{
+    static const char writer[] =
+        P3 "import 'google/type/money.proto'; message A { google.type.Money m = 1; }";
+    (void)state;
+    assert_reads(SCHEMA_PROTOBUF,
+                 P3 "message A { Money m = 1; } message Money { int64 units = 2; }", writer, NULL);
+    assert_reads(SCHEMA_PROTOBUF,
+                 P3 "message A { Money m = 1; } message Money { float units = 2; }", writer,
+                 "Money.units: field 2");
 }
 
 static const char order[] =
@@ -290,7 +270,7 @@ static void records_have_their_zero_values(void **state)
                  json("{'n':0,'the_name':'\\n','r':[-1,1],'y':'0','m':{'2':'YES','1':7}}"));
     assert_not_encoded(schema, json("{'a':{'r':[1,2147483648]}}"), "a.r[1]: expected sint32");
     assert_not_encoded(schema, json("{'y':'-1'}"), "from 0 to 18446744073709551615");
-    assert_not_encoded(schema, json("{'y':18446744073709551615}"), "write it as a string");
+    assert_not_encoded(schema, json("{'y':18446744073709551616}"), "y: expected uint64");
     assert_not_encoded(schema, json("{'q':1}"), "q: \"A\" has no such field");
     assert_not_encoded(schema, json("{'x':{},'n':1,'y':1}"), "the oneof \"o\" takes one");
     assert_not_encoded(schema, json("{'theName':'','the_name':''}"), "both of its names");
@@ -303,7 +283,7 @@ static void repeated_occurrences_are_merged(void **state)
     struct schema *schema = proto(order);
     (void)state;
     assert_shown(schema, BYTES("\0\x18\2\x08\1\x1a\1\4\x78\1\x08\2\x3a\0"),
-                 "{'n':2,'the_name':'','r':[1,2],'m':{'0':'NO'}}");
+                 "{'n':2,'the_name':'','r':[1,2],'m':{'0':'NO'},'@unknown':'eAE='}");
     assert_shown(schema, BYTES("\0\x22\2\x08\5\x08\1\x22\2\x18\2"),
                  "{'n':1," ZEROS ",'a':{'n':5,'the_name':'','r':[1],'m':{}},'m':{}}");
     assert_shown(schema, BYTES("\0\x2a\2\x08\5\x30\1\x2a\0"),
@@ -338,7 +318,7 @@ static void the_path_names_the_message(void **state)
 {
     struct schema *schema = proto(P3 "package p; message A { int32 a = 1; } message B {"
                                      "map<int32, A> m = 1; message C { int32 c = 1; } }");
-    struct schema_datum datum = {.bytes = BYTES("\x08\1"), .header_rest = BYTES("\4\2\2")};
+    struct schema_datum datum = {.bytes = BYTES("\x08\1"), .header_rest = BYTES("\4\2\0")};
     struct schema_problem problem;
     struct text text = {0};
     (void)state;
@@ -350,13 +330,13 @@ static void the_path_names_the_message(void **state)
         assert_int_equal(schema_encode(schema, slice_of("{\"c\":1}"),
                                        slice_of(i == 0 ? "p.B.C" : "B.C"), &text, &problem),
                          ERROR_NONE);
-        assert_true(slice_equals(slice_from(text.bytes, text.size), BYTES("\4\2\2\x08\1")));
+        assert_true(slice_equals(slice_from(text.bytes, text.size), BYTES("\4\2\0\x08\1")));
     }
     assert_int_equal(schema_encode(schema, slice_of("{}"), slice_of("D"), &text, &problem),
                      ERROR_INVALID_RECORD);
     assert_shown(schema, BYTES("\2\0\x08\1"), "{'a':1}");
     assert_not_decoded(schema, BYTES("\2\4"), "name no message");
-    assert_not_decoded(schema, BYTES("\4\2\0"), "name no message");
+    assert_not_decoded(schema, BYTES("\4\2\4"), "name no message");
     /* Without a path, as kafkajs writes it: shown, but Java's deserializer would not take it. */
     datum.header_rest = SLICE_NULL;
     assert_shown(schema, datum.bytes, "{'a':1}");
@@ -404,6 +384,59 @@ static void well_known_types_that_have_no_standard_form_come_back(void **state)
     schema_release(schema);
 }
 
+static void fields_that_the_schema_lacks_come_back(void **state)
+{
+    struct schema *schema = proto(known);
+    (void)state;
+    assert_codec(schema, json("{'@unknown':'ewgBfHIBeA=='}"), BYTES("\0\x7b\x08\1\x7c\x72\1x"),
+                 NULL);
+    assert_codec(schema, json("{'a':{'@type':'x/google.protobuf.A','@unknown':'eAE='}}"),
+                 SLICE_NULL, NULL);
+    assert_not_encoded(schema, json("{'@unknown':'CAE='}"), "@unknown: expected whole fields");
+    assert_not_encoded(schema, json("{'@unknown':'eA=='}"), "@unknown: expected whole fields");
+    schema_release(schema);
+}
+
+/* A deserializer takes these records, but a copy of their JSON would be another value. */
+static void a_record_without_exact_json_is_not_shown(void **state)
+{
+    const struct {
+        const char *schema;
+        struct slice bytes;
+        const char *reason;
+    } rows[] = {{order, BYTES("\0\x08\x80\x80\x80\x80\x10"), "n: the number has more than 32"},
+                {order, BYTES("\0\x1a\5\x80\x80\x80\x80\x10"), "r: the number has more than 32"},
+                {order, BYTES("\0\x3a\6\x08\x80\x80\x80\x80\x10"), "m[0]: the number has more"},
+                {order, BYTES("\0\x3a\2\x78\1"), "m[0]: the record has a field"},
+                {known, BYTES("\0\x12\2\x78\1"), "t: the record has a field"},
+                {known, BYTES("\0\x22\x09\x11\0\0\0\0\0\0\xf0\x7f"), "not finite"}};
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct schema *schema = proto(rows[i].schema);
+        struct schema_datum datum = {.bytes = rows[i].bytes};
+        struct schema_problem problem;
+        struct text text = {0};
+        assert_int_equal(schema_validate(schema, datum, &problem), ERROR_NONE);
+        assert_int_equal(schema_decode(schema, datum, &text, &problem), ERROR_INVALID_RECORD);
+        assert_contains(problem.reason, rows[i].reason);
+        text_done(&text);
+        schema_release(schema);
+    }
+}
+
+static void checks_take_their_steps_from_a_shared_budget(void **state)
+{
+    struct schema *schema = proto(P2 "message A { required bool a = 1; optional bool b = 2; }");
+    int64_t steps = 3;
+    struct schema_datum datum = {.bytes = BYTES("\0\x08\1"), .steps = &steps};
+    struct schema_problem problem;
+    (void)state;
+    assert_int_equal(schema_validate(schema, datum, &problem), ERROR_NONE);
+    assert_int_equal(schema_validate(schema, datum, &problem), ERROR_TOO_LARGE);
+    assert_true(steps < 0);
+    schema_release(schema);
+}
+
 static void every_allocation_may_fail(void **state)
 {
     struct text value = {0};
@@ -411,7 +444,7 @@ static void every_allocation_may_fail(void **state)
     text_add(&value, "{\"a\":{\"@type\":\"x/U\",\"@value\":\"\"},\"v\":[{\"k\":1}");
     for (int i = 0; i < 300; i++)
         text_add(&value, ",%d", i);
-    text_add(&value, "]}");
+    text_add(&value, "],\"@unknown\":\"eAE=\"}");
     sweep_allocations(SCHEMA_PROTOBUF, known, value.bytes);
     text_done(&value);
 }
@@ -419,8 +452,6 @@ static void every_allocation_may_fail(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(text_is_kept_and_its_descriptor_has_the_same_identity),
-        cmocka_unit_test(the_order_of_messages_counts_and_that_of_fields_until_normalized),
         cmocka_unit_test(every_builtin_file_is_imported_without_a_reference),
         cmocka_unit_test(imports_come_from_references),
         cmocka_unit_test(a_wrong_file_is_refused_with_its_place),
@@ -435,6 +466,10 @@ int main(void)
         cmocka_unit_test(the_path_names_the_message),
         cmocka_unit_test(proto2_has_required_fields_groups_and_extensions),
         cmocka_unit_test(well_known_types_that_have_no_standard_form_come_back),
+        cmocka_unit_test(an_imported_message_may_move_to_another_package),
+        cmocka_unit_test(fields_that_the_schema_lacks_come_back),
+        cmocka_unit_test(a_record_without_exact_json_is_not_shown),
+        cmocka_unit_test(checks_take_their_steps_from_a_shared_budget),
         cmocka_unit_test(every_allocation_may_fail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -125,6 +125,21 @@ static const struct {
     {"confluent/types/decimal.proto", PROTO3("import public 'confluent/type/decimal.proto';")},
 };
 
+const char protobuf_newer_options[] =
+    "message FieldOptions { optional bool debug_redact=16; optional OptionRetention retention=17; "
+    "repeated OptionTargetType targets=19; enum OptionRetention { RETENTION_UNKNOWN=0; "
+    "RETENTION_RUNTIME=1; RETENTION_SOURCE=2; } enum OptionTargetType { TARGET_TYPE_UNKNOWN=0; "
+    "TARGET_TYPE_FILE=1; TARGET_TYPE_EXTENSION_RANGE=2; TARGET_TYPE_MESSAGE=3; "
+    "TARGET_TYPE_FIELD=4; TARGET_TYPE_ONEOF=5; TARGET_TYPE_ENUM=6; TARGET_TYPE_ENUM_ENTRY=7; "
+    "TARGET_TYPE_SERVICE=8; TARGET_TYPE_METHOD=9; } }"
+    "message MessageOptions { optional bool deprecated_legacy_json_field_conflicts=11; }"
+    "message EnumOptions { optional bool deprecated_legacy_json_field_conflicts=6; }"
+    "message EnumValueOptions { optional bool debug_redact=3; }"
+    "message ExtensionRangeOptions { repeated Declaration declaration=2; optional "
+    "VerificationState verification=3; enum VerificationState { DECLARATION=0; UNVERIFIED=1; } "
+    "message Declaration { optional int32 number=1; optional string full_name=2; optional string "
+    "type=3; optional bool reserved=5; optional bool repeated=6; } }";
+
 const char *protobuf_builtin(const char *name)
 {
     for (size_t i = 0; i < sizeof builtins / sizeof builtins[0]; i++) {

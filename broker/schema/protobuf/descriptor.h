@@ -97,6 +97,7 @@ struct protobuf_field {
     enum protobuf_type type;
     bool is_repeated;
     bool is_required;
+    bool has_label; /* The text says optional, required or repeated. */
     bool is_packed;
     bool is_always_shown; /* A record cannot tell its zero value from its absence. */
     bool must_be_utf8;
@@ -104,6 +105,7 @@ struct protobuf_field {
 
 struct protobuf_message {
     const char *name;                    /* With the package. */
+    const char *local_name;              /* Without it. */
     const struct protobuf_field *fields; /* By number. */
     uint32_t field_count;
     uint32_t required_count;
@@ -116,7 +118,9 @@ struct protobuf_message {
     const struct protobuf_message *parent; /* At the top, the file's `root`. */
     uint32_t position;
     uint32_t nested_count;
-    const struct protobuf_message *const *nested;
+    const struct protobuf_message *const *nested; /* By position: the declared ones come first. */
+    const struct protobuf_message *const *former_nested; /* As in numbering.h. */
+    bool is_implied;                                     /* map<> or a group declares it. */
 };
 
 struct protobuf_file {
@@ -130,6 +134,8 @@ struct protobuf_file {
     const char *serialized; /* A FileDescriptorProto. */
     size_t serialized_size;
     const char *flaw;
+    bool normal_moves_messages;
+    bool has_two_numberings;
 };
 
 /* Text, or a FileDescriptorProto in base64. */
@@ -161,6 +167,8 @@ enum protobuf_outcome protobuf_compile(struct protobuf_job *job, struct protobuf
 
 /* The text of a file that may be imported without a reference, or NULL. */
 const char *protobuf_builtin(const char *name);
+/* What newer compilers have added to the messages of descriptor.proto. */
+extern const char protobuf_newer_options[];
 
 #ifdef __cplusplus
 }

@@ -93,6 +93,7 @@ struct protobuf_scanner {
     int64_t steps;
     int depth;
     bool refuses_unknown;
+    bool has_unknown; /* The message of the last scan has a field that the schema lacks. */
     struct schema_problem *problem;
     struct protobuf_item first_items[PROTOBUF_ITEMS_INLINE];
 };
@@ -110,8 +111,17 @@ void protobuf_scanner_done(struct protobuf_scanner *scanner);
  * order. It checks all of the message but the insides of its nested ones. */
 enum error protobuf_scan(struct protobuf_scanner *scanner, const struct protobuf_message *message,
                          struct protobuf_run parts, const struct schema_path *path);
+/* Appends the fields of `bytes` that `message` lacks, up to the first damaged field. */
+void protobuf_unknown_copy(const struct protobuf_message *message, struct slice bytes, int depth,
+                           struct text *unknown);
 /* Takes a varint or a fixed number from the front. False: it is cut off or too long. */
 bool protobuf_number_take(struct slice *bytes, enum protobuf_wire wire, uint64_t *ret_value);
+
+/* ---- numbering.c ---- */
+
+/* Takes the indexes out of the datum. NULL: they name no message. */
+const struct protobuf_message *protobuf_message_take(const struct protobuf_file *file,
+                                                     struct schema_datum *datum);
 
 /* ---- protobuf_strings.c: the well-known types that are strings in JSON ---- */
 

@@ -3,7 +3,6 @@
  * one, with the file's field names and with zero values. */
 #include "schema/protobuf/protobuf.h"
 
-#include "base/varint.h"
 #include "schema/json_print.h"
 
 #include <inttypes.h>
@@ -169,6 +168,21 @@ static enum error check_size(const struct decoder *decoder, const struct schema_
                             "the record has more than %d bytes as JSON", SCHEMA_DECODED_BYTES_MAX);
 }
 
+/* A producer may have widened the field to 64 bits. A negative int32 has all of its upper bits. */
+static inline bool is_too_wide(const struct protobuf_field *field, uint64_t bits)
+{
+    return bits > UINT32_MAX && protobuf_types[field->type].bits == 32 &&
+           (field->type == PROTOBUF_SINT32 || (int64_t)bits != (int32_t)bits);
+}
+
+static enum error refuse_width(const struct decoder *decoder, const struct protobuf_field *field,
+                               const struct schema_path *path)
+{
+    return schema_refuse_at(decoder->scanner.problem, ERROR_INVALID_RECORD, path,
+                            "the number has more than 32 bits; expected %s",
+                            protobuf_types[field->type].name);
+}
+
 /* An empty run gives the zero value. */
 static enum error print_single(struct decoder *decoder, const struct protobuf_field *field,
                                struct protobuf_run run, const struct schema_path *path)
@@ -183,6 +197,8 @@ static enum error print_single(struct decoder *decoder, const struct protobuf_fi
         json_print_string(decoder->json, bytes_of(item));
     } else if (field->type == PROTOBUF_BYTES) {
         json_print_base64(decoder->json, bytes_of(item));
+    } else if (is_too_wide(field, item.value)) {
+        return refuse_width(decoder, field, path);
     } else {
         bool is_default = run.first == run.end && field->enumeration != NULL;
         print_number(decoder->json, field,
@@ -213,7 +229,8 @@ static enum error print_field(struct decoder *decoder, const struct protobuf_fie
                protobuf_number_take(&packed, protobuf_types[field->type].wire, &bits)) {
             print_number(decoder->json, field, bits);
             put(decoder->json, ',');
-            error = check_size(decoder, path);
+            error = is_too_wide(field, bits) ? refuse_width(decoder, field, path)
+                                             : check_size(decoder, path);
         }
     }
     put_end(decoder->json, is_map ? '}' : ']');
@@ -248,6 +265,37 @@ static enum error print_object(struct decoder *decoder, const struct protobuf_me
     return error;
 }
 
+/* Fields that the schema lacks are shown as their bytes, so that a copy keeps them. */
+static enum error print_unknown(struct decoder *decoder, const struct protobuf_message *message,
+                                struct protobuf_run parts, bool is_closed)
+{
+    struct text *json = decoder->json;
+    struct text bytes = {0};
+    for (uint32_t i = parts.first; i < parts.end; i++)
+        protobuf_unknown_copy(message, bytes_of(decoder->scanner.items[i]), 0, &bytes);
+    enum error error = bytes.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    json_print_word(json, "\"@unknown\":");
+    if (error == ERROR_NONE)
+        json_print_base64(json, slice_from(bytes.bytes, bytes.size));
+    put(json, is_closed ? '}' : ',');
+    text_done(&bytes);
+    return error;
+}
+
+static enum error print_with_unknown(struct decoder *decoder,
+                                     const struct protobuf_message *message,
+                                     struct protobuf_run parts, struct protobuf_run items,
+                                     const struct schema_path *path, bool is_in_any)
+{
+    if (message->is_map_entry || message->form != PROTOBUF_PLAIN)
+        return schema_refuse_at(decoder->scanner.problem, ERROR_INVALID_RECORD, path,
+                                "the record has a field that \"%.80s\" lacks", message->name);
+    if (!is_in_any)
+        put(decoder->json, '{');
+    enum error error = print_members(decoder, message, items, path);
+    return error != ERROR_NONE ? error : print_unknown(decoder, message, parts, !is_in_any);
+}
+
 static enum error print_entry(struct decoder *decoder, const struct protobuf_message *entry,
                               struct protobuf_run rest, const struct schema_path *path)
 {
@@ -255,6 +303,8 @@ static enum error print_entry(struct decoder *decoder, const struct protobuf_mes
     enum error error = ERROR_NONE;
     if (entry->fields[0].type == PROTOBUF_STRING)
         error = print_single(decoder, &entry->fields[0], key, path);
+    else if (is_too_wide(&entry->fields[0], last_of(decoder, key).value))
+        error = refuse_width(decoder, &entry->fields[0], path);
     else
         print_integer(decoder->json, entry->fields[0].type, last_of(decoder, key).value, true);
     put(decoder->json, ':');
@@ -310,6 +360,19 @@ static bool print_mask(struct decoder *decoder, struct protobuf_run paths)
     return true;
 }
 
+static enum error print_value(struct decoder *decoder, const struct protobuf_message *message,
+                              struct protobuf_run items, const struct schema_path *path)
+{
+    const uint64_t exponent = UINT64_C(0x7ff) << 52;
+    struct protobuf_item item = last_of(decoder, items); /* Without one: null_value. */
+    const struct protobuf_field *kind = &message->fields[item.field];
+    /* "NaN" would come back as a string. */
+    if (kind->type == PROTOBUF_DOUBLE && (item.value & exponent) == exponent)
+        return schema_refuse_at(decoder->scanner.problem, ERROR_INVALID_RECORD, path,
+                                "the number of a google.protobuf.Value is not finite");
+    return print_single(decoder, kind, items, path);
+}
+
 /* A time or a mask that has no string is shown as an object of its fields. */
 static enum error print_form(struct decoder *decoder, const struct protobuf_message *message,
                              struct protobuf_run items, const struct schema_path *path)
@@ -320,11 +383,7 @@ static enum error print_form(struct decoder *decoder, const struct protobuf_mess
     case PROTOBUF_WRAPPER:
         return print_field(decoder, &message->fields[0], items, path);
     case PROTOBUF_VALUE:
-        if (items.first < items.end)
-            return print_single(decoder, &message->fields[last_of(decoder, items).field], items,
-                                path);
-        json_print_word(decoder->json, "null");
-        return ERROR_NONE;
+        return print_value(decoder, message, items, path);
     case PROTOBUF_TIMESTAMP:
     case PROTOBUF_DURATION:
         if (print_time(decoder, message->form, items))
@@ -349,12 +408,15 @@ static enum error print_message(struct decoder *decoder, const struct protobuf_m
     enum error error = protobuf_scan(scanner, message, parts, path);
     if (error != ERROR_NONE)
         return error;
+    bool has_unknown = scanner->has_unknown;
     items.end = scanner->count;
     while (items.end > items.first && scanner->items[items.end - 1].field >= PROTOBUF_REPLACED)
         items.end--;
     scanner->depth++;
     error = check_items(scanner, message, (struct protobuf_run){items.end, scanner->count}, path);
-    if (error == ERROR_NONE && message->is_map_entry)
+    if (error == ERROR_NONE && has_unknown)
+        error = print_with_unknown(decoder, message, parts, items, path, is_in_any);
+    else if (error == ERROR_NONE && message->is_map_entry)
         error = print_entry(decoder, message, items, path);
     else if (error == ERROR_NONE && is_in_any && message->form == PROTOBUF_PLAIN)
         error = print_members(decoder, message, items, path);
@@ -367,31 +429,6 @@ static enum error print_message(struct decoder *decoder, const struct protobuf_m
 
 /* ---- the path to the message ---- */
 
-static bool index_take(struct slice *bytes, int32_t *ret_index)
-{
-    size_t used = varint_read(bytes->data, bytes->size, ret_index);
-    if (used > 0)
-        *bytes = slice_from(bytes->data + used, bytes->size - used);
-    return used > 0 && *ret_index >= 0;
-}
-
-/* Takes the path out of the datum. NULL: it names no message. */
-static const struct protobuf_message *message_take(const struct protobuf_file *file,
-                                                   struct schema_datum *datum)
-{
-    const struct protobuf_message *message = &file->root;
-    struct slice *path = slice_is_null(datum->header_rest) ? &datum->bytes : &datum->header_rest;
-    int32_t count = 0;
-    if (!index_take(path, &count))
-        return NULL;
-    for (int32_t i = 0, index = 0; i == 0 || i < count; i++) {
-        if ((count > 0 && !index_take(path, &index)) || (uint32_t)index >= message->nested_count)
-            return NULL;
-        message = message->nested[index];
-    }
-    return message->is_map_entry ? NULL : message;
-}
-
 static enum error refuse_path(const struct protobuf_file *file, struct schema_problem *problem)
 {
     if (file->root.nested_count == 0)
@@ -402,13 +439,15 @@ static enum error refuse_path(const struct protobuf_file *file, struct schema_pr
                          file->root.nested[0]->name);
 }
 
-static enum error check(const struct protobuf_message *message, struct slice bytes,
+static enum error check(const struct protobuf_message *message, struct schema_datum datum,
                         bool refuses_unknown, struct schema_problem *problem)
 {
     struct protobuf_scanner scanner;
-    protobuf_scanner_init(&scanner, bytes, problem);
+    protobuf_scanner_init(&scanner, datum.bytes, problem);
+    int64_t steps = scanner.steps = schema_steps_grant(datum, scanner.steps);
     scanner.refuses_unknown = refuses_unknown;
     enum error error = check_message(&scanner, message, run_of(0), NULL);
+    schema_steps_spend(datum, steps - scanner.steps);
     protobuf_scanner_done(&scanner);
     return error;
 }
@@ -419,16 +458,14 @@ static enum error message_find(const struct protobuf_file *file, struct schema_d
                                const struct protobuf_message **ret_message,
                                struct schema_problem *problem)
 {
-    struct slice whole = datum->bytes;
-    *ret_message = message_take(file, datum);
+    *ret_message = protobuf_message_take(file, datum);
     if (*ret_message != NULL)
         return ERROR_NONE;
     enum error error = ERROR_INVALID_RECORD;
-    datum->bytes = whole;
     if (file->root.nested_count > 0 && slice_is_null(datum->header_rest) &&
         !file->root.nested[0]->is_map_entry) {
         *ret_message = file->root.nested[0];
-        error = check(*ret_message, whole, true, problem);
+        error = check(*ret_message, *datum, true, problem);
     }
     return error == ERROR_INVALID_RECORD ? refuse_path(file, problem) : error;
 }
@@ -454,9 +491,9 @@ enum error protobuf_decode(const struct schema *schema, struct schema_datum datu
 enum error protobuf_validate(const struct schema *schema, struct schema_datum datum,
                              struct schema_problem *problem)
 {
-    const struct protobuf_message *message = message_take(protobuf_of(schema), &datum);
+    const struct protobuf_message *message = protobuf_message_take(protobuf_of(schema), &datum);
     return message == NULL ? refuse_path(protobuf_of(schema), problem)
-                           : check(message, datum.bytes, false, problem);
+                           : check(message, datum, false, problem);
 }
 
 enum error protobuf_name(const struct schema *schema, struct schema_datum datum, struct text *name,

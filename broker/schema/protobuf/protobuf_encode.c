@@ -5,11 +5,9 @@
 
 #include "base/base64.h"
 #include "base/byteorder.h"
-#include "base/json_document.h"
 #include "base/varint.h"
-
-#include <errno.h>
-#include <math.h>
+#include "schema/jvalue.h"
+#include "schema/number.h"
 
 struct encoder {
     const struct protobuf_file *file;
@@ -21,21 +19,15 @@ struct encoder {
 
 struct member {
     const struct protobuf_field *field;
-    const json_t *value;
+    const struct jvalue *value;
 };
 
 static enum error encode_message(struct encoder *encoder, const struct protobuf_message *message,
-                                 const json_t *value, const struct schema_path *path,
+                                 const struct jvalue *value, const struct schema_path *path,
                                  bool is_in_any);
 
 #define REFUSE(encoder, path, ...)                                                                 \
     schema_refuse_at((encoder)->problem, ERROR_INVALID_RECORD, path, __VA_ARGS__)
-
-/* Null if the value is no string. */
-static struct slice text_of(const json_t *value)
-{
-    return slice_from(json_string_value(value), json_string_length(value));
-}
 
 static void put_number(struct text *bytes, enum protobuf_wire wire, uint64_t bits)
 {
@@ -79,36 +71,13 @@ static void put_bytes(struct text *bytes, uint32_t number, struct slice value)
     text_add_bytes(bytes, value.data, value.size);
 }
 
-/* A NUL follows `text`. */
-static bool digits_read(struct slice text, __int128_t *ret_number)
-{
-    const char *digits = (const char *)text.data;
-    char *end = NULL;
-    if (text.size == 0 || (digits[0] != '-' && (digits[0] < '0' || digits[0] > '9')))
-        return false;
-    errno = 0;
-    if (digits[0] == '-')
-        *ret_number = strtoll(digits, &end, 10);
-    else
-        *ret_number = strtoull(digits, &end, 10);
-    return errno == 0 && end == digits + text.size;
-}
-
-/* `value` is NULL for the key of a map, which has only its text. */
-static enum error integer_read(struct encoder *encoder, enum protobuf_type type,
-                               const json_t *value, struct slice text,
+static enum error integer_read(struct encoder *encoder, enum protobuf_type type, struct slice text,
                                const struct schema_path *path, uint64_t *ret_bits)
 {
     const struct protobuf_type_row *row = &protobuf_types[type];
     __int128_t end = (__int128_t)1 << (row->bits - row->is_signed);
-    __int128_t number = json_integer_value(value);
-    double real = json_real_value(value);
-    bool is_whole = json_is_integer(value) || digits_read(text, &number);
-    if (json_is_real(value) && fabs(real) <= 0x1p53 && real == floor(real)) {
-        number = (int64_t)real;
-        is_whole = true;
-    }
-    if (!is_whole || number >= end || number < (row->is_signed ? -end : 0))
+    __int128_t number = 0;
+    if (!number_to_integer(text, &number) || number >= end || number < (row->is_signed ? -end : 0))
         return REFUSE(encoder, path, "expected %s, a whole number from %lld to %llu", row->name,
                       (long long)(row->is_signed ? -end : 0), (unsigned long long)(end - 1));
     *ret_bits = (uint64_t)number;
@@ -117,22 +86,16 @@ static enum error integer_read(struct encoder *encoder, enum protobuf_type type,
     return ERROR_NONE;
 }
 
-static enum error real_read(struct encoder *encoder, enum protobuf_type type, const json_t *value,
-                            const struct schema_path *path, uint64_t *ret_bits)
+static enum error real_read(struct encoder *encoder, enum protobuf_type type,
+                            const struct jvalue *value, const struct schema_path *path,
+                            uint64_t *ret_bits)
 {
-    double number = json_number_value(value);
-    bool is_number = json_is_number(value);
-    const char *text = json_string_value(value);
-    if (text != NULL && text[0] > ' ') {
-        char *end = NULL;
-        errno = 0;
-        number = strtod(text, &end);
-        is_number = end == text + json_string_length(value) && (errno == 0 || isfinite(number));
-    }
-    float single = (float)number;
+    struct slice text = jvalue_number_or_string(value);
+    double number = 0;
+    if (number_to_real(text, type == PROTOBUF_FLOAT, &number) != NUMBER_KEPT)
+        return number_refuse_real(text, type == PROTOBUF_FLOAT, path, encoder->problem);
+    float single = type == PROTOBUF_FLOAT ? (float)number : 0;
     uint32_t single_bits;
-    if (!is_number || (type == PROTOBUF_FLOAT && isfinite(number) && !isfinite(single)))
-        return REFUSE(encoder, path, "expected a number that fits a %s", protobuf_types[type].name);
     memcpy(&single_bits, &single, sizeof single);
     memcpy(ret_bits, &number, sizeof number);
     if (type == PROTOBUF_FLOAT)
@@ -141,14 +104,16 @@ static enum error real_read(struct encoder *encoder, enum protobuf_type type, co
 }
 
 static enum error enum_read(struct encoder *encoder, const struct protobuf_enum *type,
-                            const json_t *value, const struct schema_path *path, uint64_t *ret_bits)
+                            const struct jvalue *value, const struct schema_path *path,
+                            uint64_t *ret_bits)
 {
-    const struct protobuf_name *name = protobuf_name_find(type->names, text_of(value));
-    json_int_t number =
-        name != NULL ? type->constants[name->index].number : json_integer_value(value);
+    const struct protobuf_name *name = protobuf_name_find(type->names, jvalue_string(value));
+    __int128_t number = name != NULL ? type->constants[name->index].number : 0;
+    bool is_number =
+        jvalue_is(value, JVALUE_NUMBER) && number_to_integer(jvalue_number(value), &number);
     *ret_bits = (uint64_t)number;
-    if (name != NULL || (type->is_null && json_is_null(value)) ||
-        (json_is_integer(value) && number == (int32_t)number &&
+    if (name != NULL || (type->is_null && jvalue_is(value, JVALUE_NULL)) ||
+        (is_number && number == (int32_t)number &&
          (!type->is_closed || protobuf_constant_find(type, (int32_t)number) != NULL)))
         return ERROR_NONE;
     return REFUSE(encoder, path, "expected a constant of \"%.80s\", such as \"%.60s\"", type->name,
@@ -156,29 +121,29 @@ static enum error enum_read(struct encoder *encoder, const struct protobuf_enum 
 }
 
 static enum error number_read(struct encoder *encoder, const struct protobuf_field *field,
-                              const json_t *value, const struct schema_path *path,
+                              const struct jvalue *value, const struct schema_path *path,
                               uint64_t *ret_bits)
 {
     switch (field->type) {
     case PROTOBUF_BOOL:
-        *ret_bits = json_is_true(value);
-        return json_is_boolean(value) ? ERROR_NONE
-                                      : REFUSE(encoder, path, "expected true or false");
+        *ret_bits = jvalue_is(value, JVALUE_TRUE);
+        return jvalue_is_boolean(value) ? ERROR_NONE
+                                        : REFUSE(encoder, path, "expected true or false");
     case PROTOBUF_ENUM:
         return enum_read(encoder, field->enumeration, value, path, ret_bits);
     case PROTOBUF_FLOAT:
     case PROTOBUF_DOUBLE:
         return real_read(encoder, field->type, value, path, ret_bits);
     default:
-        return integer_read(encoder, field->type, value, text_of(value), path, ret_bits);
+        return integer_read(encoder, field->type, jvalue_number_or_string(value), path, ret_bits);
     }
 }
 
 /* Takes both alphabets, with or without padding, as the standard mapping asks. */
-static enum error base64_read(struct encoder *encoder, const json_t *value,
+static enum error base64_read(struct encoder *encoder, const struct jvalue *value,
                               const struct schema_path *path, struct slice *ret_bytes)
 {
-    struct slice text = text_of(value);
+    struct slice text = jvalue_string(value);
     uint8_t *room = arena_allocate(encoder->arena, text.size + 4);
     size_t size = 0;
     if (room == NULL)
@@ -194,11 +159,11 @@ static enum error base64_read(struct encoder *encoder, const json_t *value,
 }
 
 static enum error encode_single(struct encoder *encoder, const struct protobuf_field *field,
-                                const json_t *value, const struct schema_path *path)
+                                const struct jvalue *value, const struct schema_path *path)
 {
     struct text *bytes = encoder->bytes;
     bool keeps_zero = !field->is_always_shown || field->is_repeated;
-    struct slice text = text_of(value);
+    struct slice text = jvalue_string(value);
     enum error error = ERROR_NONE;
     uint64_t bits = 0;
     if (field->type == PROTOBUF_MESSAGE) {
@@ -236,7 +201,7 @@ static enum error encode_key(struct encoder *encoder, const struct protobuf_fiel
         return ERROR_NONE;
     }
     if (key->type != PROTOBUF_BOOL)
-        error = integer_read(encoder, key->type, NULL, path->name, path, &bits);
+        error = integer_read(encoder, key->type, path->name, path, &bits);
     else if (bits == 0 && !slice_equals_text(path->name, "false"))
         error = REFUSE(encoder, path, "expected the key \"true\" or \"false\"");
     put_tag(encoder->bytes, key->number, protobuf_types[key->type].wire);
@@ -245,18 +210,18 @@ static enum error encode_key(struct encoder *encoder, const struct protobuf_fiel
 }
 
 static enum error encode_map(struct encoder *encoder, const struct protobuf_field *field,
-                             const json_t *value, const struct schema_path *path)
+                             const struct jvalue *value, const struct schema_path *path)
 {
     /* The libraries write both halves of an entry, also where they are zero. */
     struct protobuf_field half = field->message->fields[1];
     enum error error = ERROR_NONE;
     half.is_always_shown = false;
-    if (!json_is_object(value))
+    if (!jvalue_is(value, JVALUE_OBJECT))
         return REFUSE(encoder, path, "expected an object");
     encoder->depth++;
-    for (void *at = json_object_iter((json_t *)value); at != NULL && error == ERROR_NONE;
-         at = json_object_iter_next((json_t *)value, at)) {
-        struct schema_path step = {.parent = path, .name = slice_of(json_object_iter_key(at))};
+    for (size_t i = 0; i < jvalue_member_count(value) && error == ERROR_NONE; i++) {
+        struct jvalue_member member = jvalue_member(value, i);
+        struct schema_path step = {.parent = path, .name = member.name};
         size_t start = length_begin(encoder->bytes, field->number);
         if (encoder->depth > SCHEMA_DEPTH_MAX)
             error = schema_refuse_at(encoder->problem, ERROR_TOO_LARGE, path,
@@ -264,7 +229,7 @@ static enum error encode_map(struct encoder *encoder, const struct protobuf_fiel
         if (error == ERROR_NONE)
             error = encode_key(encoder, &field->message->fields[0], &step);
         if (error == ERROR_NONE)
-            error = encode_single(encoder, &half, json_object_iter_value(at), &step);
+            error = encode_single(encoder, &half, member.value, &step);
         length_end(encoder->bytes, start);
     }
     encoder->depth--;
@@ -272,25 +237,25 @@ static enum error encode_map(struct encoder *encoder, const struct protobuf_fiel
 }
 
 static enum error encode_field(struct encoder *encoder, const struct protobuf_field *field,
-                               const json_t *value, const struct schema_path *path)
+                               const struct jvalue *value, const struct schema_path *path)
 {
     if (!field->is_repeated)
         return encode_single(encoder, field, value, path);
     if (protobuf_is_map(field))
         return encode_map(encoder, field, value, path);
-    if (!json_is_array(value))
+    if (!jvalue_is(value, JVALUE_ARRAY))
         return REFUSE(encoder, path, "expected an array");
-    bool is_packed = field->is_packed && json_array_size(value) > 0;
+    bool is_packed = field->is_packed && jvalue_length(value) > 0;
     size_t start = is_packed ? length_begin(encoder->bytes, field->number) : 0;
     enum error error = ERROR_NONE;
-    for (size_t i = 0; i < json_array_size(value) && error == ERROR_NONE; i++) {
+    for (size_t i = 0; i < jvalue_length(value) && error == ERROR_NONE; i++) {
         struct schema_path step = {.parent = path, .index = (int64_t)i};
         uint64_t bits = 0;
         if (is_packed) {
-            error = number_read(encoder, field, json_array_get(value, i), &step, &bits);
+            error = number_read(encoder, field, jvalue_at(value, i), &step, &bits);
             put_number(encoder->bytes, protobuf_types[field->type].wire, bits);
         } else {
-            error = encode_single(encoder, field, json_array_get(value, i), &step);
+            error = encode_single(encoder, field, jvalue_at(value, i), &step);
         }
     }
     if (is_packed)
@@ -348,28 +313,50 @@ static enum error check_members(struct encoder *encoder, const struct protobuf_m
     return ERROR_NONE;
 }
 
+/* A field that this schema has would get past the checks of its type, so it is refused. */
+static enum error encode_unknown(struct encoder *encoder, const struct protobuf_message *message,
+                                 const struct jvalue *object, const struct schema_path *path)
+{
+    struct schema_path step = {.parent = path, .name = slice_of("@unknown")};
+    const struct jvalue *value = jvalue_find(object, step.name);
+    size_t start = encoder->bytes->size;
+    struct slice bytes = SLICE_EMPTY;
+    if (value == NULL)
+        return ERROR_NONE;
+    enum error error = base64_read(encoder, value, &step, &bytes);
+    if (error != ERROR_NONE)
+        return error;
+    protobuf_unknown_copy(message, bytes, encoder->depth, encoder->bytes);
+    if (encoder->bytes->size - start != bytes.size || message->form != PROTOBUF_PLAIN)
+        return REFUSE(encoder, &step, "expected whole fields with numbers that \"%.80s\" lacks",
+                      message->name);
+    return ERROR_NONE;
+}
+
 /* A member that the schema lacks is refused, because it would be lost. */
 static enum error encode_object(struct encoder *encoder, const struct protobuf_message *message,
-                                const json_t *value, const struct schema_path *path, bool is_in_any)
+                                const struct jvalue *value, const struct schema_path *path,
+                                bool is_in_any)
 {
-    if (!json_is_object(value))
+    if (!jvalue_is(value, JVALUE_OBJECT))
         return REFUSE(encoder, path, "expected an object with the fields of \"%.80s\"",
                       message->name);
     struct member *members =
-        arena_allocate_array(encoder->arena, json_object_size(value) + 1, sizeof *members);
+        arena_allocate_array(encoder->arena, jvalue_member_count(value) + 1, sizeof *members);
     size_t count = 0;
     if (members == NULL)
         return ERROR_OUT_OF_MEMORY;
-    for (void *at = json_object_iter((json_t *)value); at != NULL;
-         at = json_object_iter_next((json_t *)value, at)) {
-        struct schema_path step = {.parent = path, .name = slice_of(json_object_iter_key(at))};
+    for (size_t i = 0; i < jvalue_member_count(value); i++) {
+        struct jvalue_member member = jvalue_member(value, i);
+        struct schema_path step = {.parent = path, .name = member.name};
         const struct protobuf_name *name = protobuf_name_find(message->field_names, step.name);
-        if (is_in_any && slice_equals_text(step.name, "@type"))
+        if ((is_in_any && slice_equals_text(step.name, "@type")) ||
+            slice_equals_text(step.name, "@unknown"))
             continue;
         if (name == NULL)
             return REFUSE(encoder, &step, "\"%.80s\" has no such field", message->name);
-        members[count] = (struct member){&message->fields[name->index], json_object_iter_value(at)};
-        if (!json_is_null(members[count].value) || takes_null(members[count].field))
+        members[count] = (struct member){&message->fields[name->index], member.value};
+        if (!jvalue_is(members[count].value, JVALUE_NULL) || takes_null(members[count].field))
             count++;
     }
     enum error error = check_members(encoder, message, members, count, path);
@@ -377,28 +364,28 @@ static enum error encode_object(struct encoder *encoder, const struct protobuf_m
         struct schema_path step = {.parent = path, .name = protobuf_field_name(members[i].field)};
         error = encode_field(encoder, members[i].field, members[i].value, &step);
     }
-    return error;
+    return error != ERROR_NONE ? error : encode_unknown(encoder, message, value, path);
 }
 
 static enum error encode_any(struct encoder *encoder, const struct protobuf_message *any,
-                             const json_t *value, const struct schema_path *path)
+                             const struct jvalue *value, const struct schema_path *path)
 {
-    struct slice url = text_of(json_object_get(value, "@type"));
+    struct slice url = jvalue_string(jvalue_get(value, "@type"));
     const struct protobuf_message *type = protobuf_message_of_url(encoder->file, url);
-    const json_t *bytes = json_object_get(value, "@value");
-    if (json_is_object(value) && json_object_size(value) == 0)
+    const struct jvalue *bytes = jvalue_get(value, "@value");
+    if (jvalue_is(value, JVALUE_OBJECT) && jvalue_member_count(value) == 0)
         return ERROR_NONE;
     if (slice_is_null(url))
         return REFUSE(encoder, path, "expected an object with a type's URL in \"@type\"");
     put_bytes(encoder->bytes, any->fields[0].number, url);
-    if (bytes != NULL && json_object_size(value) == 2)
+    if (bytes != NULL && jvalue_member_count(value) == 2)
         return encode_single(encoder, &any->fields[1], bytes, path);
     if (type == NULL || type->is_map_entry)
         return REFUSE(encoder, path,
                       "the schema does not import the type in \"@type\"; give its bytes in base64 "
                       "as \"@value\"");
-    const json_t *inner = type->form == PROTOBUF_PLAIN ? value : json_object_get(value, "value");
-    if (inner == NULL || (inner != value && json_object_size(value) != 2))
+    const struct jvalue *inner = type->form == PROTOBUF_PLAIN ? value : jvalue_get(value, "value");
+    if (inner == NULL || (inner != value && jvalue_member_count(value) != 2))
         return REFUSE(encoder, path, "expected only \"@type\" and \"value\"");
     size_t before = encoder->bytes->size;
     size_t start = length_begin(encoder->bytes, any->fields[1].number);
@@ -444,27 +431,28 @@ static enum error encode_mask(struct encoder *encoder, struct slice text,
 }
 
 static enum error encode_form(struct encoder *encoder, const struct protobuf_message *message,
-                              const json_t *value, const struct schema_path *path, bool is_in_any)
+                              const struct jvalue *value, const struct schema_path *path,
+                              bool is_in_any)
 {
     /* The members of google.protobuf.Value. */
     static const uint8_t kinds[] = {
-        [JSON_NULL] = 0, [JSON_INTEGER] = 1, [JSON_REAL] = 1,   [JSON_STRING] = 2,
-        [JSON_TRUE] = 3, [JSON_FALSE] = 3,   [JSON_OBJECT] = 4, [JSON_ARRAY] = 5};
+        [JVALUE_NULL] = 0,  [JVALUE_NUMBER] = 1, [JVALUE_STRING] = 2, [JVALUE_TRUE] = 3,
+        [JVALUE_FALSE] = 3, [JVALUE_OBJECT] = 4, [JVALUE_ARRAY] = 5};
     switch (message->form) {
     case PROTOBUF_ANY:
         return encode_any(encoder, message, value, path);
     case PROTOBUF_WRAPPER:
         return encode_field(encoder, &message->fields[0], value, path);
     case PROTOBUF_VALUE:
-        return encode_single(encoder, &message->fields[kinds[json_typeof(value)]], value, path);
+        return encode_single(encoder, &message->fields[kinds[jvalue_kind(value)]], value, path);
     case PROTOBUF_TIMESTAMP:
     case PROTOBUF_DURATION:
-        if (!json_is_object(value))
-            return encode_time(encoder, message->form, text_of(value), path);
+        if (!jvalue_is(value, JVALUE_OBJECT))
+            return encode_time(encoder, message->form, jvalue_string(value), path);
         break;
     case PROTOBUF_FIELD_MASK:
-        if (!json_is_object(value))
-            return encode_mask(encoder, text_of(value), path);
+        if (!jvalue_is(value, JVALUE_OBJECT))
+            return encode_mask(encoder, jvalue_string(value), path);
         break;
     case PROTOBUF_PLAIN:
         break;
@@ -473,7 +461,7 @@ static enum error encode_form(struct encoder *encoder, const struct protobuf_mes
 }
 
 static enum error encode_message(struct encoder *encoder, const struct protobuf_message *message,
-                                 const json_t *value, const struct schema_path *path,
+                                 const struct jvalue *value, const struct schema_path *path,
                                  bool is_in_any)
 {
     if (encoder->depth >= SCHEMA_DEPTH_MAX)
@@ -525,20 +513,15 @@ enum error protobuf_encode(const struct schema *schema, struct slice json, struc
     else
         put_indexes(bytes, type, 0);
     struct arena arena;
-    struct json_document document = {0};
+    const struct jvalue *root = NULL;
     struct encoder encoder = {.file = file, .bytes = bytes, .arena = &arena, .problem = problem};
     arena_init(&arena, PROTOBUF_ARENA_BYTES_MAX);
     enum error error =
-        json_document_parse(json, JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES,
-                            2 * SCHEMA_DEPTH_MAX, &arena, &document);
+        jvalue_parse(json, JVALUE_REFUSE_REPEATS, 2 * SCHEMA_DEPTH_MAX, &arena, &root, problem);
     if (error == ERROR_MALFORMED)
-        error = schema_refuse(problem, ERROR_INVALID_RECORD, "no JSON, column %d: %s%s",
-                              document.problem.column, document.problem.text,
-                              json_error_code(&document.problem) == json_error_numeric_overflow
-                                  ? "; write it as a string"
-                                  : "");
+        error = ERROR_INVALID_RECORD;
     else if (error == ERROR_NONE)
-        error = encode_message(&encoder, type, document.root, NULL, false);
+        error = encode_message(&encoder, type, root, NULL, false);
     arena_done(&arena);
     text_add_bytes(bytes, "", 0); /* The NUL. */
     return error;

@@ -113,6 +113,19 @@ static bool value_take(struct slice *bytes, uint64_t tag, int depth, struct prot
     }
 }
 
+void protobuf_unknown_copy(const struct protobuf_message *message, struct slice bytes, int depth,
+                           struct text *unknown)
+{
+    struct protobuf_item item;
+    uint64_t tag;
+    for (const uint8_t *start = bytes.data;
+         bytes.size > 0 && tag_take(&bytes, &tag) && value_take(&bytes, tag, depth, &item);
+         start = bytes.data) {
+        if (protobuf_field_find(message, (uint32_t)(tag >> 3)) == NULL)
+            text_add_bytes(unknown, start, (size_t)(bytes.data - start));
+    }
+}
+
 /* A deserializer would skip a field of another wire type. But the record names the schema that
  * wrote it, so the name is wrong, and the value would be lost without a word. */
 static const char *fault_of(const struct protobuf_field *field, uint64_t tag,
@@ -146,8 +159,10 @@ static enum error scan_part(struct protobuf_scanner *scanner,
         if (field == NULL && (!is_whole || scanner->refuses_unknown))
             return REFUSE(scanner, path, "field %u is no field of \"%.80s\"%s",
                           (unsigned)(tag >> 3), message->name, is_whole ? "" : ", and is damaged");
-        if (field == NULL)
+        if (field == NULL) {
+            scanner->has_unknown = true;
             continue;
+        }
         const char *fault =
             is_whole ? fault_of(field, tag, &item) : "the value is cut off or damaged";
         if (fault != NULL) {
@@ -223,12 +238,10 @@ enum error protobuf_scan(struct protobuf_scanner *scanner, const struct protobuf
 {
     uint32_t first = scanner->count;
     enum error error = ERROR_NONE;
+    scanner->has_unknown = false;
     if (scanner->depth >= SCHEMA_DEPTH_MAX)
         return schema_refuse_at(scanner->problem, ERROR_TOO_LARGE, path,
                                 "messages nest deeper than %d", SCHEMA_DEPTH_MAX);
-    if (scanner->steps < 0)
-        return schema_refuse_at(scanner->problem, ERROR_TOO_LARGE, path,
-                                "the record has too many messages with very many fields");
     for (uint32_t i = parts.first; i < parts.end && error == ERROR_NONE; i++)
         error = scan_part(scanner, message,
                           slice_from(scanner->items[i].data, scanner->items[i].value), path);
@@ -242,5 +255,10 @@ enum error protobuf_scan(struct protobuf_scanner *scanner, const struct protobuf
             break;
         }
     }
-    return message->required_count > 0 ? check_required(scanner, message, first, path) : ERROR_NONE;
+    if (message->required_count > 0)
+        error = check_required(scanner, message, first, path);
+    if (error == ERROR_NONE && scanner->steps < 0)
+        return schema_refuse_at(scanner->problem, ERROR_TOO_LARGE, path,
+                                "the record has too many messages with very many fields");
+    return error;
 }

@@ -147,6 +147,7 @@ static enum error compile(struct protobuf_schema *schema, struct protobuf_job *j
                              SCHEMA_BYTES_MAX);
     if (strlen(schema->file.normal) > SCHEMA_BYTES_MAX)
         schema->file.normal = schema->file.stored;
+    schema->schema.normal_moves_messages = schema->file.normal_moves_messages;
     if (schema->file.flaw != NULL) {
         struct schema_problem flaw;
         (void)schema_refuse(&flaw, ERROR_MALFORMED, "%s", schema->file.flaw);

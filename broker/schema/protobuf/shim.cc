@@ -12,17 +12,21 @@
 #include <google/protobuf/text_format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdio>
 #include <map>
 #include <mutex>
 #include <set>
+#include <utility>
 
 namespace
 {
 
 namespace pb = google::protobuf;
 using pb::Descriptor;
+using pb::DescriptorProto;
 using pb::FieldDescriptor;
+using pb::FieldDescriptorProto;
 using pb::FileDescriptor;
 using pb::FileDescriptorProto;
 using std::string;
@@ -39,33 +43,54 @@ bool is_well_known(const string &file_name)
     return file_name.rfind("google/protobuf/", 0) == 0 && protobuf_builtin(file_name.c_str());
 }
 
-#include "schema/protobuf/shim_flatten.hh"
+/* Each part uses those above it. */
+#include "schema/protobuf/shim_parts.hh"
+#include "schema/protobuf/shim_read.hh"
+
+#include "schema/protobuf/shim_link.hh"
 #include "schema/protobuf/shim_load.hh"
+#include "schema/protobuf/shim_options.hh"
 #include "schema/protobuf/shim_print.hh"
+
+#include "schema/protobuf/shim_flatten.hh"
+
+/* The normal form has more brackets and signs than its text may have had. */
+bool is_within_limits(const string &text)
+{
+    try {
+        check_tokens(text, pb::io::Tokenizer::CPP_COMMENT_STYLE);
+        return true;
+    } catch (const refusal &) {
+        return false;
+    }
+}
 
 void compile(protobuf_job &job, protobuf_file &result)
 {
     string text(job.source.text, job.source.size);
     FileDescriptorProto proto;
     /* A descriptor is stored as text, so the text alone decides what the schema means. */
-    if (read_descriptor(text, proto))
-        text = printer(*loader(job).build_root(proto), false).text();
+    bool is_descriptor = read_descriptor(text, proto);
+    if (is_descriptor) {
+        loader files(job);
+        files.build_root(proto, false);
+        text = printer(files.names, proto, FORM_OF_DESCRIPTOR, FOLDS_NONE).out;
+    }
     read_text(text, proto);
     loader files(job);
-    const FileDescriptor &file = *files.build_root(proto);
-    flattener flat(job);
+    const FileDescriptor &file = *files.build_root(proto, true);
+    flattener flat(job, files.names);
     flat.flatten(file, files.all, result);
-    result.stored = flat.copy(text);
-    result.identity = result.normal = result.stored;
-    if (files.root_flaw.empty()) {
-        result.identity = flat.copy(printer(file, false).text());
-        result.normal = flat.copy(printer(file, true).text());
-    } else {
+    result.normal = result.stored = flat.copy(text);
+    result.identity = flat.copy(printer(files.names, proto, FORM_IDENTITY, FOLDS_LAST).out);
+    /* Java leaves the maps out of its indexes when it normalizes. Senders of descriptors do not. */
+    const printer normal(files.names, proto, FORM_NORMAL, is_descriptor ? FOLDS_LAST : FOLDS_ALL);
+    if (files.root_flaw.empty() && is_within_limits(normal.out))
+        result.normal = flat.copy(normal.out);
+    result.normal_moves_messages = normal.has_moved_messages;
+    if (!files.root_flaw.empty())
         result.flaw = flat.copy(files.root_flaw);
-    }
-    proto.Clear();
-    file.CopyTo(&proto);
-    string serialized = proto.SerializeAsString();
+    const string serialized = files.names.serialize(file);
     result.serialized = flat.copy(serialized);
     result.serialized_size = serialized.size();
 }

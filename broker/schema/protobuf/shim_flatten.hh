@@ -6,15 +6,15 @@ bool has_lower_number(const FieldDescriptor *a, const FieldDescriptor *b)
     return a->number() < b->number();
 }
 
-template <typename Parent>
-vector<const FieldDescriptor *> fields_of(const Parent &parent, bool is_sorted)
+/* A file that only imports another one publicly stands for that one. */
+const FileDescriptor &file_of_records(const FileDescriptor &file)
 {
-    vector<const FieldDescriptor *> fields(parent.field_count());
-    for (int i = 0; i < parent.field_count(); i++)
-        fields[i] = parent.field(i);
-    if (is_sorted)
-        std::sort(fields.begin(), fields.end(), has_lower_number);
-    return fields;
+    bool is_empty = file.message_type_count() + file.enum_type_count() + file.service_count() +
+                        file.extension_count() ==
+                    0;
+    return is_empty && file.dependency_count() == 1 && file.public_dependency_count() == 1
+               ? *file.dependency(0)
+               : file;
 }
 
 protobuf_form form_of(const Descriptor &message)
@@ -36,7 +36,7 @@ protobuf_form form_of(const Descriptor &message)
 class flattener
 {
   public:
-    explicit flattener(const protobuf_job &job) : job(job)
+    flattener(const protobuf_job &job, const linker &linked) : job(job), linked(linked)
     {
     }
 
@@ -49,7 +49,8 @@ class flattener
                  protobuf_file &result)
     {
         result.root.name = copy(file.package());
-        adopt(result.root, file.message_type_count(), [&](int i) { return file.message_type(i); });
+        const FileDescriptor &own = file_of_records(file);
+        adopt(result.root, own.message_type_count(), [&](int i) { return own.message_type(i); });
         /* The queue grows in this loop. Recursion could be as deep as the schema is long. */
         for (size_t done = 0; done < queue.size();) {
             const Descriptor &message = *queue[done++];
@@ -68,14 +69,17 @@ class flattener
             names.push_back({list[i]->name, i});
         }
         result.messages = list;
+        result.has_two_numberings = has_two_numberings;
         result.message_names = sorted(names);
     }
 
   private:
     const protobuf_job &job;
+    const linker &linked;
     std::map<const Descriptor *, protobuf_message *> messages;
     std::map<const pb::EnumDescriptor *, protobuf_enum *> enums;
     vector<const Descriptor *> queue;
+    bool has_two_numberings = false;
 
     template <typename Item> Item *make(size_t count)
     {
@@ -116,15 +120,23 @@ class flattener
     template <typename Child> void adopt(protobuf_message &parent, int count, const Child &child_at)
     {
         auto *nested = make<const protobuf_message *>(count);
+        auto *former = make<const protobuf_message *>(count);
+        std::multimap<int, protobuf_message *> ranked;
         parent.nested = nested;
-        parent.nested_count = count;
+        parent.former_nested = former;
         for (int i = 0; i < count; i++) {
             const Descriptor &child = *child_at(i);
             protobuf_message *flat = enqueue(child);
-            nested[i] = flat;
+            former[i] = flat;
             flat->parent = &parent;
-            flat->position = i;
+            ranked.emplace(linked.rank_of(child.full_name()), flat);
             adopt(*flat, child.nested_type_count(), nested_of{child});
+        }
+        for (const auto &[rank, flat] : ranked) {
+            flat->is_implied = rank > 0;
+            flat->position = parent.nested_count++;
+            nested[flat->position] = flat;
+            has_two_numberings |= former[flat->position] != flat;
         }
     }
 
@@ -145,7 +157,8 @@ class flattener
         auto count = static_cast<uint32_t>(type.value_count());
         auto *constants = make<protobuf_constant>(count);
         for (int i = 0; i < type.value_count(); i++)
-            constants[i] = {copy(type.value(i)->name()), type.value(i)->number()};
+            constants[i] = {copy(linked.declared_name(type.value(i)->name())),
+                            type.value(i)->number()};
         std::stable_sort(
             constants, constants + count,
             [](protobuf_constant a, protobuf_constant b) { return a.number < b.number; });
@@ -164,7 +177,8 @@ class flattener
 
     void fill_field(const FieldDescriptor &field, protobuf_field &flat)
     {
-        const string name = field.is_extension() ? "[" + field.full_name() + "]" : field.name();
+        const string name = field.is_extension() ? "[" + field.full_name() + "]"
+                                                 : linked.declared_name(field.name());
         const pb::OneofDescriptor *oneof = field.real_containing_oneof();
         flat.name = copy(name);
         flat.name_size = static_cast<uint32_t>(name.size());
@@ -175,6 +189,7 @@ class flattener
         flat.enumeration = field.enum_type() ? enum_of(*field.enum_type()) : nullptr;
         flat.is_repeated = field.is_repeated();
         flat.is_required = field.is_required();
+        flat.has_label = !field.is_optional() || field.has_optional_keyword();
         flat.is_packed = field.is_packed();
         flat.is_always_shown = !field.has_presence() && !field.is_extension();
         flat.must_be_utf8 = field.type() == FieldDescriptor::TYPE_STRING &&
@@ -183,7 +198,9 @@ class flattener
 
     void fill(const Descriptor &message, protobuf_message &flat)
     {
-        vector<const FieldDescriptor *> fields = fields_of(message, false);
+        vector<const FieldDescriptor *> fields(message.field_count());
+        for (int i = 0; i < message.field_count(); i++)
+            fields[i] = message.field(i);
         if (message.extension_range_count() > 0)
             message.file()->pool()->FindAllExtensions(&message, &fields);
         std::sort(fields.begin(), fields.end(), has_lower_number);
@@ -195,15 +212,19 @@ class flattener
             flat.required_count += fields[i]->is_required();
         }
         for (uint32_t i = 0; i < fields.size(); i++) {
-            if (!fields[i]->is_extension() && fields[i]->json_name() != fields[i]->name())
-                names.push_back({copy(fields[i]->json_name()), i});
+            const string name = fields[i]->has_json_name() ? fields[i]->json_name()
+                                                           : camel_case(flat_fields[i].name, false);
+            if (!fields[i]->is_extension() && name != flat_fields[i].name)
+                names.push_back({copy(name), i});
         }
         flat.name = copy(message.full_name());
+        const string &package = message.file()->package();
+        flat.local_name = flat.name + package.size() + !package.empty();
         flat.fields = flat_fields;
         flat.field_count = static_cast<uint32_t>(fields.size());
         flat.field_names = sorted(names);
         flat.form = form_of(message);
-        flat.is_map_entry = message.options().map_entry() && fields.size() == 2;
+        flat.is_map_entry = linked.entries.count(message.full_name()) > 0 && fields.size() == 2;
         auto *oneofs = make<const char *>(message.real_oneof_decl_count());
         names.clear();
         for (int i = 0; i < message.real_oneof_decl_count(); i++) {

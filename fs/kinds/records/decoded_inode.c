@@ -7,6 +7,9 @@
 #include "handle/broker.h"
 #include "registry/question.h"
 
+/* Edition 0 had other lines for some records of Protobuf. */
+enum { DECODED_EDITION = 1 };
+
 struct check {
     struct schema_fetch fetch;
     struct node_op *op;
@@ -41,6 +44,7 @@ static void refreshed(struct schema_fetch *fetch, enum error error, const char *
     struct registry *registry = tree->broker->registry;
     struct schema_set *set = &records_of(op->found)->schemas;
     bool is_stale = schema_set_bind(set, registry_topic_mark(registry)) != ERROR_NONE ||
+                    set->has_former_lines ||
                     (error == ERROR_NONE && schema_set_is_stale(set, is_registered, registry));
     (void)reason;
     error = is_stale ? renew(tree, &op->found) : ERROR_NONE;
@@ -76,6 +80,8 @@ void decoded_inode_save(struct tree *tree, const struct inode *inode, struct kep
     struct text bytes;
     if (tree->kept == NULL || !format_is_decoded(inode->class->format))
         return;
+    if (saved != NULL && !records_of(inode)->schemas.has_former_lines)
+        saved->decoded_edition = DECODED_EDITION;
     bool is_whole = schema_set_save(&records_of(inode)->schemas, saved != NULL, &bytes);
     if (bytes.size > 0) /* Without memory the first entries are better than none. */
         (is_whole ? ledger_put : ledger_add)(
@@ -86,11 +92,11 @@ void decoded_inode_save(struct tree *tree, const struct inode *inode, struct kep
 
 void decoded_inode_resume(struct tree *tree, struct inode *inode, const struct kept_inode *saved)
 {
-    (void)saved;
+    struct schema_set *set = &records_of(inode)->schemas;
     if (!format_is_decoded(inode->class->format))
         return;
     /* An entry that gets no memory is looked up again, with the same answer nearly always. */
-    (void)schema_set_load(&records_of(inode)->schemas,
-                          kept_left(tree->kept, KEPT_SCHEMAS, inode->kernel_number));
+    (void)schema_set_load(set, kept_left(tree->kept, KEPT_SCHEMAS, inode->kernel_number));
+    set->has_former_lines = saved->decoded_edition < DECODED_EDITION && !schema_set_is_empty(set);
     decoded_inode_save(tree, inode, &(struct kept_inode){0});
 }
