@@ -45,6 +45,7 @@ replication_library = static_library('replication', files(
     'core/fetcher_request.c',
     'core/fetcher_throttle.c',
     'core/founding.c',
+    'core/handovers.c',
     'core/heartbeat.c',
     'core/images.c',
     'core/isr.c',

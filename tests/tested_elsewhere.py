@@ -342,6 +342,7 @@ TESTED_ELSEWHERE = {
     "broker/handle/request.c": "its table: tests/handle/api_versions_test.c",
     "broker/handle/groups/sync_group.c": GROUPS,
     "broker/handle/topics/topic_creation.c": "tests/handle/create_topics_test.c and metadata_test.c",
+    "broker/handle/nodes/hand_over.c": "tests/replicate/handovers_test.c and tests/cluster/handover.sh send it",
     "broker/handle/nodes/replica_session.c": "one request is both: tests/handle/replica_fetch_test.c",
     "broker/handle/topics/tier_keys.c": "tests/handle/alter_configs_test.c",
     "broker/backup/tiers/adoption.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",

@@ -124,6 +124,21 @@ static void apply_once(struct apply *apply)
         image_outcome_remember(apply->image, id, apply->outcome);
 }
 
+enum error catalog_preview(struct catalog *catalog, const struct catalog_command *command,
+                           const struct catalog_preview *preview)
+{
+    struct catalog_outcome outcome = {0};
+    struct apply apply = {.catalog = catalog,
+                          .image = catalog->image,
+                          .command = command,
+                          .outcome = &outcome,
+                          .preview = preview};
+    uint64_t hash = catalog_hash(catalog);
+    enum error error = apply_kind(&apply);
+    ASSERT(catalog_hash(catalog) == hash);
+    return error == ERROR_OUT_OF_MEMORY ? error : ERROR_NONE;
+}
+
 struct catalog_outcome catalog_apply(struct catalog *catalog, int64_t index, int32_t term,
                                      const uint8_t *bytes, size_t size)
 {

@@ -85,6 +85,8 @@ static enum error node_change(struct apply *apply, const struct catalog_node *no
     election.changed = node;
     enum error error =
         settle_node(&changes, &election, node->id, loss, image_node_find(apply->image, node->id));
+    if (error == ERROR_NONE && apply->preview != NULL)
+        return changes_preview(&changes, apply->preview);
     if (error == ERROR_NONE)
         error = image_node_set(apply->image, node);
     if (error != ERROR_NONE) {

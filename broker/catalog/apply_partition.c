@@ -43,6 +43,8 @@ static enum error change_one(struct apply *apply, const struct election *electio
         changes_discard(&changes);
         return error;
     }
+    if (apply->preview != NULL)
+        return changes_preview(&changes, apply->preview);
     changes_commit(&changes, apply->image);
     changes_notify(&changes, apply->catalog);
     return ERROR_NONE;
@@ -281,6 +283,8 @@ enum error apply_elect_leaders(struct apply *apply)
         changes_discard(&changes);
         return error;
     }
+    if (apply->preview != NULL)
+        return changes_preview(&changes, apply->preview);
     changes_commit(&changes, apply->image);
     changes_notify(&changes, apply->catalog);
     return ERROR_NONE;

@@ -278,6 +278,13 @@ bool catalog_command_makes_partitions(const uint8_t *bytes, size_t size)
            (bytes[KIND_AT] == CATALOG_TOPIC_CREATE || bytes[KIND_AT] == CATALOG_PARTITIONS_ADD);
 }
 
+bool catalog_command_plans_moves(const uint8_t *bytes, size_t size)
+{
+    int kind = size > KIND_AT ? bytes[KIND_AT] : 0;
+    return kind == CATALOG_NODE_SHUTDOWN || kind == CATALOG_NODE_DRAIN ||
+           kind == CATALOG_ELECT_LEADERS || kind == CATALOG_REASSIGN || kind == CATALOG_ISR_CHANGE;
+}
+
 /* Of kinds that version 1 did not have. */
 static void write_later_fields(struct bytes_writer *writer, const struct catalog_command *command)
 {

@@ -47,6 +47,23 @@ enum error changes_settle(struct partition_changes *changes, const struct electi
     return changes_add(changes, election, entry, &present, &present);
 }
 
+enum error changes_preview(struct partition_changes *changes, const struct catalog_preview *preview)
+{
+    for (uint32_t i = 0; i < changes->count; i++) {
+        const struct topic_entry *entry = changes->items[i].entry;
+        const struct partition_entry *present = entry->partitions[changes->indexes[i]];
+        const struct partition_entry *next = changes->items[i].next;
+        struct leader_move move = {.partition = {entry->topic.id, changes->indexes[i]},
+                                   .leader_epoch = present->leader_epoch,
+                                   .leader = present->leader,
+                                   .successor = next->leader};
+        if (next->leader_epoch != move.leader_epoch && move.leader >= 0 && move.successor >= 0)
+            preview->each(preview->context, &move);
+    }
+    changes_discard(changes);
+    return ERROR_NONE;
+}
+
 void changes_commit(const struct partition_changes *changes, struct image *image)
 {
     for (uint32_t i = 0; i < changes->count; i++) {

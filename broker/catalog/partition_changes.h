@@ -29,6 +29,10 @@ enum error changes_add(struct partition_changes *changes, const struct election 
                        struct topic_entry *entry, const struct catalog_partition *present,
                        const struct catalog_partition *wanted);
 
+/* Reports the leader moves among the changes, and discards the changes. */
+enum error changes_preview(struct partition_changes *changes,
+                           const struct catalog_preview *preview);
+
 /* Makes the changes. */
 void changes_commit(const struct partition_changes *changes, struct image *image);
 /* Then, once the whole image is as it will be: tells the watchers, of each topic once. Then empty.

@@ -4,6 +4,7 @@
 #define BROKER_CATALOG_STATE_H
 
 #include "catalog/image.h"
+#include "catalog/preview.h"
 
 struct catalog {
     struct executor *executor;
@@ -30,6 +31,7 @@ struct apply {
     struct image *image;
     const struct catalog_command *command;
     struct catalog_outcome *outcome;
+    const struct catalog_preview *preview; /* Not NULL: nothing is to change. */
 };
 
 bool command_needs_recovery_level(const struct catalog_command *command);

@@ -152,6 +152,31 @@ enum error core_open(struct core *core)
 
 /* ---- replication ---- */
 
+enum error core_route_make(struct core *core)
+{
+    const struct core_options *options = &core->options;
+    struct handovers_options handovers = {.broker = &core->broker,
+                                          .caller = options->caller,
+                                          .quorum = options->quorum,
+                                          .local = options->local};
+    enum error error = handovers_new(&handovers, &core->handovers);
+    if (error != ERROR_NONE)
+        return error;
+    struct route_options route = {
+        .executor = options->executor,
+        .caller = options->caller,
+        .quorum = options->quorum,
+        .catalog = options->catalog,
+        .local = handovers_proposer(core->handovers),
+        .node_id = options->node_id,
+    };
+    error = route_new(&route, &core->route);
+    if (error != ERROR_NONE)
+        return error;
+    catalog_set_proposer(options->catalog, route_proposer(core->route));
+    return ERROR_NONE;
+}
+
 static int64_t own_epoch(void *context)
 {
     return ((const struct core *)context)->node_epoch;
@@ -283,6 +308,7 @@ void core_stop_cluster(struct core *core)
         fetchers_stop(core->fetchers);
     if (core->route != NULL)
         route_stop(core->route);
+    handovers_stop(core->handovers);
 }
 
 bool core_quiet(const struct core *core)
@@ -291,7 +317,7 @@ bool core_quiet(const struct core *core)
            (core->controller == NULL || controller_idle(core->controller)) &&
            (core->fetchers == NULL || fetchers_idle(core->fetchers)) && !core->disk.transferring &&
            enrolments_idle(&core->broker) && marker_deliveries_idle(&core->broker) &&
-           (core->route == NULL || route_idle(core->route)) &&
+           (core->route == NULL || route_idle(core->route)) && handovers_idle(core->handovers) &&
            catch_up_idle(core->broker.catch_up) && audit_log_idle(core->broker.audit) &&
            share_state_quiet(&core->broker) && share_link_idle(&core->broker) &&
            registry_idle(core->broker.registry) && schema_checks_idle(core->broker.write_checks) &&
@@ -385,6 +411,8 @@ enum error core_close(struct core *core, bool clean)
         catalog_set_proposer(core->options.catalog, core->options.local);
     route_free(core->route);
     core->route = NULL;
+    handovers_free(core->handovers);
+    core->handovers = NULL;
     if (broker->partitions == NULL)
         return ERROR_NONE;
     /* The cluster has not been told of the last crash yet. */

@@ -17,6 +17,7 @@
 #include "replicate/core/controller.h"
 #include "replicate/core/fetcher.h"
 #include "replicate/core/founding.h"
+#include "replicate/core/handovers.h"
 #include "replicate/core/heartbeat.h"
 #include "replicate/core/isr.h"
 #include "replicate/core/listeners.h"
@@ -119,6 +120,7 @@ struct core {
 
     /* In a cluster only, else NULL: */
     struct route *route;
+    struct handovers *handovers;
     struct controller *controller;
     struct heartbeat *heartbeat;
     struct heartbeat_events events;
@@ -201,5 +203,7 @@ enum error core_open(struct core *core);
 
 /* Fetchers and the lease, once the partitions are there. */
 enum error core_join_replication(struct core *core);
+/* From now on the catalog's proposals go to the controller. */
+enum error core_route_make(struct core *core);
 
 #endif

@@ -520,23 +520,14 @@ static enum error cluster_parts_make(struct core *core)
 {
     struct broker *broker = &core->broker;
     const struct core_options *options = &core->options;
-    struct route_options route = {
-        .executor = options->executor,
-        .caller = options->caller,
-        .quorum = options->quorum,
-        .catalog = options->catalog,
-        .local = options->local,
-        .node_id = options->node_id,
-    };
-    enum error error = route_new(&route, &core->route);
+    enum error error = core_route_make(core);
     if (error != ERROR_NONE)
         return error;
-    catalog_set_proposer(options->catalog, route_proposer(core->route));
     struct controller_options controller = {
         .executor = options->executor,
         .quorum = options->quorum,
         .catalog = options->catalog,
-        .local = options->local,
+        .local = handovers_proposer(core->handovers),
         .view = broker->cluster_view,
         .config = &broker->config,
         .static_config = options->config,

@@ -79,6 +79,7 @@ void handle_cluster_query(struct request *request);
 void handle_peer_hello(struct request *request);
 void handle_peer_proof(struct request *request);
 void handle_replica_fetch(struct request *request);
+void handle_hand_over(struct request *request);
 void handle_store_batch(struct request *request);
 void handle_text_read(struct request *request);
 void handle_text_stat(struct request *request);

@@ -41,6 +41,7 @@ handle_library = static_library('handle', files(
     'groups/offset_names.c',
     'groups/streams_group_heartbeat.c',
     'groups/sync_group.c',
+    'nodes/hand_over.c',
     'nodes/node_heartbeat.c',
     'nodes/node_join.c',
     'nodes/peer_door.c',

@@ -14,6 +14,7 @@
 #include "wire/api_backup_round.h"
 #include "wire/api_cluster_query.h"
 #include "wire/api_group_takeover.h"
+#include "wire/api_hand_over.h"
 #include "wire/api_node_heartbeat.h"
 #include "wire/api_node_join.h"
 #include "wire/api_propose.h"
@@ -127,6 +128,7 @@ static const struct handler_row rows[] = {
     {API_NODE_JOIN, handle_node_join, FOR_GUESTS, offsetof(struct node_join_response, error_code)},
     {API_REPLICA_FETCH, handle_replica_fetch, FOR_NODES,
      offsetof(struct replica_fetch_response, error_code)},
+    {API_HAND_OVER, handle_hand_over, FOR_NODES, offsetof(struct hand_over_response, error_code)},
     {API_STORE_BATCH, handle_store_batch, FOR_NODES,
      offsetof(struct store_batch_response, error_code)},
     {API_BACKUP_ROUND, handle_backup_round, FOR_NODES,

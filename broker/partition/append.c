@@ -249,10 +249,10 @@ static bool waits_behind_held(struct partition *partition, const struct partitio
     return false;
 }
 
-/* Into the queue, or among those that wait for the log or for room on the disk. */
+/* Into the queue, or among those that wait for the log, for room on the disk or for a handover. */
 static enum error admit(struct partition *partition, struct partition_append *append)
 {
-    enum error error = check_state(partition, append);
+    enum error error = handover_admit(partition, check_state(partition, append));
     if (error == ERROR_NONE && append->marker == NULL && list_empty(&partition->queue.held))
         error = tiering_admit(partition, append->size);
     append->is_held =
@@ -273,12 +273,10 @@ static void timeout_start(struct partition_append *append)
                              is_short ? HELD_MS_MIN : append->timeout_ms);
 }
 
-void appends_resume(struct partition *partition)
+void appends_admit(struct partition *partition, struct list *held)
 {
-    struct list held;
     enum error error = ERROR_NONE;
-    queue_take_held(partition, &held);
-    for (struct list *link; (link = list_take(&held)) != NULL;) {
+    for (struct list *link; (link = list_take(held)) != NULL;) {
         struct partition_append *append = container_of(link, struct partition_append, link);
         if (error != ERROR_STORAGE &&
             !error_is_shortage(error)) /* Nothing is stored behind a gap. */
@@ -288,6 +286,13 @@ void appends_resume(struct partition *partition)
         else if (append->timeout_ms < HELD_MS_MIN)
             timeout_start(append);
     }
+}
+
+void appends_resume(struct partition *partition)
+{
+    struct list held;
+    queue_take_held(partition, &held);
+    appends_admit(partition, &held);
 }
 
 void partition_append(struct partition *partition, struct partition_append *append)

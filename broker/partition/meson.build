@@ -6,6 +6,7 @@ partition_sources = files(
     'deletion.c',
     'directory_writer.c',
     'followers.c',
+    'handover.c',
     'isr.c',
     'journal.c',
     'journal_ring.c',

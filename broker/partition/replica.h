@@ -6,6 +6,7 @@
 #include "base/table.h"
 #include "log/cleaning.h"
 #include "log/producer_state.h"
+#include "partition/handover.h"
 #include "partition/journal.h"
 #include "partition/partition.h"
 #include "partition/refusals.h"
@@ -181,6 +182,7 @@ struct partition {
     bool flushing;     /* That sync is part of a flush. */
     struct partition_journal journal;
     struct log_queue queue;
+    struct handover handover;
 };
 
 /* Whoever holds a partition may hold its topic's name: former ones stay as long as the topic. */

@@ -96,7 +96,7 @@ static void take_fields(struct partition *partition, const struct partition_assi
     partition->is_eligible = assignment->is_eligible;
 }
 
-enum error role_assign(struct partition *partition, const struct partition_assignment *assignment)
+static enum error assign(struct partition *partition, const struct partition_assignment *assignment)
 {
     ASSERT(assignment->replica_count <= PARTITION_REPLICAS_MAX);
     ASSERT(assignment->isr_count <= assignment->replica_count);
@@ -151,6 +151,24 @@ enum error role_assign(struct partition *partition, const struct partition_assig
     isr_consider(partition);
     partition_check(partition);
     return feed_begin(partition);
+}
+
+/* The appends that a handover has held have no offsets yet, so the next epoch can take them. */
+enum error role_assign(struct partition *partition, const struct partition_assignment *assignment)
+{
+    if (partition->handover.step == HANDOVER_NONE ||
+        assignment->leader_epoch <= partition->handover.leader_epoch)
+        return assign(partition, assignment);
+    struct list held;
+    /* If the new epoch refuses queued batches, the held ones must not overtake them. */
+    if (!list_empty(&partition->queue.waiting) || !list_empty(&partition->queue.running))
+        queue_refuse_held(partition, ERROR_NOT_LEADER_OR_FOLLOWER);
+    queue_take_held(partition, &held);
+    handover_end(partition);
+    enum error error = assign(partition, assignment);
+    appends_admit(partition, &held);
+    queue_start(partition);
+    return error;
 }
 
 void partition_set_restoring(struct partition *partition, bool is_restoring)

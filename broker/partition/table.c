@@ -310,6 +310,7 @@ static void remove_replica(struct partition *partition, enum move_kind kind)
     topic->partitions[partition->index] = NULL;
     partition->deleted = true;
     role_end(partition);
+    handover_end(partition);
     partition_abandon(partition, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
     log_directory_forget(table->options.directory, topic->directory, partition->index);
     remove_files(partition, kind);
@@ -429,6 +430,7 @@ bool partition_table_idle(const struct partition_table *table)
 static void stop_one(void *context, struct partition *partition)
 {
     (void)context;
+    handover_end(partition);
     partition_abandon(partition, ERROR_CLOSING);
     partition_finish_log(partition);
 }

@@ -45,6 +45,7 @@ wire_apis = [
     'fetch',
     'find_coordinator',
     'group_takeover',
+    'hand_over',
     'heartbeat',
     'incremental_alter_configs',
     'init_producer_id',

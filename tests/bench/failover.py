@@ -75,7 +75,8 @@ def say_times(figure, times_ms, limit):
 class Scene:
     """A topic whose partitions are led by each node in turn, and writers to one of them."""
 
-    def __init__(self, bench, cluster):
+    def __init__(self, bench, cluster, is_loaded=False):
+        self.is_loaded = is_loaded
         self.bench = bench
         self.cluster = cluster
         cluster.create(TOPIC, 6)
@@ -92,6 +93,8 @@ class Scene:
             path = self.cluster.nodes[through].mount / TOPIC / str(partition)
             wait_for(f"{path}", path.exists, 30, 0.05)
             writers["file"] = FileWriter(path)
+            if self.is_loaded:
+                writers["bulk file"] = FileWriter(path, padding=b"x" * 65000)
         for writer in writers.values():
             writer.start()
         for writer in writers.values():
@@ -225,13 +228,20 @@ def figure_tuned(bench):
     say_gaps("tuned: kill -9 of a leader that is the controller", kill_rounds(scene, True), "<= 1000")
 
 
+def say_moves(scene, limit):
+    say_gaps("a leader moved by ElectLeaders", elect_rounds(scene), limit)
+    say_gaps("a leader stopped with SIGTERM", stop_rounds(scene, False), limit)
+    say_gaps("a leader and controller stopped with SIGTERM", stop_rounds(scene, True), limit)
+    if scene.cluster.mounts:
+        say_gaps("a leader that is drained", drain_rounds(scene), limit)
+
+
 def figure_move(bench):
-    scene = Scene(bench, bench.open())
-    say_gaps("a leader moved by ElectLeaders", elect_rounds(scene), "<= 50")
-    say_gaps("a leader stopped with SIGTERM", stop_rounds(scene, False), "<= 50")
-    say_gaps("a leader and controller stopped with SIGTERM", stop_rounds(scene, True), "<= 50")
-    if bench.cluster.mounts:
-        say_gaps("a leader that is drained", drain_rounds(scene), "<= 50")
+    say_moves(Scene(bench, bench.open()), "<= 50")
+
+
+def figure_loaded(bench):
+    say_moves(Scene(bench, bench.open(mounts=True), is_loaded=True), "< 300")
 
 
 # ---- many partitions ----
@@ -383,7 +393,8 @@ def many_kill(bench, names, what):
     say_holds(bench, f"{what}: longest hold of the monitor meanwhile")
 
 
-FIGURES = {"kill": figure_kill, "tuned": figure_tuned, "move": figure_move, "idle": figure_idle, "many": figure_many}
+FIGURES = {"kill": figure_kill, "tuned": figure_tuned, "move": figure_move, "loaded": figure_loaded,
+           "idle": figure_idle, "many": figure_many}
 
 
 def main():

@@ -341,8 +341,9 @@ class PortWriter(Watched):
 class FileWriter(Watched):
     """Lines appended to a partition file of one node's mount, a write(2) each."""
 
-    def __init__(self, path, pause_s=0.001):
+    def __init__(self, path, pause_s=0.001, padding=b""):
         super().__init__()
+        self.padding = padding
         self.path = path
         self.pause_s = pause_s
 
@@ -351,7 +352,7 @@ class FileWriter(Watched):
         file = os.open(self.path, os.O_WRONLY | os.O_APPEND)
         try:
             while not self.ending:
-                os.write(file, b"%d\n" % number)
+                os.write(file, b"%d%s\n" % (number, self.padding))
                 self.done_at.append(time.monotonic())
                 number += 1
                 wait_pause(self.pause_s)

@@ -13,7 +13,7 @@ new=$TOPICFS
 clients_build
 cluster_open 3
 TOPICFS=$TOPICFS_OLD cluster_start
-plain_kind=unordered # journal.h: a leader may stall while it hands over
+plain_kind=unordered # journal.h: the leaders that stop are of the old release, which does not prepare a move
 clients_begin
 # The first release kept groups with a negative hash in another partition than Apache Kafka: these two, not `readers`.
 consumer_begin port billing b1

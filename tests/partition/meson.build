@@ -19,6 +19,7 @@ foreach name : [
     'commit_test',
     'directory_writer_test',
     'followers_test',
+    'handover_test',
     'isr_test',
     'loan_test',
     'marker_test',

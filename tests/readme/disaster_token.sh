@@ -18,7 +18,6 @@ shows() {
 clients_build
 scene_open 'The token has leaked' 3
 cluster_start
-plain_kind=unordered # journal.h: a leader may stall while it hands over
 clients_begin
 clients_work 1 'with the old token'
 check 'before the change every node has the current token' wait_for 20 shows 1 'current current current'

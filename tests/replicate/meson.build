@@ -23,6 +23,7 @@ foreach name : [
     'balance_racks_test',
     'balance_test',
     'controller_test',
+    'handovers_test',
     'heartbeat_lease_test',
     'heartbeat_test',
     'images_test',

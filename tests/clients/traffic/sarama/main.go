@@ -31,8 +31,6 @@ func write(address, prefix, label string) {
 		config := sarama.NewConfig()
 		config.Producer.Return.Successes = true // What a SyncProducer asks for.
 		config.Producer.Partitioner = sarama.NewManualPartitioner
-		// Its default is acks=1, and such a record can be lost when balancing moves a leader.
-		config.Producer.RequiredAcks = sarama.WaitForAll
 		config.Producer.Retry.Max = 300 // Its three retries last 0.3 s, and a move takes longer on a busy machine.
 		check(config.Producer.Compression.UnmarshalText([]byte(codec)))
 		producer, err := sarama.NewSyncProducer([]string{address}, config)

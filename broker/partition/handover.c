@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Holds appends while the next leader catches up. */
+#include "partition/replica.h"
+
+static bool is_successor(const struct partition *partition)
+{
+    return partition->handover.successor == partition->table->options.node_id;
+}
+
+enum error handover_admit(const struct partition *partition, enum error error)
+{
+    enum handover_step step = partition->handover.step;
+    if (step == HANDOVER_NONE)
+        return error;
+    if (error == ERROR_NOT_LEADER_OR_FOLLOWER)
+        return is_successor(partition) ? ERROR_PENDING : error;
+    if (error != ERROR_NONE && error != ERROR_PENDING)
+        return error;
+    return step == HANDOVER_SWITCH && !is_successor(partition) ? ERROR_NOT_LEADER_OR_FOLLOWER
+                                                               : ERROR_PENDING;
+}
+
+void handover_end(struct partition *partition)
+{
+    partition->handover.step = HANDOVER_NONE;
+    executor_timer_stop(partition->table->options.executor, &partition->handover.expiry);
+}
+
+static void call_off(struct partition *partition)
+{
+    if (partition->handover.step == HANDOVER_NONE)
+        return;
+    handover_end(partition);
+    appends_resume(partition);
+    queue_start(partition);
+}
+
+static void expired(struct timer *timer)
+{
+    call_off(container_of(timer, struct partition, handover.expiry));
+}
+
+/* NULL: this node leads on, or has not heard of that replica yet. */
+static struct follower *successor_find(const struct partition *partition)
+{
+    struct followers *followers = is_successor(partition) ? NULL : partition->followers;
+    for (uint32_t i = 0; followers != NULL && i < followers->count; i++) {
+        if (followers->each[i].node_id == partition->handover.successor)
+            return &followers->each[i];
+    }
+    return NULL;
+}
+
+/* A successor that hangs counts as lagging. Once it has left the ISR, the controller chooses
+ * another one or calls the move off. */
+static void successor_watch(struct partition *partition, struct follower *successor, int64_t now_ms)
+{
+    struct handover *handover = &partition->handover;
+    if (successor->end_offset != handover->copied_offset) {
+        handover->copied_offset = successor->end_offset;
+        handover->copied_ms = now_ms;
+    }
+    if (now_ms - handover->copied_ms < HANDOVER_STALL_MS &&
+        now_ms - handover->begun_ms < HANDOVER_WAIT_MS)
+        return;
+    successor->caught_up_ms = now_ms - partition->table->options.replica_lag_time_max_ms - 1;
+    isr_consider(partition);
+}
+
+static bool leader_is_ready(struct partition *partition, int64_t now_ms)
+{
+    struct follower *successor = successor_find(partition);
+    int64_t end_offset = loan_position(partition).end_offset;
+    if (successor != NULL && successor->end_offset < end_offset &&
+        partition->high_watermark < end_offset) {
+        successor_watch(partition, successor, now_ms);
+        return false;
+    }
+    partition->handover.copied_ms = now_ms;
+    if (!list_empty(&partition->queue.waiting) || !list_empty(&partition->queue.running))
+        return false;
+    /* An append that still waits for its commit would be refused, and then stored a second time. */
+    return (list_empty(&partition->appends) && list_empty(&partition->synced)) ||
+           now_ms - partition->handover.begun_ms >= HANDOVER_WAIT_MS;
+}
+
+bool partition_hand_over(struct partition *partition, enum handover_step step, int32_t leader_epoch,
+                         int32_t successor)
+{
+    struct executor *executor = partition->table->options.executor;
+    struct handover *handover = &partition->handover;
+    int64_t now_ms = executor_monotonic_ms(executor);
+    if (leader_epoch < partition->leader_epoch || partition->table->closing || partition->deleted)
+        return true;
+    if (step == HANDOVER_NONE) {
+        call_off(partition);
+        return true;
+    }
+    if (handover->step == HANDOVER_NONE || handover->successor != successor)
+        handover->begun_ms = handover->copied_ms = now_ms;
+    handover->step = step;
+    handover->leader_epoch = leader_epoch;
+    handover->successor = successor;
+    handover->expiry.fire = expired;
+    executor_timer_start(executor, &handover->expiry, HANDOVER_EXPIRY_MS);
+    if (step == HANDOVER_SWITCH && !is_successor(partition))
+        queue_refuse_held(partition, ERROR_NOT_LEADER_OR_FOLLOWER);
+    return !partition_leads(partition) || leader_is_ready(partition, now_ms);
+}
