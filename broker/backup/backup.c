@@ -4,6 +4,7 @@
 
 #include "backup/collector/collector.h"
 #include "backup/commands.h"
+#include "backup/losses.h"
 #include "backup/restore.h"
 #include "backup/rounds.h"
 #include "backup/tiers.h"
@@ -19,6 +20,13 @@ static const struct backup_part *const parts[] = {
     &restorer_part, &commands_part,  NULL,
 };
 
+static void write_losses(struct backup_service *service, struct text *text)
+{
+    enum { PARTITIONS_SHOWN = 20 };
+    losses_write(container_of(service, struct backup, service)->broker->catalog,
+                 "backup fails: check: ", PARTITIONS_SHOWN, text);
+}
+
 enum error backup_new(struct broker *broker, struct bucket *bucket,
                       struct partition_reporter *reporter, struct backup **ret_backup)
 {
@@ -28,6 +36,7 @@ enum error backup_new(struct broker *broker, struct bucket *bucket,
     *backup =
         (struct backup){.service.status = {.bucket = bucket,
                                            .started_ms = executor_wall_clock_ms(broker->executor)},
+                        .service.write_losses = write_losses,
                         .broker = broker,
                         .bucket = bucket,
                         .reporter = reporter};

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Any node can look, and can begin or cancel a restore. A save is passed on to the controller. It
- * may take hours, so it outlives its requests, which only ask how far it is. */
+/* Any node can look, give up records, and begin or cancel a restore. A save, a repair or a prune is
+ * passed on to the controller. It may take hours, so it outlives its requests, which only ask how
+ * far it is. */
 #include "backup/commands.h"
 
+#include "backup/collector/collector.h"
 #include "backup/generation.h"
+#include "backup/losses.h"
 #include "backup/restore.h"
 #include "backup/rounds.h"
+#include "base/calendar.h"
 #include "base/memory.h"
 #include "handle/cluster/backup_request.h"
 #include "handle/handlers.h"
@@ -13,10 +17,11 @@
 #include "wire/api_backup.h"
 #include "wire/call.h"
 
-enum { SAVES_MAX = 64, PASS_ON_MS = 5000, NAMES_BYTES = 4000 };
+enum { SAVES_MAX = 64, PASS_ON_MS = 5000, NAMES_BYTES = 4000, LOSSES_SHOWN = 100 };
 
 struct saving {
     struct rounds_save save;
+    struct collector_prune prune; /* With it the state is SAVING_ENDED from the start. */
     int64_t id;
     int64_t asked_ms;
     enum { SAVING_FREE, SAVING_RUNS, SAVING_ENDED } state;
@@ -32,6 +37,7 @@ struct waiting {
     struct request *request;
     struct call call;
     struct restore_order order;
+    struct losses_order losses;
     const char *removed; /* A cancel's sentence about its topics. NULL: there is none. */
 };
 
@@ -54,8 +60,8 @@ static struct slice id_keep(struct request *request, struct uuid id, bool *is_co
 static bool troubles_fill(const struct backup_status *status, struct request *request)
 {
     struct backup_response *response = request->response;
-    response->troubles =
-        arena_allocate_array(&request->arena, BACKUP_JOBS, sizeof *response->troubles);
+    response->troubles = arena_allocate_array(&request->arena, BACKUP_JOBS + LOSSES_SHOWN + 1,
+                                              sizeof *response->troubles);
     bool is_complete = response->troubles != NULL;
     for (enum backup_job job = 0; is_complete && job < BACKUP_JOBS; job++) {
         const struct failure *trouble = &status->troubles[job];
@@ -66,6 +72,21 @@ static bool troubles_fill(const struct backup_status *status, struct request *re
             response->troubles[response->troubles_count++] = (struct backup_response_trouble){
                 slice_of(backup_job_name(job)), text_keep(request, trouble->where, &is_complete)};
     }
+    return is_complete;
+}
+
+static bool losses_fill(const struct backup *backup, struct request *request)
+{
+    struct backup_response *response = request->response;
+    struct text lines = {0};
+    if (backup->service.status.troubles[BACKUP_JOB_CHECK].code != ERROR_NONE)
+        losses_write(backup->broker->catalog, "", LOSSES_SHOWN, &lines);
+    bool is_complete = !lines.failed;
+    for (char *rest = lines.bytes; is_complete && rest != NULL && *rest != '\0';)
+        response->troubles[response->troubles_count++] =
+            (struct backup_response_trouble){slice_of(backup_job_name(BACKUP_JOB_CHECK)),
+                                             text_keep(request, strsep(&rest, "\n"), &is_complete)};
+    text_done(&lines);
     return is_complete;
 }
 
@@ -104,7 +125,8 @@ static void answer(const struct backup *backup, struct request *request, const c
     const struct backup_status *status = &backup->service.status;
     const struct broker *broker = backup->broker;
     struct backup_response *response = request->response;
-    bool is_complete = troubles_fill(status, request) && restore_fill(backup, request);
+    bool is_complete = troubles_fill(status, request) && losses_fill(backup, request) &&
+                       restore_fill(backup, request);
     response->checkpoint = text_keep(request, checkpoint, &is_complete);
     response->node_id = broker->node_id;
     response->url = text_keep(request, backup->bucket->url, &is_complete);
@@ -146,12 +168,42 @@ static struct saving *saving_find(struct commands *commands, int64_t id)
     for (struct saving *each = commands->saves; each < commands->saves + SAVES_MAX; each++) {
         if (each->state != SAVING_FREE && each->id == id)
             return each;
-        if (each->state != SAVING_RUNS && (spare == NULL || each->asked_ms < spare->asked_ms))
+        if (each->state != SAVING_RUNS && !each->prune.is_running &&
+            (spare == NULL || each->asked_ms < spare->asked_ms))
             spare = each;
     }
     if (spare != NULL)
         *spare = (struct saving){.id = id, .save.done = saved};
     return spare;
+}
+
+static void save_audit(const struct request *request)
+{
+    const struct backup_request *body = request->body;
+    char prune[64];
+    (void)snprintf(prune, sizeof prune, "prune%s%.*s", body->checkpoint.size > 0 ? " before=" : "",
+                   SLICE_PRINT(body->checkpoint));
+    audit(request, "",
+          body->action == BACKUP_PRUNE    ? prune
+          : body->action == BACKUP_REPAIR ? "repair"
+                                          : "save");
+}
+
+static void saving_begin(struct backup *backup, const struct backup_request *body,
+                         struct saving *saving)
+{
+    struct calendar_time time = {0};
+    saving->state = body->action == BACKUP_PRUNE ? SAVING_ENDED : SAVING_RUNS;
+    saving->save.repairs = body->action == BACKUP_REPAIR;
+    if (body->action != BACKUP_PRUNE) {
+        rounds_save_start(backup, &saving->save);
+    } else if (body->checkpoint.size > 0 && !calendar_parse(body->checkpoint, &time)) {
+        (void)failure_because(&saving->prune.failure, ERROR_INVALID_REQUEST,
+                              "--before takes a time such as 2026-12-26T15:30:00Z or -2h");
+    } else {
+        saving->prune.before_ms = time.seconds * 1000 + time.nanoseconds / 1000000;
+        collector_prune_start(backup, &saving->prune);
+    }
 }
 
 static void save_here(struct backup *backup, struct request *request)
@@ -165,19 +217,25 @@ static void save_here(struct backup *backup, struct request *request)
     }
     saving->asked_ms = executor_monotonic_ms(backup->broker->executor);
     if (saving->state == SAVING_FREE) {
-        saving->state = SAVING_RUNS;
         response->has_begun = true;
-        audit(request, "", "save");
-        rounds_save_start(backup, &saving->save);
+        save_audit(request);
+        saving_begin(backup, body, saving);
     }
     response->saved_bytes = saving->save.saved_bytes;
     response->left_bytes = saving->save.left_bytes;
-    if (saving->state == SAVING_RUNS) {
+    response->pruned_checkpoints = (int32_t)saving->prune.checkpoints;
+    response->pruned_bytes = saving->prune.bytes;
+    if (saving->state == SAVING_RUNS || saving->prune.is_running) {
         answer(backup, request, "");
         return;
     }
-    if (saving->save.error == ERROR_NONE)
-        answer(backup, request, saving->save.name.text);
+    if (saving->prune.failure.code != ERROR_NONE)
+        refuse(request, saving->prune.failure.code, &saving->prune.failure);
+    else if (saving->save.error == ERROR_NONE)
+        answer(backup, request,
+               body->action == BACKUP_PRUNE ? saving->prune.newest.text : saving->save.name.text);
+    else if (saving->save.error == ERROR_NOT_FOUND)
+        refuse(request, ERROR_CORRUPT_MESSAGE, &saving->save.failure);
     else
         refuse(request, saving->save.error, &saving->save.failure);
     *saving = (struct saving){0};
@@ -198,7 +256,9 @@ static void controller_answered(struct call *call)
         backup_request_refuse(request, error_from_kafka(theirs->error_code), text);
     } else {
         if (theirs->has_begun)
-            audit(request, "", "save");
+            save_audit(request);
+        response->pruned_checkpoints = theirs->pruned_checkpoints;
+        response->pruned_bytes = theirs->pruned_bytes;
         response->has_begun = theirs->has_begun;
         response->saved_bytes = theirs->saved_bytes;
         response->left_bytes = theirs->left_bytes;
@@ -328,6 +388,48 @@ static void restore(struct waiting *waiting)
         restore_begin(waiting->backup, order);
 }
 
+/* ---- giving up ---- */
+
+static void given_up(struct losses_order *order)
+{
+    struct waiting *waiting = container_of(order, struct waiting, losses);
+    struct request *request = waiting->request;
+    struct backup_response *response = request->response;
+    bool is_complete = true;
+    if (order->error == ERROR_NONE) {
+        audit(request, order->topic, "give up lost records");
+        response->error_message = text_keep(request, order->named.bytes, &is_complete);
+    }
+    text_done(&order->named);
+    if (order->error != ERROR_NONE)
+        refuse(request, order->error, &order->failure);
+    else
+        request_end(request, is_complete);
+}
+
+static void give_up(struct waiting *waiting)
+{
+    struct request *request = waiting->request;
+    bool is_complete = true;
+    const char *name =
+        name_keep(request, ((const struct backup_request *)request->body)->topic, &is_complete);
+    const char *slash = name == NULL ? NULL : strchr(name, '/');
+    char *end = NULL;
+    long partition = slash == NULL ? -1 : strtol(slash + 1, &end, 10);
+    if (slash != NULL)
+        name = end == slash + 1 || *end != '\0' || partition < 0 || partition > INT32_MAX
+                   ? NULL
+                   : name_keep(request, slice_from(name, (size_t)(slash - name)), &is_complete);
+    waiting->losses =
+        (struct losses_order){.topic = name, .partition = (int32_t)partition, .done = given_up};
+    if (!is_complete)
+        request_fail(request);
+    else if (name == NULL)
+        backup_request_refuse(request, ERROR_INVALID_REQUEST, "name a TOPIC, or TOPIC/PARTITION");
+    else
+        losses_give_up(waiting->backup, &waiting->losses);
+}
+
 static void command(struct backup_service *service, struct request *request)
 {
     struct backup *backup = container_of(service, struct backup, service);
@@ -346,8 +448,11 @@ static void command(struct backup_service *service, struct request *request)
         /* A new cluster reaches the level a moment after its start. */
         backup_request_refuse(request, ERROR_NOT_CONTROLLER,
                               "not every node is known to run a release that has backups");
-    else if (body->action == BACKUP_SAVE)
+    else if (body->action == BACKUP_SAVE || body->action == BACKUP_REPAIR ||
+             body->action == BACKUP_PRUNE)
         save(waiting);
+    else if (body->action == BACKUP_GIVE_UP)
+        give_up(waiting);
     else
         restore(waiting);
 }

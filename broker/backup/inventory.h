@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the objects that the backup builds on and the bucket lacks. It reads manifests and
- * listings, and no records. So it does not find a piece or a tail that is there but damaged:
- * verify.h does. */
+/* Finds the objects that the backup builds on and the bucket lacks, or has with a wrong size. It
+ * reads manifests and listings. Other objects are read only on request, or if they were damaged. */
 #ifndef BROKER_BACKUP_INVENTORY_H
 #define BROKER_BACKUP_INVENTORY_H
 
@@ -9,14 +8,18 @@
 #include "backup/collector/id_set.h"
 #include "backup/listing.h"
 
-enum { INVENTORY_LOADS = 8 };
+enum { INVENTORY_LOADS = 8, INVENTORY_READS = 4 };
 
 struct inventory_object {
     enum object_kind kind; /* A tail, a piece, or the root of a manifest that cannot be read. */
     struct uuid generation, id;
-    struct uuid topic_id; /* The rest is zero for a tail. */
+    struct uuid topic_id; /* These four are zero for a tail. */
     int32_t partition;
     int64_t from_offset, to_offset;
+    uint32_t bytes;  /* Of a tail or a piece. */
+    bool lacks_page; /* Of a manifest. Later ones may have the same page. */
+    bool is_doubted; /* It is read. At the end: it is there, but damaged. */
+    bool is_sound;
 };
 
 struct inventory_load {
@@ -30,13 +33,18 @@ struct inventory_load {
 struct inventory {
     struct bucket *bucket;
     const struct catalog *catalog; /* Its manifests are read: the next checkpoint names them. */
+    bool reads_all;
+    const struct id_set *doubted_tails; /* Borrowed for inventory_start. */
     void (*done)(struct inventory *inventory);
     enum error error; /* After an error there is no verdict. */
     struct failure failure;
     struct checkpoint_name checkpoint;
     bool has_format, has_checkpoint;
-    struct inventory_object *objects; /* At the end, the missing ones. */
+    struct inventory_object *objects; /* At the end, the lost ones, by partition and offset. */
     size_t count;
+    int64_t listed_ms; /* Monotonic: when the last listing or manifest came. */
+    int64_t read_bytes, unread_bytes;
+    uint64_t progress; /* It grows with each answer of the bucket. */
 
     /* The implementation's own. */
     size_t capacity;
@@ -47,6 +55,10 @@ struct inventory {
     struct bucket_listing listing;
     size_t next_object; /* The generations of those before it are listed. */
     struct id_set listed, present;
+    struct inventory_read {
+        struct bucket_request request;
+        struct inventory_object *object;
+    } reads[INVENTORY_READS];
 };
 
 /* The checkpoint is borrowed only for the call. */

@@ -62,6 +62,7 @@ struct manifest_load {
     bool omits_known;
     void (*done)(struct manifest_load *load);
     enum error error; /* As of the bucket and of object_open. */
+    bool has_root;    /* The error is that of a page. */
     struct failure failure;
     struct manifest *manifest; /* The caller's; NULL after an error. */
     void *implementation;

@@ -10,6 +10,7 @@ backup_sources = files(
     'generation.c',
     'inventory.c',
     'listing.c',
+    'losses.c',
     'manifest/format.c',
     'manifest/load.c',
     'manifest/store.c',
@@ -55,6 +56,7 @@ backup_sources = files(
     'tiers/damages.c',
     'tiers/download.c',
     'tiers/leaders.c',
+    'tiers/mending.c',
     'tiers/room.c',
     'tiers/tiers.c',
 )

@@ -14,8 +14,12 @@ extern const struct backup_part rounds_part;
  * repeated. It gives up after half a minute without progress, and at once when the bucket refuses.
  * The contract of executor.h holds. Zero-initialised, then `done` is set. */
 struct rounds_save {
+    /* Every object is read first, to find damage. A generation that is missing is left, though
+     * tiered topics had records there. */
+    bool repairs;
     void (*done)(struct rounds_save *save);
-    /* NOT_CONTROLLER, READ_ONLY, CLOSING, INTERRUPTED, or the error of the last round. */
+    /* NOT_CONTROLLER, READ_ONLY, CLOSING, INTERRUPTED, or the error of the last round or check.
+     * NOT_FOUND: the bucket lacks records that no disk has. */
     enum error error;
     struct failure failure;
     struct checkpoint_name name; /* An older one, if nothing has changed since. */
@@ -24,12 +28,15 @@ struct rounds_save {
     /* The implementation's own. */
     struct task task;
     bool is_waiting;
-    uint64_t first_round;
+    uint64_t first_round, first_check;
     int64_t progress_ms;
 };
 void rounds_save_start(struct backup *backup, struct rounds_save *save);
 /* Accepts one that does not run. */
 void rounds_save_cancel(struct backup *backup, struct rounds_save *save);
+
+/* While paused the controller begins no round, and gives up the one that runs. True: none runs. */
+bool rounds_pause(struct backup *backup, bool is_paused);
 
 /* The newest checkpoint of backup->generation, which the next round builds upon. NULL: this node is
  * not the controller, or has not read or written one yet. Its image may be left out. Valid until

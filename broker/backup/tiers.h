@@ -10,11 +10,14 @@
 extern const struct backup_part tiers_part;
 
 /* Replicas of such a topic may have no copy of the pieces that its manifests list. So a piece
- * leaves a manifest only when it is below the log start, or was cut off by an election. */
+ * leaves a manifest only when it is below the log start, was cut off by an election, or is lost. */
 static inline bool tiers_topic_is_tiered(const struct catalog_topic *topic)
 {
     return tier_keys_enabled(topic->config);
 }
+
+/* This node soon takes its turns at the noted losses (backup/losses.h). */
+void tiers_mend(struct backup *backup);
 
 /* Makes a replica begin behind pieces, which it then serves from the bucket. Only the last piece is
  * read. The contract of executor.h holds. Zero-initialised, then filled.

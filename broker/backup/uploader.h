@@ -30,6 +30,10 @@ bool upload_log_agrees(const struct log *log, int64_t end_offset, int32_t last_e
  * have been compacted without a backup. It is uploaded whole, and is outdated until then. */
 bool uploader_takes_gap(struct backup *backup, struct partition *partition, int64_t offset);
 
+/* That manifest of a partition that this node leads is missing or damaged. */
+void uploader_replace_manifest(struct backup *backup, struct partition *partition,
+                               const struct uuid *id);
+
 /* The bytes of batches that this node has uploaded as pieces since its start. */
 int64_t uploader_uploaded_bytes(const struct backup *backup);
 

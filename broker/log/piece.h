@@ -44,6 +44,10 @@ struct log_cut_options {
  * base_offset is not on this disk any more. The cut holds its segments and may outlive the log. */
 enum error log_cut_begin(struct log *log, const struct log_cut_options *options,
                          struct log_lookup *lookup, struct log_cut **ret_cut);
+/* The same for a gap: one batch without records, in place of offsets that are lost. `epoch` is the
+ * leader epoch at its end. It knows no producers. OUT_OF_MEMORY. */
+enum error log_cut_begin_gap(const struct log *log, const struct log_cut_options *options,
+                             int32_t epoch, struct log_cut **ret_cut);
 /* On a pool thread. Checks every batch: CORRUPT_MESSAGE. NOT_FOUND: the first batch ends above
  * end_offset. Fills all of *ret_piece but the first three fields. The caller owns *ret_payload. */
 enum error log_cut_run(struct log_cut *cut, struct log_piece *ret_piece,

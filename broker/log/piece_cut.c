@@ -10,6 +10,7 @@
 #include "base/arena.h"
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "record/build.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +21,8 @@ struct log_cut {
     struct log_cut_options options;
     struct arena arena;
     struct log_slice slices[CUT_SEGMENTS_MAX];
-    uint32_t slice_count;
+    uint32_t slice_count; /* 0: a gap. */
+    int32_t gap_epoch;
     size_t size;                 /* Bytes in the slices. The last batch may be cut short. */
     struct log_aborted *aborted; /* In the arena, as are the next two. */
     uint32_t aborted_count;
@@ -140,6 +142,30 @@ enum error log_cut_begin(struct log *log, const struct log_cut_options *options,
     return ERROR_NONE;
 }
 
+enum error log_cut_begin_gap(const struct log *log, const struct log_cut_options *options,
+                             int32_t epoch, struct log_cut **ret_cut)
+{
+    ASSERT(options->base_offset < options->end_offset);
+    struct log_cut *cut = memory_allocate(sizeof *cut);
+    if (cut == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    cut->options = *options;
+    cut->size = BATCH_HEADER_BYTES;
+    cut->gap_epoch = epoch;
+    arena_init(&cut->arena, CUT_ARENA_BYTES);
+    if (state_take(cut, log) != ERROR_NONE) {
+        log_cut_free(cut);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    cut->producer_count = 0;
+    if (log_epoch_at(log, options->end_offset - 1) != epoch) { /* The log ends before the gap. */
+        cut->epochs[0] = (struct epoch_entry){epoch, options->base_offset};
+        cut->epoch_count = epoch >= 0;
+    }
+    *ret_cut = cut;
+    return ERROR_NONE;
+}
+
 void log_cut_free(struct log_cut *cut)
 {
     if (cut == NULL)
@@ -176,6 +202,24 @@ static enum error slices_read(const struct log_cut *cut, uint8_t *at)
         at += size;
     }
     return ERROR_NONE;
+}
+
+static enum error gap_write(const struct log_cut *cut, uint8_t *at)
+{
+    struct batch_options options = batch_options_default();
+    struct batch_builder builder;
+    struct buffer *batch = NULL;
+    int64_t count = cut->options.end_offset - cut->options.base_offset;
+    options.last_offset_delta = (int32_t)(count < INT32_MAX ? count : INT32_MAX) - 1;
+    options.base_offset = cut->options.end_offset - 1 - options.last_offset_delta;
+    options.leader_epoch = cut->gap_epoch;
+    batch_builder_init(&builder, &options);
+    enum error error = batch_builder_finish(&builder, NULL, &batch);
+    batch_builder_done(&builder);
+    if (error == ERROR_NONE)
+        memcpy(at, batch->data, BATCH_HEADER_BYTES);
+    buffer_unref(batch);
+    return error;
 }
 
 /* Finds by the headers which batches go into the piece. */
@@ -367,7 +411,8 @@ static enum error payload_finish(struct cutting *cutting)
 static enum error payload_make(struct cutting *cutting)
 {
     struct log_cut *cut = cutting->cut;
-    enum error error = slices_read(cut, cutting->payload->data);
+    enum error error = cut->slice_count > 0 ? slices_read(cut, cutting->payload->data)
+                                            : gap_write(cut, cutting->payload->data);
     if (error == ERROR_NONE)
         error = batches_choose(cutting);
     if (error != ERROR_NONE)

@@ -241,8 +241,17 @@ enum error log_pieces_offer(struct log *log, const struct log_piece *pieces, uin
         log->tier->offered = offered;
         log->tier->offered_count = count - first;
         log->tier->is_stale = is_stale;
+        log->tier->keeps = false;
     }
     return ERROR_NONE;
+}
+
+void log_segments_keep(struct log *log, int64_t offset)
+{
+    if (log->tier == NULL)
+        return;
+    log->tier->keeps = true;
+    log->tier->kept_offset = offset;
 }
 
 /* ---- beginning anew ---- */

@@ -66,6 +66,9 @@ bool log_pieces_are_lost(const struct log *log);
  * other objects than the log's list, retention replaces the list. OUT_OF_MEMORY. */
 enum error log_pieces_offer(struct log *log, const struct log_piece *pieces, uint32_t count);
 
+/* Until the next offer, local retention keeps the segments with records from `offset` on. */
+void log_segments_keep(struct log *log, int64_t offset);
+
 /* Like log_reset to the end of the last piece, with the pieces below it (blocks; on stable storage
  * when it returns). `last_payload` gives the producers and leader epochs there. The log starts at
  * `start_offset`, or at the nearer end of the pieces. At least one piece; each begins where the

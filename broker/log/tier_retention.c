@@ -19,6 +19,10 @@ uint32_t log_tier_expire(struct log *log, int64_t wall_clock_ms)
     uint32_t count = 0;
     for (uint32_t i = 0; config->retention_ms >= 0 && i < tier->count; i++) {
         int64_t newest = tier->pieces[i].largest_timestamp;
+        /* A last piece without records must not keep the segments behind it for ever. */
+        if (i + 1 == tier->count && tier->pieces[i].batch_bytes == BATCH_HEADER_BYTES)
+            newest =
+                log->segments[0]->largest_timestamp_known ? log->segments[0]->largest_timestamp : 0;
         if (newest < 0) /* It has no age, and goes with a later one. */
             continue;
         if (wall_clock_ms - newest <= config->retention_ms)
@@ -74,7 +78,7 @@ static const struct log_piece *offered_usable(const struct log *log, uint32_t *r
     return tier->offered + first;
 }
 
-int64_t log_tier_covered(const struct log *log)
+static int64_t pieces_end(const struct log *log)
 {
     const struct log_tier *tier = log->tier;
     if (tier == NULL || log_damaged(log))
@@ -85,6 +89,13 @@ int64_t log_tier_covered(const struct log *log)
         return offered[count - 1].end_offset;
     int64_t end = listed > 0 ? tier->pieces[listed - 1].end_offset : -1;
     return end <= decided_offset(log) ? end : -1;
+}
+
+int64_t log_tier_covered(const struct log *log)
+{
+    int64_t end = pieces_end(log);
+    bool is_kept = end >= 0 && log->tier->keeps && !tier_needs_mending(log->tier);
+    return is_kept && log->tier->kept_offset < end ? log->tier->kept_offset : end;
 }
 
 /* ---- moving the local start ---- */

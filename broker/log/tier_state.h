@@ -76,6 +76,8 @@ struct log_tier {
 
     struct log_piece *offered;
     uint32_t offered_count;
+    bool keeps; /* log_segments_keep. */
+    int64_t kept_offset;
     struct log_lookup lookup; /* Of local retention. Its questions are answered in a trim. */
 };
 

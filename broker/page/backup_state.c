@@ -196,6 +196,8 @@ void backup_write_health(struct text *text, const struct broker *broker)
         add_cause(text, trouble);
         text_add(text, "\n");
     }
+    if (broker->backup->status.troubles[BACKUP_JOB_CHECK].code != ERROR_NONE)
+        broker->backup->write_losses(broker->backup, text);
     add_damages(text, broker);
     add_ahead(text, broker);
     if (!waits)

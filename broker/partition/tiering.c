@@ -94,18 +94,18 @@ void tiering_opened(struct partition *partition)
                          "local_start=%lld lost=nothing do=\"set topicfs.backup.url: the records "
                          "below this offset are only in the bucket\"",
                          (long long)log_local_start(partition->log));
-    else if (log_pieces_are_lost(partition->log) || !partition->topic->config.log.remote_enabled)
+    else /* The list may be lost, or name pieces that were replaced or are to be dropped. */
         partition_retain_soon(partition);
 }
 
-void partition_drop_pieces(struct partition *partition)
+void partition_drop_pieces(struct partition *partition, const char *reason)
 {
     int64_t start = log_local_start(partition->log);
     if (!has_pieces(partition->log) || start <= partition->leader_start)
         return;
     partition_report(partition, REPORT_NOTICE, "tiered_records_deleted",
-                     "from=%lld log_start_offset=%lld reason=remote.log.delete.on.disable",
-                     (long long)log_start_offset(partition->log), (long long)start);
+                     "from=%lld log_start_offset=%lld reason=%s",
+                     (long long)log_start_offset(partition->log), (long long)start, reason);
     partition->leader_start = start;
     partition_advance(partition);
 }

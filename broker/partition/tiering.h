@@ -62,8 +62,8 @@ void partition_shed_soon(struct partition *partition);
 /* Appends that wait for room on the disk try again. */
 void partition_table_resume_appends(struct partition_table *table);
 
-/* Moves the log start to the local start. The log is open. */
-void partition_drop_pieces(struct partition *partition);
+/* Moves the log start to the local start. The log is open. `reason` is for the report. */
+void partition_drop_pieces(struct partition *partition, const char *reason);
 
 /* ---- reading ---- */
 

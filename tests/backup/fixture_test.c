@@ -4,6 +4,11 @@
 
 #include <cmocka.h>
 
+static bool is_settled(void *partition)
+{
+    return partition_is_settled(partition);
+}
+
 static void test_a_node_keeps_records_transactions_and_offsets(void **state)
 {
     (void)state;
@@ -34,6 +39,8 @@ static void test_a_node_keeps_records_transactions_and_offsets(void **state)
     assert_string_equal(backup_node_read(a, "orders", 0, false),
                         "1:plain 2:gone= 3:aborted 5:committed 7:open ");
     assert_string_equal(backup_node_read(b, "orders", 0, false), "");
+    (void)backup_node_offsets(a, "orders", 1); /* Opens the log. */
+    backup_node_until(a, is_settled, node_partition(&a->node, "orders", 1));
     assert_int_equal(backup_node_offsets(a, "orders", 1).high_watermark, 20);
     assert_int_equal(backup_node_committed(a, "group", "orders", 0), 2);
     assert_int_equal(backup_node_committed(a, "group", "orders", 1), 7);

@@ -3,6 +3,7 @@
 #include "backup/generation.h"
 #include "backup/restore_scene.h"
 #include "backup/rounds.h"
+#include "base/byteorder.h"
 #include "base/memory.h"
 
 #include <cmocka.h>
@@ -171,14 +172,17 @@ static struct scene scene_tiered(void)
 static void assert_named_until_it_is_back(struct simulated_store *store, struct backup_node *node,
                                           const char *folder)
 {
-    struct simulated_object lost = *simulated_store_next(store, folder, NULL);
+    struct simulated_object *first = simulated_store_next(store, folder, NULL);
+    while (load_be64(first->bytes) != 0) /* The disk may have the records of a later piece. */
+        first = simulated_store_next(store, folder, first);
+    struct simulated_object lost = *first;
     uint8_t *bytes = malloc(lost.size);
     assert_non_null(bytes);
     memcpy(bytes, lost.bytes, lost.size);
     simulated_store_remove(store, lost.key);
     backup_node_run(node, CHECK_MS + REPAIR_MS);
     assert_has(trouble_of(node), lost.key);
-    assert_has(trouble_of(node), " of t/0; put it back");
+    assert_has(trouble_of(node), " of t/0");
     backup_node_crash(node, NODE_KILLED);
     backup_node_start(node);
     backup_node_run(node, 1);

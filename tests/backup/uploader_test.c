@@ -19,11 +19,11 @@ static const struct node_setting settings[] = {
 
 static struct simulated_store *store;
 static struct backup_node *node;
-static struct uuid id;     /* Of the topic "t". */
-static char *saved_text;   /* The result of saved(). */
-static int requests;       /* For pieces and manifests. */
-static int failing_nth;    /* Of these. */
-static enum error refusal; /* For all of these. */
+static struct uuid id;      /* Of the topic "t". */
+static char *saved_text;    /* The result of saved(). */
+static int requests, reads; /* For pieces and manifests. */
+static int failing_nth;     /* Of these. */
+static enum error refusal;  /* For all of these. */
 
 static enum error watch(void *context, const struct bucket_request *request)
 {
@@ -32,6 +32,7 @@ static enum error watch(void *context, const struct bucket_request *request)
         return ERROR_NONE;
     if (request->verb == BUCKET_LIST)
         return ERROR_NONE;
+    reads += request->verb == BUCKET_GET;
     return ++requests == failing_nth ? ERROR_NETWORK : refusal;
 }
 
@@ -230,7 +231,7 @@ static void test_slow_partitions_go_one_by_one_despite_restarts(void **state)
     (void)state;
     backup_node_configure(node, NULL,
                           "topicfs.backup.piece.ms=3600000 topicfs.backup.interval.ms=600000");
-    backup_node_configure(node, NULL, "topicfs.backup.check.ms=86400000"); /* It reads manifests. */
+    reads = 0; /* Each start checks the manifests. */
     id = backup_node_topic(node, "t", 8, "");
     for (int32_t i = 0; i < 8; i++)
         (void)backup_node_produce(node, "t", i, "slow");
@@ -246,7 +247,7 @@ static void test_slow_partitions_go_one_by_one_despite_restarts(void **state)
     }
     assert_int_equal(uploaded, 8);
     assert_true(lives_with_uploads >= 3);
-    assert_int_equal(requests, 16);
+    assert_int_equal(requests - reads, 16);
 }
 
 static void test_a_piece_ends_at_the_last_stable_offset(void **state)
@@ -311,7 +312,7 @@ static void test_old_records_are_uploaded_and_idle_logs_stay_closed(void **state
     partition_glance(first_partition(), &glance);
     assert_int_equal(glance.size_bytes, -1);
     assert_false(partition_has_log(node_partition(&node->node, "t", 1)));
-    assert_int_equal(requests, 0);
+    assert_int_equal(requests, 1); /* The check reads the manifest. */
     assert_int_equal(backlog_bytes(), 0);
 }
 

@@ -3,19 +3,23 @@
  *
  *   survey -> read the newest -> remove checkpoints -> mark -> list -> remove objects
  *
- * Any error ends it, because an object that was not marked looks like garbage. */
+ * Any error ends it, because an object that was not marked looks like garbage.
+ *
+ * A prune is a sweep that waits neither for a complete round nor for the grace. Rounds pause
+ * meanwhile, so no tail is on its way. Nor is an object that a removed checkpoint has named. */
 #include "backup/collector/collector.h"
 
 #include "backup/collector/marking.h"
 #include "backup/collector/thinning.h"
 #include "backup/listing.h"
 #include "backup/restore.h"
+#include "backup/rounds.h"
 #include "backup/survey.h"
 #include "base/memory.h"
 
 #include <stdlib.h>
 
-enum { REMOVALS_AT_ONCE = 8, LOOK_MS_MAX = 3600 * 1000, LOOKS_PER_GRACE = 4 };
+enum { REMOVALS_AT_ONCE = 8, LOOK_MS_MAX = 3600 * 1000, LOOKS_PER_GRACE = 4, PRUNE_LOOK_MS = 20 };
 
 struct garbage {
     struct uuid id;
@@ -34,6 +38,8 @@ struct sweep {
     bool *kept;                   /* For each checkpoint of `own`. */
     struct checkpoint_name *read; /* Those to mark from. */
     struct marking marking;
+    struct collector_prune *prune; /* May be NULL. */
+    struct marking released;       /* By the checkpoints that a prune removes. */
     struct bucket_listing listing;
     int64_t newest_stored_ms; /* By the bucket's clock. */
     struct garbage *garbage;
@@ -52,6 +58,7 @@ struct collector {
     int64_t asked_ms; /* Wall clock: the backup must be current as of then. 0: not asked. */
     char swept[CHECKPOINT_NAME_BYTES]; /* The newest checkpoint of the last complete sweep. */
     struct sweep *sweep;               /* NULL: none runs. */
+    struct collector_prune *prune;     /* It waits or runs. May be NULL. */
 };
 
 static int64_t grace_ms(const struct backup *backup)
@@ -82,6 +89,15 @@ static bool goes_on(struct sweep *sweep, enum error error, const struct failure 
     return error == ERROR_NONE;
 }
 
+static void prune_end(struct collector *collector, const struct failure *failure)
+{
+    struct collector_prune *prune = collector->prune;
+    collector->prune = NULL;
+    (void)rounds_pause(collector->backup, false);
+    prune->failure = *failure;
+    prune->is_running = false;
+}
+
 static void sweep_end(struct sweep *sweep)
 {
     struct collector *collector = sweep->collector;
@@ -94,7 +110,12 @@ static void sweep_end(struct sweep *sweep)
         (void)failure_at(&sweep->failure, sweep->error, "remove old objects");
         backup_trouble(backup, BACKUP_JOB_COLLECTION, &sweep->failure);
     }
+    if (sweep->error == ERROR_INTERRUPTED)
+        sweep->failure = (struct failure){ERROR_NOT_CONTROLLER, "the prune was interrupted"};
+    if (sweep->prune != NULL)
+        prune_end(collector, &sweep->failure);
     backup_survey_done(&sweep->survey);
+    marking_done(&sweep->released);
     marking_done(&sweep->marking);
     memory_free(sweep->kept);
     memory_free(sweep->read);
@@ -169,6 +190,15 @@ static int64_t not_in_future(const struct sweep *sweep, int64_t stored_ms)
     return stored_ms < latest_ms ? stored_ms : latest_ms;
 }
 
+static bool may_be_on_its_way(const struct sweep *sweep, const struct bucket_entry *entry,
+                              const struct garbage *garbage)
+{
+    if (sweep->prune != NULL &&
+        (garbage->kind == OBJECT_TAIL || id_set_has(&sweep->released.named, &garbage->id)))
+        return false;
+    return entry->modified_ms > sweep->newest_stored_ms - sweep->thinning.grace_ms;
+}
+
 /* Checkpoints are listed first. Ages count up to the newest one that was marked, and by the
  * bucket's clock alone: a younger object may belong to a checkpoint or a manifest on its way. */
 static enum error look_at_object(struct bucket_listing *listing, const struct bucket_entry *entry)
@@ -183,8 +213,7 @@ static enum error look_at_object(struct bucket_listing *listing, const struct bu
             sweep->newest_stored_ms = not_in_future(sweep, entry->modified_ms);
         return ERROR_NONE;
     }
-    if (entry->modified_ms > sweep->newest_stored_ms - sweep->thinning.grace_ms ||
-        id_set_has(&sweep->marking.named, &garbage.id))
+    if (may_be_on_its_way(sweep, entry, &garbage) || id_set_has(&sweep->marking.named, &garbage.id))
         return ERROR_NONE;
     if (sweep->garbage_count == sweep->garbage_capacity) {
         size_t capacity = 2 * sweep->garbage_capacity + 16;
@@ -195,6 +224,8 @@ static enum error look_at_object(struct bucket_listing *listing, const struct bu
         sweep->garbage_capacity = capacity;
     }
     sweep->garbage[sweep->garbage_count++] = garbage;
+    if (sweep->prune != NULL)
+        sweep->prune->bytes += entry->size;
     return ERROR_NONE;
 }
 
@@ -232,6 +263,15 @@ static bool may_borrow(const struct sweep *sweep, const struct surveyed_generati
                         thinning_is_last_of_slot(sweep->thinning, names, count, index));
 }
 
+/* Of the checkpoint that a restore takes, or else of the last one. */
+static int64_t newest_whole_ms(const struct surveyed_generation *own)
+{
+    for (uint32_t i = own->checkpoint_count; i-- > 0;)
+        if (own->checkpoints[i].is_whole)
+            return own->checkpoints[i].time_ms;
+    return own->checkpoints[own->checkpoint_count - 1].time_ms;
+}
+
 static void objects_mark(struct sweep *sweep)
 {
     const struct backup *backup = sweep->collector->backup;
@@ -247,6 +287,7 @@ static void objects_mark(struct sweep *sweep)
                                       .generation = sweep->generation,
                                       .names = sweep->read,
                                       .name_count = count,
+                                      .newest_ms = newest_whole_ms(sweep->own),
                                       .done = objects_marked};
     marking_start(&sweep->marking);
 }
@@ -269,6 +310,38 @@ static int name_compare(const void *a, const void *b)
                   ((const struct checkpoint_name *)b)->text);
 }
 
+static void released_marked(struct marking *marking)
+{
+    struct sweep *sweep = container_of(marking, struct sweep, released);
+    (void)goes_on(sweep, marking->error, &marking->failure);
+    remove_all(sweep, next_checkpoint, objects_mark);
+}
+
+/* False: the prune removes no checkpoint. */
+static bool released_mark(struct sweep *sweep)
+{
+    const struct backup *backup = sweep->collector->backup;
+    struct collector_prune *prune = sweep->prune;
+    int64_t whole_ms = newest_whole_ms(sweep->own);
+    uint32_t last = sweep->own->checkpoint_count - 1;
+    prune->newest = sweep->newest.name;
+    for (uint32_t i = 0; i < last; i++) {
+        const struct checkpoint_name *name = &sweep->own->checkpoints[i];
+        sweep->kept[i] &= name->time_ms >= prune->before_ms || name->time_ms == whole_ms;
+        if (!sweep->kept[i])
+            sweep->read[prune->checkpoints++] = *name;
+    }
+    sweep->released = (struct marking){.bucket = backup->bucket,
+                                       .generation = sweep->generation,
+                                       .names = sweep->read,
+                                       .name_count = prune->checkpoints,
+                                       .newest_ms = INT64_MAX,
+                                       .done = released_marked};
+    if (prune->checkpoints > 0)
+        marking_start(&sweep->released);
+    return prune->checkpoints > 0;
+}
+
 static void newest_loaded(struct checkpoint_load *load)
 {
     struct sweep *sweep = container_of(load, struct sweep, newest);
@@ -284,7 +357,8 @@ static void newest_loaded(struct checkpoint_load *load)
         }
     }
     checkpoint_free(load->checkpoint);
-    remove_all(sweep, next_checkpoint, objects_mark);
+    if (sweep->error != ERROR_NONE || sweep->prune == NULL || !released_mark(sweep))
+        remove_all(sweep, next_checkpoint, objects_mark);
 }
 
 static enum error own_find(struct sweep *sweep)
@@ -328,6 +402,7 @@ static void sweep_begin(struct collector *collector)
     if (sweep == NULL)
         return; /* The next look tries again. */
     sweep->collector = collector;
+    sweep->prune = collector->prune;
     sweep->generation = backup->generation;
     sweep->thinning = (struct thinning){
         .grace_ms = grace_ms(backup),
@@ -340,9 +415,42 @@ static void sweep_begin(struct collector *collector)
 
 static void look_later(struct collector *collector)
 {
-    int64_t delay_ms = grace_ms(collector->backup) / LOOKS_PER_GRACE;
+    int64_t delay_ms =
+        collector->prune != NULL ? PRUNE_LOOK_MS : grace_ms(collector->backup) / LOOKS_PER_GRACE;
     executor_timer_start(collector->backup->broker->executor, &collector->timer,
                          delay_ms < LOOK_MS_MAX ? delay_ms : LOOK_MS_MAX);
+}
+
+static void prune_look(struct collector *collector)
+{
+    struct backup *backup = collector->backup;
+    struct checkpoint_name restored;
+    struct failure failure = {0};
+    if (restore_checkpoint(backup->broker->catalog, &restored))
+        (void)failure_because(&failure, ERROR_INVALID_REQUEST,
+                              "nothing is removed during a restore");
+    else if (!may_sweep(backup))
+        (void)failure_because(&failure, ERROR_NOT_CONTROLLER,
+                              "the controller has not opened the backup: see .health");
+    if (failure.code != ERROR_NONE)
+        prune_end(collector, &failure);
+    else if (rounds_pause(backup, true))
+        sweep_begin(collector);
+}
+
+void collector_prune_start(struct backup *backup, struct collector_prune *prune)
+{
+    struct collector *collector = backup->collector;
+    if (collector == NULL) {
+        (void)failure_because(&prune->failure, ERROR_READ_ONLY,
+                              "the backup is read-only for this cluster");
+    } else if (collector->prune != NULL) {
+        (void)failure_because(&prune->failure, ERROR_NOT_CONTROLLER, "another prune is running");
+    } else {
+        prune->is_running = true;
+        collector->prune = prune;
+        look_later(collector);
+    }
 }
 
 /* A sweep waits for a round that began after it was due. Else a round under way might name an old
@@ -356,7 +464,12 @@ static void look(struct timer *timer)
     look_later(collector);
     if (collector->sweep != NULL)
         return;
-    if (!may_sweep(backup)) {
+    if (collector->prune != NULL) {
+        prune_look(collector);
+        return;
+    }
+    /* Objects that are missing may be on their way back, with manifests that name others. */
+    if (!may_sweep(backup) || status->troubles[BACKUP_JOB_CHECK].code == ERROR_NOT_FOUND) {
         collector->asked_ms = 0;
         backup_trouble(backup, BACKUP_JOB_COLLECTION, NULL);
         return;
@@ -394,11 +507,14 @@ static void collector_stop(struct backup *backup)
         return;
     executor_timer_stop(backup->broker->executor, &backup->collector->timer);
     struct sweep *sweep = backup->collector->sweep;
+    if (backup->collector->prune != NULL && (sweep == NULL || sweep->prune == NULL))
+        prune_look(backup->collector);
     if (sweep == NULL)
         return;
     backup_survey_cancel(&sweep->survey);
     checkpoint_load_cancel(&sweep->newest);
     marking_cancel(&sweep->marking);
+    marking_cancel(&sweep->released);
     bucket_listing_cancel(&sweep->listing);
     for (size_t i = 0; i < REMOVALS_AT_ONCE; i++)
         bucket_cancel(&sweep->removals[i]);

@@ -28,12 +28,18 @@ static void fail(struct marking *marking, enum error error, const struct failure
         (void)failure_at(&marking->failure, error, "find the objects in use");
 }
 
-/* Another cluster thins out its checkpoints meanwhile, and its damage must not stop this one. */
-static void fail_reading(struct marking *marking, const struct uuid *generation, enum error error,
+/* Another cluster thins out its checkpoints meanwhile, and old checkpoints are never repaired.
+ * Their damage must not stop the sweeps. */
+static void fail_reading(struct marking *marking, bool is_needed, enum error error,
                          const struct failure *failure)
 {
-    if (is_own(marking, generation) || (error != ERROR_NOT_FOUND && error != ERROR_CORRUPT_MESSAGE))
+    if (is_needed || (error != ERROR_NOT_FOUND && error != ERROR_CORRUPT_MESSAGE))
         fail(marking, error, failure);
+}
+
+static bool is_newest(const struct marking *marking, const struct checkpoint_name *name)
+{
+    return is_own(marking, &name->generation) && name->time_ms >= marking->newest_ms;
 }
 
 static void mark(struct marking *marking, const struct uuid *generation, const struct uuid *id)
@@ -117,9 +123,10 @@ static void manifest_loaded(struct manifest_load *load)
     struct marking_lane *lane = container_of(load, struct marking_lane, load);
     struct marking *marking = lane->marking;
     marking->running--;
-    /* A cluster that was restored from an old checkpoint may name a manifest that has gone. */
-    if (load->error != ERROR_NOT_FOUND || id_set_has(&marking->needed, &load->head.id))
-        fail_reading(marking, &load->head.generation, load->error, &load->failure);
+    fail_reading(marking,
+                 is_own(marking, &load->head.generation) &&
+                     id_set_has(&marking->needed, &load->head.id),
+                 load->error, &load->failure);
     if (load->error == ERROR_NONE) {
         mark_manifest(marking, load->manifest);
         manifest_free(lane->known);
@@ -144,7 +151,8 @@ static bool add_topic_roots(void *context, const struct catalog_topic *topic)
 
 static void manifests_read(struct marking *marking)
 {
-    catalog_held_each(marking->catalog, add_topic_roots, marking);
+    if (marking->catalog != NULL)
+        catalog_held_each(marking->catalog, add_topic_roots, marking);
     if (marking->root_count > 1)
         qsort(marking->roots, marking->root_count, sizeof *marking->roots, root_compare);
     for (size_t i = 0; i < MARKING_LANES; i++) {
@@ -164,7 +172,7 @@ static void mark_checkpoint(struct marking *marking, const struct checkpoint *ch
     for (uint32_t i = 0; i < checkpoint->row_count; i++) {
         const struct checkpoint_row *row = &checkpoint->rows[i];
         root_add(marking, (struct marking_root){row->topic_id, row->partition, row->manifest},
-                 is_own(marking, &checkpoint->name.generation));
+                 is_newest(marking, &checkpoint->name));
     }
 }
 
@@ -172,7 +180,7 @@ static void checkpoint_loaded(struct checkpoint_load *load)
 {
     struct marking *marking = container_of(load, struct marking, load);
     marking->running--;
-    fail_reading(marking, &load->name.generation, load->error, &load->failure);
+    fail_reading(marking, is_newest(marking, &load->name), load->error, &load->failure);
     if (load->error == ERROR_NONE)
         mark_checkpoint(marking, load->checkpoint);
     checkpoint_free(load->checkpoint);

@@ -21,11 +21,12 @@ struct marking_lane {
 /* The contract of executor.h holds. Zero-initialised, then filled. */
 struct marking {
     struct bucket *bucket;
-    const struct catalog *catalog;
+    const struct catalog *catalog; /* May be NULL. */
     struct uuid generation;
-    /* Borrowed; at least one. Those of other generations may be gone or damaged. */
+    /* Borrowed; at least one. Only our own from `newest_ms` on must be sound. */
     const struct checkpoint_name *names;
     uint32_t name_count;
+    int64_t newest_ms;
     void (*done)(struct marking *marking);
     enum error error; /* After an error `named` is only a part. */
     struct failure failure;
@@ -35,7 +36,7 @@ struct marking {
     struct checkpoint_load load;
     uint32_t next_name;
     struct id_set seen;   /* Roots, of any generation. */
-    struct id_set needed; /* The roots that our checkpoints or the catalog name. */
+    struct id_set needed; /* The roots that our newest checkpoints or the catalog name. */
     struct marking_root *roots;
     size_t root_count, root_capacity, next_root;
     struct marking_lane lanes[MARKING_LANES];

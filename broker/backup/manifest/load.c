@@ -103,6 +103,7 @@ static void got(struct bucket_request *request)
             get_next_page(load, &reading->gets[i]);
     if (reading->running > 0)
         return;
+    load->has_root = reading->manifest != NULL;
     if (load->error == ERROR_NONE)
         load->manifest = reading->manifest;
     else

@@ -147,7 +147,7 @@ static void refuse_tiers(struct rounds *rounds, const struct uuid *generation, c
     rounds->check.told = UUID_ZERO;
     (void)snprintf(why, sizeof why,
                    "%s generation is missing, and with it old records of the tiered "
-                   "topic %.40s: bring it back",
+                   "topic %.28s: bring it back, or run `topicfs backup repair`",
                    whose, topic->name);
     refuse_generation(rounds, generation, why);
 }
@@ -234,7 +234,8 @@ static void surveyed(struct backup_survey *survey)
     backup_survey_done(survey);
     if (has_ended(rounds, survey->error, &survey->failure))
         return;
-    if (search.found != NULL && !opening_is_left(rounds, &search.generation)) {
+    if (search.found != NULL && !opening_is_left(rounds, &search.generation) &&
+        !saves_want_reading(rounds)) {
         refuse_tiers(rounds, &search.generation, "a restored", search.found);
         return;
     }
@@ -367,7 +368,7 @@ static void generation_is_missing(struct rounds *rounds)
 {
     struct tier_search search = {.rounds = rounds};
     catalog_held_each(rounds->broker->catalog, tier_look, &search);
-    if (search.found == NULL)
+    if (search.found == NULL || saves_want_reading(rounds))
         generation_make(rounds);
     else
         refuse_tiers(rounds, &rounds->opening.noted, "the cluster's", search.found);
@@ -382,6 +383,9 @@ static void format_was_read(struct bucket_request *request)
     bucket_request_done(request);
     if (error == ERROR_NOT_FOUND && !opening->is_cancelled) {
         generation_is_missing(rounds);
+    } else if (request->error == ERROR_CORRUPT_MESSAGE && !opening->is_cancelled &&
+               saves_want_reading(rounds)) {
+        generation_make(rounds);
     } else if (error == ERROR_CORRUPT_MESSAGE) {
         refuse_generation(rounds, &opening->noted, failure.where);
     } else if (!has_ended(rounds, error, &failure)) {

@@ -31,12 +31,11 @@ int64_t rounds_pause_max_ms(const struct rounds *rounds)
     return interval_ms < 1000 ? 1000 : interval_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : interval_ms;
 }
 
-static int64_t round_due_ms(const struct rounds *rounds)
+static int64_t round_due_ms(struct rounds *rounds)
 {
     if (rounds->round_retry.pause_ms > 0 && rounds->last_chance_ms == 0)
         return rounds->round_retry.due_ms;
-    if (rounds->rounds_begun == 0 || rounds->last_chance_ms != 0 ||
-        !list_empty(&rounds->telling.saves))
+    if (rounds->rounds_begun == 0 || rounds->last_chance_ms != 0 || saves_want_round(rounds))
         return 0;
     return rounds->round_begun_ms + rounds_setting(rounds, "topicfs.backup.interval.ms");
 }
@@ -65,7 +64,7 @@ static int64_t controller_review(struct rounds *rounds)
     }
     if (rounds->round.is_running)
         round_review(rounds);
-    if (rounds->round.is_running || opening->is_running)
+    if (rounds->round.is_running || opening->is_running || rounds->is_paused)
         return INT64_MAX;
     if (catalog_level(catalog) < CATALOG_LEVEL_BACKUP || restore_has_cluster(catalog)) {
         (void)failure_because(&failure, ERROR_INVALID_REQUEST, "%s",
@@ -178,6 +177,8 @@ static void config_changed(struct catalog_watcher *watcher, enum catalog_resourc
          uuid_is_zero(&note.topic_id))) {
         rounds->opening.retry.due_ms = 0;
         rounds_review_soon(rounds);
+    } else if (resource == CATALOG_RESOURCE_NOTE && catalog_note_of_name(name, &note)) {
+        watch_noted(rounds, &note);
     }
 }
 
@@ -286,6 +287,19 @@ const struct backup_part rounds_part = {.make = rounds_make,
                                         .stop = rounds_stop,
                                         .idle = rounds_idle,
                                         .free = rounds_free};
+
+bool rounds_pause(struct backup *backup, bool is_paused)
+{
+    struct rounds *rounds = backup->rounds;
+    rounds->is_paused = is_paused;
+    if (is_paused)
+        round_cancel(rounds);
+    else /* A checkpoint whose upload was given up may have landed, without its tails. */
+        rounds->watch.reopens = true;
+    rounds->round_retry = rounds->access.retry = (struct retry){0};
+    rounds_review_soon(rounds);
+    return !rounds->round.is_running;
+}
 
 const struct checkpoint *rounds_newest(const struct backup *backup)
 {

@@ -177,8 +177,15 @@ struct ahead_note {
 
 struct watch {
     bool is_running, is_cancelled;
+    bool is_checked; /* A check has had a verdict since the generation was opened. */
     int64_t begun_ms, ended_ms;
-    uint64_t ended_round; /* rounds_begun when the last check ended. */
+    uint64_t checks_begun, progress;
+    uint64_t read_check; /* The last one that has read every object. */
+    /* rounds_begun when the last check ended, and when a repair was last under way. */
+    uint64_t ended_round, repair_round;
+    bool has_turned; /* Replicas have had turns since the last check began. */
+    bool is_saved;   /* The checked checkpoint is whole, and younger than all repairs. */
+    bool has_losses, is_lasting; /* Of the running check. Lasting: no disk can help. */
     struct inventory inventory;
     struct proposal proposal;
     size_t next_repair;
@@ -194,7 +201,7 @@ struct rounds {
     struct executor *executor;
     struct timer timer;
     struct catalog_watcher watcher;
-    bool is_watching;
+    bool is_watching, is_paused;
     struct access_check access;
     struct generation_check check;
     struct marking marking;
@@ -318,6 +325,8 @@ void age_review(struct rounds *rounds);
 void watch_review(struct rounds *rounds);
 /* The generation has been opened. */
 void watch_begin(struct rounds *rounds);
+/* A note of this partition has changed. */
+void watch_noted(struct rounds *rounds, const struct catalog_note *note);
 void watch_cancel(struct rounds *rounds);
 /* The code is NONE unless the last check has found objects missing. */
 struct failure watch_losses(const struct rounds *rounds);
@@ -330,6 +339,14 @@ void status_review(struct rounds *rounds);
 void status_handle(struct rounds *rounds, struct request *request);
 /* A round has ended, or the generation could not be opened. NULL: all is saved and whole. */
 void status_settle(struct rounds *rounds, const struct failure *failure, bool is_final);
+/* Whether a save waits for a round, and not for a check. */
+bool saves_want_round(struct rounds *rounds);
+/* Whether a repair waits for a check that reads every object. */
+bool saves_want_reading(struct rounds *rounds);
+/* The saves wait for work that goes on. */
+void saves_prolong(struct rounds *rounds);
+/* Refuses the saves for which the check that ends now is the last word. */
+void saves_refuse_checked(struct rounds *rounds, const struct failure *failure);
 void saves_refuse(struct rounds *rounds, const struct failure *failure);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-enum { TELL_MS = 3000, PROGRESS_MS = 500, SAVE_PATIENCE_MS = 30000 };
+enum { TELL_MS = 3000, PROGRESS_MS = 500, SAVE_PATIENCE_MS = 30000, SAVE_CHECKS_MAX = 6 };
 
 /* ---- saves ---- */
 
@@ -32,6 +32,56 @@ void saves_refuse(struct rounds *rounds, const struct failure *failure)
         save_end(rounds, container_of(link, struct rounds_save, task.link), failure);
 }
 
+static bool awaits_reading(const struct rounds *rounds, const struct rounds_save *save)
+{
+    return save->repairs && rounds->watch.read_check < save->first_check;
+}
+
+static bool awaits_check(const struct rounds *rounds, const struct rounds_save *save)
+{
+    return !rounds->watch.is_checked || awaits_reading(rounds, save);
+}
+
+bool saves_want_round(struct rounds *rounds)
+{
+    list_for_each(link, &rounds->telling.saves)
+    {
+        if (!awaits_check(rounds, container_of(link, struct rounds_save, task.link)))
+            return true;
+    }
+    return false;
+}
+
+bool saves_want_reading(struct rounds *rounds)
+{
+    list_for_each(link, &rounds->telling.saves)
+    {
+        if (awaits_reading(rounds, container_of(link, struct rounds_save, task.link)))
+            return true;
+    }
+    return false;
+}
+
+void saves_prolong(struct rounds *rounds)
+{
+    list_for_each(link, &rounds->telling.saves)
+    {
+        struct rounds_save *save = container_of(link, struct rounds_save, task.link);
+        if (rounds->watch.checks_begun < save->first_check + SAVE_CHECKS_MAX)
+            save->progress_ms = rounds_now_ms(rounds);
+    }
+}
+
+void saves_refuse_checked(struct rounds *rounds, const struct failure *failure)
+{
+    list_for_each_safe(link, &rounds->telling.saves)
+    {
+        struct rounds_save *save = container_of(link, struct rounds_save, task.link);
+        if (save->first_check <= rounds->watch.checks_begun)
+            save_end(rounds, save, failure);
+    }
+}
+
 void rounds_save_start(struct backup *backup, struct rounds_save *save)
 {
     struct rounds *rounds = backup->rounds;
@@ -42,6 +92,7 @@ void rounds_save_start(struct backup *backup, struct rounds_save *save)
     list_push(&rounds->telling.saves, &save->task.link);
     save->is_waiting = true;
     save->first_round = rounds->rounds_begun + 1;
+    save->first_check = rounds->watch.checks_begun + 1;
     save->progress_ms = rounds_now_ms(rounds);
     save->saved_bytes = save->left_bytes = 0;
     if (backup->is_stopped)
@@ -80,12 +131,18 @@ static void saves_progress(struct rounds *rounds, int64_t sent_bytes, int64_t le
             save->progress_ms = rounds_now_ms(rounds);
         save->saved_bytes += more;
         save->left_bytes = left_bytes;
+        if (awaits_reading(rounds, save)) {
+            save->saved_bytes = rounds->watch.inventory.read_bytes;
+            save->left_bytes = rounds->watch.inventory.unread_bytes;
+        }
     }
 }
 
 static void saves_expire(struct rounds *rounds)
 {
     struct failure failure = rounds->backup->service.status.round;
+    if (failure.code == ERROR_NONE)
+        failure = rounds->watch.failure;
     if (failure.code == ERROR_NONE)
         (void)failure_because(&failure, ERROR_REQUEST_TIMED_OUT,
                               "the bucket or a node has not answered for half a minute");
@@ -104,7 +161,8 @@ void status_settle(struct rounds *rounds, const struct failure *failure, bool is
     list_for_each_safe(link, &rounds->telling.saves)
     {
         struct rounds_save *save = container_of(link, struct rounds_save, task.link);
-        if (failure == NULL && save->first_round <= rounds->rounds_begun) {
+        if (failure == NULL && save->first_round <= rounds->rounds_begun &&
+            !awaits_check(rounds, save)) {
             save->name = rounds->opening.base->name;
             save->left_bytes = 0;
             save_end(rounds, save, NULL);
@@ -268,6 +326,8 @@ static void status_take(struct rounds *rounds, const struct backup_round_request
                               (int)why.size, (const char *)why.data);
     /* Waiting does not mend a setting, so every node names it before the backup is old. */
     bool is_setting = status->round.code == ERROR_INVALID_CONFIG;
+    if (is_setting && uuid_is_zero(&body->generation)) /* The controller refuses the bucket. */
+        rounds->check.told = UUID_ZERO;
     rounds->telling.setting = is_setting ? status->round : (struct failure){0};
     if (is_setting || (status->round.code == ERROR_NONE && body->current_ms > 0))
         backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, &rounds->telling.setting);

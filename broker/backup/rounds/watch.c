@@ -3,18 +3,22 @@
  * the bucket still has them, and has the leaders upload again what their disks hold.
  *
  *   inventory --> note what is missing --> drop the manifests that need it --> a round --> again
+ *                                      '--> tiered: note the offsets, and the replicas take turns
  *
  * The note stays until a check finds nothing, and every node shows it. */
 #include "backup/rounds/state.h"
 
+#include "backup/losses.h"
 #include "backup/restore.h"
 #include "backup/tiers.h"
+#include "base/crc32c.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define NOTE_MISSING "missing" /* A sentence for the operator. */
 
-enum { FIRST_CHECK_MS = 300000, PAUSE_FIRST_MS = 1000, PROPOSAL_MS = 10000 };
+enum { PAUSE_FIRST_MS = 1000, PAUSE_LONG_MS = 60000, PROPOSAL_MS = 10000 };
 
 static const char *noted_text(const struct rounds *rounds)
 {
@@ -44,6 +48,18 @@ uint32_t watch_doubted_tails(const struct rounds *rounds)
 static void check_end(struct rounds *rounds)
 {
     struct watch *watch = &rounds->watch;
+    struct failure losses = watch_losses(rounds);
+    if (!watch->is_cancelled && watch->failure.code == ERROR_NONE && !watch->reopens) {
+        watch->is_checked = true;
+        if (watch->inventory.reads_all)
+            watch->read_check = watch->checks_begun;
+        if (watch->is_lasting && !watch->has_turned && losses.code != ERROR_NONE)
+            saves_refuse_checked(rounds, &losses);
+    } else if (watch->failure.code == ERROR_NOT_PERMITTED) {
+        saves_refuse_checked(rounds, &watch->failure);
+    }
+    if (watch->has_losses)
+        watch->repair_round = rounds->rounds_begun;
     inventory_done(&watch->inventory);
     watch->is_running = false;
     watch->ended_ms = rounds_now_ms(rounds);
@@ -67,9 +83,10 @@ static const struct catalog_topic *user_of(const struct catalog *catalog,
                                            const struct inventory_object *object)
 {
     struct manifest_head head = manifest_head_of(catalog, &object->topic_id, object->partition);
-    bool is_used = object->kind == OBJECT_MANIFEST ? uuid_equals(&head.id, &object->id)
-                                                   : head.start_offset <= object->from_offset &&
-                                                         object->to_offset <= head.end_offset;
+    bool is_used =
+        object->kind == OBJECT_MANIFEST
+            ? uuid_equals(&head.id, &object->id) || (object->lacks_page && !uuid_is_zero(&head.id))
+            : head.start_offset <= object->from_offset && object->to_offset <= head.end_offset;
     return is_used ? catalog_held_find_id(catalog, &object->topic_id) : NULL;
 }
 
@@ -80,49 +97,127 @@ static bool may_drop_manifest(const struct catalog *catalog, const struct invent
     const struct catalog_topic *topic = user_of(catalog, object);
     struct catalog_partition partition;
     return topic != NULL && !tiers_topic_is_tiered(topic) && !restore_has_topic(catalog, topic) &&
+           !restore_has_partition(catalog, &topic->id, object->partition) &&
            catalog_partition_find(catalog, topic, object->partition, &partition) &&
            partition.leader >= 0 && !partition.recovering && !partition.comparing;
-}
-
-static void propose(struct rounds *rounds, struct catalog_note note, const char *value);
-
-/* A command that has failed leaves its object missing, and the next check finds that. */
-static void repair_next(struct proposal *proposal)
-{
-    struct rounds *rounds = container_of(proposal, struct rounds, watch.proposal);
-    struct watch *watch = &rounds->watch;
-    const struct inventory *inventory = &watch->inventory;
-    if (proposal->outcome.error != ERROR_NONE &&
-        proposal->outcome.error != ERROR_INVALID_UPDATE_VERSION)
-        (void)failure_at(&watch->failure, proposal->outcome.error, "note the result of a check");
-    /* Without its format object the whole generation may be away for a while. */
-    while (inventory->has_format && !watch->is_cancelled && watch->failure.code == ERROR_NONE &&
-           watch->next_repair < inventory->count) {
-        const struct inventory_object *object = &inventory->objects[watch->next_repair++];
-        if (object->kind != OBJECT_TAIL && may_drop_manifest(rounds->broker->catalog, object)) {
-            propose(rounds,
-                    (struct catalog_note){NOTE_MANIFEST, object->topic_id, object->partition},
-                    NULL);
-            return;
-        }
-    }
-    check_end(rounds);
 }
 
 static void propose(struct rounds *rounds, struct catalog_note note, const char *value)
 {
     struct catalog_command command =
         catalog_note_command(note, -1, catalog_note_find(rounds->broker->catalog, note), value);
-    rounds->watch.proposal.done = repair_next;
     proposal_start(rounds->broker, &command, PROPOSAL_MS, &rounds->watch.proposal);
+}
+
+static int partition_compare(const void *left, const void *right)
+{
+    const struct inventory_object *a = left, *b = right;
+    int order = memcmp(a->topic_id.bytes, b->topic_id.bytes, UUID_BYTES);
+    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+/* Takes the objects of the next partition. */
+static struct loss loss_take(struct watch *watch)
+{
+    const struct inventory *inventory = &watch->inventory;
+    const struct inventory_object *first = &inventory->objects[watch->next_repair];
+    struct loss loss = {0};
+    for (; watch->next_repair < inventory->count; watch->next_repair++) {
+        const struct inventory_object *object = &inventory->objects[watch->next_repair];
+        if (partition_compare(first, object) != 0)
+            break;
+        loss_add(&loss, object->from_offset, object->to_offset);
+        loss.checksum = crc32c(loss.checksum, object->id.bytes, UUID_BYTES);
+        loss.flags |= object->kind == OBJECT_MANIFEST ? LOSS_MANIFEST : 0;
+        loss.flags |= object->is_doubted ? LOSS_DAMAGED : 0;
+    }
+    return loss;
+}
+
+/* An order stays until every replica has carried it out. */
+static bool is_being_given_up(const struct catalog *catalog, const struct uuid *topic_id,
+                              int32_t partition, const struct loss *noted)
+{
+    return (noted->flags & LOSS_GIVEN_UP) != 0 &&
+           loss_turn(noted, catalog, topic_id, partition) >= 0;
+}
+
+/* True: a proposal has begun. */
+static bool partition_repair(struct rounds *rounds)
+{
+    struct watch *watch = &rounds->watch;
+    const struct catalog *catalog = rounds->broker->catalog;
+    struct loss noted, loss = loss_take(watch);
+    const struct inventory_object *last = &watch->inventory.objects[watch->next_repair - 1];
+    if (last->kind == OBJECT_TAIL || user_of(catalog, last) == NULL)
+        return false;
+    if (may_drop_manifest(catalog, last)) {
+        propose(rounds, (struct catalog_note){NOTE_MANIFEST, last->topic_id, last->partition},
+                NULL);
+        return true;
+    }
+    bool is_same = losses_of(catalog, &last->topic_id, last->partition, &noted) &&
+                   noted.checksum == loss.checksum && noted.flags == loss.flags;
+    /* The operator's repair gives the replicas another turn. */
+    if ((is_same && !watch->inventory.reads_all) ||
+        is_being_given_up(catalog, &last->topic_id, last->partition, &noted))
+        return false;
+    /* An old loss has made the pauses long, and must not delay the repair of a new one. */
+    if (watch->retry.pause_ms > PAUSE_LONG_MS)
+        watch->retry.pause_ms = 0;
+    losses_propose(rounds->broker, &last->topic_id, last->partition, &loss, &watch->proposal);
+    return true;
+}
+
+static bool mended_forget(void *context, const struct catalog_topic *topic, int32_t partition,
+                          const struct loss *noted)
+{
+    struct rounds *rounds = context;
+    const struct inventory *inventory = &rounds->watch.inventory;
+    struct inventory_object key = {.topic_id = topic->id, .partition = partition};
+    if (is_being_given_up(rounds->broker->catalog, &topic->id, partition, noted) ||
+        (inventory->count > 0 && bsearch(&key, inventory->objects, inventory->count, sizeof key,
+                                         partition_compare) != NULL))
+        return true;
+    losses_propose(rounds->broker, &topic->id, partition, &(struct loss){0},
+                   &rounds->watch.proposal);
+    return false;
+}
+
+static bool is_all_well(const struct watch *watch)
+{
+    return !watch->has_losses && !watch->has_turned && watch->is_saved;
+}
+
+/* A command that has failed leaves its object missing, and the next check finds that. */
+static void repair_next(struct proposal *proposal)
+{
+    struct rounds *rounds = container_of(proposal, struct rounds, watch.proposal);
+    struct watch *watch = &rounds->watch;
+    if (proposal->outcome.error != ERROR_NONE &&
+        proposal->outcome.error != ERROR_INVALID_UPDATE_VERSION)
+        (void)failure_at(&watch->failure, proposal->outcome.error, "note the result of a check");
+    /* Without its format object the whole generation may be away for a while. */
+    if (!watch->inventory.has_format || watch->is_cancelled || watch->failure.code != ERROR_NONE) {
+        check_end(rounds);
+        return;
+    }
+    while (watch->next_repair < watch->inventory.count)
+        if (partition_repair(rounds))
+            return;
+    if (!losses_each(rounds->broker->catalog, mended_forget, rounds))
+        return;
+    if (is_all_well(watch) && noted_text(rounds) != NULL)
+        propose(rounds, catalog_cluster_note(NOTE_MISSING), NULL);
+    else
+        check_end(rounds);
 }
 
 /* ---- the verdict ---- */
 
 struct verdict {
-    size_t count;
-    char example[160];
-    bool is_lasting; /* The example will not be uploaded again. */
+    size_t count, lasting_count; /* Lasting: it may be the only copy. */
+    char example[140];
 };
 
 static void object_judge(struct rounds *rounds, const struct inventory_object *object,
@@ -135,21 +230,18 @@ static void object_judge(struct rounds *rounds, const struct inventory_object *o
     if (object->kind == OBJECT_TAIL &&
         id_set_add(&rounds->watch.lost_tails, &object->id) != ERROR_NONE)
         (void)failure_at(&rounds->watch.failure, ERROR_OUT_OF_MEMORY, "note a missing tail");
-    if (object->kind != OBJECT_TAIL && topic == NULL)
-        return;
     bool is_lasting = topic != NULL && !may_drop_manifest(catalog, object);
-    if (verdict->count++ > 0 && (verdict->is_lasting || !is_lasting))
+    verdict->lasting_count += is_lasting;
+    if (verdict->count++ > 0 && !(is_lasting && verdict->lasting_count == 1))
         return;
-    verdict->is_lasting = is_lasting;
     object_key(object->kind, &object->generation, &object->id, key);
     if (topic == NULL)
         (void)snprintf(verdict->example, sizeof verdict->example, "%.80s", key);
     else
-        (void)snprintf(verdict->example, sizeof verdict->example, "%.80s of %.60s/%d", key,
+        (void)snprintf(verdict->example, sizeof verdict->example, "%.80s of %.40s/%d", key,
                        topic->name, object->partition);
 }
 
-/* Writes "" if nothing is missing. */
 static void verdict_write(struct rounds *rounds, char *ret_text, size_t capacity)
 {
     struct watch *watch = &rounds->watch;
@@ -167,11 +259,17 @@ static void verdict_write(struct rounds *rounds, char *ret_text, size_t capacity
     }
     for (size_t i = 0; i < inventory->count; i++)
         object_judge(rounds, &inventory->objects[i], &verdict);
-    ret_text[0] = '\0';
-    if (verdict.count > 0)
-        (void)snprintf(ret_text, capacity, "the bucket lacks %zu object%s%s; %s", verdict.count,
-                       verdict.count == 1 ? ", " : "s, such as ", verdict.example,
-                       verdict.is_lasting ? "put it back" : "it is uploaded again");
+    watch->has_losses = verdict.count > 0;
+    watch->is_lasting = watch->has_losses && verdict.lasting_count == verdict.count;
+    if (watch->has_losses)
+        (void)snprintf(ret_text, capacity,
+                       "the bucket lacks %u object%s%s: it is damaged, old or half copied%s",
+                       (unsigned)verdict.count, verdict.count == 1 ? ", " : "s, such as ",
+                       verdict.example, verdict.lasting_count > 0 ? "" : ", and is being repaired");
+    else
+        (void)snprintf(
+            ret_text, capacity,
+            "the bucket has lacked objects, and no checkpoint has saved everything since");
 }
 
 static void inventory_ended(struct inventory *inventory)
@@ -182,7 +280,7 @@ static void inventory_ended(struct inventory *inventory)
     watch->failure = watch->is_cancelled ? (struct failure){0} : inventory->failure;
     /* After so long the collector may have removed what the check began with. */
     if (!watch->is_cancelled && inventory->error == ERROR_NONE && inventory->count > 0 &&
-        rounds_now_ms(rounds) - watch->begun_ms >
+        inventory->listed_ms - watch->begun_ms >
             rounds_setting(rounds, "topicfs.backup.grace.ms") / 4)
         (void)failure_because(&watch->failure, ERROR_REQUEST_TIMED_OUT,
                               "it took more than a quarter of topicfs.backup.grace.ms");
@@ -193,9 +291,9 @@ static void inventory_ended(struct inventory *inventory)
     verdict_write(rounds, text, sizeof text);
     const char *noted = noted_text(rounds);
     watch->next_repair = 0;
-    watch->proposal.outcome.error = ERROR_NONE;
-    if (strcmp(text, noted == NULL ? "" : noted) != 0)
-        propose(rounds, catalog_cluster_note(NOTE_MISSING), text[0] == '\0' ? NULL : text);
+    watch->proposal = (struct proposal){.done = repair_next};
+    if (noted == NULL ? watch->has_losses : !is_all_well(watch) && strcmp(text, noted) != 0)
+        propose(rounds, catalog_cluster_note(NOTE_MISSING), text);
     else
         repair_next(&watch->proposal);
 }
@@ -204,24 +302,59 @@ static void inventory_ended(struct inventory *inventory)
 
 void watch_begin(struct rounds *rounds)
 {
-    int64_t period_ms = rounds_setting(rounds, "topicfs.backup.check.ms");
-    /* A controller that changes more often than the period must not put the check off for ever. */
-    int64_t first_ms = period_ms / 12 > FIRST_CHECK_MS ? period_ms / 12 : FIRST_CHECK_MS;
-    rounds->watch.ended_ms =
-        rounds_now_ms(rounds) - (period_ms > first_ms ? period_ms - first_ms : 0);
-    rounds->watch.ended_round = rounds->rounds_begun;
+    struct watch *watch = &rounds->watch;
+    watch->is_checked = false;
+    watch->retry = (struct retry){0};
+    watch->ended_ms = rounds_now_ms(rounds);
+    watch->ended_round = watch->repair_round = rounds->rounds_begun;
 }
 
-static bool is_due(const struct rounds *rounds)
+void watch_noted(struct rounds *rounds, const struct catalog_note *note)
+{
+    struct watch *watch = &rounds->watch;
+    const struct catalog *catalog = rounds->broker->catalog;
+    struct loss loss;
+    if (!losses_of(catalog, &note->topic_id, note->partition, &loss) ||
+        loss_turn(&loss, catalog, &note->topic_id, note->partition) < 0)
+        return;
+    watch->has_turned = true;
+    watch->repair_round = rounds->rounds_begun;
+    if ((loss.flags & LOSS_GIVEN_UP) != 0)
+        watch->retry = (struct retry){0};
+    saves_prolong(rounds);
+}
+
+static bool has_no_turn(void *context, const struct catalog_topic *topic, int32_t partition,
+                        const struct loss *loss)
+{
+    return loss_turn(loss, context, &topic->id, partition) < 0;
+}
+
+static bool turns_are_over(const struct rounds *rounds)
+{
+    return noted_text(rounds) == NULL ||
+           losses_each(rounds->broker->catalog, has_no_turn, rounds->broker->catalog);
+}
+
+static bool is_due(struct rounds *rounds)
 {
     const struct watch *watch = &rounds->watch;
     int64_t now_ms = rounds_now_ms(rounds);
+    uint64_t rounds_ended = rounds->rounds_begun - rounds->round.is_running;
     if (now_ms - watch->ended_ms >= rounds_setting(rounds, "topicfs.backup.check.ms"))
         return true;
+    if (watch->retry.due_ms > now_ms)
+        return false;
+    if (watch->failure.code != ERROR_NONE || saves_want_reading(rounds))
+        return true;
+    /* The bucket may be another one than at the last opening. */
+    if (!watch->is_checked)
+        return rounds_ended > watch->repair_round;
     /* Until a round has saved everything, the newest checkpoint still needs what was missing. */
-    return watch->retry.due_ms <= now_ms &&
-           (noted_text(rounds) != NULL ? rounds->complete_round > watch->ended_round
-                                       : watch->failure.code != ERROR_NONE);
+    return noted_text(rounds) != NULL &&
+           (watch->has_turned ? rounds_ended > watch->repair_round
+                              : rounds->complete_round > watch->ended_round) &&
+           turns_are_over(rounds);
 }
 
 void watch_cancel(struct rounds *rounds)
@@ -239,13 +372,24 @@ void watch_review(struct rounds *rounds)
     struct failure losses = watch_losses(rounds);
     backup_trouble(rounds->backup, BACKUP_JOB_CHECK,
                    losses.code != ERROR_NONE ? &losses : &watch->failure);
+    if (losses.code != ERROR_NONE)
+        tiers_mend(rounds->backup);
+    if (watch->inventory.progress > watch->progress && watch->failure.code == ERROR_NONE &&
+        (!saves_want_round(rounds) || watch->inventory.reads_all || losses.code != ERROR_NONE))
+        saves_prolong(rounds);
+    watch->progress = watch->inventory.progress;
     if (watch->is_running || watch->reopens || base == NULL || !is_due(rounds))
         return;
     watch->is_running = true;
-    watch->is_cancelled = false;
+    watch->is_cancelled = watch->has_losses = false;
+    watch->checks_begun++;
     watch->begun_ms = rounds_now_ms(rounds);
+    watch->has_turned = !turns_are_over(rounds);
+    watch->is_saved = base->name.is_whole && rounds->complete_round > watch->repair_round;
     watch->inventory = (struct inventory){.bucket = rounds->backup->bucket,
                                           .catalog = rounds->broker->catalog,
+                                          .reads_all = saves_want_reading(rounds),
+                                          .doubted_tails = &watch->lost_tails,
                                           .done = inventory_ended};
     inventory_start(&watch->inventory, base);
 }

@@ -63,6 +63,7 @@ void damages_note(struct backup *backup, const struct log_piece *piece,
     struct partition *partition = partition_of_piece(backup->broker->partitions, piece);
     if (partition == NULL || backup->is_stopped)
         return;
+    partition_retain_soon(partition); /* The manifest may have another piece in its place. */
     if (backup->reporter != NULL)
         damage_report(backup->reporter, partition, piece, failure->where);
     struct damage *damage = index < DAMAGES_MAX ? memory_allocate(sizeof *damage) : NULL;

@@ -26,6 +26,9 @@ struct tiers {
     /* leaders.c */
     struct timer leaders_timer;
     uint32_t leaders_catching_up;
+    /* mending.c */
+    struct list mendings;
+    struct timer mending_timer;
     /* room.c */
     struct timer room_timer; /* Runs while writers wait. */
     int64_t room_credit;     /* Bytes that may be written without a look at the disk. */
@@ -49,6 +52,14 @@ void leaders_awaited(struct partition_tiers *seam);
 
 void adoption_catch_up(struct partition_tiers *seam, struct partition_catch_up *catch_up);
 void adoptions_stop(struct tiers *tiers);
+
+/* ---- mending.c ---- */
+
+void mending_due(struct timer *timer);
+/* Whether the log has records that the manifest has given up. They are uploaded then. */
+bool mending_fills_gap(struct tiers *tiers, struct partition *partition, const struct log *log,
+                       const struct manifest *manifest);
+void mendings_stop(struct tiers *tiers);
 
 /* ---- download.c ---- */
 

@@ -3,6 +3,7 @@
  * looks at the log. If the catalog names another manifest by then, the log is offered nothing, that
  * manifest is read, and retention looks again. So segments give way only to pieces that a manifest
  * has listed a moment ago. */
+#include "backup/losses.h"
 #include "backup/tiers/cache.h"
 #include "backup/tiers/state.h"
 #include "base/table.h"
@@ -127,6 +128,8 @@ static void upkeep(struct timer *timer)
         struct partition *partition = partition_of(followed);
         if (followed->is_loading)
             continue;
+        if (partition == NULL && followed->has_failed)
+            backup_trouble(tiers->backup, BACKUP_JOB_READS, NULL);
         if (partition != NULL && followed->has_failed)
             load_ask(followed);
         else if (partition == NULL || !partition_config(partition)->log.remote_enabled)
@@ -166,22 +169,37 @@ static bool drops_pieces(const struct backup *backup, const struct partition *pa
            partition_table_is_leased(backup->broker->partitions);
 }
 
+/* The disk may have the only copy of the records from this offset on. */
+static int64_t kept_offset(const struct backup *backup, const struct partition *partition,
+                           const struct log *log)
+{
+    struct uuid id = partition_topic_id(partition);
+    struct loss loss;
+    if (uuid_is_zero(&backup->generation) &&
+        backup->service.status.round.code == ERROR_INVALID_CONFIG)
+        return 0; /* The controller has refused the bucket. */
+    (void)losses_of(backup->broker->catalog, &id, partition_index(partition), &loss);
+    return loss_next(&loss, log_local_start(log));
+}
+
 static void prepare(struct partition_tiers *seam, struct partition *partition, struct log *log)
 {
     struct tiers *tiers = container_of(seam, struct tiers, seam);
     if (tiers->backup->is_stopped)
         return;
     if (drops_pieces(tiers->backup, partition))
-        partition_drop_pieces(partition);
+        partition_drop_pieces(partition, "remote.log.delete.on.disable");
     /* A log that sheds no more must still follow, because the manifest's pieces may be replaced. */
     bool follows =
         partition_has_local_limit(partition) || (partition_config(partition)->log.remote_enabled &&
                                                  log_local_start(log) > log_start_offset(log));
     const struct manifest *manifest =
         follows || log_pieces_are_lost(log) ? manifest_current(tiers, partition) : NULL;
-    if (manifest == NULL ||
+    bool has_gap = manifest != NULL && mending_fills_gap(tiers, partition, log, manifest);
+    if (manifest == NULL || has_gap ||
         log_pieces_offer(log, manifest->pieces, manifest->piece_count) != ERROR_NONE)
         (void)log_pieces_offer(log, NULL, 0); /* This needs no memory. */
+    log_segments_keep(log, has_gap ? 0 : kept_offset(tiers->backup, partition, log));
 }
 
 static enum error get(struct partition_tiers *seam, const struct log_piece *pieces, uint32_t count,
@@ -208,7 +226,11 @@ static void config_changed(struct catalog_watcher *watcher, enum catalog_resourc
         note.partition >= 0) {
         struct partition *partition =
             partition_table_find_id(broker->partitions, &note.topic_id, note.partition);
-        if (partition != NULL)
+        /* During a repair the log's own pieces are replaced too. */
+        if (partition != NULL && partition_config(partition)->log.remote_enabled &&
+            broker->backup->status.troubles[BACKUP_JOB_CHECK].code != ERROR_NONE)
+            partition_retain_soon(partition);
+        else if (partition != NULL)
             partition_shed_soon(partition);
     }
     const struct catalog_topic *topic =
@@ -239,7 +261,9 @@ static enum error tiers_make(struct backup *backup)
         .backup = backup,
         .cache = cache,
         .watcher.config_changed = config_changed,
-        .timer.fire = upkeep};
+        .timer.fire = upkeep,
+        .mending_timer.fire = mending_due};
+    list_init(&tiers->mendings);
     list_init(&tiers->loads_waiting);
     list_init(&tiers->adoptions_waiting);
     list_init(&tiers->adoptions_running);
@@ -263,6 +287,7 @@ static void tiers_stop(struct backup *backup)
         if (each->is_loading)
             manifest_load_cancel(&each->load);
     adoptions_stop(tiers);
+    mendings_stop(tiers);
     cache_stop(tiers->cache);
 }
 
@@ -270,7 +295,8 @@ static bool tiers_idle(const struct backup *backup)
 {
     const struct tiers *tiers = backup->tiers;
     return tiers == NULL || (tiers->loads_running == 0 && list_empty(&tiers->adoptions_running) &&
-                             tiers->leaders_catching_up == 0 && cache_idle(tiers->cache));
+                             tiers->leaders_catching_up == 0 && list_empty(&tiers->mendings) &&
+                             cache_idle(tiers->cache));
 }
 
 static void tiers_free(struct backup *backup)

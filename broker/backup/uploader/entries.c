@@ -403,6 +403,18 @@ bool uploader_takes_gap(struct backup *backup, struct partition *partition, int6
     return true;
 }
 
+void uploader_replace_manifest(struct backup *backup, struct partition *partition,
+                               const struct uuid *id)
+{
+    struct upload_entry *entry = entry_of(backup->uploader, partition);
+    if (entry == NULL || uuid_equals(&entry->known.lost_id, id))
+        return;
+    entry->known.lost_id = *id;
+    if (entry->job != NULL)
+        upload_job_cancel(entry->job);
+    upload_mark(entry, true);
+}
+
 int64_t uploader_uploaded_bytes(const struct backup *backup)
 {
     return backup->uploader != NULL ? backup->uploader->uploaded_bytes : 0;

@@ -267,13 +267,14 @@ static void store_start(struct upload_job *job)
         succeed(job, &job->noted_id);
         return;
     }
+    bool is_lost = uuid_equals(&job->noted_id, &entry->known.lost_id);
     job->store = (struct manifest_store){.bucket = entry->uploader->backup->bucket,
                                          .catalog = entry->uploader->catalog,
                                          .generation = job->generation,
                                          .topic_id = partition_topic_id(entry->partition),
                                          .partition = partition_index(entry->partition),
                                          .leader_epoch = job->leader_epoch,
-                                         .known = entry->manifest,
+                                         .known = is_lost ? NULL : entry->manifest,
                                          .pieces = job->kept,
                                          .piece_count = job->kept_count,
                                          .added = job->added,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* topicfs backup status, now and restore: the verbs that ask a cluster. */
+/* topicfs backup status, now, repair, prune and restore: the verbs that ask a cluster. */
 #include "backup/restore.h"
 #include "base/text.h"
 #include "daemon/backup/command.h"
@@ -27,6 +27,7 @@ struct session {
     const char *advice; /* Follows the message that the cluster does not answer. */
     const char *denial; /* Replaces the node's words about a missing right. May be NULL. */
     int pause_ms;
+    bool takes_losses; /* The answer CORRUPT_MESSAGE does not end the command. */
 };
 
 static void session_open(struct session *session, struct backup_command *command)
@@ -78,6 +79,8 @@ attempt(struct session *session, const struct backup_request *request, const cha
     if (response == NULL || response->error_code == 0)
         return response;
     enum error error = error_from_kafka(response->error_code);
+    if (error == ERROR_CORRUPT_MESSAGE && session->takes_losses)
+        return response;
     *ret_problem = response->error_message.size == 0
                        ? error_text(error)
                        : tool_format(session->tool, "%.*s", SLICE_PRINT(response->error_message));
@@ -210,24 +213,73 @@ int backup_status_run(struct backup_command *command)
                                                                                 : EXIT_SUCCESS;
 }
 
-/* ---- now ---- */
+/* ---- now, repair and prune ---- */
+
+/* Repeats the request until the controller has done its work. */
+static const struct backup_response *work_follow(struct session *session,
+                                                 struct backup_request request, const char *head)
+{
+    if (getrandom(&request.save_id, sizeof request.save_id, 0) != sizeof request.save_id)
+        tool_fail(session->tool, "getrandom: %s", strerror(errno));
+    const struct backup_response *work = ask(session, &request);
+    nodes_learn(session);
+    for (; work->checkpoint.size == 0 && work->error_code == 0; work = ask(session, &request)) {
+        progress_show(&session->progress, head, work->saved_bytes,
+                      work->saved_bytes + work->left_bytes);
+        session_pause(session);
+    }
+    progress_clear(&session->progress);
+    return work;
+}
 
 int backup_now_run(struct backup_command *command)
 {
     struct session session;
-    struct backup_request request = request_of(BACKUP_SAVE);
     session_open(&session, command);
-    if (getrandom(&request.save_id, sizeof request.save_id, 0) != sizeof request.save_id)
-        tool_fail(session.tool, "getrandom: %s", strerror(errno));
-    const struct backup_response *save = ask(&session, &request);
-    nodes_learn(&session);
-    for (; save->checkpoint.size == 0; save = ask(&session, &request)) {
-        progress_show(&session.progress, "saving", save->saved_bytes,
-                      save->saved_bytes + save->left_bytes);
-        session_pause(&session);
-    }
-    progress_clear(&session.progress);
+    const struct backup_response *save = work_follow(&session, request_of(BACKUP_SAVE), "saving");
     tool_print("%.*s\n", SLICE_PRINT(save->checkpoint));
+    admin_close(&session.admin);
+    return EXIT_SUCCESS;
+}
+
+int backup_repair_run(struct backup_command *command)
+{
+    struct session session;
+    struct backup_request order = request_of(BACKUP_GIVE_UP);
+    order.topic = slice_of(command->topic);
+    session_open(&session, command);
+    if (order.topic.size > 0) {
+        struct slice named = ask(&session, &order)->error_message;
+        tool_print("giving up the records that no disk has, of:\n%.*s", SLICE_PRINT(named));
+    }
+    session.takes_losses = true;
+    const struct backup_response *save = work_follow(
+        &session, request_of(order.topic.size > 0 ? BACKUP_SAVE : BACKUP_REPAIR), "repairing");
+    if (save->error_code == 0) {
+        tool_print("the bucket has all that checkpoint %.*s needs\n",
+                   SLICE_PRINT(save->checkpoint));
+    } else {
+        const struct backup_response *status = look(&session);
+        if (status->troubles_count == 0)
+            tool_print("%.*s\n", SLICE_PRINT(save->error_message));
+        for (uint32_t i = 0; i < status->troubles_count; i++)
+            tool_print("%.*s\n", SLICE_PRINT(status->troubles[i].reason));
+    }
+    admin_close(&session.admin);
+    return save->error_code == 0 ? EXIT_SUCCESS : EXIT_UNSOUND;
+}
+
+int backup_prune_run(struct backup_command *command)
+{
+    struct session session;
+    struct backup_request request = request_of(BACKUP_PRUNE);
+    char size[AMOUNT_BYTES];
+    request.checkpoint = slice_of(command->checkpoint);
+    session_open(&session, command);
+    const struct backup_response *prune = work_follow(&session, request, "pruning");
+    tool_print("removed %d checkpoint%s and %s of other objects; the newest is %.*s\n",
+               prune->pruned_checkpoints, plural(prune->pruned_checkpoints),
+               size_text(prune->pruned_bytes, size), SLICE_PRINT(prune->checkpoint));
     admin_close(&session.admin);
     return EXIT_SUCCESS;
 }

@@ -60,6 +60,15 @@ static const struct argp_option restore_rows[] = {
     {"cancel", KEY_CANCEL, NULL, 0, "End the restore that is under way", 0},
     CLUSTER_ROWS,
     {0}};
+static const struct argp_option repair_rows[] = {
+    {"give-up", KEY_TOPIC, "TOPIC[/N]", 0, "Do without the records that .health names as lost", 0},
+    CLUSTER_ROWS,
+    {0}};
+static const struct argp_option prune_rows[] = {
+    {"before", KEY_CHECKPOINT, "TIME", 0, "Also remove the checkpoints before a time such as -2h",
+     0},
+    CLUSTER_ROWS,
+    {0}};
 static const struct argp_option list_rows[] = {
     CHOICE_ROWS, {"all", KEY_ALL, NULL, 0, "Name every checkpoint", 0}, BUCKET_ROWS, {0}};
 static const struct argp_option verify_rows[] = {
@@ -85,6 +94,11 @@ static const struct verb {
      "Restores an empty cluster, one topic, or offline partitions.\vThe cluster does the work, and "
      "goes on if this "
      "command ends. Run it again to follow. Exit status 3: something was not restored."},
+    {"repair", backup_repair_run, repair_rows, NULL,
+     "Reads the backup through, and uploads again what is missing or damaged.\vExit status 3: "
+     "the bucket lacks records that no disk has."},
+    {"prune", backup_prune_run, prune_rows, NULL,
+     "Makes room in a bucket that is full.\vThe newest checkpoint always stays."},
     {"list", backup_list_run, list_rows, "[URL]",
      "Lists generations, checkpoints and topics, without a node.\vURL is s3://BUCKET/PREFIX or a "
      "directory; the default is topicfs.backup.url."},

@@ -37,6 +37,8 @@ const char *backup_command_url(struct tool *tool, const char *typed);
 /* The verbs. Each returns the exit status. */
 int backup_status_run(struct backup_command *command);
 int backup_now_run(struct backup_command *command);
+int backup_repair_run(struct backup_command *command);
+int backup_prune_run(struct backup_command *command);
 int backup_restore_run(struct backup_command *command);
 int backup_list_run(struct backup_command *command);
 int backup_verify_run(struct backup_command *command);

@@ -32,7 +32,7 @@ void handle_backup(struct request *request)
         backup_request_refuse(request, ERROR_CLUSTER_AUTHORIZATION_FAILED,
                               looks ? "not authorized: this needs DESCRIBE on the cluster"
                                     : "not authorized: this needs ALTER on the cluster");
-    } else if (body->action < BACKUP_LOOK || body->action > BACKUP_REFILL) {
+    } else if (body->action < BACKUP_LOOK || body->action > BACKUP_PRUNE) {
         backup_request_refuse(request, ERROR_INVALID_REQUEST, "this node does not know the action");
     } else if (broker->only_reads || broker->stopping) {
         backup_request_refuse(request, ERROR_NOT_CONTROLLER,

@@ -5,7 +5,16 @@
 
 #include "handle/request.h"
 
-enum backup_action { BACKUP_LOOK, BACKUP_SAVE, BACKUP_RESTORE, BACKUP_CANCEL, BACKUP_REFILL };
+enum backup_action {
+    BACKUP_LOOK,
+    BACKUP_SAVE,
+    BACKUP_RESTORE,
+    BACKUP_CANCEL,
+    BACKUP_REFILL,
+    BACKUP_REPAIR,
+    BACKUP_GIVE_UP,
+    BACKUP_PRUNE
+};
 
 void handle_backup(struct request *request);
 

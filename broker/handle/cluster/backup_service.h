@@ -8,6 +8,7 @@
 #include "base/uuid.h"
 
 struct request;
+struct text;
 
 /* It makes the response before it calls backup_service.round. */
 void handle_backup_round(struct request *request);
@@ -20,14 +21,15 @@ enum backup_job {
     BACKUP_JOB_COLLECTION,
     BACKUP_JOB_READS,
     BACKUP_JOB_RESTORE,
-    BACKUP_JOB_CHECK, /* The controller's search for missing objects. Every node has its losses. */
+    BACKUP_JOB_CHECK,  /* The controller's search for missing objects. Every node has its losses. */
+    BACKUP_JOB_REPAIR, /* The upload of a tiered topic's lost pieces. */
     BACKUP_JOBS
 };
 
 static inline const char *backup_job_name(enum backup_job job)
 {
     static const char *const names[BACKUP_JOBS] = {"access", "checkpoints", "pieces", "collection",
-                                                   "reads",  "restore",     "check"};
+                                                   "reads",  "restore",     "check",  "repair"};
     return names[job];
 }
 
@@ -62,6 +64,8 @@ struct backup_service {
     /* Handlers: BackupRound between nodes, and Backup for `topicfs backup`. */
     void (*round)(struct backup_service *service, struct request *request);
     void (*command)(struct backup_service *service, struct request *request);
+    /* Adds the lines of `.health` that name the offsets which the bucket lacks. */
+    void (*write_losses)(struct backup_service *service, struct text *text);
 };
 
 #endif
