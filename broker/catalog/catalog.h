@@ -37,6 +37,7 @@ struct catalog_partition {
      * on a restored disk. It serves no client until the other replicas have compared their logs. */
     bool comparing;
     int32_t doubted_epoch; /* The leader epoch that began with the last such election; 0: none. */
+    int32_t setback_epoch; /* The same for setback.h. Since CATALOG_LEVEL_SETBACKS. */
     uint32_t replica_count, isr_count, elr_count, adding_count, removing_count;
     int32_t replicas[CATALOG_REPLICAS_MAX];
     int32_t isr[CATALOG_REPLICAS_MAX];
@@ -133,8 +134,8 @@ const struct catalog_topic *catalog_topic_next(const struct catalog *catalog, st
 uint32_t catalog_min_insync_replicas(const struct catalog *catalog,
                                      const struct catalog_topic *topic, uint32_t replica_count);
 uint32_t catalog_topic_count(const struct catalog *catalog);
-/* Rises when a topic is made, grown, deleted or restored, and at some other changes of topics. Each
- * node counts for itself, from 1. */
+/* Rises when a topic is made, grown, deleted or restored, at a setback, and at some other changes
+ * of topics. Each node counts for itself, from 1. */
 uint64_t catalog_topics_version(const struct catalog *catalog);
 
 /* The trash: deleted topics that can be brought back. They have a name that no client can use,

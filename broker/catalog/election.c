@@ -33,14 +33,15 @@ bool election_unclean_enabled(const struct config_set *topic, const struct confi
 
 struct election election_in(const struct image *image)
 {
-    return (struct election){
-        .kind = ELECTION_ANY,
-        .image = image,
-        .gone_id = -1,
-        .lost_id = -1,
-        .compares =
-            image_feature_level(image, slice_of(catalog_level_feature)) >= CATALOG_LEVEL_RECOVERY,
-        .cluster = image_config_find(image, CATALOG_RESOURCE_NODE, SLICE_EMPTY)};
+    int16_t level = image_feature_level(image, slice_of(catalog_level_feature));
+    return (struct election){.kind = ELECTION_ANY,
+                             .image = image,
+                             .gone_id = -1,
+                             .lost_id = -1,
+                             .compares = level >= CATALOG_LEVEL_RECOVERY,
+                             .keeps_setbacks = level >= CATALOG_LEVEL_SETBACKS,
+                             .cluster =
+                                 image_config_find(image, CATALOG_RESOURCE_NODE, SLICE_EMPTY)};
 }
 
 /* ---- nodes ---- */
@@ -325,6 +326,8 @@ bool election_settle(const struct election *election, const struct catalog_parti
     ASSERT(partition->leader_epoch > 0 || partition->leader_epoch == present->leader_epoch);
     if (same_state(partition, present))
         return false;
+    if (partition->recovering && election->keeps_setbacks)
+        partition->setback_epoch = partition->leader_epoch;
     partition->partition_epoch = present->partition_epoch + 1;
     ASSERT(partition_consistent(partition));
     return true;
@@ -375,6 +378,8 @@ bool partition_consistent(const struct catalog_partition *partition)
         return false;
     if (p->leader_epoch < 0 || p->partition_epoch < 0 || p->doubted_epoch < 0 ||
         p->doubted_epoch > p->leader_epoch || (p->comparing && p->isr_count != 1))
+        return false;
+    if (p->setback_epoch < 0 || p->setback_epoch > p->leader_epoch)
         return false;
     return p->isr_count == 0 ? p->leader == -1 : ids_contain(p->isr, p->isr_count, p->leader);
 }

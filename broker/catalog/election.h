@@ -26,12 +26,13 @@ struct election {
     enum election_kind kind;
     const struct image *image; /* For its nodes... */
     const struct catalog_node
-        *changed;    /* ...of which this one is about to be like this; NULL: none is. */
-    int32_t gone_id; /* ...and this one not registered; -1: none. */
-    int32_t lost_id; /* Its log may miss records that it voted for; -1: none's does. */
-    bool lost_stays; /* But the log is there: where nobody else is left it may lead (what Kafka
-                        calls the last known leader). */
-    bool compares;   /* The cluster's level has catalog_partition.comparing. */
+        *changed;        /* ...of which this one is about to be like this; NULL: none is. */
+    int32_t gone_id;     /* ...and this one not registered; -1: none. */
+    int32_t lost_id;     /* Its log may miss records that it voted for; -1: none's does. */
+    bool lost_stays;     /* But the log is there: where nobody else is left it may lead (what Kafka
+                            calls the last known leader). */
+    bool compares;       /* The cluster's level has catalog_partition.comparing. */
+    bool keeps_setbacks; /* It has catalog_partition.setback_epoch. */
     const struct config_set *topic;   /* The topic's own configuration; NULL: none. */
     const struct config_set *cluster; /* The cluster-wide dynamic one; NULL: none. */
 };

@@ -133,6 +133,8 @@ void write_partition(struct bytes_writer *writer, uint8_t version,
         put_u8(writer, partition->comparing);
         put_u32(writer, (uint32_t)partition->doubted_epoch);
     }
+    if (version >= 7)
+        put_u32(writer, (uint32_t)partition->setback_epoch);
 }
 
 void read_partition(struct bytes_reader *reader, uint8_t version,
@@ -150,4 +152,5 @@ void read_partition(struct bytes_reader *reader, uint8_t version,
     ret_partition->placed = version >= 4 && take_flag(reader);
     ret_partition->comparing = version >= 6 && take_flag(reader);
     ret_partition->doubted_epoch = version >= 6 ? (int32_t)take_u32(reader) : 0;
+    ret_partition->setback_epoch = version >= 7 ? (int32_t)take_u32(reader) : 0;
 }

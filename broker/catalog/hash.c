@@ -94,6 +94,8 @@ uint64_t hash_partition(const struct uuid *topic_id, int32_t index,
         hash_number(&hash, 3);
     if (entry->doubted_epoch != 0)
         hash_number(&hash, (int64_t)entry->doubted_epoch << 2);
+    if (entry->setback_epoch != 0)
+        hash_number(&hash, -(int64_t)entry->setback_epoch);
     return hash;
 }
 

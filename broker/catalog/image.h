@@ -18,6 +18,7 @@ struct partition_entry {
     int32_t leader_epoch;
     int32_t partition_epoch;
     int32_t doubted_epoch;
+    int32_t setback_epoch;
     uint8_t replica_count, isr_count, elr_count, adding_count, removing_count;
     bool recovering;
     bool placed;

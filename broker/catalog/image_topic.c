@@ -35,6 +35,7 @@ enum error partition_entry_new(const struct catalog_partition *partition,
         .placed = partition->placed,
         .comparing = partition->comparing,
         .doubted_epoch = partition->doubted_epoch,
+        .setback_epoch = partition->setback_epoch,
     };
     struct partition_entry *entry =
         memory_allocate(sizeof *entry + ids_total(&counts) * sizeof entry->ids[0]);
@@ -72,6 +73,7 @@ void partition_entry_read(const struct partition_entry *entry, int32_t index,
     ret_partition->placed = entry->placed;
     ret_partition->comparing = entry->comparing;
     ret_partition->doubted_epoch = entry->doubted_epoch;
+    ret_partition->setback_epoch = entry->setback_epoch;
     const int32_t *at = take_ids(entry->ids, ret_partition->replicas, entry->replica_count);
     at = take_ids(at, ret_partition->isr, entry->isr_count);
     at = take_ids(at, ret_partition->elr, entry->elr_count);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Notes: short texts that the cluster keeps about itself, a topic or a partition, for the backup
- * and for setback.h. CATALOG_NOTE_SET changes one if it still has the expected value. The notes of
+/* Notes: short texts that the cluster keeps about itself, a topic or a partition, for the backup.
+ * CATALOG_NOTE_SET changes one if it still has the expected value. The notes of
  * a topic go when the topic is deleted for good. Watchers hear config_changed with
  * CATALOG_RESOURCE_NOTE, except for those. Since CATALOG_LEVEL_BACKUP. */
 #ifndef BROKER_CATALOG_NOTES_H

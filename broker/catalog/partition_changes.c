@@ -34,6 +34,7 @@ enum error changes_add(struct partition_changes *changes, const struct election 
     enum error error = partition_entry_new(&settled, &next);
     if (error != ERROR_NONE)
         return error;
+    changes->has_setback |= settled.recovering || settled.setback_epoch != present->setback_epoch;
     changes->indexes[changes->count] = present->index;
     changes->items[changes->count++] = (struct partition_change){.entry = entry, .next = next};
     return ERROR_NONE;
@@ -81,6 +82,7 @@ static void changes_end(struct partition_changes *changes)
 
 void changes_notify(struct partition_changes *changes, struct catalog *catalog)
 {
+    catalog->topics_version += changes->has_setback;
     for (uint32_t i = 0, next; i < changes->count; i = next) {
         const struct topic_entry *entry = changes->items[i].entry;
         for (next = i + 1; next < changes->count && changes->items[next].entry == entry;)

@@ -18,6 +18,7 @@ struct partition_changes {
     int32_t *indexes; /* Of the partitions, beside the items. */
     uint32_t count;
     uint32_t capacity;
+    bool has_setback;
 };
 
 /* Settles one partition as it is and notes the difference, if any.

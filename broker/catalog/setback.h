@@ -1,22 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A setback: a partition's log may have lost committed records. An unclean election, the loss of
- * the last disk, a recovery and a restore each cause one. */
+/* A setback: a partition's log may have lost committed records, and gives their offsets to new
+ * ones. "Setbacks" in README.md lists the causes, and what each listener does. */
 #ifndef BROKER_CATALOG_SETBACK_H
 #define BROKER_CATALOG_SETBACK_H
 
 #include "catalog/catalog.h"
 
-/* The leader epoch that began with the last setback; 0: there was none. An unclean election is
- * known after its end only for the topic `_schemas`, whose leader notes it. */
+/* catalog_partition.setback_epoch, or a later one that shows without CATALOG_LEVEL_SETBACKS. */
 int32_t catalog_setback_epoch(const struct catalog *catalog, const struct catalog_topic *topic,
                               int32_t partition);
 
-enum { SETBACK_NOTE_BYTES = 12 };
+/* A node may be down during a setback. So a listener stores the topic id and the leader epoch that
+ * its state relies on, and compares them with the catalog in `heard` and after loading. */
+struct setback_listener {
+    /* Some partition has had a setback, or a topic was made, deleted or renamed. It may come at
+     * other times too. It runs at the end of an apply. */
+    void (*heard)(struct setback_listener *listener);
+    struct catalog *catalog;
+    struct catalog_watcher watcher;
+    uint64_t version;
+};
 
-/* True: the leader of that epoch has to propose the command before its first ISR change, which
- * ends `recovering`. The command borrows `text`. */
-bool catalog_setback_is_unnoted(const struct catalog *catalog, const struct uuid *topic_id,
-                                int32_t partition, int32_t leader_epoch,
-                                char text[SETBACK_NOTE_BYTES], struct catalog_command *ret_command);
+void setback_listen(struct catalog *catalog, struct setback_listener *listener,
+                    void (*heard)(struct setback_listener *listener));
+void setback_unlisten(struct setback_listener *listener);
 
 #endif

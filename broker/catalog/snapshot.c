@@ -8,8 +8,8 @@
  * The hash is the image's own: what was read back must come to the same (invariant 21). Version 1
  * was the single node's: no next node id, and less in nodes, partitions and outcomes. Version 3
  * has the nodes' listeners, version 4 says which partitions an operator placed, version 5 has the
- * trash, version 6 stored registrations and doubted epochs. Each is written once the cluster's
- * level asks for it, since older nodes do not read it. */
+ * trash, version 6 stored registrations and doubted epochs, version 7 setbacks. Each is written
+ * once the cluster's level asks for it, since older nodes do not read it. */
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "catalog/election.h"
@@ -21,7 +21,7 @@ enum { EPOCH_MAX = INT32_MAX / 2 };
 
 enum {
     SNAPSHOT_MAGIC = 0x54465343,
-    SNAPSHOT_VERSION = 6,
+    SNAPSHOT_VERSION = 7,
     NODE_BYTES_LEAST = 62,
     FEATURE_BYTES_LEAST = 4,
     CONFIG_BYTES_LEAST = 7,
@@ -83,8 +83,10 @@ static void write_outcomes(struct bytes_writer *writer, const struct image *imag
 
 static uint8_t version_for(int16_t level)
 {
-    if (level >= CATALOG_LEVEL_RECOVERY)
+    if (level >= CATALOG_LEVEL_SETBACKS)
         return SNAPSHOT_VERSION;
+    if (level >= CATALOG_LEVEL_RECOVERY)
+        return 6;
     if (level >= CATALOG_LEVEL_TRASH)
         return 5;
     if (level >= CATALOG_LEVEL_PLACED)

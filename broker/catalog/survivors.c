@@ -175,6 +175,8 @@ static enum error topic_hand_over(struct catalog *catalog, struct topic_entry *e
             return ERROR_TOO_LARGE;
         uint32_t before = partition.replica_count - partition.removing_count;
         partition_hand_over(&partition, ids, count);
+        if (catalog_level(catalog) >= CATALOG_LEVEL_SETBACKS)
+            partition.setback_epoch = partition.leader_epoch;
         if (partition.replica_count - partition.removing_count < before && owed < before)
             owed = before;
         enum error error = partition_store(catalog->image, entry, &partition);

@@ -34,6 +34,7 @@ void client_consumer_init(struct client_consumer *consumer, struct broker *broke
                                          .user = user,
                                          .next = -1,
                                          .lost = -1,
+                                         .checks_place = broker->foreign != NULL,
                                          .cut_offset = -1,
                                          .end = INT64_MAX,
                                          .fetch_bytes = FETCH_BYTES};
@@ -231,7 +232,7 @@ static void decode_run(struct work *work)
 /* A group's leader may assign a new partition before this node's catalog has it. */
 static bool should_retry(struct client_request *request, enum error error)
 {
-    if (error == ERROR_PENDING && request->broker->foreign != NULL)
+    if (error == ERROR_PENDING)
         return false; /* The place has to be checked first. */
     if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
         return catalog_topic_find_id(request->broker->catalog, &request->target.topic_id) != NULL;
@@ -333,7 +334,7 @@ static enum error fetch_prepare(struct client_request *request, int32_t wait_ms)
     enum error error = consumer->decode_error;
     consumer->decode_error = ERROR_NONE;
     body->max_wait_ms = wait_ms;
-    return error == ERROR_NONE && consumer->broker->foreign != NULL ? fetch_fence(consumer) : error;
+    return error == ERROR_NONE && consumer->checks_place ? fetch_fence(consumer) : error;
 }
 
 static enum error fetch_request_make(struct client_consumer *consumer)
@@ -385,7 +386,7 @@ static enum error request_make(struct client_consumer *consumer)
         consumer->place.offset = consumer->next < 0 ? 0 : consumer->next;
     if (consumer->next < 0)
         return client_offset_request_init(request, consumer, CLIENT_OFFSET_EARLIEST);
-    if (consumer->broker->foreign == NULL ||
+    if (!consumer->checks_place ||
         client_target_find(consumer->broker, &target, &route) != ERROR_NONE ||
         !client_place_is_due(&consumer->place, route.leader_epoch))
         return fetch_request_make(consumer);

@@ -6,6 +6,7 @@ client_library = static_library('client', files(
     'consumer.c',
     'gather.c',
     'group_list.c',
+    'group_logs.c',
     'group_moves.c',
     'group_types.c',
     'groups.c',

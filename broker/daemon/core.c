@@ -5,6 +5,7 @@
 #include "backup/backup.h"
 #include "base/assertion.h"
 #include "client/audit_log.h"
+#include "client/group_logs.h"
 #include "client/group_moves.h"
 #include "client/share_link.h"
 #include "group/group.h"
@@ -102,6 +103,8 @@ static enum error groups_make(struct core *core)
         .context = &core->broker,
     };
     enum error error = group_coordinator_new(&groups, &core->broker.groups);
+    if (error == ERROR_NONE)
+        error = group_logs_new(&core->broker, core->options.reporter, &core->group_logs);
     return error == ERROR_NONE ? group_moves_new(&core->broker, &core->group_moves) : error;
 }
 
@@ -268,6 +271,7 @@ void core_stop_requests(struct core *core)
     core->broker.stopping = true;
     catch_up_stop(core->broker.catch_up);
     backup_stop(core->backup);
+    group_logs_stop(core->group_logs);
     group_moves_stop(core->group_moves);
     trash_keeper_stop(core->trash_keeper);
     if (core->broker.groups != NULL && !core->stopping)
@@ -321,7 +325,8 @@ bool core_quiet(const struct core *core)
            catch_up_idle(core->broker.catch_up) && audit_log_idle(core->broker.audit) &&
            share_state_quiet(&core->broker) && share_link_idle(&core->broker) &&
            registry_idle(core->broker.registry) && schema_checks_idle(core->broker.write_checks) &&
-           backup_idle(core->backup) && core->broker.page_waiters == 0;
+           backup_idle(core->backup) && group_logs_idle(core->group_logs) &&
+           core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)
@@ -397,6 +402,8 @@ enum error core_close(struct core *core, bool clean)
     broker->write_checks = NULL;
     registry_free(broker->registry);
     broker->registry = NULL;
+    group_logs_free(core->group_logs);
+    core->group_logs = NULL;
     group_moves_free(core->group_moves);
     core->group_moves = NULL;
     trash_keeper_free(core->trash_keeper);

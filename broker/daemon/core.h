@@ -30,6 +30,7 @@ struct backup;
 struct bucket;
 struct conflict_log;
 struct core;
+struct group_logs;
 struct group_moves;
 struct trash_keeper;
 
@@ -125,6 +126,7 @@ struct core {
     struct heartbeat *heartbeat;
     struct heartbeat_events events;
     struct listeners listeners;
+    struct group_logs *group_logs;
     struct group_moves *group_moves;   /* Also in a cluster of one, */
     struct trash_keeper *trash_keeper; /* and this. */
     struct fetchers *fetchers;

@@ -179,6 +179,22 @@ enum error group_leave(struct group_coordinator *coordinator, struct slice group
 
 /* ---- committed offsets ---- */
 
+/* Names the log that an offset points into (setbacks.c). */
+struct offset_stamp {
+    uint64_t topic; /* Made from the topic's id. 0: the offset has no stamp. */
+    int32_t epoch;  /* The partition's leader epoch. */
+    /* The last setback that the group has passed, and the first offset after it. 0: none. */
+    int32_t fork_epoch;
+    int64_t fork_offset;
+};
+
+enum offset_standing {
+    OFFSET_SOUND,
+    OFFSET_AWAITS_ANSWER, /* It may point into lost records. The leader is being asked. */
+    OFFSET_AWAITS_LEADER, /* The same, but no leader serves the partition. */
+    OFFSET_ORPHANED,      /* It is of an earlier topic of that name, and reads as none. */
+};
+
 struct group_offset {
     struct slice topic;
     int32_t partition;
@@ -188,6 +204,9 @@ struct group_offset {
     int64_t commit_timestamp_ms;
     bool is_pending;  /* Found: an open transaction commits another one there. */
     enum error error; /* Of this one. */
+    /* The coordinator sets these two. */
+    struct offset_stamp stamp;
+    enum offset_standing standing;
 };
 
 /* OffsetCommit, and removal (OffsetDelete): one record batch, answered when it is committed. A

@@ -61,6 +61,7 @@ static void loaded(struct state_shards *shards, int32_t partition)
 {
     member_sessions_start(coordinator_of(shards), partition);
     leaving_members_forget(coordinator_of(shards), partition);
+    setbacks_wake(coordinator_of(shards));
 }
 
 /* Its clients hear NOT_COORDINATOR. */

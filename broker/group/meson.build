@@ -31,6 +31,7 @@ group_sources = files(
     'offsets.c',
     'rebalance.c',
     'sequence.c',
+    'setbacks.c',
     'share/describe.c',
     'share/heartbeat.c',
     'share/job.c',

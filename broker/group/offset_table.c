@@ -149,6 +149,13 @@ void offset_remove(struct group *group, struct group_offset_entry *entry)
     memory_free(entry);
 }
 
+/* A setback may have come while the commit or its transaction was under way. */
+static void entry_committed(const struct group *group, const struct group_offset_entry *entry)
+{
+    if (group_is_active(group) && offset_standing(group, entry) != OFFSET_SOUND)
+        setbacks_wake(group->coordinator);
+}
+
 enum error offset_put(struct group *group, const struct group_offset *offset,
                       const struct offset_origin *origin)
 {
@@ -162,6 +169,7 @@ enum error offset_put(struct group *group, const struct group_offset *offset,
         .leader_epoch = offset->leader_epoch,
         .metadata = memory_copy_text(offset->metadata.data, offset->metadata.size),
         .metadata_size = offset->metadata.size,
+        .stamp = offset->stamp,
     };
     if (value.metadata == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -181,6 +189,7 @@ enum error offset_put(struct group *group, const struct group_offset *offset,
     }
     memory_free(place->metadata);
     *place = value;
+    entry_committed(group, entry);
     return ERROR_NONE;
 }
 
@@ -195,6 +204,7 @@ static void pending_offset_end(struct group_pending_offset *pending, bool commit
         memory_free(entry->committed.metadata);
         entry->committed = pending->value;
         pending->value.metadata = NULL;
+        entry_committed(group, entry);
     }
     pending_offset_free(pending);
     if (!entry_is_empty(entry))

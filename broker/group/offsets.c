@@ -184,6 +184,7 @@ static enum error commit_write(struct group *group, struct group_commit *commit)
         if (offset->error != ERROR_NONE)
             continue;
         offset->commit_timestamp_ms = now_ms;
+        offset->stamp = offset_stamp_now(group, offset);
         error = group_write_offset(write, offset, commit->remove);
         count++;
     }
@@ -247,8 +248,7 @@ void group_commit_start(struct group_coordinator *coordinator, struct group_comm
 
 /* ---- reading ---- */
 
-/* An entry that only open transactions have something for looks like none. */
-static struct group_offset view_of(const struct group_offset_entry *entry)
+struct group_offset offset_view(const struct group *group, const struct group_offset_entry *entry)
 {
     struct group_offset view = {
         .topic = slice_of(entry->topic),
@@ -257,8 +257,10 @@ static struct group_offset view_of(const struct group_offset_entry *entry)
         .leader_epoch = -1,
         .metadata = SLICE_EMPTY,
         .is_pending = !list_empty(&entry->pending),
+        .standing = offset_standing(group, entry),
     };
-    if (offset_is_committed(entry)) {
+    if (offset_is_committed(entry) && view.standing != OFFSET_ORPHANED) {
+        view.stamp = entry->committed.stamp;
         view.offset = entry->committed.offset;
         view.leader_epoch = entry->committed.leader_epoch;
         view.metadata = slice_from(entry->committed.metadata, entry->committed.metadata_size);
@@ -281,7 +283,7 @@ enum error group_offset_find(struct group_coordinator *coordinator, struct slice
                                         .leader_epoch = -1,
                                         .metadata = SLICE_EMPTY};
     if (entry != NULL)
-        *ret_offset = view_of(entry);
+        *ret_offset = offset_view(group, entry);
     return ERROR_NONE;
 }
 
@@ -313,8 +315,8 @@ enum error group_offset_each_unsorted(struct group_coordinator *coordinator, str
     if (group == NULL)
         return ERROR_NONE;
     for (struct group_offset_entry *entry = group->offsets; entry != NULL; entry = entry->hh.next) {
-        struct group_offset view = view_of(entry);
-        if (offset_is_committed(entry))
+        struct group_offset view = offset_view(group, entry);
+        if (offset_is_committed(entry) && view.standing != OFFSET_ORPHANED)
             each(context, &view);
     }
     return ERROR_NONE;
@@ -353,7 +355,7 @@ enum error group_write_tombstones_of_topic(struct group_write *write, struct sli
     enum error error = ERROR_NONE;
     for (const struct group_offset_entry *entry = group->offsets;
          entry != NULL && error == ERROR_NONE; entry = entry->hh.next) {
-        struct group_offset view = view_of(entry);
+        struct group_offset view = offset_view(group, entry);
         if (is_of_topic(&view, topic))
             error = group_write_offset(write, &view, true);
     }

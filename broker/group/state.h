@@ -8,7 +8,7 @@
 
 #include "base/arena.h"
 #include "base/table.h"
-#include "group/group.h"
+#include "group/logs.h"
 #include "partition/state_shards.h"
 #include "record/build.h"
 
@@ -70,11 +70,22 @@ struct stored_offset {
     int32_t leader_epoch;
     char *metadata; /* NULL: there is no such offset. */
     size_t metadata_size;
+    struct offset_stamp stamp;
+    /* A comparison changes the offset and its stamp in memory first. */
+    enum { OFFSET_STORED, OFFSET_UNSTORED, OFFSET_STORING } storing;
+};
+
+/* An offset as it was before a comparison moved it. */
+struct lost_offset {
+    int64_t offset; /* 0: none. */
+    int32_t leader_epoch, stamp_epoch;
+    int64_t until_ms;
 };
 
 struct group_offset_entry {
     UT_hash_handle hh;
     struct stored_offset committed;
+    struct lost_offset lost;
     struct list pending; /* Of open transactions, one a producer. */
     int32_t partition;   /* The key begins here: partition, topic. */
     char topic[];
@@ -151,6 +162,7 @@ struct group_coordinator {
     struct state_shards shards; /* `complete`: by GROUP_RULE_MOVING it has taken over the groups
                                    that belong to it. */
     struct topic_matcher *matcher; /* NULL while no group has a regular expression. */
+    struct group_logs *logs;       /* NULL: offsets are not compared with their logs. */
     struct timer expiry_timer, reload_timer;
     uint32_t writes;
     bool old_places; /* The groups were loaded by GROUP_RULE_OLD. */
@@ -312,7 +324,17 @@ void offset_remove(struct group *group, struct group_offset_entry *entry);
 void offsets_end_transaction(struct group_coordinator *coordinator, int32_t shard,
                              int64_t producer_id, bool commits);
 
+/* ---- setbacks.c ---- */
+/* The stamp for a commit that is written now. */
+struct offset_stamp offset_stamp_now(struct group *group, const struct group_offset *offset);
+enum offset_standing offset_standing(const struct group *group,
+                                     const struct group_offset_entry *entry);
+/* Some offset may have to be compared. */
+void setbacks_wake(const struct group_coordinator *coordinator);
+
 /* ---- offsets.c ---- */
+/* An entry that only open transactions have something for looks like none. */
+struct group_offset offset_view(const struct group *group, const struct group_offset_entry *entry);
 /* Whether a commit of that offset is under way. */
 bool offset_is_being_committed(const struct group *group, const struct group_offset_entry *entry);
 /* Adds a tombstone for each offset of the topic, also for those of commits under way. A null topic

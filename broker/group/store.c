@@ -4,6 +4,7 @@
 #include "group/state.h"
 
 #include "base/assertion.h"
+#include "base/byteorder.h"
 #include "group/epochs/inside.h"
 #include "record/walk.h"
 #include "wire/group_records.h"
@@ -17,9 +18,14 @@ enum {
     OFFSET_VALUE_VERSION = 3,
     METADATA_VALUE_VERSION = 3,
     STORE_ARENA_BYTES = 64 << 20,
+    STAMP_BYTES = 12,
+    STAMP_WITH_FORK_BYTES = 24,
+    STAMP_HEADER_BYTES = 48,
 };
 
 static const char offsets_topic[] = "__consumer_offsets";
+/* A stamp is a header of the record, so that every reader of Kafka's schemas still reads ours. */
+static const char stamp_key[] = "topicfs";
 
 struct group_write *group_write_new(struct group *group)
 {
@@ -57,9 +63,36 @@ void group_write_in_transaction(struct group_write *write, int64_t producer_id,
     write->log.builder.options.base_sequence = 0; /* As Apache Kafka's coordinator writes it. */
 }
 
-/* Both sides of a record are small messages behind an int16. */
-enum error group_write_record(struct group_write *write, struct arena *arena, struct writer *key,
-                              struct writer *value)
+static struct slice stamp_write(const struct offset_stamp *stamp, uint8_t out[STAMP_HEADER_BYTES])
+{
+    uint8_t bytes[STAMP_WITH_FORK_BYTES];
+    store_be64(bytes, stamp->topic);
+    store_be32(bytes + 8, (uint32_t)stamp->epoch);
+    store_be32(bytes + 12, (uint32_t)stamp->fork_epoch);
+    store_be64(bytes + 16, (uint64_t)stamp->fork_offset);
+    struct slice value = slice_from(bytes, stamp->fork_epoch > 0 ? sizeof bytes : STAMP_BYTES);
+    return slice_from(out, record_header_write(out, slice_of(stamp_key), value));
+}
+
+static struct offset_stamp stamp_read(struct slice headers)
+{
+    struct offset_stamp stamp = {0};
+    struct slice key, value;
+    if (!record_header_next(&headers, &key, &value) || !slice_equals_text(key, stamp_key) ||
+        value.size < STAMP_BYTES)
+        return stamp;
+    stamp.topic = load_be64(value.data);
+    stamp.epoch = (int32_t)load_be32(value.data + 8);
+    if (value.size >= STAMP_WITH_FORK_BYTES) {
+        stamp.fork_epoch = (int32_t)load_be32(value.data + 12);
+        stamp.fork_offset = (int64_t)load_be64(value.data + 16);
+    }
+    return stamp.epoch < 0 || stamp.fork_offset < 0 ? (struct offset_stamp){0} : stamp;
+}
+
+/* Both sides of a record are small messages behind an int16. `header` may be empty. */
+static enum error record_add(struct group_write *write, struct arena *arena, struct writer *key,
+                             struct writer *value, struct slice header)
 {
     struct slice key_bytes = SLICE_NULL;
     struct slice value_bytes = SLICE_NULL;
@@ -71,8 +104,20 @@ enum error group_write_record(struct group_write *write, struct arena *arena, st
     }
     if (error != ERROR_NONE)
         return error;
-    int64_t now_ms = executor_wall_clock_ms(write->coordinator->options.executor);
-    return batch_builder_append_next(&write->log.builder, now_ms, key_bytes, value_bytes);
+    struct record record = {.offset = write->log.builder.record_count,
+                            .timestamp =
+                                executor_wall_clock_ms(write->coordinator->options.executor),
+                            .key = key_bytes,
+                            .value = value_bytes,
+                            .headers = header,
+                            .header_count = header.size > 0};
+    return batch_builder_append(&write->log.builder, &record);
+}
+
+enum error group_write_record(struct group_write *write, struct arena *arena, struct writer *key,
+                              struct writer *value)
+{
+    return record_add(write, arena, key, value, SLICE_EMPTY);
 }
 
 enum error group_write_offset(struct group_write *write, const struct group_offset *offset,
@@ -98,7 +143,10 @@ enum error group_write_offset(struct group_write *write, const struct group_offs
         body.commit_timestamp = offset->commit_timestamp_ms;
         offset_commit_value_encode(&value, OFFSET_VALUE_VERSION, &body);
     }
-    enum error error = group_write_record(write, &arena, &key, tombstone ? NULL : &value);
+    uint8_t bytes[STAMP_HEADER_BYTES];
+    struct slice header =
+        tombstone || offset->stamp.topic == 0 ? SLICE_EMPTY : stamp_write(&offset->stamp, bytes);
+    enum error error = record_add(write, &arena, &key, tombstone ? NULL : &value, header);
     arena_done(&arena);
     return error;
 }
@@ -187,9 +235,10 @@ void group_write_append(struct group_write *write, bool is_wanted)
 /* ---- from the log ---- */
 
 static enum error apply_offset(struct group_coordinator *coordinator, int32_t shard,
-                               struct reader *key_reader, struct arena *arena, struct slice value,
-                               struct offset_origin *origin)
+                               struct reader *key_reader, struct arena *arena,
+                               const struct record *record, struct offset_origin *origin)
 {
+    struct slice value = record->value;
     struct offset_commit_key key;
     enum error error = offset_commit_key_decode(key_reader, 0, arena, &key);
     if (error != ERROR_NONE)
@@ -220,7 +269,8 @@ static enum error apply_offset(struct group_coordinator *coordinator, int32_t sh
                                   .offset = body.offset,
                                   .leader_epoch = body.leader_epoch,
                                   .metadata = body.metadata,
-                                  .commit_timestamp_ms = body.commit_timestamp};
+                                  .commit_timestamp_ms = body.commit_timestamp,
+                                  .stamp = stamp_read(record->headers)};
     if (version == 1)
         origin->expire_timestamp_ms = body.expire_timestamp;
     return offset_put(group, &offset, origin);
@@ -242,7 +292,7 @@ void group_write_forget_offsets(const struct group_write *write)
         struct reader key;
         reader_init(&key, record.key);
         if (read_int16(&key) == RECORD_OFFSET_COMMIT && slice_is_null(record.value))
-            (void)apply_offset(write->coordinator, write->group->shard, &key, &arena, SLICE_NULL,
+            (void)apply_offset(write->coordinator, write->group->shard, &key, &arena, &record,
                                NULL);
     }
     record_walk_done(&walk);
@@ -351,7 +401,7 @@ enum error group_store_apply(struct group_coordinator *coordinator, int32_t shar
                                        .expire_timestamp_ms = -1,
                                        .is_transactional = batch_is_transactional(header),
                                        .producer_id = header->producer_id};
-        error = apply_offset(coordinator, shard, &reader, &arena, record->value, &origin);
+        error = apply_offset(coordinator, shard, &reader, &arena, record, &origin);
     } else if (kind == RECORD_GROUP_METADATA) {
         error = apply_metadata(coordinator, shard, &reader, &arena, record->value);
     } else {

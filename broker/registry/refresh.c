@@ -67,10 +67,9 @@ static void topic_check(struct registry *registry)
     state_empty(registry);
 }
 
-static void catalog_applied(struct catalog_watcher *watcher, int64_t index)
+static void setback_heard(struct setback_listener *listener)
 {
-    (void)index;
-    topic_check(container_of(watcher, struct registry, watcher));
+    topic_check(container_of(listener, struct registry, listener));
 }
 
 const atomic_uint_fast64_t *registry_topic_mark(const struct registry *registry)
@@ -309,8 +308,7 @@ enum error registry_new(struct broker *broker, struct registry **ret_registry)
     registry->reader.task.run = round_begin;
     registry->reader.deadline.fire = deadline_passed;
     registry_writer_init(registry);
-    registry->watcher.applied = catalog_applied;
-    catalog_watch(broker->catalog, &registry->watcher);
+    setback_listen(broker->catalog, &registry->listener, setback_heard);
     topic_check(registry);
     *ret_registry = registry;
     return ERROR_NONE;
@@ -335,7 +333,7 @@ void registry_free(struct registry *registry)
     if (registry == NULL)
         return;
     ASSERT(registry_idle(registry));
-    catalog_unwatch(registry->broker->catalog, &registry->watcher);
+    setback_unlisten(&registry->listener);
     state_done(registry);
     client_transaction_done(&registry->writer.transaction);
     memory_free(registry);

@@ -4,6 +4,7 @@
 #define BROKER_REGISTRY_STATE_H
 
 #include "catalog/catalog.h"
+#include "catalog/setback.h"
 #include "client/consumer.h"
 #include "client/transaction.h"
 #include "registry/index.h"
@@ -98,7 +99,7 @@ struct registry {
     bool is_stopping;
     uint32_t under_way; /* Requests and loads. */
 
-    struct catalog_watcher watcher;
+    struct setback_listener listener;
     atomic_uint_fast64_t topic_mark;
     struct uuid topic_id; /* Zero: there is no topic. */
     int64_t next;         /* The state is that of the records before this offset. */

@@ -172,6 +172,7 @@ enum kept_offset_kind {
     KEPT_ACCEPTED,
     KEPT_RELEASED,
     KEPT_REJECTED,
+    KEPT_EPOCH, /* Follows KEPT_GIVEN_TO: the leader epoch of those records, or -1. */
 };
 
 /* It has no size, and grows by new kinds. */

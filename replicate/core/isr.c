@@ -6,7 +6,6 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "catalog/setback.h"
 
 enum { AGAIN_MS = 500 };
 
@@ -111,14 +110,6 @@ static void isr_change_again(struct timer *timer)
         isr_change_propose(change);
 }
 
-/* No change of the ISR was proposed, so the partition asks again. */
-static void setback_was_noted(struct catalog_proposal *proposal)
-{
-    if (proposal->outcome.error != ERROR_NONE)
-        proposal->outcome.error = ERROR_INVALID_UPDATE_VERSION;
-    change_done(container_of(proposal, struct isr_change, proposal), partition_isr_change_ended);
-}
-
 static enum error change_isr(struct partition_quorum *quorum, struct partition *partition,
                              const int32_t *isr, uint32_t isr_count)
 {
@@ -127,15 +118,6 @@ static enum error change_isr(struct partition_quorum *quorum, struct partition *
     struct isr_change *change = change_new(changes, partition, isr_change_ended);
     if (change == NULL)
         return ERROR_OUT_OF_MEMORY;
-    struct uuid topic_id = partition_topic_id(partition);
-    struct catalog_command note;
-    char text[SETBACK_NOTE_BYTES];
-    if (catalog_setback_is_unnoted(changes->catalog, &topic_id, partition_index(partition),
-                                   partition_leader_epoch(partition), text, &note)) {
-        change->proposal.done = setback_was_noted;
-        catalog_propose(changes->catalog, &note, &change->proposal);
-        return ERROR_NONE;
-    }
     change->again.fire = isr_change_again;
     change->id = uuid_random(changes->executor);
     change->leader_epoch = partition_leader_epoch(partition);

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A log loses committed records, by a lost disk and by a recovery. No queue skips the new records, and no schema id is given twice.
+# A log loses committed records, by a lost disk and by a recovery. No group skips the new records, and no schema id is given twice.
 limit_seconds=300
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
@@ -26,6 +26,15 @@ work() {
     exec 5<&-
 }
 
+# Prints $1 lines of the standard input.
+lines() {
+    local count line
+    for ((count = 0; count < $1; count++)); do
+        read -r -t $((20 * PATIENCE)) line || break
+        echo "$line"
+    done
+}
+
 has_no_leader() {
     local leader
     leader=$(leader_of "$1" 0) && [[ ! $leader =~ ^[0-9]+$ ]]
@@ -40,14 +49,19 @@ make_placed jobs 3
 make_placed _schemas 3
 echo compact > "$one/_schemas/.config/cleanup.policy"
 seq 20 >> "$one/jobs/0"
+check_equal 'the partition is read' "$(seq 20)" "$(cat "$one/jobs/0")"
 check_equal 'the queue does its jobs' "$(seq 20)" "$(work 1 20)"
 check_equal 'the first schema has the id 1' 1 "$(register 1 first)"
+mkdir "$one/.groups/idle" "$one/.groups/live"
+echo 20 > "$one/.groups/idle/jobs/0"
+exec 6< "$one/.groups/live/jobs/next"
+check_equal 'a reader stays in its group' "$(seq 10)" "$(lines 10 <&6)"
 
 # ---- the only disk is lost ----
 member_kill 3
 rm -r "${TEST_DIR:?}/3/data"
 for topic in jobs _schemas; do check "$topic has no leader" wait_for 30 has_no_leader "$topic"; done
-member_start 3
+member_start 3 6<&-
 new_id=$(sed -n 's/^node.id=//p' "$TEST_DIR/3/data/meta.properties")
 for topic in jobs _schemas; do
     echo true > "$one/$topic/.config/unclean.leader.election.enable"
@@ -59,6 +73,11 @@ check 'the leader reports that' wait_for 5 grep -q 'event=share_start_moved.* fi
 second=$(register 1 second)
 check 'the lost schema ids are skipped' test "$second" -gt 100000
 check_equal 'once, also for another node' $((second + 1)) "$(register 2 third)"
+check_equal 'an offset without an epoch is moved' 0 "$(cat "$one/.groups/idle/jobs/0")"
+check 'the coordinator reports that' wait_for 5 grep -q 'event=group_offset_moved.*idle.* from=20 to=0 ' "$TEST_DIR"/?/node.log
+check_equal 'the reader gets what it had fetched, and then every new record' "$(seq 11 20; seq 101 130)" "$(lines 40 <&6)"
+exec 6<&-
+check_equal 'the text of the partition is that of the new log' "$(seq 101 130)" "$(cat "$one/jobs/0")"
 
 # ---- a recovery on a node that has missed a registration ----
 placing 1 move _schemas "0=1,2,$new_id"

@@ -17,12 +17,15 @@ struct collection {
     uint32_t used;
     uint32_t count;
     bool failed;
+    bool must_wait;
 };
 
+/* Tools list all offsets. That must work while a partition has no leader. */
 static void count_one(void *context, const struct group_offset *offset)
 {
-    (void)offset;
-    ((struct collection *)context)->count++;
+    struct collection *all = context;
+    all->count++;
+    all->must_wait |= offset->standing == OFFSET_AWAITS_ANSWER;
 }
 
 /* Who goes on with a transaction's records must not begin before its offsets (KIP-447). */
@@ -81,6 +84,8 @@ static bool fetch_all(struct collection *all, struct slice group_id)
     struct group_coordinator *groups = all->request->broker->groups;
     struct arena *arena = &all->request->arena;
     enum error error = group_offset_each(groups, group_id, count_one, all);
+    if (all->must_wait)
+        error = ERROR_COORDINATOR_LOAD_IN_PROGRESS;
     all->answer->error_code = error_to_kafka(error);
     all->answer->topics = arena_allocate_array(arena, all->count, sizeof *all->answer->topics);
     all->partitions = arena_allocate_array(arena, all->count, sizeof *all->partitions);
@@ -100,8 +105,9 @@ struct asked_topic {
 };
 
 static bool fetch_topic(struct request *request, struct slice group_id,
-                        const struct asked_topic *asked, answer_topic *answer)
+                        const struct asked_topic *asked, struct offset_fetch_response_group *group)
 {
+    answer_topic *answer = &group->topics[group->topics_count++];
     offset_fetch_response_topics_init(answer);
     answer->name = asked->name;
     answer->topic_id = asked->topic_id;
@@ -132,6 +138,12 @@ static bool fetch_topic(struct request *request, struct slice group_id,
         if (found == ERROR_NONE)
             found = group_offset_find(request->broker->groups, group_id, kept, asked->indexes[i],
                                       &offset);
+        /* A consumer must not begin at an offset that may point into lost records. */
+        if (offset.standing == OFFSET_AWAITS_ANSWER || offset.standing == OFFSET_AWAITS_LEADER) {
+            found = ERROR_COORDINATOR_LOAD_IN_PROGRESS;
+            group->error_code = error_to_kafka(found);
+            offset.offset = offset.leader_epoch = -1;
+        }
         if (!fill_partition(request, &offset, &answer->partitions[i]))
             return false;
         if (found != ERROR_NONE)
@@ -149,7 +161,7 @@ static bool fetch_asked(struct request *request, struct slice group_id,
         return false;
     answer->error_code = error_to_kafka(group_coordinator_check(request->broker->groups, group_id));
     for (uint32_t i = 0; i < count; i++) {
-        if (!fetch_topic(request, group_id, &asked[i], &answer->topics[answer->topics_count++]))
+        if (!fetch_topic(request, group_id, &asked[i], answer))
             return false;
     }
     return true;

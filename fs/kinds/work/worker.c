@@ -95,6 +95,7 @@ struct assigned *worker_partition_add(struct worker *worker, int32_t index)
         return NULL;
     partition->given_to = partition->confirmed = partition->committed = partition->sent = -1;
     worker_consumer_init(worker, &partition->consumer, index);
+    partition->consumer.checks_place = true;
     partition->consumer.ended = partition_ended;
     list_push(&worker->partitions, &partition->link);
     return partition;

@@ -187,6 +187,18 @@ static enum error seek_error(struct client_request *request)
     return ERROR_NONE;
 }
 
+/* Our own coordinators give only offsets that are right for the present log. -1: it is unknown. */
+static int32_t compared_epoch(const struct client_consumer *consumer)
+{
+    const struct catalog *catalog = consumer->broker->catalog;
+    const struct catalog_topic *topic = catalog_topic_find_id(catalog, &consumer->topic_id);
+    struct catalog_partition found;
+    return partition_table_is_leased(consumer->broker->partitions) && topic != NULL &&
+                   catalog_partition_find(catalog, topic, consumer->partition, &found)
+               ? found.leader_epoch
+               : -1;
+}
+
 /* After a restart the reader may be ahead of the group's offset. */
 void worker_position_set(struct assigned *partition, int64_t committed_offset, int32_t epoch)
 {
@@ -196,7 +208,11 @@ void worker_position_set(struct assigned *partition, int64_t committed_offset, i
     partition->committed = committed_offset;
     partition->consumer.next =
         partition->given_to > committed_offset ? partition->given_to : committed_offset;
-    if (partition->consumer.broker->foreign != NULL && committed_offset > 0 && epoch >= 0)
+    if (partition->consumer.place.offset > 0 && partition->given_to > committed_offset)
+        return; /* The previous program has left the place. */
+    if (epoch <= 0 && partition->consumer.broker->foreign == NULL) /* Some clients always send 0. */
+        epoch = compared_epoch(&partition->consumer);
+    if (committed_offset > 0 && epoch >= 0)
         partition->consumer.place = (struct client_place){committed_offset, epoch, -1};
 }
 

@@ -43,6 +43,7 @@ static void offsets_note(struct worker *worker)
             continue;
         offset_note(worker, partition->consumer.partition, KEPT_GIVEN_TO, partition->given_to);
         offset_note(worker, partition->consumer.partition, KEPT_CONFIRMED, partition->confirmed);
+        offset_note(worker, partition->consumer.partition, KEPT_EPOCH, assigned_epoch(partition));
     }
     for (uint32_t i = 0; i < worker->claim_count; i++)
         offset_note(worker, worker->claims[i].partition, KEPT_CLAIMED, worker->claims[i].offset);
@@ -100,6 +101,9 @@ static enum error offsets_resume(struct worker *worker, struct slice values)
             partition->given_to = value.offset;
         else if (value.kind == KEPT_CONFIRMED)
             partition->confirmed = value.offset;
+        else if (value.kind == KEPT_EPOCH && value.offset >= 0)
+            partition->consumer.place =
+                (struct client_place){partition->given_to, (int32_t)value.offset, -1};
         else if (value.kind == KEPT_CLAIMED && worker->claim_count < CLAIMS_MAX)
             worker_claim_add(worker, (struct record_id){value.partition, value.offset});
     }

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The coordinator's view of the logs that its offsets point into. With it the coordinator moves
+ * offsets out of lost records (catalog/setback.h). client/group_logs.c implements it. */
+#ifndef BROKER_GROUP_LOGS_H
+#define BROKER_GROUP_LOGS_H
+
+#include "group/group.h"
+
+struct group_log {
+    const char *topic; /* Valid until the monitor is left. */
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch, setback_epoch;
+    bool is_open; /* It has a leader that serves clients, or has had no setback. */
+};
+
+/* The log's last epoch that is not above the one asked for, and the offset behind its records. */
+struct group_epoch_end {
+    int32_t epoch;
+    int64_t offset;
+};
+
+struct group_logs {
+    /* `kept` is the name under which the offsets are kept. False: there is no such partition. */
+    bool (*find)(struct group_logs *logs, struct slice kept, int32_t partition,
+                 struct group_log *ret_log);
+    /* False: the leader has to be asked. group_offsets_compare follows its answer. */
+    bool (*epoch_end)(struct group_logs *logs, const struct group_log *log, int32_t epoch,
+                      struct group_epoch_end *ret_end);
+    /* Asks for a call of group_offsets_compare soon, but not from inside this call. */
+    void (*wake)(struct group_logs *logs);
+    struct partition_reporter *reporter; /* May be NULL. */
+};
+
+/* Borrowed. NULL: offsets are not compared any more. */
+void group_coordinator_set_logs(struct group_coordinator *coordinator, struct group_logs *logs);
+
+/* Compares each offset that is older than its partition's last setback with the log, and stores
+ * the results. False: some of that has to wait, so call it again later. */
+bool group_offsets_compare(struct group_coordinator *coordinator);
+
+#endif
