@@ -303,7 +303,7 @@ static enum error match_utf8(struct pattern *pattern, struct slice text, bool *r
     uint32_t states = DFA_STATES_MAX;
     while (states > 8 && (size_t)states * states * (text.size + 1) > DFA_WORK_MAX)
         states -= states / 8;
-    error = regex_match_dfa(pattern->code, states, text, ret_matches);
+    error = regex_match_dfa(pattern->code, NULL, states, text, ret_matches);
     return error == ERROR_TOO_LARGE ? ERROR_INVALID_REGULAR_EXPRESSION : error;
 }
 

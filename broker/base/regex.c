@@ -82,8 +82,8 @@ enum error regex_match(const pcre2_code *code, pcre2_match_context *limits, stru
     return verdict(result, ret_matches);
 }
 
-enum error regex_match_dfa(const pcre2_code *code, uint32_t states_max, struct slice subject,
-                           bool *ret_matches)
+enum error regex_match_dfa(const pcre2_code *code, pcre2_match_context *limits, uint32_t states_max,
+                           struct slice subject, bool *ret_matches)
 {
     int result = PCRE2_ERROR_NOMEMORY;
     size_t count = WORKSPACE_HEADER + (size_t)states_max * WORKSPACE_PER_STATE;
@@ -91,7 +91,7 @@ enum error regex_match_dfa(const pcre2_code *code, uint32_t states_max, struct s
     pcre2_match_data *data = pcre2_match_data_create_from_pattern(code, NULL);
     if (data != NULL && workspace != NULL)
         result = pcre2_dfa_match(code, subject_bytes(subject), subject.size, 0, PCRE2_ANCHORED,
-                                 data, NULL, workspace, count);
+                                 data, limits, workspace, count);
     pcre2_match_data_free(data);
     memory_free(workspace);
     return verdict(result, ret_matches);

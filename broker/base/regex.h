@@ -26,11 +26,12 @@ pcre2_match_context *regex_limits_new(uint32_t steps_max);
 enum error regex_match(const pcre2_code *code, pcre2_match_context *limits, struct slice subject,
                        bool *ret_matches);
 
-/* The same without backtracking, for a pattern without references, lookaround or atomic groups.
+/* The same without backtracking, for a pattern without references or atomic groups.
  * It follows up to `states_max` paths at once, and each character costs up to the square of that.
  * The pattern must end in \z: with PCRE2_ENDANCHORED the DFA of 10.42 takes a mere prefix too.
- * TOO_LARGE: the pattern needs more paths. */
-enum error regex_match_dfa(const pcre2_code *code, uint32_t states_max, struct slice subject,
-                           bool *ret_matches);
+ * Each lookaround that is run is one step of `limits`, which may be NULL for a pattern without any.
+ * TOO_LARGE: the pattern needs more paths or steps, or has a reference. */
+enum error regex_match_dfa(const pcre2_code *code, pcre2_match_context *limits, uint32_t states_max,
+                           struct slice subject, bool *ret_matches);
 
 #endif

@@ -114,6 +114,8 @@ static enum error finish(struct text *text, size_t size_before, enum error error
 enum error schema_print(const struct schema *schema, enum schema_form form, struct text *text)
 {
     size_t size = text->size;
+    if (form == SCHEMA_FORM_RESOLVED && schema_format_of(schema) != SCHEMA_AVRO)
+        form = SCHEMA_FORM_STORED;
     return finish(text, size, schema->ops->print(schema, form, text));
 }
 

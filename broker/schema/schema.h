@@ -57,6 +57,7 @@ enum schema_form {
     SCHEMA_FORM_NORMAL,     /* As it is kept with normalize=true. */
     SCHEMA_FORM_IDENTITY,   /* Equal for schemas that are one to a registry. It is never shown. */
     SCHEMA_FORM_SERIALIZED, /* Protobuf: the descriptor in base64. Others: as stored. */
+    SCHEMA_FORM_RESOLVED,   /* Avro: with the types of its references. Others: as stored. */
 };
 
 struct schema_ops;
@@ -82,7 +83,7 @@ struct schema *schema_hold(struct schema *schema);
 void schema_release(struct schema *schema); /* Accepts NULL. */
 enum schema_format schema_format_of(const struct schema *schema);
 
-/* Appends the text. OUT_OF_MEMORY. */
+/* Appends the text. TOO_LARGE: the resolved form would nest too deeply. OUT_OF_MEMORY. */
 enum error schema_print(const struct schema *schema, enum schema_form form, struct text *text);
 
 enum { SCHEMA_LENIENT = 1 }; /* compatibilityPolicy LENIENT. */

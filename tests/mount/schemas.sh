@@ -22,7 +22,7 @@ cd "$MOUNT" || exit 1
 check_equal 'nothing is there at first' '' "$(ls .schemas)"
 check_error 'and no version of a subject' 'No such file' cat .schemas/orders-value/latest
 check_error 'what is no JSON is refused' 'Invalid argument' register orders-value '{bad}'
-check_equal 'with its place' "no JSON, line 1, column 4: string or '}' expected near 'bad'" "$(reason)"
+check_equal 'with its place' "no JSON, line 1, column 2: expected a name in double quotes" "$(reason)"
 check_error 'as is what is no schema' 'Invalid argument' register orders-value '{"type":"strin"}'
 check 'a refusal makes no topic' test -z "$(ls -d _schemas 2> /dev/null)"
 

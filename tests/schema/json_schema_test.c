@@ -2,6 +2,8 @@
 /* JSON Schema: keywords, references, compatibility, and what bounds the work. */
 #include "schema/schema_fixture.h"
 
+#include "schema/json_print.h"
+
 #define RECENT "'$schema':'/draft/2020-12/schema',"
 #define OPEN(properties) "{'type':'object','properties':{" properties "}}"
 #define CLOSED(properties)                                                                         \
@@ -14,10 +16,23 @@
     "'definitions':{'a':" OPEN("'b':{'$ref':'#/definitions/b'},'v':{'type':'" type                 \
                                "'}") ",'b':" OPEN("'a':{'$ref':'#/definitions/a'}") "}"
 
+/* A case is a schema, a good value, a bad one, and a part of the reason. */
+static void assert_cases(const char *const cases[][4], size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        struct schema *schema = parsed(SCHEMA_JSON, json(cases[i][0]));
+        assert_codec(schema, json(cases[i][1]), slice_of(json(cases[i][1])), NULL);
+        assert_not_encoded(schema, json(cases[i][2]), cases[i][3]);
+        assert_reads(SCHEMA_JSON, json(cases[i][0]), json(cases[i][0]), NULL);
+        assert_reads(SCHEMA_JSON, "{}", json(cases[i][0]), NULL);
+        assert_reads(SCHEMA_JSON, json(cases[i][0]), "true", "");
+        schema_release(schema);
+    }
+}
+
 static void each_keyword_takes_and_refuses(void **state)
 {
     static const char *const cases[][4] = {
-        /* A schema, a good value, a bad one, and a part of the reason. */
         {"{'type':['integer','null']}", "2.0", "2.5", "expected null or integer"},
         {"{'enum':[1,{'a':[2]}]}", "{'a':[2.0]}", "{'a':[3]}", "values of \"enum\""},
         {"{'const':'a'}", "'a'", "'b'", "\"const\""},
@@ -59,15 +74,7 @@ static void each_keyword_takes_and_refuses(void **state)
          "''", "1", "expected string"},
     };
     (void)state;
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct schema *schema = parsed(SCHEMA_JSON, json(cases[i][0]));
-        assert_codec(schema, json(cases[i][1]), slice_of(json(cases[i][1])), NULL);
-        assert_not_encoded(schema, json(cases[i][2]), cases[i][3]);
-        assert_reads(SCHEMA_JSON, json(cases[i][0]), json(cases[i][0]), NULL);
-        assert_reads(SCHEMA_JSON, "{}", json(cases[i][0]), NULL);
-        assert_reads(SCHEMA_JSON, json(cases[i][0]), "true", "");
-        schema_release(schema);
-    }
+    assert_cases(cases, sizeof cases / sizeof cases[0]);
 }
 
 static void readers_take_what_the_rules_say(void **state)
@@ -77,6 +84,13 @@ static void readers_take_what_the_rules_say(void **state)
         {"{'type':'number'}", "{'type':'integer'}", NULL},
         {"{'type':'integer'}", "{'type':'number'}", "number cannot be read as integer"},
         {"{'enum':[1,2]}", "{'const':2}", NULL},
+        {"{'maximum':18446744073709551614}", "{'maximum':18446744073709551615}", "maximum"},
+        {"{'prefixItems':[{'type':'null'}],'unevaluatedItems':{'type':'null'}}",
+         "{'unevaluatedItems':{'type':'null'}}", NULL},
+        {"{'oneOf':[{'type':'integer'},{'type':'number'}]}",
+         "{'anyOf':[{'type':'integer'},{'type':'number'}]}", "may overlap"},
+        {"{'type':'number','connect.type':'bytes'}", "{'type':'string','connect.type':'bytes'}",
+         NULL},
         {"{'enum':[1]}", "{'enum':[1,2]}", "lost a value"},
         {"{'type':'string'}", "{'enum':['a']}", NULL},
         {"{'maximum':5,'multipleOf':2}", "{'exclusiveMaximum':5,'multipleOf':4}", NULL},
@@ -118,11 +132,6 @@ static void readers_take_what_the_rules_say(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         assert_reads(SCHEMA_JSON, json(cases[i][0]), json(cases[i][1]), cases[i][2]);
-    struct schema *reader = parsed(SCHEMA_JSON, json(OPEN("'a':{'type':'string'}")));
-    struct schema *writer = parsed(SCHEMA_JSON, json(OPEN("")));
-    assert_int_equal(schema_reads(reader, writer, SCHEMA_LENIENT, &(struct text){0}), ERROR_NONE);
-    schema_release(reader);
-    schema_release(writer);
 }
 
 static void wrong_schemas_are_refused_with_their_path(void **state)
@@ -162,7 +171,7 @@ static void references_and_forms(void **state)
                         "definitions/n'}}"));
     assert_printed(schema, SCHEMA_FORM_NORMAL,
                    json("{'$id':'u://h/t','items':{'$ref':'types.json#/definitions/"
-                        "n'},'minimum':1.5,'title':'T'}"));
+                        "n'},'minimum':1.50,'title':'T'}"));
     assert_codec(schema, json(" [\n{ 'v' : 1.0E2 } ] "), SLICE_NULL, json("[{'v':1.0E2}]"));
     assert_not_encoded(schema, json("[{'w':1}]"), "[0].w");
     static const char *const broken[] = {"",      "[1,]", "01",  "{'a' 1}", "'\n'",
@@ -248,6 +257,163 @@ static void memory_may_run_out_anywhere(void **state)
         json("{'a':[{}]}"));
 }
 
+#define WEIGHT(type) "'w':{'type':'" type "'}"
+
+static void assert_lenient(const char *const around[2], const char *reader, const char *writer,
+                           bool passes)
+{
+    struct text texts[3] = {0};
+    struct schema *schemas[2];
+    for (int i = 0; i < 2; i++) {
+        text_add(&texts[i], "%s%s%s", around[0], i == 0 ? reader : writer, around[1]);
+        schemas[i] = parsed(SCHEMA_JSON, json(texts[i].bytes));
+    }
+    if (schema_reads(schemas[0], schemas[1], SCHEMA_LENIENT, &texts[2]) !=
+        (passes ? ERROR_NONE : ERROR_INVALID_RECORD))
+        fail_msg("%s <- %s", texts[0].bytes, texts[1].bytes);
+    schema_release(schemas[0]);
+    schema_release(schemas[1]);
+    for (int i = 0; i < 3; i++)
+        text_done(&texts[i]);
+}
+
+static void lenient_objects_change_their_properties_but_not_their_types(void **state)
+{
+    static const char *const places[][2] = {
+        {"", ""},
+        {"{'items':", "}"},
+        {"{'anyOf':[{'type':'null'},", "]}"},
+        {"{'oneOf':[" OPEN("'x':{'type':'null'}") ",", "]}"},
+        {"{'allOf':[", "]}"},
+        {"{'allOf':[" OPEN("'x':{'type':'null'}") ",", "]}"},
+        {"{'oneOf':[{'type':'null'},{'$ref':'#/$defs/a'}],'$defs':{'a':", "}}"},
+        {"{" RECENT "'type':'object','$ref':'#/$defs/a','$defs':{'a':", "}}"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+        assert_lenient(places[i], OPEN(WEIGHT("integer")), OPEN(""), true);
+        assert_lenient(places[i], CLOSED(""), CLOSED(WEIGHT("integer")), true);
+        assert_lenient(places[i], CLOSED(""), OPEN(""), true);
+        assert_lenient(places[i], OPEN(WEIGHT("boolean")), OPEN(WEIGHT("integer")), false);
+        assert_lenient(places[i], "{'required':['w']}", OPEN(""), false);
+    }
+    assert_lenient(places[2], CLOSED(""), CLOSED("") "," CLOSED(WEIGHT("integer")), false);
+    assert_lenient(places[0], OPEN(WEIGHT("boolean")),
+                   "{'allOf':[" OPEN("") "," OPEN(WEIGHT("integer")) "]}", false);
+}
+
+static void a_text_and_its_reprint_are_one_schema(void **state)
+{
+    static const char text[] = "{'x':[1e2,1.50,15e-1,1e0,-0.0,0.0000001,1e-6,'\\u00f6\\/\\u001f']}";
+    static const char reprint[] = "{'x':[1E+2,1.50,1.5,1,0.0,1E-7,0.000001,'ö/\\u001F']}";
+    struct schema *schema = parsed(SCHEMA_JSON, json(text));
+    (void)state;
+    assert_printed(schema, SCHEMA_FORM_NORMAL, json(reprint));
+    assert_identity(SCHEMA_JSON, json(text), json(reprint), true);
+    assert_identity(SCHEMA_JSON, json("{'a':1,'b':2,'a':3}"), json("{'a':3,'b':2}"), true);
+    assert_identity(SCHEMA_JSON, json("{'a':1,'b':2}"), json("{'b':2,'a':1}"), false);
+    assert_identity(SCHEMA_JSON, json("{'a':1.5}"), json("{'a':1.50}"), false);
+    schema_release(schema);
+}
+
+static struct schema *with_pattern(const char *pattern)
+{
+    struct text text = {0};
+    text_add(&text, "{\"pattern\":");
+    json_print_string(&text, slice_of(pattern));
+    text_add(&text, "}");
+    struct schema *schema = parsed(SCHEMA_JSON, text.bytes);
+    text_done(&text);
+    return schema;
+}
+
+static void patterns_of_java_and_ecma_are_run(void **state)
+{
+    static const char *const cases[][3] = {
+        {"^[\\w-.]+$", "'a-b.c'", "'a,b'"},
+        {"^[+-\\d]$", "'-'", "','"},
+        {"^[\\p{L}-_]+$", "'ö-_'", "'1'"},
+        {"^\\p{Alnum}[\\P{XDigit}]$", "'1g'", "'1f'"},
+        {"^\\p{IsGreek}\\p{Letter}$", "'πa'", "'aa'"},
+        {"^\\ud83d\\ude00\\u{f6}\\x{41}\\x42\\u002e$", "'\\ud83d\\ude00öAB.'",
+         "'\\ud83d\\ude00öABC'"},
+        {"^[.a.][[:digit:]][^]$", "'.1\\n'", "'b1c'"},
+        {"\\Q[\\w-", "'[\\\\w-'", "'a'"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct schema *schema = with_pattern(cases[i][0]);
+        assert_codec(schema, json(cases[i][1]), SLICE_NULL, NULL);
+        assert_not_encoded(schema, json(cases[i][2]), "matches");
+        schema_release(schema);
+    }
+    struct schema *beyond = with_pattern("^.{0,100000}$");
+    assert_not_encoded(beyond, json("'a'"), "cannot be checked: number too big");
+    schema_release(beyond);
+}
+
+static void a_long_text_gets_a_verdict(void **state)
+{
+    struct schema *schema = with_pattern("^(?!x)(\\d|\\n)*$");
+    struct text value = {0};
+    (void)state;
+    text_add(&value, "\"%0200000d\"", 0);
+    assert_codec(schema, value.bytes, SLICE_NULL, NULL);
+    value.bytes[value.size - 2] = 'x';
+    assert_not_encoded(schema, value.bytes, "expected a string that matches");
+    text_done(&value);
+    schema_release(schema);
+}
+
+static void records_share_a_budget_of_steps(void **state)
+{
+    struct schema *schema = with_pattern("^a");
+    struct schema_problem problem;
+    int64_t steps = 100;
+    struct schema_datum datum = {.bytes = slice_of("\"a\""), .steps = &steps};
+    int count = 0;
+    (void)state;
+    while (count < 100 && schema_validate(schema, datum, &problem) == ERROR_NONE)
+        count++;
+    assert_in_range(count, 5, 50);
+    assert_true(steps < 0);
+    schema_release(schema);
+}
+
+static void numbers_and_names_count_to_their_last_character(void **state)
+{
+    static const char *const cases[][4] = {
+        {"{'maximum':18446744073709551615}", "1", "18446744073709551616",
+         "at most 18446744073709551615"},
+        {"{'exclusiveMinimum':0}", "1e-400", "-0.0", "above 0"},
+        {"{'type':'integer'}", "1e400", "1.00000000000000000001", "expected integer"},
+        {"{'enum':[0.1]}", "1e-1", "0.10000000000000000001", "enum"},
+        {"{'uniqueItems':true}", "[1e20,100000000000000000001]", "[0,-0.0]", "equal"},
+        {"{'multipleOf':0.01}", "1e400", "1000000000000.001", "multiple of"},
+        {"{'required':['a\\u0000']}", "{'a\\u0000':1}", "{'a':1}", "required"},
+    };
+    (void)state;
+    assert_cases(cases, sizeof cases / sizeof cases[0]);
+}
+
+static void schemas_for_java_and_for_the_drafts_are_read(void **state)
+{
+    static const char *const cases[][4] = {
+        {"{'type':'string','required':true,'minimum':'a'}", "''", "1", "expected string"},
+        {"{'definitions':{'a':{'type':'null'}},'$ref':'#/$defs/a'}", "null", "1", "null"},
+        {"{'definitions':{'a':{'type':'null'}},'items':{'$id':'u:/x','items':{'$ref':'#/"
+         "definitions/a'}}}",
+         "[[null]]", "[[1]]", "null"},
+        {"{'$id':'u:/a/r','items':{'$id':'u:/b/r','$ref':'t'},'definitions':{'a':{'$id':'u:/a/"
+         "t','type':'null'},'b':{'$id':'u:/b/t'}}}",
+         "[null]", "[1]", "null"},
+        {"{'items':{'$id':'u:/b/r','$ref':'t'},'definitions':{'b':{'$id':'u:/b/t','type':'null'}}}",
+         "[null]", "[1]", "null"},
+    };
+    (void)state;
+    assert_cases(cases, sizeof cases / sizeof cases[0]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -260,6 +426,13 @@ int main(void)
         cmocka_unit_test(short_patterns_cannot_take_much_memory),
         cmocka_unit_test(each_written_property_costs_a_step),
         cmocka_unit_test(memory_may_run_out_anywhere),
+        cmocka_unit_test(lenient_objects_change_their_properties_but_not_their_types),
+        cmocka_unit_test(a_text_and_its_reprint_are_one_schema),
+        cmocka_unit_test(patterns_of_java_and_ecma_are_run),
+        cmocka_unit_test(a_long_text_gets_a_verdict),
+        cmocka_unit_test(records_share_a_budget_of_steps),
+        cmocka_unit_test(numbers_and_names_count_to_their_last_character),
+        cmocka_unit_test(schemas_for_java_and_for_the_drafts_are_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,6 +6,8 @@ foreach name : [
     'avro_codec_test',
     'avro_match_test',
     'avro_parse_test',
+    'avro_print_test',
+    'avro_values_test',
     'json_print_test',
     'json_schema_test',
     'jvalue_test',

@@ -33,6 +33,20 @@ void assert_printed(const struct schema *schema, enum schema_form form, const ch
     text_done(&text);
 }
 
+void assert_identity(enum schema_format format, const char *first, const char *second, bool is_same)
+{
+    struct text texts[2] = {0};
+    for (int i = 0; i < 2; i++) {
+        struct schema *schema = parsed(format, i == 0 ? first : second);
+        assert_int_equal(schema_print(schema, SCHEMA_FORM_IDENTITY, &texts[i]), ERROR_NONE);
+        schema_release(schema);
+    }
+    if ((strcmp(texts[0].bytes, texts[1].bytes) == 0) != is_same)
+        fail_msg("%s and %s are %s", first, second, is_same ? "two schemas" : "one schema");
+    text_done(&texts[0]);
+    text_done(&texts[1]);
+}
+
 void assert_contains(const char *text, const char *part)
 {
     if (text == NULL || strstr(text, part) == NULL)

@@ -16,6 +16,8 @@ const char *json(const char *text);
 /* Fails the test unless the text is a schema. */
 struct schema *parsed(enum schema_format format, const char *text);
 void assert_printed(const struct schema *schema, enum schema_form form, const char *expected);
+void assert_identity(enum schema_format format, const char *first, const char *second,
+                     bool is_same);
 void assert_contains(const char *text, const char *part);
 /* `difference` is a part of the reasons; NULL: the reader reads the writer. */
 void assert_reads(enum schema_format format, const char *reader, const char *writer,

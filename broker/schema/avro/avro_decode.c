@@ -209,11 +209,21 @@ static bool looks_like_string(const struct decoder *decoder, const struct avro_t
            ((decoder->at[size - 1] << 8 | decoder->at[size - 2]) & exponent) == exponent;
 }
 
+/* A time that the calendar lacks is shown as a number. */
+static bool looks_like_number(const struct decoder *decoder, const struct avro_type *branch)
+{
+    int64_t value = 0;
+    return avro_is_time(branch) &&
+           varlong_read(decoder->at, (size_t)(decoder->end - decoder->at), &value) > 0 &&
+           avro_time_is_number(branch, value);
+}
+
 static bool decode_branch(struct decoder *decoder, const struct avro_type *type,
                           const struct avro_type *branch, const struct schema_path *path)
 {
     bool is_named = (type->named_shapes != 0 && (type->named_shapes & avro_shape_of(branch))) ||
-                    (type->has_reals_and_strings && looks_like_string(decoder, branch));
+                    (type->has_reals_and_strings && looks_like_string(decoder, branch)) ||
+                    (type->has_times_and_numbers && looks_like_number(decoder, branch));
     if (!is_named || decoder->json == NULL)
         return decode(decoder, branch, path);
     put(decoder, "{");
@@ -309,7 +319,7 @@ enum error avro_decode(const struct schema *schema, struct schema_datum datum, s
                               .steps = steps,
                               .problem = problem};
     /* Confluent's serializers write a datum of the schema "bytes" without its length. */
-    struct avro_type bare = {.kind = AVRO_FIXED, .size = (json_int_t)datum.bytes.size};
+    struct avro_type bare = {.kind = AVRO_FIXED, .size = (int64_t)datum.bytes.size};
     bool is_decoded = decode(&decoder, type->kind == AVRO_BYTES ? &bare : type, NULL);
     schema_steps_spend(datum, steps - decoder.steps);
     if (!is_decoded)

@@ -6,13 +6,10 @@
 
 #include "base/base64.h"
 #include "base/varint.h"
-#include "schema/json_print.h"
+#include "schema/jvalue_print.h"
+#include "schema/number.h"
 
 #include <endian.h>
-#include <errno.h>
-#include <float.h>
-#include <math.h>
-#include <stdlib.h>
 
 /* Unions are tried branch by branch, which can cost more than the text is long. */
 enum { FREE_STEPS = 1000000, STEPS_PER_BYTE = 64 };
@@ -24,12 +21,12 @@ struct encoder {
     int depth;
     bool is_default;  /* Defaults have no logical types, and a character for each byte. */
     bool is_quiet;    /* A branch of a union is only tried. */
-    bool only_checks; /* Like Java, the check of a schema takes a fixed default of any size. */
+    bool only_checks; /* Like Java, the check of a default takes any string for fixed and enum. */
     struct schema_problem *problem;
 };
 
-static enum error encode(struct encoder *encoder, const struct avro_type *type, const json_t *value,
-                         const struct schema_path *path);
+static enum error encode(struct encoder *encoder, const struct avro_type *type,
+                         const struct jvalue *value, const struct schema_path *path);
 
 #define REFUSE(encoder, path, ...)                                                                 \
     ((encoder)->is_quiet                                                                           \
@@ -52,33 +49,31 @@ static enum error put_bytes(struct encoder *encoder, struct slice bytes, bool ha
     return ERROR_NONE;
 }
 
-static bool integer_of(const json_t *value, int64_t *ret_number)
+static bool integer_of(const struct jvalue *value, int64_t *ret_number)
 {
-    const char *text = json_string_value(value);
-    double real = json_real_value(value);
-    char *end = NULL;
-    *ret_number = json_integer_value(value);
-    if (json_is_real(value) && fabs(real) <= 0x1p53 && real == floor(real)) {
-        *ret_number = (int64_t)real;
-        return true;
-    }
-    if (text == NULL || (text[0] != '-' && (text[0] < '0' || text[0] > '9')))
-        return json_is_integer(value);
-    errno = 0;
-    *ret_number = strtoll(text, &end, 10);
-    return errno == 0 && end == text + json_string_length(value);
+    __int128_t number;
+    bool is_whole = number_to_integer(jvalue_number_or_string(value), &number);
+    *ret_number = (int64_t)number;
+    return is_whole && number == *ret_number;
 }
 
 static enum error encode_integer(struct encoder *encoder, const struct avro_type *type,
-                                 const json_t *value, const struct schema_path *path)
+                                 const struct jvalue *value, const struct schema_path *path)
 {
     int64_t number = 0;
     bool is_time = type->logical != AVRO_PLAIN && !encoder->is_default;
-    bool is_number = (!encoder->is_default || json_is_integer(value)) && integer_of(value, &number);
-    if (!is_number && is_time && json_is_string(value))
-        is_number = avro_time_parse(type, avro_json_text(value), &number);
+    bool is_number =
+        encoder->is_default ? avro_json_integer(value, &number) : integer_of(value, &number);
+    if (!is_number && is_time && jvalue_is(value, JVALUE_STRING))
+        is_number = avro_time_parse(type, jvalue_string(value), &number);
     if (is_number && (type->kind == AVRO_LONG || number == (int32_t)number))
         return put_long(encoder, number);
+    if (is_time && type->logical != AVRO_DATE)
+        return REFUSE(
+            encoder, path,
+            "expected a string such as \"%s\", with at most %d decimals and %s, or a whole number",
+            avro_time_example(type), type->scale,
+            type->logical == AVRO_TIMESTAMP ? "Z or an offset" : "no offset");
     if (is_time)
         return REFUSE(encoder, path, "expected a string such as \"%s\", or a whole number",
                       avro_time_example(type));
@@ -86,18 +81,16 @@ static enum error encode_integer(struct encoder *encoder, const struct avro_type
                   type->kind == AVRO_INT ? "an int" : "a long", type->kind == AVRO_INT ? 32 : 64);
 }
 
-static enum error encode_real(struct encoder *encoder, bool is_float, const json_t *value,
+static enum error encode_real(struct encoder *encoder, bool is_float, const struct jvalue *value,
                               const struct schema_path *path)
 {
-    double number = json_number_value(value);
-    bool is_number = json_is_number(value);
-    const char *text = json_string_value(value);
-    if (text != NULL && text[0] > ' ') {
-        char *end = NULL;
-        errno = 0;
-        number = strtod(text, &end);
-        is_number = end == text + json_string_length(value) && (errno == 0 || isfinite(number));
-    }
+    double number;
+    struct slice text = jvalue_number_or_string(value);
+    enum number_fit fit = number_to_real(text, is_float, &number);
+    /* For every other reader of the schema, a default means its nearest value. */
+    if (fit == NUMBER_INVALID || (fit == NUMBER_CHANGED && !encoder->is_default))
+        return encoder->is_quiet ? ERROR_INVALID_RECORD
+                                 : number_refuse_real(text, is_float, path, encoder->problem);
     union {
         float single;
         double whole;
@@ -106,35 +99,22 @@ static enum error encode_real(struct encoder *encoder, bool is_float, const json
     } real = {.whole = number};
     if (is_float)
         real.single = (float)number;
-    if (!is_number || (is_float && isfinite(number) && !isfinite(real.single)))
-        return REFUSE(encoder, path, "expected a number that fits a %s",
-                      is_float ? "float" : "double");
     uint64_t bits = htole64(is_float ? real.bits32 : real.bits64);
     return put_bytes(encoder, slice_from(&bits, is_float ? 4 : 8), false);
 }
 
 static enum error encode_decimal(struct encoder *encoder, const struct avro_type *type,
-                                 const json_t *value, const struct schema_path *path)
+                                 const struct jvalue *value, const struct schema_path *path)
 {
     uint8_t bytes[AVRO_DECIMAL_BYTES_MAX];
-    struct text printed = {0};
-    if (json_is_number(value))
-        json_print_value(&printed, value, false);
-    struct slice text = json_is_number(value) ? slice_of(printed.bytes) : avro_json_text(value);
-    /* A JSON number was read as a double, which holds 15 digits for certain. */
-    bool is_exact = !json_is_real(value) || text.size <= DBL_DIG + 1;
-    bool is_parsed = is_exact && avro_decimal_parse(type, text, bytes);
-    bool lacks_memory = printed.failed;
-    text_done(&printed);
-    if (lacks_memory)
-        return ERROR_OUT_OF_MEMORY;
+    bool is_parsed = avro_decimal_parse(type, jvalue_number_or_string(value), bytes);
     size_t first = 0;
     while (is_parsed && first < sizeof bytes - 1 && bytes[first] == (bytes[first + 1] >> 7) * 0xff)
         first++;
     size_t size = type->kind == AVRO_FIXED ? (size_t)type->size : sizeof bytes - first;
     if (!is_parsed || size < sizeof bytes - first)
         return REFUSE(encoder, path,
-                      "expected a decimal in a string, with at most %d digits before the point and "
+                      "expected a decimal with at most %d digits before the point and "
                       "%d behind it",
                       type->precision - type->scale, type->scale);
     return put_bytes(encoder, slice_from(bytes + sizeof bytes - size, size),
@@ -155,15 +135,16 @@ static size_t characters_to_bytes(struct slice text, uint8_t *bytes)
 }
 
 static enum error encode_bytes(struct encoder *encoder, const struct avro_type *type,
-                               const json_t *value, const struct schema_path *path, bool has_length)
+                               const struct jvalue *value, const struct schema_path *path,
+                               bool has_length)
 {
-    struct slice text = avro_json_text(value);
+    struct slice text = jvalue_string(value);
     bool is_uuid = type->logical == AVRO_UUID && !encoder->is_default;
     uint8_t *bytes = memory_allocate_raw(text.size + 16);
     size_t size = 16;
     if (bytes == NULL)
         return ERROR_OUT_OF_MEMORY;
-    bool is_read = json_is_string(value);
+    bool is_read = jvalue_is(value, JVALUE_STRING);
     if (is_read && encoder->is_default)
         size = characters_to_bytes(text, bytes);
     else if (is_read)
@@ -197,13 +178,13 @@ static enum error encode_default(struct encoder *encoder, const struct avro_fiel
 
 /* A member that the schema lacks is refused, because it would be lost. */
 static enum error encode_record(struct encoder *encoder, const struct avro_type *type,
-                                const json_t *value, const struct schema_path *path)
+                                const struct jvalue *value, const struct schema_path *path)
 {
-    if (!json_is_object(value))
+    if (!jvalue_is(value, JVALUE_OBJECT))
         return REFUSE(encoder, path, "expected an object with the fields of \"%.60s\"", type->name);
-    for (void *at = json_object_iter((json_t *)value); at != NULL && !encoder->is_default;
-         at = json_object_iter_next((json_t *)value, at), encoder->steps--) {
-        struct schema_path step = {.parent = path, .name = slice_of(json_object_iter_key(at))};
+    for (size_t i = 0; i < jvalue_member_count(value) && !encoder->is_default;
+         i++, encoder->steps--) {
+        struct schema_path step = {.parent = path, .name = jvalue_member(value, i).name};
         if (avro_field_find(type, step.name) == NULL)
             return REFUSE(encoder, &step, "\"%.60s\" has no such field", type->name);
     }
@@ -211,7 +192,7 @@ static enum error encode_record(struct encoder *encoder, const struct avro_type 
     for (uint32_t i = 0; i < type->count && error == ERROR_NONE; i++) {
         const struct avro_field *field = &type->fields[i];
         struct schema_path step = {.parent = path, .name = field->name};
-        const json_t *member = json_object_get(value, (const char *)field->name.data);
+        const struct jvalue *member = jvalue_find(value, field->name);
         encoder->steps -= (int64_t)(field->name.size / STEPS_PER_BYTE);
         error = member != NULL ? encode(encoder, field->type, member, &step)
                                : encode_default(encoder, field, &step);
@@ -220,21 +201,19 @@ static enum error encode_record(struct encoder *encoder, const struct avro_type 
 }
 
 static enum error encode_elements(struct encoder *encoder, const struct avro_type *type,
-                                  const json_t *value, const struct schema_path *path)
+                                  const struct jvalue *value, const struct schema_path *path)
 {
     bool is_map = type->kind == AVRO_MAP;
-    if (is_map ? !json_is_object(value) : !json_is_array(value))
+    if (is_map ? !jvalue_is(value, JVALUE_OBJECT) : !jvalue_is(value, JVALUE_ARRAY))
         return REFUSE(encoder, path, "expected an %s", is_map ? "object" : "array");
-    size_t count = is_map ? json_object_size(value) : json_array_size(value);
+    size_t count = is_map ? jvalue_member_count(value) : jvalue_length(value);
     enum error error = count > 0 ? put_long(encoder, (int64_t)count) : ERROR_NONE;
-    void *at = json_object_iter((json_t *)value);
     for (size_t i = 0; i < count && error == ERROR_NONE; i++) {
         struct schema_path step = {.parent = path, .index = (int64_t)i};
-        const json_t *element = is_map ? json_object_iter_value(at) : json_array_get(value, i);
+        const struct jvalue *element = is_map ? jvalue_member(value, i).value : jvalue_at(value, i);
         if (is_map) {
-            step.name = slice_of(json_object_iter_key(at));
+            step.name = jvalue_member(value, i).name;
             (void)put_bytes(encoder, step.name, true);
-            at = json_object_iter_next((json_t *)value, at);
         }
         error = encode(encoder, type->branches[0], element, &step);
     }
@@ -242,7 +221,8 @@ static enum error encode_elements(struct encoder *encoder, const struct avro_typ
 }
 
 static enum error encode_branch(struct encoder *encoder, const struct avro_type *type,
-                                uint32_t index, const json_t *value, const struct schema_path *path)
+                                uint32_t index, const struct jvalue *value,
+                                const struct schema_path *path)
 {
     size_t size = encoder->bytes->size;
     (void)put_long(encoder, index);
@@ -252,34 +232,54 @@ static enum error encode_branch(struct encoder *encoder, const struct avro_type 
     return error;
 }
 
-/* Branches of the value's own shape come first: "12" is a string before it is a number. */
+enum rank { RANK_OWN_SHAPE, RANK_OTHER, RANK_RESPELLED, RANKS };
+
+/* "12" is a string before it is a number. 0.100000001 is a double before it is a float, which would
+ * show it as 0.1. A default belongs to the first branch that takes it. */
+static enum rank rank_of(struct encoder *encoder, const struct avro_type *branch,
+                         const struct jvalue *value, unsigned shape)
+{
+    bool is_real = avro_shape_of(branch) == SHAPE_REAL;
+    if (encoder->is_default)
+        return is_real && shape == SHAPE_STRING ? RANK_OTHER : RANK_OWN_SHAPE;
+    size_t size = encoder->bytes->size;
+    if (is_real && !jvalue_print_same_real(encoder->bytes, value, branch->kind == AVRO_FLOAT))
+        return RANK_RESPELLED;
+    encoder->bytes->size = size;
+    return avro_shape_of(branch) == shape ? RANK_OWN_SHAPE : RANK_OTHER;
+}
+
 static enum error try_branches(struct encoder *encoder, const struct avro_type *type,
-                               const json_t *value, const struct schema_path *path)
+                               const struct jvalue *value, const struct schema_path *path)
 {
     bool was_quiet = encoder->is_quiet;
     enum error error = ERROR_INVALID_RECORD;
-    unsigned shape = json_is_string(value) ? SHAPE_STRING
-                     : json_is_real(value) ? SHAPE_REAL
-                                           : SHAPE_INTEGER;
+    struct number number;
+    bool is_real = number_parse(jvalue_number(value), &number) && !number.is_plain;
+    unsigned shape = jvalue_is(value, JVALUE_STRING) ? SHAPE_STRING
+                     : is_real                       ? SHAPE_REAL
+                                                     : SHAPE_INTEGER;
+    /* Most unions are null and one type, and need no ranks. */
+    bool is_optional = type->count == 2 && type->branches[0]->kind == AVRO_NULL;
     encoder->is_quiet = true;
-    for (uint32_t i = 0; i < 2 * type->count && error == ERROR_INVALID_RECORD; i++) {
-        const struct avro_type *branch = type->branches[i % type->count];
-        bool is_late = avro_shape_of(branch) != shape;
-        if (is_late == (i >= type->count))
-            error = encode_branch(encoder, type, i % type->count, value, path);
+    for (unsigned rank = 0; rank < (is_optional ? 1 : RANKS); rank++) {
+        for (uint32_t i = 0; i < type->count && error == ERROR_INVALID_RECORD; i++) {
+            if (is_optional || rank_of(encoder, type->branches[i], value, shape) == rank)
+                error = encode_branch(encoder, type, i, value, path);
+        }
     }
     encoder->is_quiet = was_quiet;
     return error;
 }
 
 /* The branch that {"NAME": value} names. A full name comes before a short one. NULL: none. */
-static const json_t *named_branch(const struct avro_type *type, const json_t *value,
-                                  uint32_t *ret_index)
+static const struct jvalue *named_branch(const struct avro_type *type, const struct jvalue *value,
+                                         uint32_t *ret_index)
 {
-    for (uint32_t i = 0; i < 2 * type->count && json_object_size(value) == 1; i++) {
+    for (uint32_t i = 0; i < 2 * type->count && jvalue_member_count(value) == 1; i++) {
         const char *name = avro_type_name(type->branches[i % type->count]);
-        const json_t *inner =
-            json_object_get(value, i < type->count ? name : avro_short_name(name));
+        const struct jvalue *inner =
+            jvalue_get(value, i < type->count ? name : avro_short_name(name));
         *ret_index = i % type->count;
         if (inner != NULL)
             return inner;
@@ -287,16 +287,33 @@ static const json_t *named_branch(const struct avro_type *type, const json_t *va
     return NULL;
 }
 
+/* Whether decoding may name the branch for this value, in a union whose other values are bare. */
+static bool is_shown_named(const struct avro_type *type, const struct avro_type *branch,
+                           const struct jvalue *value)
+{
+    int64_t number;
+    if (avro_is_time(branch))
+        return type->has_times_and_numbers && avro_json_integer(value, &number) &&
+               avro_time_is_number(branch, number);
+    return type->has_reals_and_strings && avro_shape_of(branch) == SHAPE_REAL &&
+           (jvalue_is_text(value, "NaN") || jvalue_is_text(value, "Infinity") ||
+            jvalue_is_text(value, "-Infinity"));
+}
+
 static enum error encode_union(struct encoder *encoder, const struct avro_type *type,
-                               const json_t *value, const struct schema_path *path)
+                               const struct jvalue *value, const struct schema_path *path)
 {
     uint32_t index = 0;
-    const json_t *inner = encoder->is_default ? NULL : named_branch(type, value, &index);
+    const struct jvalue *inner = encoder->is_default ? NULL : named_branch(type, value, &index);
     encoder->steps -= type->count / STEPS_PER_BYTE;
     /* Where decoding names no branch, a bare record or map may have a member of that name. */
     enum error error = inner != NULL && type->named_shapes != 0
                            ? ERROR_INVALID_RECORD
                            : try_branches(encoder, type, value, path);
+    if (error == ERROR_NONE && inner != NULL && is_shown_named(type, type->branches[index], inner))
+        return REFUSE(encoder, path,
+                      "\"%s\" is both a branch of the union and a member of its map or record",
+                      avro_type_name(type->branches[index]));
     if (error != ERROR_INVALID_RECORD)
         return error;
     if (inner != NULL)
@@ -317,15 +334,16 @@ static enum error encode_union(struct encoder *encoder, const struct avro_type *
 }
 
 static enum error encode_kind(struct encoder *encoder, const struct avro_type *type,
-                              const json_t *value, const struct schema_path *path)
+                              const struct jvalue *value, const struct schema_path *path)
 {
     const struct avro_field *symbol = NULL;
     switch (type->kind) {
     case AVRO_NULL:
-        return json_is_null(value) ? ERROR_NONE : REFUSE(encoder, path, "expected null");
+        return jvalue_is(value, JVALUE_NULL) ? ERROR_NONE : REFUSE(encoder, path, "expected null");
     case AVRO_BOOLEAN:
-        return json_is_boolean(value)
-                   ? put_bytes(encoder, slice_from(json_is_true(value) ? "\1" : "", 1), false)
+        return jvalue_is_boolean(value)
+                   ? put_bytes(encoder, slice_from(jvalue_is(value, JVALUE_TRUE) ? "\1" : "", 1),
+                               false)
                    : REFUSE(encoder, path, "expected true or false");
     case AVRO_INT:
     case AVRO_LONG:
@@ -334,15 +352,17 @@ static enum error encode_kind(struct encoder *encoder, const struct avro_type *t
     case AVRO_DOUBLE:
         return encode_real(encoder, type->kind == AVRO_FLOAT, value, path);
     case AVRO_STRING:
-        return json_is_string(value) ? put_bytes(encoder, avro_json_text(value), true)
-                                     : REFUSE(encoder, path, "expected a string");
+        return jvalue_is(value, JVALUE_STRING) ? put_bytes(encoder, jvalue_string(value), true)
+                                               : REFUSE(encoder, path, "expected a string");
     case AVRO_BYTES:
     case AVRO_FIXED:
         return type->logical == AVRO_DECIMAL && !encoder->is_default
                    ? encode_decimal(encoder, type, value, path)
                    : encode_bytes(encoder, type, value, path, type->kind == AVRO_BYTES);
     case AVRO_ENUM:
-        symbol = avro_field_find(type, avro_json_text(value));
+        if (encoder->only_checks && jvalue_is(value, JVALUE_STRING))
+            return ERROR_NONE;
+        symbol = avro_field_find(type, jvalue_string(value));
         return symbol != NULL
                    ? put_long(encoder, symbol - type->fields)
                    : REFUSE(encoder, path, "expected a symbol of \"%.60s\", such as \"%.60s\"",
@@ -357,12 +377,12 @@ static enum error encode_kind(struct encoder *encoder, const struct avro_type *t
     }
 }
 
-static enum error encode(struct encoder *encoder, const struct avro_type *type, const json_t *value,
-                         const struct schema_path *path)
+static enum error encode(struct encoder *encoder, const struct avro_type *type,
+                         const struct jvalue *value, const struct schema_path *path)
 {
     int nests = type->kind == AVRO_RECORD || type->kind == AVRO_ARRAY || type->kind == AVRO_MAP;
-    /* A string costs its length also where it does not fit. */
-    encoder->steps -= (int64_t)(json_string_length(value) / STEPS_PER_BYTE);
+    /* A string or a number costs its length also where it does not fit. */
+    encoder->steps -= (int64_t)(jvalue_number_or_string(value).size / STEPS_PER_BYTE);
     if (--encoder->steps < 0 || encoder->bytes->size > encoder->size_max)
         return schema_refuse_at(encoder->problem, ERROR_TOO_LARGE, path,
                                 "the value is too large, or fits too many branches of unions");
@@ -380,23 +400,21 @@ enum error avro_encode(const struct schema *schema, struct slice json, struct sl
 {
     const struct avro_type *type = avro_of(schema)->type;
     struct arena arena;
-    struct json_document document = {0};
+    const struct jvalue *root;
     (void)message;
     arena_init(&arena, AVRO_ARENA_BYTES_MAX);
     enum error error =
-        json_document_parse(json, JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES,
-                            2 * SCHEMA_DEPTH_MAX, &arena, &document);
+        jvalue_parse(json, JVALUE_REFUSE_REPEATS, 2 * SCHEMA_DEPTH_MAX, &arena, &root, problem);
     struct encoder encoder = {.bytes = bytes,
                               .size_max = bytes->size + SCHEMA_DECODED_BYTES_MAX,
                               .steps = FREE_STEPS + STEPS_PER_BYTE * (int64_t)json.size,
                               .problem = problem};
     if (error == ERROR_MALFORMED)
-        error = schema_refuse(problem, ERROR_INVALID_RECORD, "no JSON, column %d: %s",
-                              document.problem.column, document.problem.text);
+        error = ERROR_INVALID_RECORD;
     else if (error == ERROR_NONE && type->kind == AVRO_BYTES) /* See avro_decode. */
-        error = encode_bytes(&encoder, type, document.root, NULL, false);
+        error = encode_bytes(&encoder, type, root, NULL, false);
     else if (error == ERROR_NONE)
-        error = encode(&encoder, type, document.root, NULL);
+        error = encode(&encoder, type, root, NULL);
     arena_done(&arena);
     return error;
 }

@@ -4,10 +4,16 @@
 
 #include "base/calendar.h"
 #include "schema/json_print.h"
+#include "schema/number.h"
 
 #include <stdio.h>
 
-enum { DAY_SECONDS = 86400, UUID_TEXT_SIZE = 36, EXPONENT_DIGITS_MAX = 4 };
+enum {
+    DAY_SECONDS = 86400,
+    DAY_OF_YEAR_0 = -719528,
+    DAY_OF_YEAR_10000 = 2932897,
+    UUID_TEXT_SIZE = 36
+};
 
 static const struct {
     const char *name;
@@ -28,25 +34,37 @@ static const struct {
 
 void avro_logical_take(struct avro_type *type)
 {
-    const json_t *name = json_object_get(type->json, "logicalType");
+    const struct jvalue *name = jvalue_get(type->json, "logicalType");
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
-        if (type->kind == times[i].kind && json_equals_text(name, times[i].name)) {
+        if (type->kind == times[i].kind && jvalue_is_text(name, times[i].name)) {
             type->logical = times[i].logical;
             type->scale = times[i].scale;
         }
     }
-    if (type->kind == AVRO_FIXED && type->size == 16 && json_equals_text(name, "uuid"))
+    if (type->kind == AVRO_FIXED && type->size == 16 && jvalue_is_text(name, "uuid"))
         type->logical = AVRO_UUID;
-    json_int_t precision = json_integer_value(json_object_get(type->json, "precision"));
-    json_int_t scale = json_integer_value(json_object_get(type->json, "scale"));
+    int64_t precision, scale;
+    (void)avro_json_integer(jvalue_get(type->json, "precision"), &precision);
+    (void)avro_json_integer(jvalue_get(type->json, "scale"), &scale);
     bool holds_bytes = type->kind == AVRO_BYTES || (type->kind == AVRO_FIXED && type->size > 0 &&
                                                     type->size <= AVRO_DECIMAL_BYTES_MAX);
-    if (holds_bytes && json_equals_text(name, "decimal") && precision > 0 &&
+    if (holds_bytes && jvalue_is_text(name, "decimal") && precision > 0 &&
         precision <= AVRO_DECIMAL_DIGITS_MAX && scale >= 0 && scale <= precision) {
         type->logical = AVRO_DECIMAL;
         type->precision = (int32_t)precision;
         type->scale = (int32_t)scale;
     }
+}
+
+bool avro_logical_is_standard(const struct avro_type *type)
+{
+    const struct jvalue *name = jvalue_get(type->json, "logicalType");
+    if (type->logical == AVRO_DECIMAL && type->kind == AVRO_FIXED) /* A bit holds 0.30103 digits. */
+        return type->precision <= (8 * type->size - 1) * 30103 / 100000;
+    return type->logical != AVRO_PLAIN ||
+           (type->kind == AVRO_STRING && jvalue_is_text(name, "uuid")) ||
+           (type->kind == AVRO_BYTES && jvalue_is_text(name, "big-decimal")) ||
+           (type->size == 12 && jvalue_is_text(name, "duration"));
 }
 
 /* ---- dates and times ---- */
@@ -83,6 +101,14 @@ void avro_time_print(const struct avro_type *type, int64_t value, struct text *j
     }
     out[0] = out[size + 1] = '"';
     json_print_end(json, out + size + 2);
+}
+
+bool avro_time_is_number(const struct avro_type *type, int64_t value)
+{
+    const __int128_t day = type->logical == AVRO_DATE ? 1 : DAY_SECONDS * ticks_per_second(type);
+    if (type->logical == AVRO_TIME)
+        return value < 0 || value >= day;
+    return value < DAY_OF_YEAR_0 * day || value >= DAY_OF_YEAR_10000 * day;
 }
 
 const char *avro_time_example(const struct avro_type *type)
@@ -158,74 +184,27 @@ void avro_decimal_print(const struct avro_type *type, struct slice bytes, struct
     text_add_bytes(json, "\"", 1);
 }
 
-static bool is_digit(uint8_t byte)
-{
-    return byte >= '0' && byte <= '9';
-}
-
-/* Takes "e-7" and the like off the end of the text. */
-static bool take_exponent(struct slice *text, int64_t *ret_exponent)
-{
-    size_t at = 0;
-    while (at < text->size && (text->data[at] | 0x20) != 'e')
-        at++;
-    *ret_exponent = 0;
-    if (at == text->size)
-        return true;
-    size_t end = text->size;
-    text->size = at++;
-    bool is_negative = at < end && text->data[at] == '-';
-    at += at < end && (is_negative || text->data[at] == '+');
-    if (at == end || end - at > EXPONENT_DIGITS_MAX)
-        return false;
-    for (; at < end && is_digit(text->data[at]); at++)
-        *ret_exponent = *ret_exponent * 10 + (text->data[at] - '0');
-    *ret_exponent *= is_negative ? -1 : 1;
-    return at == end;
-}
-
-/* False: the number has more digits than the precision. */
-static bool append_digit(const struct avro_type *type, uint8_t *bytes, int32_t *count,
-                         unsigned digit)
-{
-    *count += *count > 0 || digit > 0;
-    if (*count > type->precision)
-        return false;
-    /* No digit needs more than half a byte. */
-    for (int32_t i = 1; i <= *count / 2 + 1; i++, digit >>= 8) {
-        digit += bytes[AVRO_DECIMAL_BYTES_MAX - i] * 10U;
-        bytes[AVRO_DECIMAL_BYTES_MAX - i] = (uint8_t)digit;
-    }
-    return true;
-}
-
 bool avro_decimal_parse(const struct avro_type *type, struct slice text,
                         uint8_t ret_bytes[AVRO_DECIMAL_BYTES_MAX])
 {
-    int64_t exponent;
-    if (!take_exponent(&text, &exponent) || text.size == 0)
+    struct number number;
+    if (!number_parse(text, &number) || number.exponent + type->scale < 0)
         return false;
-    size_t first = text.data[0] == '-' || text.data[0] == '+';
-    const uint8_t *point = memchr(text.data, '.', text.size);
-    size_t whole = (point == NULL ? text.size : (size_t)(point - text.data)) - first;
-    int64_t wanted = (int64_t)whole + exponent + type->scale; /* The digits that count. */
-    int32_t count = 0;
+    size_t count = number.count + (size_t)(number.exponent + type->scale);
+    if (count > (size_t)type->precision)
+        return false;
     memset(ret_bytes, 0, AVRO_DECIMAL_BYTES_MAX);
-    for (size_t at = first; at < text.size; at++) {
-        if (text.data + at == point)
-            continue;
-        unsigned digit = text.data[at] - '0';
-        if (!is_digit(text.data[at]) ||
-            (wanted-- > 0 ? !append_digit(type, ret_bytes, &count, digit) : digit != 0))
-            return false;
+    for (size_t at = 0; at < count; at++) {
+        unsigned carry = at < number.count ? number_digit(&number, at) : 0;
+        /* No digit needs more than half a byte. */
+        for (size_t i = 1; i <= at / 2 + 1; i++, carry >>= 8) {
+            carry += ret_bytes[AVRO_DECIMAL_BYTES_MAX - i] * 10U;
+            ret_bytes[AVRO_DECIMAL_BYTES_MAX - i] = (uint8_t)carry;
+        }
     }
-    for (; wanted > 0; wanted--) {
-        if (!append_digit(type, ret_bytes, &count, 0))
-            return false;
-    }
-    if (text.data[0] == '-')
+    if (number.is_negative)
         negate(ret_bytes, AVRO_DECIMAL_BYTES_MAX);
-    return text.size > first + (point != NULL);
+    return true;
 }
 
 /* ---- UUIDs ---- */

@@ -63,16 +63,16 @@ static bool count_comparison(struct matcher *matcher)
 static bool is_named_alike(struct matcher *matcher, const struct avro_type *reader,
                            const struct avro_type *writer)
 {
-    const json_t *aliases = json_object_get(reader->json, "aliases");
+    const struct jvalue *aliases = jvalue_get(reader->json, "aliases");
     const char *short_name = avro_short_name(writer->name);
     if (strcmp(avro_short_name(reader->name), short_name) == 0)
         return true;
     /* An alias without a namespace is in that of its type. */
     bool is_same_space = strcmp(reader->space, writer->space) == 0;
-    for (size_t i = 0; i < json_array_size(aliases) && count_comparison(matcher); i++) {
-        const json_t *alias = json_array_get(aliases, i);
-        if (json_equals_text(alias, writer->name) ||
-            (is_same_space && json_equals_text(alias, short_name)))
+    for (size_t i = 0; i < jvalue_length(aliases) && count_comparison(matcher); i++) {
+        const struct jvalue *alias = jvalue_at(aliases, i);
+        if (jvalue_is_text(alias, writer->name) ||
+            (is_same_space && jvalue_is_text(alias, short_name)))
             return true;
     }
     return false;
@@ -89,15 +89,23 @@ static bool names_match(struct matcher *matcher, const struct avro_type *reader,
 
 /* ---- types ---- */
 
-/* NULL: the writer has no such field. */
+/* NULL: the writer has no such field. `ret_other` is a second one that an alias names, or NULL. */
 static const struct avro_field *field_find(struct matcher *matcher, const struct avro_type *writer,
-                                           const struct avro_field *wanted)
+                                           const struct avro_field *wanted,
+                                           const struct avro_field **ret_other)
 {
-    const json_t *aliases = json_object_get(wanted->json, "aliases");
+    const struct jvalue *aliases = jvalue_get(wanted->json, "aliases");
     const struct avro_field *found = avro_field_find(writer, wanted->name);
-    for (size_t i = 0; count_comparison(matcher) && found == NULL && i < json_array_size(aliases);
-         i++)
-        found = avro_field_find(writer, avro_json_text(json_array_get(aliases, i)));
+    *ret_other = NULL;
+    for (size_t i = 0; count_comparison(matcher) && found != wanted && i < jvalue_length(aliases);
+         i++) {
+        const struct avro_field *named =
+            avro_field_find(writer, jvalue_string(jvalue_at(aliases, i)));
+        if (found == NULL)
+            found = named;
+        else if (named != NULL && named != found)
+            *ret_other = named;
+    }
     return found;
 }
 
@@ -109,9 +117,14 @@ static bool fields_match(struct matcher *matcher, const struct avro_type *reader
     matcher->path = &path;
     for (uint32_t i = 0; i < reader->count && (all_match || !matcher->is_quiet); i++) {
         const struct avro_field *field = &reader->fields[i];
-        const struct avro_field *written = field_find(matcher, writer, field);
+        const struct avro_field *other;
+        const struct avro_field *written = field_find(matcher, writer, field, &other);
         path.name = field->name;
-        if (written != NULL)
+        if (other != NULL)
+            all_match = differ(
+                matcher, "the field stands for two written fields; remove the alias \"%.60s\"",
+                (const char *)other->name.data);
+        else if (written != NULL)
             all_match &= reads(matcher, field->type, written->type);
         else if (field->otherwise == NULL)
             all_match = differ(matcher,

@@ -39,18 +39,23 @@ static enum error parse_text(struct avro *avro, struct slice text, struct schema
     if (copy == NULL)
         return ERROR_OUT_OF_MEMORY;
     blank_out_comments((uint8_t *)copy, text.size);
-    struct json_document document = {0};
-    enum error error =
-        json_document_parse(slice_from(copy, text.size), JSON_DECODE_ANY | JSON_ALLOW_NUL,
-                            JSON_DEPTH_MAX, &avro->arena, &document);
+    const struct jvalue *json;
+    enum error error = jvalue_parse(slice_from(copy, text.size), JVALUE_KEEP_LAST, JSON_DEPTH_MAX,
+                                    &avro->arena, &json, problem);
     memory_free(copy);
-    if (error == ERROR_NONE)
-        return avro_parse_types(avro, document.root, problem);
-    if (error != ERROR_MALFORMED)
+    return error == ERROR_NONE ? avro_parse_types(avro, json, problem) : error;
+}
+
+static enum error check_reprint(const struct avro *avro, struct schema_problem *problem)
+{
+    struct text text = {0};
+    enum error error = avro_print(&avro->schema, SCHEMA_FORM_STORED, &text);
+    text_done(&text);
+    if (error != ERROR_TOO_LARGE)
         return error;
-    problem->is_cut_off = json_error_code(&document.problem) == json_error_premature_end_of_input;
-    return schema_refuse(problem, error, "no JSON, line %d, column %d: %s", document.problem.line,
-                         document.problem.column, document.problem.text);
+    return schema_refuse(problem, ERROR_MALFORMED,
+                         "types nest deeper than %d when each is defined at its first use",
+                         SCHEMA_DEPTH_MAX);
 }
 
 static enum error find_flaw(struct avro *avro)
@@ -88,10 +93,7 @@ static enum error avro_parse(struct slice text, const struct schema_source *refe
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; i < reference_count && error == ERROR_NONE; i++) {
         struct schema_problem inner = {0};
-        bool is_repeated = false; /* One schema may be imported under several names. */
-        for (uint32_t j = 0; j < i && !is_repeated; j++)
-            is_repeated = slice_equals(references[j].text, references[i].text);
-        error = is_repeated ? ERROR_NONE : parse_text(avro, references[i].text, &inner);
+        error = parse_text(avro, references[i].text, &inner);
         if (error != ERROR_NONE)
             (void)schema_refuse(problem, error, "the reference \"%.*s\": %s",
                                 SLICE_PRINT(references[i].name), inner.reason);
@@ -99,7 +101,9 @@ static enum error avro_parse(struct slice text, const struct schema_source *refe
     avro->referenced_count = HASH_COUNT(avro->named);
     if (error == ERROR_NONE)
         error = parse_text(avro, text, problem);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE && avro->needs_reprint)
+        error = check_reprint(avro, problem);
+    if (error == ERROR_NONE && avro->schema.flaw == NULL)
         error = find_flaw(avro);
     if (error != ERROR_NONE) {
         avro_free(&avro->schema);

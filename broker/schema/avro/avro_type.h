@@ -4,8 +4,8 @@
 #define BROKER_SCHEMA_AVRO_TYPE_H
 
 #include "base/arena.h"
-#include "base/json_document.h"
 #include "base/table.h"
+#include "schema/jvalue.h"
 #include "schema/path.h"
 
 enum { AVRO_ARENA_BYTES_MAX = 512 << 20 };
@@ -56,37 +56,45 @@ struct avro_type;
 struct avro_field {
     struct slice name; /* A NUL follows it. It needs no escapes in JSON. */
     const struct avro_type *type;
-    const json_t *json;
-    const json_t *otherwise; /* Its default; NULL: none. */
+    const struct jvalue *json;
+    const struct jvalue *otherwise; /* Its default; NULL: none. */
+    const char *order;              /* "descending" or "ignore"; NULL: ascending. */
 };
 
 struct avro_type {
     enum avro_kind kind;
     enum avro_logical logical;
-    int32_t scale;      /* The digits behind the point, of a decimal or of seconds. */
-    int32_t precision;  /* A decimal's digits. */
-    const json_t *json; /* The object that defines it; NULL for a bare name and a union. */
-    const char *name;   /* A named type's full name: "shop.Order". */
-    const char *space;  /* The namespace; "": none. */
-    uint32_t count;     /* Counts fields or branches. */
+    int32_t scale;             /* The digits behind the point, of a decimal or of seconds. */
+    int32_t precision;         /* A decimal's digits. */
+    const struct jvalue *json; /* The object that defines it; NULL for a bare name and a union. */
+    const char *name;          /* A named type's full name: "shop.Order". */
+    const char *space;         /* The namespace; "": none. */
+    uint32_t count;            /* Counts fields or branches. */
     struct avro_field *fields;
     const struct avro_field **sorted;  /* The fields by name. */
     const struct avro_type **branches; /* Of a union; of an array or a map the one in it. */
     unsigned named_shapes; /* Branches of a union with these shapes are shown with their name. */
     bool has_reals_and_strings; /* Among the branches of a union. */
-    bool has_default;           /* An enum has a symbol that stands for unknown ones. */
-    json_int_t size;            /* The length in bytes of an Avro "fixed" type. */
-    uint32_t number;            /* Named types count from 0, those of references first. */
+    bool has_times_and_numbers;
+    bool has_default;        /* An enum has a symbol that stands for unknown ones. */
+    int64_t size;            /* The length in bytes of an Avro "fixed" type. */
+    uint32_t number;         /* Named types count from 0, those of references first. */
+    struct slice definition; /* From avro_print_definition, once the name is defined again. */
+    const char *first_use;   /* While a used name has no definition: where it stands. */
+    struct avro_type *next_unfinished; /* See struct parser. */
     UT_hash_handle hh;
 };
 
 struct avro {
     struct schema schema;
     struct arena arena;
-    const json_t *json;
+    const struct jvalue *json;
     const struct avro_type *type;
     struct avro_type *named;
     uint32_t referenced_count; /* Named types with a lower number are defined elsewhere. */
+    /* The text uses a name before its definition, or defines it twice. Only Java's Avro 1.12 reads
+     * that, so the stored form is printed from the types. */
+    bool needs_reprint;
 };
 
 static inline const struct avro *avro_of(const struct schema *schema)
@@ -105,20 +113,33 @@ static inline unsigned avro_shape_of(const struct avro_type *type)
     return type->logical != AVRO_PLAIN ? SHAPE_STRING : shapes[type->kind];
 }
 
+static inline bool avro_is_time(const struct avro_type *type)
+{
+    return type->logical >= AVRO_DATE;
+}
+
 extern const char *const avro_kind_names[AVRO_KINDS];
 
 /* ---- avro_parse.c ---- */
 
 /* Reads one schema into `avro`, whose named types it may use. */
-enum error avro_parse_types(struct avro *avro, const json_t *json, struct schema_problem *problem);
+enum error avro_parse_types(struct avro *avro, const struct jvalue *json,
+                            struct schema_problem *problem);
 /* "Order" of "shop.Order". */
 const char *avro_short_name(const char *name);
 /* The type's full name, or that of its kind. */
 const char *avro_type_name(const struct avro_type *type);
 /* NULL: the record has no such field, or the enum no such symbol. */
 const struct avro_field *avro_field_find(const struct avro_type *type, struct slice name);
-/* Null for anything but a string. */
-struct slice avro_json_text(const json_t *value);
+/* The type that `name` means in this namespace, or NULL. */
+struct avro_type *avro_named_find(const struct avro *avro, const char *space, const char *name);
+/* False: it is no number of 64 bits without a point and an exponent, and the result is 0. */
+bool avro_json_integer(const struct jvalue *value, int64_t *ret_integer);
+
+/* ---- avro_print.c ---- */
+
+/* Appends what must be equal in two definitions of one name. */
+void avro_print_definition(const struct avro_type *type, struct text *text);
 
 /* ---- avro_logical.c ---- */
 
@@ -126,8 +147,11 @@ enum { AVRO_DECIMAL_BYTES_MAX = 512, AVRO_DECIMAL_DIGITS_MAX = 1000 };
 
 /* Sets `logical` from the type's attributes. One that does not fit is ignored, as specified. */
 void avro_logical_take(struct avro_type *type);
+/* Whether the specification has this logical type, also if its values are shown plainly. */
+bool avro_logical_is_standard(const struct avro_type *type);
 /* A date or a time as a string; as a number if it lies outside the years 0 to 9999 or the day. */
 void avro_time_print(const struct avro_type *type, int64_t value, struct text *json);
+bool avro_time_is_number(const struct avro_type *type, int64_t value);
 bool avro_time_parse(const struct avro_type *type, struct slice text, int64_t *ret_value);
 const char *avro_time_example(const struct avro_type *type);
 /* Big-endian two's complement of at most AVRO_DECIMAL_BYTES_MAX bytes, as a string. */

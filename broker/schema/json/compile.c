@@ -4,23 +4,36 @@
 #include "schema/json/node.h"
 
 #include "schema/json/uri.h"
-#include "schema/json_print.h"
 
 #include <stdio.h>
 
 enum { PATTERN_BYTES_MAX = 8192, PATTERNS_MAX = 20000, COMPILED_BYTES_MAX = 64 << 20 };
 
 /* A document, or a subschema with an `$id`: the base of the references in it. */
-struct scope {
+struct base {
     const char *uri;
-    const json_t *root;
+    const struct jvalue *root;
+};
+
+/* A `$ref` is tried against these in turn. Stored schemas and those that were written for Java's
+ * validator may need the later ones. */
+enum base_rule {
+    BASE_SPECIFIED,
+    BASE_EVERY_ID, /* Also an `$id` beside `$ref`, and the `id` of another draft. */
+    BASE_DOCUMENT,
+    BASE_RULES
+};
+
+struct scope {
+    struct base bases[BASE_RULES];
+    bool is_draft_4;
     bool is_recent; /* 2019-09 or later: the siblings of `$ref` count. */
 };
 
 /* A compiled subschema by its JSON, or a scope or an anchor by its URI. */
 struct known {
     UT_hash_handle hh;
-    const json_t *json;
+    const struct jvalue *json;
     struct scope scope;
     struct json_node node;
     const char *ref; /* Not resolved yet. */
@@ -34,7 +47,7 @@ struct compiler {
     struct schema_problem *problem;
 };
 
-static const struct json_node *compile(struct compiler *compiler, const json_t *json,
+static const struct json_node *compile(struct compiler *compiler, const struct jvalue *json,
                                        struct scope scope, const struct schema_path *path);
 
 static bool refuse(struct compiler *compiler, const struct schema_path *path, const char *keyword,
@@ -59,10 +72,10 @@ static void *allocate(struct compiler *compiler, size_t count, size_t size)
     return checked(compiler, arena_allocate_array(&compiler->schema->arena, count, size));
 }
 
-static void node_init(struct json_node *node, const json_t *json)
+static void node_init(struct json_node *node, const struct jvalue *json)
 {
     node->json = json;
-    node->types = json_is_false(json) ? 0 : TYPE_ANY;
+    node->types = jvalue_is(json, JVALUE_FALSE) ? 0 : TYPE_ANY;
     for (int kind = 0; kind < COUNT_KINDS; kind++)
         node->counts[kind].most = INT64_MAX;
     node->counts[COUNT_CONTAINS].least = 1;
@@ -78,7 +91,7 @@ static struct known *place_find(const struct compiler *compiler, const char *uri
 }
 
 /* The first one of a URI stays. */
-static void place_add(struct compiler *compiler, const char *uri, const json_t *json,
+static void place_add(struct compiler *compiler, const char *uri, const struct jvalue *json,
                       struct scope scope)
 {
     if (uri == NULL || place_find(compiler, uri, strlen(uri)) != NULL)
@@ -101,27 +114,41 @@ static const char *resolve_uri(struct compiler *compiler, const char *base, cons
     return checked(compiler, uri_resolve(&compiler->schema->arena, base, reference));
 }
 
-static void take_places(struct compiler *compiler, const json_t *json, struct scope *scope)
+static void take_id(struct compiler *compiler, const struct jvalue *json, struct scope *scope)
 {
-    const char *draft = json_string_value(json_object_get(json, "$schema"));
-    const char *id = json_string_value(json_object_get(json, "$id"));
-    if (id == NULL)
-        id = json_string_value(json_object_get(json, "id")); /* Draft 4. */
-    if (draft != NULL)
-        scope->is_recent = strstr(draft, "/draft/20") != NULL;
-    const char *uri = id == NULL ? NULL : resolve_uri(compiler, scope->uri, id);
-    if (uri != NULL && strchr(uri, '#') == NULL) {
-        scope->uri = uri;
-        scope->root = json;
+    const char *own = jvalue_text(jvalue_get(json, scope->is_draft_4 ? "id" : "$id"));
+    const char *any = jvalue_text(jvalue_get(json, "$id"));
+    if (any == NULL)
+        any = jvalue_text(jvalue_get(json, "id"));
+    bool is_root = json == scope->bases[BASE_DOCUMENT].root;
+    bool is_hidden = !is_root && !scope->is_recent && jvalue_get(json, "$ref") != NULL;
+    const char *uris[BASE_RULES] = {is_hidden ? NULL : own, any, is_root ? any : NULL};
+    for (int rule = 0; rule < BASE_RULES; rule++) {
+        if (uris[rule] != NULL)
+            uris[rule] = resolve_uri(compiler, scope->bases[rule].uri, uris[rule]);
+        if (uris[rule] != NULL && strchr(uris[rule], '#') == NULL)
+            scope->bases[rule] = (struct base){uris[rule], json};
     }
-    place_add(compiler, uri, json, *scope);
+    for (int rule = 0; rule < BASE_RULES; rule++)
+        place_add(compiler, uris[rule], json, *scope);
+}
+
+static void take_places(struct compiler *compiler, const struct jvalue *json, struct scope *scope)
+{
+    const char *draft = jvalue_text(jvalue_get(json, "$schema"));
+    if (draft != NULL) {
+        scope->is_recent = strstr(draft, "/draft/20") != NULL;
+        scope->is_draft_4 = strstr(draft, "/draft-04/") != NULL;
+    }
+    take_id(compiler, json, scope);
     static const char *const anchors[] = {"$anchor", "$dynamicAnchor"};
     for (size_t i = 0; i < 2; i++) {
-        const char *name = json_string_value(json_object_get(json, anchors[i]));
-        if (name == NULL)
-            continue;
-        struct slice anchor = arena_format(&compiler->schema->arena, "%s#%s", scope->uri, name);
-        place_add(compiler, checked(compiler, (void *)anchor.data), json, *scope);
+        const char *name = jvalue_text(jvalue_get(json, anchors[i]));
+        for (int rule = 0; name != NULL && rule < BASE_DOCUMENT; rule++) {
+            struct slice anchor =
+                arena_format(&compiler->schema->arena, "%s#%s", scope->bases[rule].uri, name);
+            place_add(compiler, checked(compiler, (void *)anchor.data), json, *scope);
+        }
     }
 }
 
@@ -141,18 +168,30 @@ static const struct json_node *metaschema_node(struct compiler *compiler, const 
 {
     struct json_node *node = allocate(compiler, 1, sizeof *node);
     if (node != NULL) {
-        node_init(node, json_true());
+        node_init(node, NULL);
         node->types = fragment[0] == '\0' ? TYPE_OBJECT | TYPE_BOOLEAN : TYPE_ANY;
     }
     return node;
 }
 
-/* A reference's name is taken as it is written, too: it need not be a URI. */
-static void resolve(struct compiler *compiler, struct known *known)
+/* Confluent also finds "#/$defs/NAME" under `definitions`. */
+static const struct jvalue *pointer_follow(const struct jvalue *root, const char *fragment)
 {
-    const char *uri = resolve_uri(compiler, known->scope.uri, known->ref);
+    static const char defs[] = "#/$defs";
+    const struct jvalue *target = uri_follow_pointer(root, fragment);
+    if (target != NULL || strncmp(fragment, defs, strlen(defs)) != 0 ||
+        fragment[strlen(defs)] != '/')
+        return target;
+    return uri_follow_pointer(jvalue_get(root, "definitions"), fragment + strlen(defs));
+}
+
+/* A reference's name is taken as it is written, too: it need not be a URI. NULL: none is found. */
+static const struct json_node *resolve_against(struct compiler *compiler, const struct known *known,
+                                               struct base base)
+{
+    const char *uri = resolve_uri(compiler, base.uri, known->ref);
     if (uri == NULL)
-        return;
+        return NULL;
     const char *fragment = uri + strcspn(uri, "#");
     bool is_pointer = fragment[0] == '\0' || fragment[1] == '/';
     const struct known *place =
@@ -161,64 +200,65 @@ static void resolve(struct compiler *compiler, struct known *known)
         place = place_find(compiler, known->ref, strcspn(known->ref, "#"));
     struct known own = place != NULL ? *place : (struct known){0};
     if (known->ref[0] == '#' && is_pointer)
-        own = (struct known){.json = known->scope.root, .scope = known->scope};
-    const json_t *target = is_pointer ? uri_follow_pointer(own.json, fragment) : own.json;
-    if (own.json == NULL && is_metaschema(uri)) {
-        known->node.parts[PART_REF] = metaschema_node(compiler, fragment);
-        return;
-    }
-    if (target == NULL) {
-        compiler->error = schema_refuse(
-            compiler->problem, ERROR_MALFORMED,
-            "\"$ref\": \"%.100s\" is neither in the schema nor among its references", known->ref);
-        return;
-    }
+        own = (struct known){.json = base.root, .scope = known->scope};
+    if (own.json == NULL)
+        return is_metaschema(uri) ? metaschema_node(compiler, fragment) : NULL;
+    const struct jvalue *target = is_pointer ? pointer_follow(own.json, fragment) : own.json;
     struct schema_path path = {.name = slice_of(known->ref)};
-    known->node.parts[PART_REF] = compile(compiler, target, own.scope, &path);
+    return target == NULL ? NULL : compile(compiler, target, own.scope, &path);
+}
+
+static void resolve(struct compiler *compiler, struct known *known)
+{
+    for (int rule = 0; rule < BASE_RULES; rule++) {
+        known->node.parts[PART_REF] = resolve_against(compiler, known, known->scope.bases[rule]);
+        if (known->node.parts[PART_REF] != NULL || compiler->error != ERROR_NONE)
+            return;
+    }
+    compiler->error = schema_refuse(
+        compiler->problem, ERROR_MALFORMED,
+        "\"$ref\": \"%.100s\" is neither in the schema nor among its references", known->ref);
 }
 
 /* ---- keywords ---- */
 
-static const pcre2_code *compile_pattern(struct compiler *compiler, const char *text,
-                                         const struct schema_path *path, const char *keyword)
+static const struct json_pattern *compile_pattern(struct compiler *compiler, struct slice text,
+                                                  const struct schema_path *path,
+                                                  const char *keyword)
 {
-    char why[REGEX_WHY_BYTES];
     char expected[REGEX_WHY_BYTES + 40];
-    if (text == NULL || strlen(text) > PATTERN_BYTES_MAX ||
+    if (slice_is_null(text) || text.size > PATTERN_BYTES_MAX ||
         ++compiler->pattern_count > PATTERNS_MAX) {
         (void)refuse(compiler, path, keyword, "at most 20000 patterns, each of at most 8192 bytes");
         return NULL;
     }
-    /* One anchored match has one limit of steps, where a search would have it for each start. */
-    struct slice whole = arena_format(&compiler->schema->arena, "(?s:.*?)(?:%s)(?s:.*+)", text);
     struct json_pattern *pattern = allocate(compiler, 1, sizeof *pattern);
-    if (checked(compiler, (void *)whole.data) == NULL || pattern == NULL)
+    if (pattern == NULL)
         return NULL;
-    /* A possessive repeat is one step, however many characters it takes. */
-    const uint32_t options = PCRE2_ALT_BSUX | PCRE2_DOLLAR_ENDONLY | PCRE2_NO_AUTO_POSSESS;
-    enum error error = regex_compile(whole, options, &pattern->code, why);
+    enum error error = json_pattern_compile(pattern, text);
     if (error == ERROR_OUT_OF_MEMORY)
         return checked(compiler, NULL);
     if (error != ERROR_NONE) {
-        (void)snprintf(expected, sizeof expected, "a regular expression: %s", why);
+        (void)snprintf(expected, sizeof expected, "a regular expression: %s", pattern->why);
         (void)refuse(compiler, path, keyword, expected);
         return NULL;
     }
     pattern->next = compiler->schema->patterns;
     compiler->schema->patterns = pattern;
     size_t size = 0;
-    (void)pcre2_pattern_info(pattern->code, PCRE2_INFO_SIZE, &size);
+    if (pattern->code != NULL)
+        (void)pcre2_pattern_info(pattern->code, PCRE2_INFO_SIZE, &size);
     compiler->schema->schema.memory_bytes += size;
     if (compiler->schema->schema.memory_bytes > COMPILED_BYTES_MAX)
         (void)refuse(compiler, path, keyword, "patterns that compile to at most 64 MiB in all");
-    return pattern->code;
+    return pattern;
 }
 
-static unsigned type_named(const json_t *name)
+static unsigned type_named(const struct jvalue *name)
 {
     char text[JSON_TYPES_BYTES];
     for (unsigned type = 1; type < TYPE_ANY; type <<= 1) {
-        if (json_equals_text(name, json_types_text(type, text)))
+        if (jvalue_is_text(name, json_types_text(type, text)))
             return type == TYPE_FRACTION ? TYPE_NUMBER : type;
     }
     return 0;
@@ -227,41 +267,41 @@ static unsigned type_named(const json_t *name)
 static void take_types(struct compiler *compiler, struct json_node *node,
                        const struct schema_path *path)
 {
-    const json_t *type = json_object_get(node->json, "type");
+    const struct jvalue *type = jvalue_get(node->json, "type");
     unsigned types = type == NULL ? TYPE_ANY : type_named(type);
-    for (size_t i = 0; i < json_array_size(type) && (i == 0 || types != 0); i++) {
-        unsigned one = type_named(json_array_get(type, i));
+    for (size_t i = 0; i < jvalue_length(type) && (i == 0 || types != 0); i++) {
+        unsigned one = type_named(jvalue_at(type, i));
         types = one == 0 ? 0 : types | one;
     }
     if (types == 0)
         (void)refuse(compiler, path, "type",
                      "null, boolean, integer, number, string, array or object, or a list of them");
-    node->enumeration = json_object_get(node->json, "enum");
-    node->constant = json_object_get(node->json, "const");
-    if (node->enumeration != NULL && !json_is_array(node->enumeration))
+    node->enumeration = jvalue_get(node->json, "enum");
+    node->constant = jvalue_get(node->json, "const");
+    if (node->enumeration != NULL && !jvalue_is(node->enumeration, JVALUE_ARRAY))
         (void)refuse(compiler, path, "enum", "an array");
     unsigned listed = node->enumeration != NULL ? 0 : TYPE_ANY;
-    for (size_t i = 0; i < json_array_size(node->enumeration); i++)
-        listed |= json_type_of(json_array_get(node->enumeration, i));
+    for (size_t i = 0; i < jvalue_length(node->enumeration); i++)
+        listed |= json_type_of(jvalue_at(node->enumeration, i));
     node->types =
         types & listed & (node->constant != NULL ? json_type_of(node->constant) : TYPE_ANY);
 }
 
 /* In draft 4 the exclusive keyword is a boolean beside the other. `sign` points inwards. */
-static struct json_bound take_bound(struct compiler *compiler, const json_t *json,
+static struct json_bound take_bound(struct compiler *compiler, const struct jvalue *json,
                                     const char *const keywords[2], int sign,
                                     const struct schema_path *path)
 {
-    const json_t *value = json_object_get(json, keywords[0]);
-    const json_t *exclusive = json_object_get(json, keywords[1]);
-    if (value != NULL && !json_is_number(value))
+    const struct jvalue *value = jvalue_get(json, keywords[0]);
+    const struct jvalue *exclusive = jvalue_get(json, keywords[1]);
+    if (value != NULL && !jvalue_is(value, JVALUE_NUMBER))
         (void)refuse(compiler, path, keywords[0], "a number");
-    if (exclusive != NULL && !json_is_number(exclusive) && !json_is_boolean(exclusive))
+    if (exclusive != NULL && !jvalue_is(exclusive, JVALUE_NUMBER) && !jvalue_is_boolean(exclusive))
         (void)refuse(compiler, path, keywords[1], "a number");
-    if (json_is_number(exclusive) &&
-        (value == NULL || sign * json_number_compare(exclusive, value) >= 0))
+    if (jvalue_is(exclusive, JVALUE_NUMBER) &&
+        (value == NULL || sign * json_number_compare(exclusive, value, &(int64_t){0}) >= 0))
         return (struct json_bound){exclusive, true};
-    return (struct json_bound){value, json_is_true(exclusive)};
+    return (struct json_bound){value, jvalue_is(exclusive, JVALUE_TRUE)};
 }
 
 static void take_numbers(struct compiler *compiler, struct json_node *node,
@@ -271,30 +311,38 @@ static void take_numbers(struct compiler *compiler, struct json_node *node,
     static const char *const upper[] = {"maximum", "exclusiveMaximum"};
     node->minimum = take_bound(compiler, node->json, lower, 1, path);
     node->maximum = take_bound(compiler, node->json, upper, -1, path);
-    node->multiple_of = json_object_get(node->json, "multipleOf");
-    if (node->multiple_of != NULL && json_number_value(node->multiple_of) <= 0)
+    node->multiple_of = jvalue_get(node->json, "multipleOf");
+    struct number factor = json_number_of(node->multiple_of, &(int64_t){0});
+    if (node->multiple_of != NULL && (factor.count == 0 || factor.is_negative))
         (void)refuse(compiler, path, "multipleOf", "a number above 0");
+}
+
+static void take_counts(struct compiler *compiler, struct json_node *node,
+                        const struct schema_path *path)
+{
+    static const unsigned types[COUNT_KINDS] = {TYPE_STRING, TYPE_ARRAY, TYPE_OBJECT, TYPE_ARRAY};
     for (int kind = 0; kind < COUNT_KINDS; kind++) {
         int64_t *ends[] = {&node->counts[kind].least, &node->counts[kind].most};
-        for (int end = 0; end < 2; end++) {
-            const json_t *count = json_object_get(node->json, json_count_keywords[kind][end]);
-            double number = json_number_value(count);
-            if (count != NULL && (json_type_of(count) != TYPE_INTEGER || number < 0))
+        for (int end = 0; end < 2 && (node->types & types[kind]); end++) {
+            const struct jvalue *count = jvalue_get(node->json, json_count_keywords[kind][end]);
+            __int128_t number;
+            if (count == NULL)
+                continue;
+            bool is_small = number_to_integer(jvalue_number(count), &number) && number < INT32_MAX;
+            if (json_type_of(count) != TYPE_INTEGER || number < 0)
                 (void)refuse(compiler, path, json_count_keywords[kind][end], "a whole number");
-            else if (count != NULL && number < (double)INT32_MAX)
-                *ends[end] = (int64_t)number;
-            else if (count != NULL)
-                *ends[end] = INT64_MAX;
+            *ends[end] = is_small ? (int64_t)number : INT64_MAX;
         }
     }
 }
 
-static void take_required(struct compiler *compiler, struct json_node *node, const json_t *names,
-                          const struct schema_path *path, const char *keyword)
+static void take_required(struct compiler *compiler, struct json_node *node,
+                          const struct jvalue *names, const struct schema_path *path,
+                          const char *keyword)
 {
-    bool is_good = names == NULL || json_is_array(names);
-    for (size_t i = 0; i < json_array_size(names); i++)
-        is_good = is_good && json_is_string(json_array_get(names, i));
+    bool is_good = names == NULL || jvalue_is(names, JVALUE_ARRAY);
+    for (size_t i = 0; i < jvalue_length(names); i++)
+        is_good = is_good && jvalue_is(jvalue_at(names, i), JVALUE_STRING);
     if (is_good)
         node->required = names;
     else
@@ -302,11 +350,12 @@ static void take_required(struct compiler *compiler, struct json_node *node, con
 }
 
 static void take_entry(struct compiler *compiler, struct json_entry *entry, enum json_list list,
-                       const json_t *json, struct scope scope, const struct schema_path *path)
+                       const struct jvalue *json, struct scope scope,
+                       const struct schema_path *path)
 {
     if (list == LIST_PATTERNS)
         entry->pattern = compile_pattern(compiler, entry->name, path, NULL);
-    if (list < LIST_DEPENDENT || (list == LIST_DEPENDENT && !json_is_array(json))) {
+    if (list < LIST_DEPENDENT || (list == LIST_DEPENDENT && !jvalue_is(json, JVALUE_ARRAY))) {
         entry->node = compile(compiler, json, scope, path);
         return;
     }
@@ -322,27 +371,25 @@ static struct json_entries take_list(struct compiler *compiler, const struct kno
                                      enum json_list list, const char *keyword,
                                      const struct schema_path *path)
 {
-    const json_t *json = json_object_get(known->json, keyword);
+    const struct jvalue *json = jvalue_get(known->json, keyword);
     bool has_names = list >= LIST_PROPERTIES;
-    size_t count = has_names ? json_object_size(json) : json_array_size(json);
-    if (json != NULL && (has_names ? !json_is_object(json) : !json_is_array(json)))
+    size_t count = has_names ? jvalue_member_count(json) : jvalue_length(json);
+    if (json != NULL &&
+        (has_names ? !jvalue_is(json, JVALUE_OBJECT) : !jvalue_is(json, JVALUE_ARRAY)))
         (void)refuse(compiler, path, keyword, has_names ? "an object" : "an array of schemas");
     if (count == 0)
         return (struct json_entries){0};
     struct json_entries entries = {.each = allocate(compiler, count, sizeof *entries.each)};
-    const char **names =
-        has_names ? (const char **)checked(compiler, (void *)json_sorted_names(json)) : NULL;
     struct schema_path step = {.parent = path, .name = slice_of(keyword)};
     for (; entries.count < count && compiler->error == ERROR_NONE; entries.count++) {
         struct json_entry *entry = &entries.each[entries.count];
-        entry->name = names != NULL ? names[entries.count] : NULL;
-        struct schema_path inner = {&step, slice_of(entry->name), entries.count};
+        entry->name = has_names ? jvalue_sorted_member(json, entries.count).name : SLICE_NULL;
+        struct schema_path inner = {&step, entry->name, entries.count};
         take_entry(compiler, entry, list,
-                   has_names ? json_object_get(json, entry->name)
-                             : json_array_get(json, entries.count),
+                   has_names ? jvalue_sorted_member(json, entries.count).value
+                             : jvalue_at(json, entries.count),
                    known->scope, &inner);
     }
-    memory_free((void *)names);
     return entries;
 }
 
@@ -350,11 +397,11 @@ static void take_subschemas(struct compiler *compiler, struct known *known,
                             const struct schema_path *path)
 {
     struct json_node *node = &known->node;
-    bool is_tuple = json_is_array(json_object_get(node->json, "items")); /* Before 2020-12. */
+    bool is_tuple = jvalue_is(jvalue_get(node->json, "items"), JVALUE_ARRAY); /* Before 2020-12. */
     for (int part = PART_NOT; part < PART_COUNT; part++) {
         const char *keyword =
             part == PART_ITEMS && is_tuple ? "additionalItems" : json_part_keywords[part];
-        const json_t *json = json_object_get(node->json, keyword);
+        const struct jvalue *json = jvalue_get(node->json, keyword);
         struct schema_path step = {.parent = path, .name = slice_of(keyword)};
         if (json != NULL)
             node->parts[part] = compile(compiler, json, known->scope, &step);
@@ -363,7 +410,7 @@ static void take_subschemas(struct compiler *compiler, struct known *known,
         const char *keyword = json_list_keywords[list];
         if (list == LIST_PREFIX && is_tuple)
             keyword = "items";
-        if (list == LIST_DEPENDENT && json_object_get(node->json, keyword) == NULL)
+        if (list == LIST_DEPENDENT && jvalue_get(node->json, keyword) == NULL)
             keyword = "dependencies";
         node->lists[list] = take_list(compiler, known, (enum json_list)list, keyword, path);
     }
@@ -374,40 +421,45 @@ static void take_keywords(struct compiler *compiler, struct known *known,
 {
     static const char *const refs[] = {"$recursiveRef", "$dynamicRef", "$ref"};
     struct json_node *node = &known->node;
-    const json_t *json = known->json;
+    const struct jvalue *json = known->json;
     take_places(compiler, json, &known->scope);
     (void)take_list(compiler, known, LIST_PROPERTIES, "$defs", path);
     (void)take_list(compiler, known, LIST_PROPERTIES, "definitions", path);
     for (size_t i = 0; i < sizeof refs / sizeof refs[0]; i++) {
-        const json_t *ref = json_object_get(json, refs[i]);
-        if (json_is_string(ref))
-            known->ref = json_string_value(ref);
+        const struct jvalue *ref = jvalue_get(json, refs[i]);
+        if (jvalue_is(ref, JVALUE_STRING))
+            known->ref = jvalue_text(ref);
         else if (ref != NULL)
             (void)refuse(compiler, path, refs[i], "a string");
     }
     node->is_only_ref =
-        known->ref != NULL && (!known->scope.is_recent || json_object_size(json) == 1);
+        known->ref != NULL && (!known->scope.is_recent || jvalue_member_count(json) == 1);
     if (node->is_only_ref)
         return;
     take_types(compiler, node, path);
-    take_numbers(compiler, node, path);
-    take_required(compiler, node, json_object_get(json, "required"), path, "required");
-    node->is_unique = json_is_true(json_object_get(json, "uniqueItems"));
-    node->pattern_text = json_string_value(json_object_get(json, "pattern"));
-    if (json_object_get(json, "pattern") != NULL)
-        node->pattern = compile_pattern(compiler, node->pattern_text, path, "pattern");
+    /* Keywords for other types have no effect. Java does not read them, so a string may still have
+     * the "required": true of draft 3. */
+    take_counts(compiler, node, path);
+    if (node->types & TYPE_NUMBER)
+        take_numbers(compiler, node, path);
+    if (node->types & TYPE_OBJECT)
+        take_required(compiler, node, jvalue_get(json, "required"), path, "required");
+    node->is_unique = jvalue_is(jvalue_get(json, "uniqueItems"), JVALUE_TRUE);
+    const struct jvalue *pattern = jvalue_get(json, "pattern");
+    if (pattern != NULL && (node->types & TYPE_STRING))
+        node->pattern = compile_pattern(compiler, jvalue_string(pattern), path, "pattern");
     take_subschemas(compiler, known, path);
 }
 
 /* It recurses only as deep as the JSON is nested: references wait for resolve. */
-static const struct json_node *compile(struct compiler *compiler, const json_t *json,
+static const struct json_node *compile(struct compiler *compiler, const struct jvalue *json,
                                        struct scope scope, const struct schema_path *path)
 {
     struct known *known = NULL;
     HASH_FIND_PTR(compiler->nodes, &json, known);
     if (known != NULL)
         return &known->node;
-    if (!json_is_object(json) && !json_is_boolean(json))
+    if (!jvalue_is(json, JVALUE_OBJECT) && !jvalue_is_boolean(json))
         (void)refuse(compiler, path, NULL, "a schema: an object, true or false");
     if (compiler->error != ERROR_NONE || (known = allocate(compiler, 1, sizeof *known)) == NULL)
         return NULL;
@@ -415,44 +467,27 @@ static const struct json_node *compile(struct compiler *compiler, const json_t *
     known->scope = scope;
     node_init(&known->node, json);
     HASH_ADD_PTR(compiler->nodes, json, known);
-    if (checked(compiler, known->hh.tbl) != NULL && json_is_object(json))
+    if (checked(compiler, known->hh.tbl) != NULL && jvalue_is(json, JVALUE_OBJECT))
         take_keywords(compiler, known, path);
     return &known->node;
-}
-
-enum error json_text_parse(struct slice text, struct arena *arena, const json_t **ret_value,
-                           struct schema_problem *problem)
-{
-    const size_t flags = JSON_DECODE_ANY | JSON_ALLOW_NUL;
-    struct json_document document = {0};
-    enum error error = json_document_parse(text, flags, SCHEMA_DEPTH_MAX, arena, &document);
-    /* jansson has no integers beyond 64 bits, and bounds such as 2^64 - 1 are common. */
-    if (error == ERROR_MALFORMED &&
-        json_error_code(&document.problem) == json_error_numeric_overflow)
-        error = json_document_parse(text, flags | JSON_DECODE_INT_AS_REAL, SCHEMA_DEPTH_MAX, arena,
-                                    &document);
-    *ret_value = document.root;
-    if (error != ERROR_MALFORMED)
-        return error;
-    problem->is_cut_off = json_error_code(&document.problem) == json_error_premature_end_of_input;
-    return schema_refuse(problem, error, "no JSON, line %d, column %d: %s", document.problem.line,
-                         document.problem.column, document.problem.text);
 }
 
 static const struct json_node *compile_document(struct compiler *compiler, struct slice name,
                                                 struct slice text)
 {
     struct arena *arena = &compiler->schema->arena;
-    struct scope scope = {.uri = checked(compiler, (void *)arena_copy(arena, name).data)};
+    struct base base = {.uri = checked(compiler, (void *)arena_copy(arena, name).data)};
     if (text.size >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0)
         text = slice_from(text.data + 3, text.size - 3);
     if (compiler->error == ERROR_NONE)
-        compiler->error = json_text_parse(text, arena, &scope.root, compiler->problem);
+        compiler->error = jvalue_parse(text, JVALUE_KEEP_LAST, SCHEMA_DEPTH_MAX, arena, &base.root,
+                                       compiler->problem);
     if (compiler->error != ERROR_NONE)
         return NULL;
-    place_add(compiler, scope.uri, scope.root, scope);
+    struct scope scope = {.bases = {base, base, base}};
+    place_add(compiler, base.uri, base.root, scope);
     struct schema_path path = {.name = name};
-    return compile(compiler, scope.root, scope, name.size > 0 ? &path : NULL);
+    return compile(compiler, base.root, scope, name.size > 0 ? &path : NULL);
 }
 
 enum error json_schema_compile(struct json_schema *schema, struct slice text,

@@ -5,8 +5,9 @@
 #include "schema/formats.h"
 #include "schema/json_print.h"
 #include "schema/json_scan.h"
+#include "schema/jvalue_print.h"
 
-static const json_t *json_of(const struct schema *schema)
+static const struct jvalue *json_of(const struct schema *schema)
 {
     return ((const struct json_schema *)schema)->root->json;
 }
@@ -38,7 +39,7 @@ static enum error json_schema_parse(struct slice text, const struct schema_sourc
     arena_init(&own->arena, JSON_ARENA_BYTES_MAX);
     enum error error = json_schema_compile(own, text, references, reference_count, problem);
     if (error == ERROR_NONE) {
-        /* The copy keeps the spelling of numbers, which the tree has lost. */
+        /* The copy keeps the spelling of strings, which the tree has lost. */
         struct text compact = {0};
         size_t mark = text.data[0] == 0xef ? 3 : 0;
         struct schema_datum datum = {.bytes = slice_from(text.data + mark, text.size - mark)};
@@ -61,8 +62,9 @@ static enum error json_schema_print(const struct schema *schema, enum schema_for
                                     struct text *text)
 {
     struct slice own = ((const struct json_schema *)schema)->text;
-    if (form == SCHEMA_FORM_NORMAL)
-        json_print_value(text, json_of(schema), true);
+    /* Java's client keeps the order of members, and spells strings and numbers anew. */
+    if (form == SCHEMA_FORM_NORMAL || form == SCHEMA_FORM_IDENTITY)
+        jvalue_print(text, json_of(schema), JVALUE_JAVA_DECIMAL, form == SCHEMA_FORM_NORMAL);
     else
         text_add_bytes(text, own.data, own.size);
     return ERROR_NONE;
@@ -81,7 +83,7 @@ static enum error json_schema_encode(const struct schema *schema, struct slice j
 static enum error json_schema_name(const struct schema *schema, struct schema_datum datum,
                                    struct text *name, struct schema_problem *problem)
 {
-    const char *title = json_string_value(json_object_get(json_of(schema), "title"));
+    const char *title = jvalue_text(jvalue_get(json_of(schema), "title"));
     (void)datum;
     if (title == NULL)
         return schema_refuse(problem, ERROR_INVALID_RECORD, "the schema has no \"title\"");

@@ -3,10 +3,10 @@
 #ifndef BROKER_SCHEMA_JSON_NODE_H
 #define BROKER_SCHEMA_JSON_NODE_H
 
-#include "base/json_document.h"
 #include "base/regex.h"
 #include "base/table.h"
-#include "schema/path.h"
+#include "schema/jvalue.h"
+#include "schema/number.h"
 
 enum { JSON_ARENA_BYTES_MAX = 512 << 20 };
 
@@ -57,10 +57,17 @@ enum json_count { COUNT_LENGTH, COUNT_ITEMS, COUNT_PROPERTIES, COUNT_CONTAINS, C
 
 struct json_node;
 
+struct json_pattern {
+    struct json_pattern *next;
+    struct slice text; /* A NUL follows it. */
+    pcre2_code *code;  /* NULL: other engines take the pattern, but PCRE2 cannot run it. */
+    char why[REGEX_WHY_BYTES];
+};
+
 struct json_entry {
-    const char *name;
+    struct slice name; /* A NUL follows it. */
     const struct json_node *node;
-    const pcre2_code *pattern; /* In LIST_PATTERNS. */
+    const struct json_pattern *pattern; /* In LIST_PATTERNS. */
 };
 
 struct json_entries {
@@ -69,30 +76,24 @@ struct json_entries {
 };
 
 struct json_bound {
-    const json_t *value; /* NULL: none. */
+    const struct jvalue *value; /* NULL: none. */
     bool is_exclusive;
 };
 
 /* The keywords of one schema or subschema. NULL stands for the schema that takes everything. */
 struct json_node {
-    const json_t *json;
+    const struct jvalue *json;
     unsigned types; /* 0: it takes nothing. */
-    const json_t *enumeration, *constant, *multiple_of, *required;
+    const struct jvalue *enumeration, *constant, *multiple_of, *required;
     struct json_bound minimum, maximum;
     struct {
         int64_t least, most;
     } counts[COUNT_KINDS];
-    const char *pattern_text;
-    const pcre2_code *pattern;
+    const struct json_pattern *pattern;
     bool is_unique;
     bool is_only_ref; /* PART_REF is all that counts. */
     const struct json_node *parts[PART_COUNT];
     struct json_entries lists[LIST_COUNT];
-};
-
-struct json_pattern {
-    struct json_pattern *next;
-    pcre2_code *code;
 };
 
 struct json_schema {
@@ -113,25 +114,29 @@ enum { JSON_TYPES_BYTES = 64 };
 
 /* "string or null". Returns `out`. */
 const char *json_types_text(unsigned types, char out[JSON_TYPES_BYTES]);
-unsigned json_type_of(const json_t *value);
+unsigned json_type_of(const struct jvalue *value);
 /* NULL: there is none of this name. */
-const struct json_entry *json_entry_find(const struct json_entries *entries, const char *name);
-/* Below, at or above 0. Integers are compared exactly. */
-int json_number_compare(const json_t *a, const json_t *b);
-bool json_is_multiple(const json_t *value, const json_t *factor);
+const struct json_entry *json_entry_find(const struct json_entries *entries, struct slice name);
+/* Zero for anything but a number. A long one costs some of the `steps`. */
+struct number json_number_of(const struct jvalue *value, int64_t *steps);
+/* -1, 0 or 1. */
+int json_number_compare(const struct jvalue *a, const struct jvalue *b, int64_t *steps);
+bool json_is_multiple(const struct jvalue *value, const struct jvalue *factor, int64_t *steps);
 /* 1 equals 1.0. Each value that is visited costs one of the `steps`. */
-bool json_values_equal(const json_t *a, const json_t *b, int64_t *steps);
+bool json_values_equal(const struct jvalue *a, const struct jvalue *b, int64_t *steps);
 /* Whether `enum` and `const` allow the value. */
-bool json_node_lists(const struct json_node *node, const json_t *value, int64_t *steps);
+bool json_node_lists(const struct json_node *node, const struct jvalue *value, int64_t *steps);
+
+/* ---- patterns.c ---- */
+
+/* The pattern keeps `text`. INVALID_REGULAR_EXPRESSION: its `why` has the cause. OUT_OF_MEMORY. */
+enum error json_pattern_compile(struct json_pattern *pattern, struct slice text);
 /* Searches the text. TOO_LARGE: no verdict. OUT_OF_MEMORY. */
-enum error json_pattern_search(const pcre2_code *pattern, struct slice text, int64_t *steps,
-                               bool *ret_matches);
+enum error json_pattern_search(const struct json_pattern *pattern, struct slice text,
+                               int64_t *steps, bool *ret_matches);
 
 /* ---- compile.c ---- */
 
-/* Parses into the arena. MALFORMED has a problem. */
-enum error json_text_parse(struct slice text, struct arena *arena, const json_t **ret_value,
-                           struct schema_problem *problem);
 enum error json_schema_compile(struct json_schema *schema, struct slice text,
                                const struct schema_source *references, uint32_t reference_count,
                                struct schema_problem *problem);

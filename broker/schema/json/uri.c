@@ -54,7 +54,7 @@ static char take_byte(const char **at)
     return (char)strtol((char[]){text[1], text[2], '\0'}, NULL, 16);
 }
 
-const json_t *uri_follow_pointer(const json_t *root, const char *fragment)
+const struct jvalue *uri_follow_pointer(const struct jvalue *root, const char *fragment)
 {
     const char *at = fragment + (fragment[0] == '#');
     while (root != NULL && *at++ == '/') {
@@ -69,8 +69,8 @@ const json_t *uri_follow_pointer(const json_t *root, const char *fragment)
         name[size] = '\0';
         char *end = NULL;
         unsigned long index = strtoul(name, &end, 10);
-        root = json_is_array(root) && size > 0 && *end == '\0' ? json_array_get(root, index)
-                                                               : json_object_get(root, name);
+        root = jvalue_is(root, JVALUE_ARRAY) && size > 0 && *end == '\0' ? jvalue_at(root, index)
+                                                                         : jvalue_get(root, name);
     }
     return root;
 }

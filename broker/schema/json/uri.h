@@ -3,7 +3,7 @@
 #ifndef BROKER_SCHEMA_JSON_URI_H
 #define BROKER_SCHEMA_JSON_URI_H
 
-#include "base/json_document.h"
+#include "schema/jvalue.h"
 
 enum { URI_BYTES_MAX = 4096 };
 
@@ -11,6 +11,6 @@ enum { URI_BYTES_MAX = 4096 };
 char *uri_resolve(struct arena *arena, const char *base, const char *reference);
 
 /* `fragment` is "" or "#/a/0". NULL: there is no such value. Accepts a `root` of NULL. */
-const json_t *uri_follow_pointer(const json_t *root, const char *fragment);
+const struct jvalue *uri_follow_pointer(const struct jvalue *root, const char *fragment);
 
 #endif

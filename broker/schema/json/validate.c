@@ -9,14 +9,15 @@ enum { FREE_STEPS = 1000000, STEPS_PER_BYTE = 200, DEPTH_MAX = 4 * SCHEMA_DEPTH_
 struct validator {
     int64_t steps;
     int depth;
-    bool is_quiet; /* A subschema is only tried. */
+    bool is_quiet;                        /* A subschema is only tried. */
+    const struct json_pattern *undecided; /* A search for it gave no verdict. */
     struct schema_problem *problem;
 };
 
 /* A value and its place. `marks` is NULL, or has a byte for each of its elements or members: the
  * unevaluated keywords apply to those that no other subschema has marked. */
 struct instance {
-    const json_t *value;
+    const struct jvalue *value;
     const struct schema_path *path;
     uint8_t *marks;
 };
@@ -29,9 +30,9 @@ static enum error validate(struct validator *validator, const struct json_node *
                            : schema_refuse_at((validator)->problem, ERROR_INVALID_RECORD,          \
                                               (instance).path, __VA_ARGS__))
 
-static size_t size_of(const json_t *value)
+static size_t size_of(const struct jvalue *value)
 {
-    return json_array_size(value) + json_object_size(value);
+    return jvalue_length(value) + jvalue_member_count(value);
 }
 
 /* Counts a pass in `ret_passes`. Only a subschema that passes leaves its marks. */
@@ -73,22 +74,33 @@ static enum error check_number(struct validator *validator, const struct json_no
     for (int end = 0; end < 2; end++) {
         const struct json_bound *bound = bounds[end];
         if (bound->value != NULL &&
-            (end == 0 ? 1 : -1) * json_number_compare(instance.value, bound->value) <
+            (end == 0 ? 1 : -1) *
+                    json_number_compare(instance.value, bound->value, &validator->steps) <
                 (int)bound->is_exclusive)
-            return REFUSE(validator, instance, "expected a number %s %.15g",
-                          words[end][bound->is_exclusive], json_number_value(bound->value));
+            return REFUSE(validator, instance, "expected a number %s %.60s",
+                          words[end][bound->is_exclusive],
+                          (const char *)jvalue_number(bound->value).data);
     }
-    if (node->multiple_of != NULL && !json_is_multiple(instance.value, node->multiple_of))
-        return REFUSE(validator, instance, "expected a multiple of %.15g",
-                      json_number_value(node->multiple_of));
+    if (node->multiple_of != NULL &&
+        !json_is_multiple(instance.value, node->multiple_of, &validator->steps))
+        return REFUSE(validator, instance, "expected a multiple of %.60s",
+                      (const char *)jvalue_number(node->multiple_of).data);
     return ERROR_NONE;
+}
+
+static enum error search(struct validator *validator, const struct json_pattern *pattern,
+                         struct slice text, bool *ret_matches)
+{
+    enum error error = json_pattern_search(pattern, text, &validator->steps, ret_matches);
+    if (error == ERROR_TOO_LARGE)
+        validator->undecided = pattern;
+    return error;
 }
 
 static enum error check_string(struct validator *validator, const struct json_node *node,
                                struct instance instance)
 {
-    struct slice text =
-        slice_from(json_string_value(instance.value), json_string_length(instance.value));
+    struct slice text = jvalue_string(instance.value);
     int64_t characters = 0;
     for (size_t i = 0; i < text.size; i++)
         characters += (text.data[i] & 0xc0) != 0x80;
@@ -96,38 +108,41 @@ static enum error check_string(struct validator *validator, const struct json_no
     bool matches = true;
     enum error error = check_count(validator, node, COUNT_LENGTH, characters, instance);
     if (error == ERROR_NONE && node->pattern != NULL)
-        error = json_pattern_search(node->pattern, text, &validator->steps, &matches);
+        error = search(validator, node->pattern, text, &matches);
     if (error != ERROR_NONE || matches)
         return error;
-    return REFUSE(validator, instance, "expected a string that matches %.100s", node->pattern_text);
+    return REFUSE(validator, instance, "expected a string that matches %.100s",
+                  (const char *)node->pattern->text.data);
 }
 
 /* ---- arrays ---- */
 
 /* Equal values have equal hashes, whatever the order of their members. */
-static uint64_t hash_of(const json_t *value, int64_t *steps)
+static uint64_t hash_of(const struct jvalue *value, int64_t *steps)
 {
-    double number = json_number_value(value) + 0.0; /* The sum turns -0 into 0. */
-    struct slice bytes = json_is_string(value)
-                             ? slice_from(json_string_value(value), json_string_length(value))
-                             : slice_from(&number, sizeof number);
+    struct number number = json_number_of(value, steps);
+    struct slice bytes = jvalue_is(value, JVALUE_STRING)
+                             ? jvalue_string(value)
+                             : slice_from(&number.exponent, sizeof number.exponent);
     unsigned own = 0;
     HASH_VALUE(bytes.data, bytes.size, own);
-    uint64_t hash = own + (json_is_number(value) ? 0 : (uint64_t)json_typeof(value) + 1);
+    uint64_t hash = (uint64_t)own + jvalue_kind(value) + (number.is_negative && number.count > 0);
     *steps -= 1 + (int64_t)bytes.size / 16;
-    for (size_t i = 0; i < json_array_size(value); i++)
-        hash = hash * 1000003 + hash_of(json_array_get(value, i), steps);
-    for (void *at = json_object_iter((json_t *)value); at != NULL;
-         at = json_object_iter_next((json_t *)value, at)) {
-        HASH_VALUE(json_object_iter_key(at), strlen(json_object_iter_key(at)), own);
-        hash += (own | 1) * hash_of(json_object_iter_value(at), steps);
+    for (size_t i = 0; i < number.count; i++)
+        hash = hash * 31 + number_digit(&number, i);
+    for (size_t i = 0; i < jvalue_length(value); i++)
+        hash = hash * 1000003 + hash_of(jvalue_at(value, i), steps);
+    for (size_t i = 0; i < jvalue_member_count(value); i++) {
+        struct jvalue_member member = jvalue_sorted_member(value, i);
+        hash = hash * 1000003 + hash_of(member.key, steps);
+        hash = hash * 1000003 + hash_of(member.value, steps);
     }
     return hash;
 }
 
 struct hashed {
     uint64_t hash;
-    const json_t *value;
+    const struct jvalue *value;
 };
 
 static int by_hash(const void *a, const void *b)
@@ -139,12 +154,12 @@ static int by_hash(const void *a, const void *b)
 
 static enum error check_unique(struct validator *validator, struct instance instance)
 {
-    size_t count = json_array_size(instance.value);
+    size_t count = jvalue_length(instance.value);
     struct hashed *all = memory_allocate_array(count, sizeof *all);
     if (all == NULL)
         return ERROR_OUT_OF_MEMORY;
     for (size_t i = 0; i < count; i++) {
-        all[i].value = json_array_get(instance.value, i);
+        all[i].value = jvalue_at(instance.value, i);
         all[i].hash = hash_of(all[i].value, &validator->steps);
     }
     qsort(all, count, sizeof *all, by_hash);
@@ -162,13 +177,13 @@ static enum error check_array(struct validator *validator, const struct json_nod
                               struct instance instance)
 {
     const struct json_entries *prefix = &node->lists[LIST_PREFIX];
-    size_t count = json_array_size(instance.value);
+    size_t count = jvalue_length(instance.value);
     int64_t contained = 0;
     validator->steps -= (int64_t)count;
     enum error error = check_count(validator, node, COUNT_ITEMS, (int64_t)count, instance);
     for (size_t i = 0; i < count && error == ERROR_NONE; i++) {
         struct schema_path step = {.parent = instance.path, .index = (int64_t)i};
-        struct instance element = {json_array_get(instance.value, i), &step, NULL};
+        struct instance element = {jvalue_at(instance.value, i), &step, NULL};
         const struct json_node *own =
             i < prefix->count ? prefix->each[i].node : node->parts[PART_ITEMS];
         int64_t before = contained;
@@ -190,28 +205,17 @@ static enum error check_array(struct validator *validator, const struct json_nod
 
 /* ---- objects ---- */
 
-static enum error check_name(struct validator *validator, const struct json_node *node,
-                             struct instance member)
-{
-    json_t *name = json_stringn((const char *)member.path->name.data, member.path->name.size);
-    member.value = name;
-    enum error error = name == NULL ? ERROR_OUT_OF_MEMORY : validate(validator, node, member);
-    json_decref(name);
-    return error;
-}
-
 static enum error check_member(struct validator *validator, const struct json_node *node,
                                struct instance member, uint8_t *mark)
 {
     const struct json_entries *patterns = &node->lists[LIST_PATTERNS];
     const struct json_entry *own =
-        json_entry_find(&node->lists[LIST_PROPERTIES], (const char *)member.path->name.data);
+        json_entry_find(&node->lists[LIST_PROPERTIES], member.path->name);
     enum error error = own != NULL ? validate(validator, own->node, member) : ERROR_NONE;
     bool is_known = own != NULL;
     for (uint32_t i = 0; i < patterns->count && error == ERROR_NONE; i++) {
         bool matches = false;
-        error = json_pattern_search(patterns->each[i].pattern, member.path->name, &validator->steps,
-                                    &matches);
+        error = search(validator, patterns->each[i].pattern, member.path->name, &matches);
         if (matches)
             error = validate(validator, patterns->each[i].node, member);
         is_known |= matches;
@@ -224,33 +228,31 @@ static enum error check_member(struct validator *validator, const struct json_no
         return REFUSE(validator, member, "the schema has no such property, and allows no others");
     if (error == ERROR_NONE)
         error = validate(validator, rest, member);
-    if (error == ERROR_NONE && node->parts[PART_NAMES] != NULL)
-        error = check_name(validator, node->parts[PART_NAMES], member);
     return error;
 }
 
 static enum error check_object(struct validator *validator, const struct json_node *node,
                                struct instance instance)
 {
-    json_t *object = (json_t *)instance.value;
-    validator->steps -= (int64_t)(json_array_size(node->required) + json_object_size(object));
-    for (size_t i = 0; i < json_array_size(node->required); i++) {
-        const char *name = json_string_value(json_array_get(node->required, i));
-        struct schema_path step = {.parent = instance.path, .name = slice_of(name)};
-        if (json_object_get(object, name) == NULL)
+    const struct jvalue *object = instance.value;
+    validator->steps -= (int64_t)(jvalue_length(node->required) + jvalue_member_count(object));
+    for (size_t i = 0; i < jvalue_length(node->required); i++) {
+        struct slice name = jvalue_string(jvalue_at(node->required, i));
+        struct schema_path step = {.parent = instance.path, .name = name};
+        if (jvalue_find(object, name) == NULL)
             return REFUSE(validator, (struct instance){.path = &step}, "the property is required");
     }
-    enum error error =
-        check_count(validator, node, COUNT_PROPERTIES, (int64_t)json_object_size(object), instance);
-    size_t index = 0;
-    for (void *at = json_object_iter(object); at != NULL && error == ERROR_NONE;
-         at = json_object_iter_next(object, at), index++) {
-        struct schema_path step = {.parent = instance.path,
-                                   .name = slice_of(json_object_iter_key(at))};
+    enum error error = check_count(validator, node, COUNT_PROPERTIES,
+                                   (int64_t)jvalue_member_count(object), instance);
+    for (size_t index = 0; index < jvalue_member_count(object) && error == ERROR_NONE; index++) {
+        struct jvalue_member member = jvalue_member(object, index);
+        struct schema_path step = {.parent = instance.path, .name = member.name};
         uint8_t unused = 0;
-        error = check_member(validator, node,
-                             (struct instance){json_object_iter_value(at), &step, NULL},
+        error = check_member(validator, node, (struct instance){member.value, &step, NULL},
                              instance.marks != NULL ? &instance.marks[index] : &unused);
+        if (error == ERROR_NONE)
+            error = validate(validator, node->parts[PART_NAMES],
+                             (struct instance){member.key, &step, NULL});
     }
     return error;
 }
@@ -262,13 +264,14 @@ static enum error check_choices(struct validator *validator, const struct json_n
 {
     const struct json_entries *branches = &node->lists[list];
     const struct json_node *only = NULL; /* The one branch for values of this type. */
+    unsigned type = branches->count > 0 ? json_type_of(instance.value) : 0;
     uint32_t candidates = 0;
     int64_t passes = 0;
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; i < branches->count && error == ERROR_NONE; i++) {
         if (list == LIST_ANY_OF && passes > 0 && instance.marks == NULL)
             break;
-        if (branches->each[i].node->types & json_type_of(instance.value)) {
+        if (branches->each[i].node->types & type) {
             only = candidates++ == 0 ? branches->each[i].node : NULL;
             error = attempt(validator, branches->each[i].node, instance, &passes);
         }
@@ -311,7 +314,7 @@ static enum error check_in_place(struct validator *validator, const struct json_
         validator->steps -= entries->count;
         for (uint32_t i = 0; i < entries->count && error == ERROR_NONE; i++) {
             const struct json_entry *entry = &entries->each[i];
-            if (entry->name == NULL || json_object_get(instance.value, entry->name) != NULL)
+            if (slice_is_null(entry->name) || jvalue_find(instance.value, entry->name) != NULL)
                 error = validate(validator, entry->node, instance);
         }
     }
@@ -327,6 +330,7 @@ static enum error check_keywords(struct validator *validator, const struct json_
 {
     char types[JSON_TYPES_BYTES];
     unsigned type = json_type_of(instance.value);
+    validator->steps -= (int64_t)jvalue_number(instance.value).size / 16;
     if (!json_node_lists(node, instance.value, &validator->steps))
         return REFUSE(validator, instance, "expected %s",
                       node->enumeration != NULL ? "one of the values of \"enum\""
@@ -354,8 +358,8 @@ static enum error validate(struct validator *validator, const struct json_node *
     uint8_t *outer = instance.marks;
     bool has_own_marks =
         size_of(instance.value) > 0 &&
-        node->parts[json_is_array(instance.value) ? PART_UNEVALUATED_ITEMS
-                                                  : PART_UNEVALUATED_PROPERTIES] != NULL;
+        node->parts[jvalue_is(instance.value, JVALUE_ARRAY) ? PART_UNEVALUATED_ITEMS
+                                                            : PART_UNEVALUATED_PROPERTIES] != NULL;
     if (has_own_marks && (instance.marks = memory_allocate(size_of(instance.value))) == NULL)
         return ERROR_OUT_OF_MEMORY;
     validator->depth++;
@@ -377,14 +381,21 @@ enum error json_schema_validate(const struct schema *schema, struct schema_datum
     struct instance instance = {0};
     struct arena arena;
     arena_init(&arena, JSON_ARENA_BYTES_MAX);
-    enum error error = json_text_parse(datum.bytes, &arena, &instance.value, problem);
+    enum error error = jvalue_parse(datum.bytes, JVALUE_KEEP_LAST, SCHEMA_DEPTH_MAX, &arena,
+                                    &instance.value, problem);
     if (error == ERROR_NONE)
         error = validate(&validator, ((const struct json_schema *)schema)->root, instance);
     arena_done(&arena);
     schema_steps_spend(datum, steps - validator.steps);
+    const struct json_pattern *pattern = validator.undecided;
+    if (pattern != NULL)
+        return schema_refuse(problem, error, "the pattern %.100s cannot be checked: %s",
+                             (const char *)pattern->text.data,
+                             pattern->code == NULL ? pattern->why
+                                                   : "the search takes too many steps");
     if (error == ERROR_TOO_LARGE)
-        return schema_refuse(problem, error,
-                             "the check takes too many steps: a pattern backtracks, or subschemas "
-                             "refer to each other without end");
+        return schema_refuse(
+            problem, error,
+            "the check takes too many steps: subschemas may refer to each other without end");
     return error == ERROR_MALFORMED ? ERROR_INVALID_RECORD : error;
 }
