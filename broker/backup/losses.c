@@ -270,11 +270,30 @@ static void order_noted(struct proposal *proposal)
     order_go_on(&order->task);
 }
 
+bool losses_ahead_names(const struct catalog *catalog, const char *checkpoint)
+{
+    const char *noted = catalog_note_find(catalog, catalog_cluster_note(NOTE_AHEAD));
+    const char *last_word = noted == NULL ? NULL : strrchr(noted, ' ');
+    return last_word != NULL && strcmp(last_word + 1, checkpoint) == 0;
+}
+
+/* A later loss names another checkpoint, so its note stays. */
+static void ahead_give_up(struct losses_order *order)
+{
+    struct catalog_note note = catalog_cluster_note(NOTE_AHEAD);
+    struct catalog_command command =
+        catalog_note_command(note, -1, catalog_note_find(order->broker->catalog, note), NULL);
+    proposal_start(order->broker, &command, PROPOSAL_MS, &order->proposal);
+}
+
 void losses_give_up(struct backup *backup, struct losses_order *order)
 {
     order->broker = backup->broker;
     order->proposal.done = order_noted;
     order->task.run = order_go_on;
+    bool is_ahead = losses_ahead_names(backup->broker->catalog, order->topic);
+    if (is_ahead)
+        text_add(&order->named, "checkpoint %s and earlier ones\n", order->topic);
     (void)losses_each(backup->broker->catalog, meant_name, order);
     if (order->named.failed)
         (void)failure_at(&order->failure, ERROR_OUT_OF_MEMORY, "give up records");
@@ -283,5 +302,8 @@ void losses_give_up(struct backup *backup, struct losses_order *order)
                               "nothing is given up: .health names no such loss of %.100s, or its "
                               "partition is not open",
                               order->topic);
-    executor_post(backup->broker->executor, &order->task);
+    if (is_ahead && order->failure.code == ERROR_NONE)
+        ahead_give_up(order);
+    else
+        executor_post(backup->broker->executor, &order->task);
 }

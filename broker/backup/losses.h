@@ -54,6 +54,10 @@ int32_t loss_turn(const struct loss *loss, const struct catalog *catalog,
 void losses_write(const struct catalog *catalog, const char *prefix, uint32_t most,
                   struct text *text);
 
+/* Whether NOTE_AHEAD ends with the name of this checkpoint. An order with that name as its topic
+ * removes the note. */
+bool losses_ahead_names(const struct catalog *catalog, const char *checkpoint);
+
 /* Orders the replicas to give up the offsets that are noted now, unless a disk or the bucket has
  * them after all. On any node. The contract of executor.h holds. Zero-initialised, then filled. */
 struct losses_order {

@@ -115,9 +115,12 @@ rm -r "$TEST_DIR/1/data/orders-0" "$TEST_DIR"/1/data/{recovery-point,replication
 mv "$TEST_DIR/old-log" "$TEST_DIR/1/data/orders-0"
 member_start 1
 check 'the backup notices an old log' wait_for 30 grep -q '^backup ahead: orders/0' "$one/.health"
-checkpoint=$(sed -n 's/^backup ahead: .* checkpoint \([^ ]*\) has.*/\1/p' "$one/.health")
+checkpoint=$(sed -n 's/^backup ahead: .* checkpoint \([^ ;]*\);.*/\1/p' "$one/.health")
 check 'it goes on' backup 1 now
 check 'and lists the partition' grep -q "^  orders-0 .* $checkpoint" <(backup 1 list "$bucket")
 type_block 3 1
 check 'the lost records can be read' reads "$one/found/0" "$(seq 301)"
+check_error 'another name gives nothing up' 'nothing is given up' backup 1 repair --give-up orders
+type_block 4 1
+check_not 'the order ends the line in health' grep '^backup' "$one/.health"
 scene_finish

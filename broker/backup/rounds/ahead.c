@@ -4,6 +4,7 @@
  * a note shows them in `.health`, and keeps that checkpoint without a limit. */
 #include "backup/rounds/state.h"
 
+#include "backup/losses.h"
 #include "backup/restore.h"
 #include "base/memory.h"
 #include "base/report.h"
@@ -51,13 +52,14 @@ static void loss_note(struct rounds *rounds, const struct checkpoint *base,
 {
     char text[TOPIC_NAME_BYTES_MAX + 160];
     (void)snprintf(text, sizeof text,
-                   "%s/%d has lost records below offset %lld, which checkpoint %s has", topic->name,
-                   row->partition, (long long)row->end_offset, base->name.text);
+                   "%s/%d has lost records below offset %lld, which are in checkpoint %s",
+                   topic->name, row->partition, (long long)row->end_offset, base->name.text);
     round_note(&rounds->round, ERROR_REQUEST_TIMED_OUT, "%s", text);
     if (rounds->ahead.is_running)
         return;
+    struct catalog_note note = catalog_cluster_note(NOTE_AHEAD);
     struct catalog_command command =
-        catalog_note_command(catalog_cluster_note(NOTE_AHEAD), -1, NULL, text);
+        catalog_note_command(note, -1, catalog_note_find(rounds->broker->catalog, note), text);
     rounds->ahead.is_running = true;
     rounds->ahead.proposal.done = was_noted;
     proposal_start(rounds->broker, &command, PROPOSAL_MS, &rounds->ahead.proposal);
@@ -85,8 +87,7 @@ static void loss_keep(const struct rounds *rounds, const struct checkpoint *base
 
 enum error ahead_fill(struct rounds *rounds, const struct checkpoint *base, struct checkpoint *next)
 {
-    bool is_noted =
-        catalog_note_find(rounds->broker->catalog, catalog_cluster_note(NOTE_AHEAD)) != NULL;
+    bool is_noted = losses_ahead_names(rounds->broker->catalog, base->name.text);
     const struct catalog_topic *named = NULL;
     const struct checkpoint_row *named_row = NULL;
     size_t count = 0;
