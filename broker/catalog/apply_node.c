@@ -50,6 +50,19 @@ static bool was_synced(const struct image *image, const struct topic_entry *entr
     return text == NULL ? known->sync_default : strcmp(text, "fsync") == 0;
 }
 
+/* A copy of a running node's disk looks like a crash, and a sole replica has none to compare with.
+ * On a node alone, everything that points into the log has gone back with it. */
+static enum error sole_replica_set_back(struct partition_changes *changes,
+                                        const struct election *election, struct topic_entry *entry,
+                                        int32_t index)
+{
+    struct catalog_partition present;
+    partition_entry_read(entry->partitions[index], index, &present);
+    struct catalog_partition wanted = present;
+    wanted.setback_epoch = ++wanted.leader_epoch;
+    return changes_add(changes, election, entry, &present, &wanted);
+}
+
 /* Settles every partition that the node holds. `known` is for LOSS_UNSYNCED only. */
 static enum error settle_node(struct partition_changes *changes, struct election *election,
                               int32_t id, enum loss loss, const struct catalog_node *known)
@@ -69,7 +82,11 @@ static enum error settle_node(struct partition_changes *changes, struct election
              * Without any, the operator decides: the right disk may still exist. */
             election->lost_stays = loss == LOSS_UNSYNCED || loss == LOSS_SHARED ||
                                    (loss == LOSS_RECENT && partition->replica_count > 1);
-            enum error error = changes_settle(changes, election, entry, (int32_t)i);
+            bool may_be_old = loss == LOSS_UNSYNCED && partition->replica_count == 1 &&
+                              image->nodes.count > 1 && election->keeps_setbacks;
+            enum error error = may_be_old
+                                   ? sole_replica_set_back(changes, election, entry, (int32_t)i)
+                                   : changes_settle(changes, election, entry, (int32_t)i);
             if (error != ERROR_NONE)
                 return error;
         }

@@ -3,6 +3,7 @@
 #include "catalog/partition_changes.h"
 
 #include "base/memory.h"
+#include "catalog/survivors.h"
 
 static bool make_room(struct partition_changes *changes)
 {
@@ -65,10 +66,23 @@ enum error changes_preview(struct partition_changes *changes, const struct catal
     return ERROR_NONE;
 }
 
+/* A coordinator that has lost records would give a producer epoch twice, and leaders would drop the
+ * new records as duplicates. So producers get new ids (survivors_first_producer_id). */
+static void producer_ids_void(struct image *image)
+{
+    const int64_t step = INT64_C(1) << SURVIVORS_PRODUCER_ID_BITS;
+    if (image->producer_id_next < INT64_MAX / 4)
+        image_producer_id_set(image, (image->producer_id_next + step - 1) / step * step);
+}
+
 void changes_commit(const struct partition_changes *changes, struct image *image)
 {
     for (uint32_t i = 0; i < changes->count; i++) {
         const struct partition_change *change = &changes->items[i];
+        if (change->next->setback_epoch !=
+                change->entry->partitions[changes->indexes[i]]->setback_epoch &&
+            strcmp(change->entry->name, "__transaction_state") == 0)
+            producer_ids_void(image);
         image_partition_set(image, change->entry, changes->indexes[i], change->next);
     }
 }

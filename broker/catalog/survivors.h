@@ -57,7 +57,8 @@ static inline bool survivors_missed(const struct catalog *other, int64_t term, i
  * watchers. OUT_OF_MEMORY. */
 enum error survivors_resign(struct catalog *catalog, int32_t node_id);
 
-/* Producer ids below this were given before the last recovery. */
+/* Producer ids below this were given before the last recovery, or setback of __transaction_state.
+ */
 int64_t survivors_first_producer_id(const struct catalog *catalog);
 
 /* Whether the node has not registered since the last recovery. */

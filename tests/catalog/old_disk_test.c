@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Registrations from old disks, and leaders that compare their log before they serve. */
 #include "base/memory.h"
+#include "catalog/survivors.h"
 #include "catalog_fixture.h"
 
 #include <cmocka.h>
@@ -226,10 +227,33 @@ static void a_fenced_replica_raises_the_leader_epoch_and_never_lowers_it(void **
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, catalog_fixture_setup, catalog_fixture_teardown)
 
+static void a_crash_of_a_sole_replica_is_a_setback_that_voids_producer_ids(void **state)
+{
+    static const struct catalog_assignment one = {.replicas = {1}, .replica_count = 1};
+    struct catalog_fixture *f = *state;
+    struct catalog_command command = topic_command("__transaction_state", 1, 1);
+    command.assignments = &one;
+    raise_level(f, CATALOG_LEVEL_SETBACKS);
+    configure(f, "", "topicfs.durability", "fsync");
+    apply_expecting(f, &command, ERROR_NONE);
+    command = (struct catalog_command){.kind = CATALOG_PRODUCER_IDS, .node_id = 1};
+    apply_expecting(f, &command, ERROR_NONE);
+    for (int has_crashed = 0; has_crashed <= 1; has_crashed++) {
+        command = node_command(1);
+        command.node.incarnation_id = id_of((uint8_t)(50 + has_crashed));
+        command.node.directory_id = catalog_node_find(f->catalog, 1)->directory_id;
+        command.clean = !has_crashed;
+        apply_expecting(f, &command, ERROR_NONE);
+        assert_int_equal(partition_of(f, "__transaction_state", 0).setback_epoch, has_crashed);
+        assert_int_equal(survivors_first_producer_id(f->catalog) > 0, has_crashed);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_clean_stop_counts_only_for_its_registration),
+        TEST(a_crash_of_a_sole_replica_is_a_setback_that_voids_producer_ids),
         TEST(a_disk_without_a_registration_is_old),
         TEST(an_old_disk_with_the_only_replica_waits_for_the_operator),
         TEST(the_leaders_first_isr_change_ends_the_comparison),
