@@ -62,6 +62,8 @@ TESTED_ELSEWHERE = {
     **{f"broker/backup/{name}.c": "with the bucket's losses: tests/backup/losses_test.c"
        for name in ("inventory", "rounds/watch")},
     "broker/backup/rounds/age.c": "with the bucket's absence: tests/backup/losses_test.c",
+    "broker/backup/restore/starts.c": "with its user: tests/backup/restore.sh",
+    "broker/catalog/deletions.c": "with its users: tests/mount/decoded.sh",
     "broker/catalog/setback.c": "with a listener: tests/client/group_logs_test.c",
     "broker/group/setbacks.c": "with its seam: tests/client/group_logs_test.c",
     "broker/handle/cluster/backup_round.c": "between nodes: tests/backup/rounds.sh",

@@ -18,6 +18,7 @@ catalog_sources = files(
     'config_properties.c',
     'config_rows.c',
     'config_set.c',
+    'deletions.c',
     'election.c',
     'fields.c',
     'hash.c',

@@ -3,6 +3,7 @@
  * partitions. Each line names the node, since when, and what to do. */
 #include "page/health.h"
 
+#include "catalog/deletions.h"
 #include "catalog/ids.h"
 #include "catalog/lost_nodes.h"
 #include "catalog/placement.h"
@@ -508,6 +509,22 @@ static void add_apart(struct text *text, const struct broker *broker)
                  host, (int)port);
 }
 
+/* ---- the cluster's own topics ---- */
+
+static void add_deletions(struct text *text, const struct broker *broker)
+{
+    char when[TIME_TEXT_BYTES];
+    for (const struct state_topic *each = state_topics; each->name != NULL; each++) {
+        int64_t time_ms = deletion_time_ms(broker->catalog, each->name);
+        if (deletion_is_open(broker->catalog, broker->config, each->name))
+            text_add(text,
+                     "topic deleted: %s at %s: %s. To accept the loss: kafka-configs "
+                     "--bootstrap-server HOST:PORT --alter --entity-type brokers --entity-default "
+                     "--add-config " DELETIONS_ACCEPTED_KEY "=%lld\n",
+                     each->name, text_time(time_ms, when), each->loss, (long long)time_ms);
+    }
+}
+
 /* ---- all of it ---- */
 
 void health_write(struct text *text, struct broker *broker, uint32_t partitions_max)
@@ -535,6 +552,7 @@ void health_write(struct text *text, struct broker *broker, uint32_t partitions_
     }
     add_partitions(&health);
     add_missing_replicas(text, broker->catalog);
+    add_deletions(text, broker);
     rack_loss_write_health(text, broker);
     backup_write_health(text, broker);
     if (text->size == size_before)

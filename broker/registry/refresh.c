@@ -61,7 +61,7 @@ static void topic_check(struct registry *registry)
         return;
     if (registry->highest_id > 0 && !is_same_topic)
         report(REPORT_WARNING, "schemas_topic_deleted", "",
-               "lost=\"the schemas up to id %d; their ids will be given again\" do=\"if that was a "
+               "lost=\"the schemas up to id %d\" do=\"if that was a "
                "mistake, move _schemas back from .trash before a schema is registered\"",
                registry->highest_id);
     state_empty(registry);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules of the requests that bring a schema: register, look up and check. */
+#include "catalog/deletions.h"
 #include "catalog/survivors.h"
 #include "handle/broker.h"
 #include "registry/change.h"
@@ -272,7 +273,10 @@ static const struct registry_schema *schema_shared(const struct change *change,
 static int32_t id_take(struct change *change)
 {
     const struct registry *registry = change->registry;
-    if (registry->gap_epoch >= registry->setback_epoch)
+    const struct broker *broker = registry->broker;
+    bool was_deleted = registry->highest_id == 0 &&
+                       deletion_is_open(broker->catalog, broker->config, REGISTRY_TOPIC);
+    if (registry->gap_epoch >= registry->setback_epoch && !was_deleted)
         return registry->highest_id + 1;
     const struct schema_record gap = {
         .kind = SCHEMA_RECORD_ID_GAP,

@@ -4,6 +4,7 @@
 #include "backup/restore/state.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "catalog/deletions.h"
 #include "catalog/placement.h"
 #include "catalog/survivors.h"
 #include "handle/security/access.h"
@@ -111,6 +112,17 @@ const struct catalog_topic *prepare_obstacle(const struct restorer *restorer,
     return found;
 }
 
+/* A restored `_schemas` takes the place of a deleted one. */
+static void deletion_end(struct restorer *restorer, const struct catalog_topic *made)
+{
+    const struct catalog *catalog = restorer->broker->catalog;
+    int64_t deleted_ms = deletion_time_ms(catalog, made->name);
+    struct catalog_command command;
+    char text[DELETION_NOTE_BYTES];
+    if (deleted_ms > 0 && deletion_note_command(catalog, made, deleted_ms, text, &command))
+        (void)control_propose(restorer, &command); /* The next step proposes it otherwise. */
+}
+
 bool prepare_topic(void *context, const struct catalog_topic *source)
 {
     struct restorer *restorer = context;
@@ -122,6 +134,9 @@ bool prepare_topic(void *context, const struct catalog_topic *source)
                                       .wall_clock_ms = is_whole ? source->created_ms : 0};
     const struct catalog_topic *made =
         catalog_held_find_id(restorer->broker->catalog, &command.topic_id);
+    if (made != NULL &&
+        source->created_ms <= deletion_time_ms(restorer->broker->catalog, made->name))
+        deletion_end(restorer, made);
     if (made != NULL)
         return made->partition_count >= source->partition_count ||
                partitions_propose(restorer, source, made, &command);

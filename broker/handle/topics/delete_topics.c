@@ -2,6 +2,7 @@
 /* DeleteTopics by name or, from version 6, by id (KIP-516). A topic with records goes into the
  * trash; one that is named as it is there goes for good. */
 #include "base/report.h"
+#include "catalog/deletions.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/handlers.h"
 #include "handle/proposal.h"
@@ -174,6 +175,50 @@ static enum error check(const struct request *request, uint32_t index, bool dupl
     return ERROR_NONE;
 }
 
+static void deletion_propose(struct delete_one *one, const struct catalog_topic *topic)
+{
+    struct request *request = one->request;
+    char by[BY_BYTES];
+    struct catalog_command command = {
+        .kind = trash_takes(request->broker, topic) ? CATALOG_TOPIC_TRASH : CATALOG_TOPIC_DELETE,
+        .topic_id = topic->id,
+        .deleted_ms = topic->deleted_ms,
+        .deleted_by = slice_of(describe(&request->requester, by))};
+    one->proposal.done = one_done;
+    proposal_start(request->broker, &command, timeout_ms_of(request), &one->proposal);
+}
+
+static void loss_noted(struct proposal *proposal)
+{
+    struct delete_one *one = container_of(proposal, struct delete_one, proposal);
+    const struct catalog_topic *topic =
+        catalog_topic_find_id(one->request->broker->catalog, &one->answer->topic_id);
+    enum error error = proposal->outcome.error;
+    if (topic == NULL)
+        proposal->outcome.error = ERROR_UNKNOWN_TOPIC_ID;
+    /* INVALID_UPDATE_VERSION: another deletion has just written the note. */
+    if (topic != NULL && (error == ERROR_NONE || error == ERROR_INVALID_UPDATE_VERSION))
+        deletion_propose(one, topic);
+    else
+        one_done(proposal);
+}
+
+/* False: no note is due. That of an open deletion stays, because its topic may still come back. */
+static bool loss_note(struct delete_one *one, const struct catalog_topic *topic)
+{
+    struct broker *broker = one->request->broker;
+    struct catalog_command command;
+    char text[DELETION_NOTE_BYTES];
+    if (!deletion_note_command(broker->catalog, topic, executor_wall_clock_ms(broker->executor),
+                               text, &command) ||
+        deletion_is_open(broker->catalog, broker->config, topic->name) ||
+        topic_was_never_written(broker, topic))
+        return false;
+    one->proposal.done = loss_noted;
+    proposal_start(broker, &command, timeout_ms_of(one->request), &one->proposal);
+    return true;
+}
+
 static void delete_start(struct request *request, uint32_t index, bool duplicate,
                          struct delete_one *one)
 {
@@ -200,15 +245,9 @@ static void delete_start(struct request *request, uint32_t index, bool duplicate
         refuse(one, ERROR_THROTTLING_QUOTA_EXCEEDED, NULL);
         return;
     }
-    char by[BY_BYTES];
-    struct catalog_command command = {
-        .kind = trash_takes(request->broker, topic) ? CATALOG_TOPIC_TRASH : CATALOG_TOPIC_DELETE,
-        .topic_id = topic->id,
-        .deleted_ms = topic->deleted_ms,
-        .deleted_by = slice_of(describe(&request->requester, by))};
-    one->proposal.done = one_done;
     request_hold(request);
-    proposal_start(request->broker, &command, timeout_ms_of(request), &one->proposal);
+    if (!loss_note(one, topic))
+        deletion_propose(one, topic);
 }
 
 void handle_delete_topics(struct request *request)

@@ -35,7 +35,7 @@ static bool is_in_sync(const struct catalog_partition *partition, int32_t node_i
 }
 
 /* An in-sync replica has every committed record. Where this node has none, there may be records. */
-static bool was_never_written(const struct broker *broker, const struct catalog_topic *topic)
+bool topic_was_never_written(const struct broker *broker, const struct catalog_topic *topic)
 {
     if (!partition_table_is_leased(broker->partitions))
         return false;
@@ -61,7 +61,7 @@ static int64_t retention_ms(const struct broker *broker)
 bool trash_takes(const struct broker *broker, const struct catalog_topic *topic)
 {
     return catalog_level(broker->catalog) >= CATALOG_LEVEL_TRASH && topic->deleted_ms == 0 &&
-           !topic->internal && retention_ms(broker) > 0 && !was_never_written(broker, topic);
+           !topic->internal && retention_ms(broker) > 0 && !topic_was_never_written(broker, topic);
 }
 
 int64_t trash_until_ms(const struct broker *broker, const struct catalog_topic *topic)

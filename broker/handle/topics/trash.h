@@ -14,6 +14,8 @@
 
 /* Whether a topic that is deleted now goes into the trash. */
 bool trash_takes(const struct broker *broker, const struct catalog_topic *topic);
+/* False also where this node cannot tell. */
+bool topic_was_never_written(const struct broker *broker, const struct catalog_topic *topic);
 
 /* Until when the topic stays there, unless room is needed; wall clock. */
 int64_t trash_until_ms(const struct broker *broker, const struct catalog_topic *topic);
