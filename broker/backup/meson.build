@@ -35,6 +35,7 @@ backup_sources = files(
     'restore/refill_order.c',
     'restore/restorer.c',
     'restore/seal.c',
+    'restore/starts.c',
     'rounds/access.c',
     'rounds/age.c',
     'rounds/ahead.c',

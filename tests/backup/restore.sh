@@ -100,10 +100,28 @@ echo '"string"' > "$one/.schemas/other/new"
 schema_id=$(last_schema_id)
 check 'schema ids of the lost cluster are skipped' test "$schema_id" -gt 100001
 
+mkdir "$one/.groups/queue"
+echo share > "$one/.groups/queue/.type"
+for _ in 1 2 3; do read -r -t $((20 * ${PATIENCE:-1})) _ < "$one/.groups/queue/paid/take"; done
+start=$(cat "$one/.groups/queue/paid/0")
+check 'a queue has finished jobs' test "$start" -ge 5
 check 'the new cluster is saved' backup now
 check 'one topic is restored beside itself' backup restore --topic paid --as paid-again
 check_equal 'with the same offsets' "$(records paid)" "$(records paid-again)"
 check_equal 'and those of its groups' "$(cat "$one/.groups/readers/paid/0")" "$(cat "$one/.groups/readers/paid-again/0")"
+check 'and the start offset of its queue' test "$(cat "$one/.groups/queue/paid-again/0")" -ge "$start"
+
+rmdir "$one/_schemas"
+deleted=$(echo "$one"/.trash/_schemas*)
+echo '"int"' > "$one/.schemas/other/new"
+check 'the ids of a deleted _schemas are skipped' test "$(last_schema_id)" -gt 100000
+check 'the health names the deletion' grep -q '^topic deleted: _schemas' "$one/.health"
+rmdir "$one/_schemas" && mv "$deleted" "$one/_schemas"
+check_equal 'until the topic is back from the trash' '' "$(grep '^topic deleted' "$one/.health")"
+check 'the schemas are saved' backup now
+rmdir "$one/_schemas"
+check 'and restored' backup restore --topic _schemas
+check_equal 'which ends the line too' '' "$(grep '^topic deleted' "$one/.health")"
 check 'and saved' backup now
 
 orders=$(records orders && records tiered)

@@ -4,10 +4,12 @@
  *
  *   manifest --> pieces --> extents --> for each group: OffsetFetch --> OffsetCommit
  *
+ * The partitions of __share_group_state follow, with an AlterShareGroupOffsets for each group.
  * Nothing is noted on the way. Only missing offsets are committed, so the next controller begins
  * again. */
 #include "client/groups.h"
 #include "backup/restore/positions.h"
+#include "backup/restore/starts.h"
 #include "backup/restore/state.h"
 #include "base/crc32c.h"
 #include "base/report.h"
@@ -26,7 +28,8 @@ enum {
 
 struct groups_reader {
     struct restore_groups *groups;
-    const struct checkpoint_row *row; /* NULL: it is free. */
+    const struct checkpoint_row *row;  /* NULL: it is free. */
+    const struct catalog_topic *topic; /* The row's. */
     bool is_busy;
     int64_t retry_ms;
     struct failure failure; /* Why it begins its partition again. */
@@ -46,7 +49,8 @@ struct groups_reader {
 struct restore_groups {
     struct restorer *restorer;
     const struct catalog_topic *source, *offsets; /* In the plan's image. */
-    uint32_t next_partition;
+    const struct catalog_topic *shares;           /* The same; may be NULL. */
+    uint32_t next_partition; /* Those of `shares` count on from those of `offsets`. */
     bool is_dropped;
     uint32_t refused_count;
     char refused[NAME_BYTES + sizeof ", "];
@@ -75,7 +79,7 @@ static void reader_end(struct groups_reader *reader, enum error error, const cha
                                                                              : &reader->failure,
                               error, "%s", why);
     if (is_damage)
-        restorer_report(groups->restorer, REPORT_ERROR, "restore_damaged", groups->offsets->name,
+        restorer_report(groups->restorer, REPORT_ERROR, "restore_damaged", reader->topic->name,
                         reader->row->partition,
                         "why=\"%s\" lost=\"the offsets of its groups\" do=\"see RESTORING in "
                         "topicfs-backup(7)\"",
@@ -114,6 +118,16 @@ static void group_pass(struct groups_reader *reader)
     reader->first = reader->first->hh.next;
 }
 
+/* A share group comes once for each partition of the state topic that has some of its state. */
+static bool is_named(const char *list, const char *name)
+{
+    struct slice each;
+    while (config_list_next(&list, &each))
+        if (slice_equals_text(each, name))
+            return true;
+    return false;
+}
+
 static void refusal_tell(struct groups_reader *reader, enum error error)
 {
     struct restore_groups *groups = reader->groups;
@@ -125,7 +139,12 @@ static void refusal_tell(struct groups_reader *reader, enum error error)
                     groups->restorer->job.topic, -1,
                     "group=\"%s\" why=\"%s\" lost=\"its place in the topic\" do=\"see RESTORING in "
                     "topicfs-backup(7)\"",
-                    name, error == ERROR_UNKNOWN_MEMBER_ID ? "it has members" : error_text(error));
+                    name,
+                    error == ERROR_UNKNOWN_MEMBER_ID || error == ERROR_NON_EMPTY_GROUP
+                        ? "it has members"
+                        : error_text(error));
+    if (is_named(groups->refused, name))
+        return;
     groups->refused_count++;
     if (size + strlen(name) < NAME_BYTES)
         (void)snprintf(groups->refused + size, sizeof groups->refused - size, "%s%s",
@@ -238,13 +257,37 @@ static enum error fetch_error(struct client_request *request)
 static bool group_is_wanted(const struct groups_reader *reader)
 {
     const struct restore_groups *groups = reader->groups;
-    if (group_partition_of(reader->first->group, groups->offsets->partition_count,
+    if (reader->topic == groups->offsets &&
+        group_partition_of(reader->first->group, groups->offsets->partition_count,
                            GROUP_RULE_KAFKA) != reader->row->partition)
         return false;
     for (const struct position *each = reader->first; each != NULL; each = next_in_group(each))
         if (position_is_usable(groups, each))
             return true;
     return false;
+}
+
+/* False: out of memory. */
+static bool request_make(struct groups_reader *reader)
+{
+    const struct restore_groups *groups = reader->groups;
+    const struct restorer *restorer = groups->restorer;
+    struct client_request *request = &reader->request;
+    struct slice group = reader->first->group;
+    if (reader->topic == groups->offsets) {
+        bool is_made = client_request_init(request, restorer->broker, SLICE_NULL, API_OFFSET_FETCH,
+                                           OFFSET_FETCH_VERSION) == ERROR_NONE &&
+                       client_group_offsets_fill(request, group, SLICE_NULL, 0);
+        request->error_of = fetch_error;
+        return is_made;
+    }
+    if (starts_request_init(request, restorer->broker, group, restorer->plan.job.topic,
+                            groups->source->partition_count) != ERROR_NONE)
+        return false;
+    for (const struct position *each = reader->first; each != NULL; each = next_in_group(each))
+        if (position_is_usable(groups, each))
+            starts_request_add(request, each->partition, commit_of(groups, each).committed_offset);
+    return true;
 }
 
 static void group_next(struct groups_reader *reader)
@@ -256,14 +299,11 @@ static void group_next(struct groups_reader *reader)
         reader_end(reader, ERROR_NONE, NULL);
         return;
     }
-    if (client_request_init(request, reader->groups->restorer->broker, SLICE_NULL, API_OFFSET_FETCH,
-                            OFFSET_FETCH_VERSION) != ERROR_NONE ||
-        !client_group_offsets_fill(request, reader->first->group, SLICE_NULL, 0)) {
+    if (!request_make(reader)) {
         client_request_done(request);
         reader_end(reader, ERROR_OUT_OF_MEMORY, error_text(ERROR_OUT_OF_MEMORY));
         return;
     }
-    request->error_of = fetch_error;
     request->should_retry = client_retry_patiently;
     request->done = answered;
     client_request_start(request, reader->wait_ms);
@@ -381,16 +421,32 @@ static void manifest_loaded(struct manifest_load *load)
         object_next(reader);
 }
 
+/* False: no partition is left. The row is NULL if the checkpoint has none. */
+static bool partition_take(struct groups_reader *reader)
+{
+    struct restore_groups *groups = reader->groups;
+    bool is_shared = groups->next_partition >= groups->offsets->partition_count;
+    uint32_t index = groups->next_partition - (is_shared ? groups->offsets->partition_count : 0);
+    reader->topic = is_shared ? groups->shares : groups->offsets;
+    if (reader->topic == NULL || index >= reader->topic->partition_count)
+        return false;
+    groups->next_partition++;
+    reader->positions.shared_id = is_shared ? groups->source->id : UUID_ZERO;
+    reader->row = checkpoint_row_find(groups->restorer->plan.load.checkpoint, &reader->topic->id,
+                                      (int32_t)index);
+    return true;
+}
+
 /* False: it has nothing left to do. */
 static bool reader_keep(struct groups_reader *reader)
 {
     struct restore_groups *groups = reader->groups;
     struct restorer *restorer = groups->restorer;
-    while (reader->row == NULL && groups->next_partition < groups->offsets->partition_count)
-        reader->row = checkpoint_row_find(restorer->plan.load.checkpoint, &groups->offsets->id,
-                                          (int32_t)groups->next_partition++);
-    if (reader->row == NULL || reader->is_busy || reader->retry_ms > restorer_now_ms(restorer))
-        return reader->row != NULL;
+    while (reader->row == NULL)
+        if (!partition_take(reader))
+            return false;
+    if (reader->is_busy || reader->retry_ms > restorer_now_ms(restorer))
+        return true;
     reader->is_busy = true;
     reader->wait_ms = COORDINATOR_WAIT_MS;
     reader->load = (struct manifest_load){
@@ -412,6 +468,7 @@ bool groups_restore(struct restorer *restorer, struct failure *ret_remark)
     if (groups == NULL && (groups = restorer->groups = memory_allocate(sizeof *groups)) != NULL) {
         groups->restorer = restorer;
         groups->offsets = offsets;
+        groups->shares = catalog_topic_find(image, slice_of("__share_group_state"));
         groups->source = catalog_held_find_id(image, &restorer->job.source);
         for (int i = 0; i < READERS; i++) {
             groups->readers[i].groups = groups;

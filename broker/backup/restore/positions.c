@@ -7,8 +7,10 @@
 #include "record/walk.h"
 #include "wire/group_records.h"
 #include "wire/reader.h"
+#include "wire/share_state_records.h"
 
 enum { KEY_VERSION_MAX = 1, VALUE_VERSION_MAX = 4, ARENA_BYTES = 1 << 20 };
+enum { SHARE_SNAPSHOT = 0, SHARE_UPDATE = 1 };
 
 void positions_init(struct positions *positions, const char *directory)
 {
@@ -97,6 +99,36 @@ static enum error position_add(struct positions *positions, const struct batch_h
     return ERROR_NONE;
 }
 
+/* The rules are those of share/state_records.c. */
+static enum error start_take(struct positions *positions, const struct batch_header *header,
+                             const struct record *record, struct arena *arena)
+{
+    struct share_snapshot_key key;
+    struct share_snapshot_value snapshot = {.start_offset = -1};
+    struct share_update_value update = {.start_offset = -1};
+    struct reader reader;
+    reader_init(&reader, record->key);
+    int16_t type = read_int16(&reader);
+    if (type != SHARE_SNAPSHOT && type != SHARE_UPDATE)
+        return ERROR_NONE;
+    enum error error = share_snapshot_key_decode(&reader, 0, arena, &key);
+    if (error != ERROR_NONE || !uuid_equals(&key.topic_id, &positions->shared_id))
+        return error;
+    if (!slice_is_null(record->value)) {
+        reader_init(&reader, record->value);
+        if (read_int16(&reader) != 0)
+            return ERROR_UNSUPPORTED_VERSION;
+        error = type == SHARE_SNAPSHOT ? share_snapshot_value_decode(&reader, 0, arena, &snapshot)
+                                       : share_update_value_decode(&reader, 0, arena, &update);
+    }
+    if (error != ERROR_NONE || (type == SHARE_UPDATE && update.start_offset < 0))
+        return error;
+    struct offset_commit_key place = {.group = key.group_id, .partition = key.partition};
+    struct offset_commit_value start = {.offset = type == SHARE_SNAPSHOT ? snapshot.start_offset
+                                                                         : update.start_offset};
+    return position_add(positions, header, record->offset, &place, &start);
+}
+
 static enum error record_take(struct positions *positions, const struct batch_header *header,
                               const struct record *record, struct arena *arena)
 {
@@ -110,6 +142,8 @@ static enum error record_take(struct positions *positions, const struct batch_he
                    : ERROR_NONE;
     if (record->key.size < sizeof(int16_t))
         return ERROR_NONE;
+    if (!uuid_is_zero(&positions->shared_id))
+        return start_take(positions, header, record, arena);
     reader_init(&reader, record->key);
     int16_t version = read_int16(&reader);
     if (version < 0 || version > KEY_VERSION_MAX) /* The other records are about members. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The offsets that groups have committed for one topic, gathered from the batches of one partition
- * of __consumer_offsets. One thread at a time. */
+ * of __consumer_offsets, or the start offsets of share groups from one of __share_group_state. One
+ * thread at a time. */
 #ifndef BROKER_BACKUP_RESTORE_POSITIONS_H
 #define BROKER_BACKUP_RESTORE_POSITIONS_H
 
@@ -8,6 +9,7 @@
 #include "base/list.h"
 #include "base/slice.h"
 #include "base/table.h"
+#include "base/uuid.h"
 
 enum { POSITIONS_BYTES_MAX = 64 << 20 };
 
@@ -25,6 +27,7 @@ struct position {
 
 struct positions {
     const char *directory; /* Offsets are kept under this name of the topic. Borrowed. */
+    struct uuid shared_id; /* Not zero: the batches hold share state, and this is the topic. */
     struct position *committed;
     struct list pending; /* These wait for the marker of their transaction. */
     size_t bytes;
