@@ -10,6 +10,28 @@
 int32_t catalog_setback_epoch(const struct catalog *catalog, const struct catalog_topic *topic,
                               int32_t partition);
 
+/* A log's last epoch that is not above the one asked for, and the offset behind its records. */
+struct setback_end {
+    int32_t epoch;
+    int64_t offset;
+};
+
+/* The last setback that a reader has passed, and the first offset after it. Zero: none. */
+struct setback_fork {
+    int32_t epoch;
+    int64_t offset;
+};
+
+/* A reader relies on the log of `epoch`, and `end` is the present leader's answer for that epoch.
+ * The two logs agree below the result. They part at the fork if a replica from before that setback
+ * leads again. */
+static inline int64_t setback_common_end(struct setback_fork fork, int32_t epoch,
+                                         struct setback_end end)
+{
+    bool is_other_branch = end.epoch < fork.epoch && fork.epoch <= epoch;
+    return is_other_branch && fork.offset < end.offset ? fork.offset : end.offset;
+}
+
 /* A node may be down during a setback. So a listener stores the topic id and the leader epoch that
  * its state relies on, and compares them with the catalog in `heard` and after loading. */
 struct setback_listener {

@@ -29,8 +29,8 @@ struct question {
         struct uuid topic_id;
         int32_t partition, setback_epoch, epoch;
     } key;
-    struct group_epoch_end answer; /* The offset is -1 until it has come. */
-    bool is_wanted;                /* By the last comparison. */
+    struct setback_end answer; /* The offset is -1 until it has come. */
+    bool is_wanted;            /* By the last comparison. */
 };
 
 /* One request. Each question has a topic entry of its own. */
@@ -122,7 +122,7 @@ static struct question *question_add(struct node_logs *node, const struct questi
 }
 
 static bool logs_epoch_end(struct group_logs *logs, const struct group_log *log, int32_t epoch,
-                           struct group_epoch_end *ret_end)
+                           struct setback_end *ret_end)
 {
     struct question_key key = {log->topic_id, log->partition, log->setback_epoch, epoch};
     struct question *question = question_find(node_of(logs), &key);
@@ -174,7 +174,7 @@ static void answered(struct client_request *request)
         if (question == NULL || response->topics[i].partitions_count != 1 || end->error_code != 0 ||
             end->end_offset < 0)
             continue;
-        question->answer = (struct group_epoch_end){end->leader_epoch, end->end_offset};
+        question->answer = (struct setback_end){end->leader_epoch, end->end_offset};
         node->must_compare = true;
     }
     asking_free(asking);

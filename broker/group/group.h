@@ -14,6 +14,7 @@
 
 #include "base/executor.h"
 #include "base/slice.h"
+#include "catalog/setback.h"
 #include "group/types.h"
 #include "partition/partition.h"
 
@@ -183,9 +184,7 @@ enum error group_leave(struct group_coordinator *coordinator, struct slice group
 struct offset_stamp {
     uint64_t topic; /* Made from the topic's id. 0: the offset has no stamp. */
     int32_t epoch;  /* The partition's leader epoch. */
-    /* The last setback that the group has passed, and the first offset after it. 0: none. */
-    int32_t fork_epoch;
-    int64_t fork_offset;
+    struct setback_fork fork;
 };
 
 enum offset_standing {

@@ -14,19 +14,13 @@ struct group_log {
     bool is_open; /* It has a leader that serves clients, or has had no setback. */
 };
 
-/* The log's last epoch that is not above the one asked for, and the offset behind its records. */
-struct group_epoch_end {
-    int32_t epoch;
-    int64_t offset;
-};
-
 struct group_logs {
     /* `kept` is the name under which the offsets are kept. False: there is no such partition. */
     bool (*find)(struct group_logs *logs, struct slice kept, int32_t partition,
                  struct group_log *ret_log);
     /* False: the leader has to be asked. group_offsets_compare follows its answer. */
     bool (*epoch_end)(struct group_logs *logs, const struct group_log *log, int32_t epoch,
-                      struct group_epoch_end *ret_end);
+                      struct setback_end *ret_end);
     /* Asks for a call of group_offsets_compare soon, but not from inside this call. */
     void (*wake)(struct group_logs *logs);
     struct partition_reporter *reporter; /* May be NULL. */

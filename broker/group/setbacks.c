@@ -101,8 +101,7 @@ struct offset_stamp offset_stamp_now(struct group *group, const struct group_off
     enum offset_standing standing = standing_in(&entry->committed, &log);
     if (standing == OFFSET_ORPHANED)
         return stamp;
-    stamp.fork_epoch = entry->committed.stamp.fork_epoch;
-    stamp.fork_offset = entry->committed.stamp.fork_offset;
+    stamp.fork = entry->committed.stamp.fork;
     if (standing != OFFSET_SOUND) /* The consumer got its place before the setback. */
         stamp.epoch = log.setback_epoch - 1;
     if (is_late(group, &entry->lost, offset))
@@ -133,26 +132,17 @@ static void offset_report(const struct group *group, const struct group_log *log
                      log->partition, detail);
 }
 
-/* The log has the records that the group has read up to this offset. */
-static int64_t common_end(const struct offset_stamp *stamp, int32_t epoch,
-                          struct group_epoch_end end)
-{
-    /* A replica from before the last setback leads again. The group has read the other branch. */
-    bool is_other_branch = end.epoch < stamp->fork_epoch && stamp->fork_epoch <= epoch;
-    return is_other_branch && stamp->fork_offset < end.offset ? stamp->fork_offset : end.offset;
-}
-
 static void entry_compare(struct group *group, struct group_offset_entry *entry,
                           const struct group_log *log)
 {
     struct group_logs *logs = group->coordinator->logs;
     struct stored_offset *stored = &entry->committed;
-    struct group_epoch_end end, fork;
+    struct setback_end end, fork;
     int32_t epoch = epoch_of(stored, log);
     bool has_end = logs->epoch_end(logs, log, epoch, &end);
     if (!logs->epoch_end(logs, log, log->setback_epoch - 1, &fork) || !has_end)
         return;
-    int64_t common = common_end(&stored->stamp, epoch, end);
+    int64_t common = setback_common_end(stored->stamp.fork, epoch, end);
     if (stored->offset > common) {
         offset_report(group, log, stored->offset, common,
                       "the log has lost records, and new ones get their offsets");
@@ -173,8 +163,7 @@ static void entry_compare(struct group *group, struct group_offset_entry *entry,
     }
     stored->stamp = (struct offset_stamp){.topic = topic_mark(log),
                                           .epoch = log->setback_epoch,
-                                          .fork_epoch = log->setback_epoch,
-                                          .fork_offset = fork.offset};
+                                          .fork = {log->setback_epoch, fork.offset}};
     stored->storing = OFFSET_UNSTORED;
 }
 

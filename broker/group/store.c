@@ -68,9 +68,9 @@ static struct slice stamp_write(const struct offset_stamp *stamp, uint8_t out[ST
     uint8_t bytes[STAMP_WITH_FORK_BYTES];
     store_be64(bytes, stamp->topic);
     store_be32(bytes + 8, (uint32_t)stamp->epoch);
-    store_be32(bytes + 12, (uint32_t)stamp->fork_epoch);
-    store_be64(bytes + 16, (uint64_t)stamp->fork_offset);
-    struct slice value = slice_from(bytes, stamp->fork_epoch > 0 ? sizeof bytes : STAMP_BYTES);
+    store_be32(bytes + 12, (uint32_t)stamp->fork.epoch);
+    store_be64(bytes + 16, (uint64_t)stamp->fork.offset);
+    struct slice value = slice_from(bytes, stamp->fork.epoch > 0 ? sizeof bytes : STAMP_BYTES);
     return slice_from(out, record_header_write(out, slice_of(stamp_key), value));
 }
 
@@ -84,10 +84,10 @@ static struct offset_stamp stamp_read(struct slice headers)
     stamp.topic = load_be64(value.data);
     stamp.epoch = (int32_t)load_be32(value.data + 8);
     if (value.size >= STAMP_WITH_FORK_BYTES) {
-        stamp.fork_epoch = (int32_t)load_be32(value.data + 12);
-        stamp.fork_offset = (int64_t)load_be64(value.data + 16);
+        stamp.fork.epoch = (int32_t)load_be32(value.data + 12);
+        stamp.fork.offset = (int64_t)load_be64(value.data + 16);
     }
-    return stamp.epoch < 0 || stamp.fork_offset < 0 ? (struct offset_stamp){0} : stamp;
+    return stamp.epoch < 0 || stamp.fork.offset < 0 ? (struct offset_stamp){0} : stamp;
 }
 
 /* Both sides of a record are small messages behind an int16. `header` may be empty. */

@@ -259,6 +259,10 @@ static bool epoch_ends_add(struct persist_call *call, const struct share_partiti
                            struct read_share_group_state_request_partition_data *part)
 {
     struct partition_glance glance;
+    const struct catalog *catalog = share->leader->catalog;
+    const struct catalog_topic *topic = catalog_held_find_id(catalog, &share->key.topic_id);
+    if (topic != NULL)
+        part->setback_epoch = catalog_setback_epoch(catalog, topic, share->key.partition);
     partition_glance(share->partition, &glance);
     part->epoch_ends =
         arena_allocate_array(&call->arena, STATE_EPOCH_ENDS_MAX, sizeof *part->epoch_ends);

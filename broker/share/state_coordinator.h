@@ -7,6 +7,7 @@
 #ifndef BROKER_SHARE_STATE_COORDINATOR_H
 #define BROKER_SHARE_STATE_COORDINATOR_H
 
+#include "catalog/setback.h"
 #include "partition/partition.h"
 #include "share/state_ranges.h"
 
@@ -61,20 +62,18 @@ struct state_value {
     int64_t start_offset;    /* -1: the leader decides by share.auto.offset.reset. */
     int32_t completed_count; /* Finished records from the start offset on. -1: not known. */
     struct state_ranges ranges;
+    /* Until a leader has read the state: the first leader epoch after the start offset was set. 0:
+     * unknown. */
+    int32_t unseen_epoch;
+    struct setback_fork fork;
 };
 
 enum state_operation {
-    STATE_INITIALIZE, /* Takes state_epoch and start_offset. A repeated one changes nothing. */
+    STATE_INITIALIZE, /* Takes state_epoch, start_offset, unseen_epoch. May be repeated. */
     STATE_READ,       /* Takes leader_epoch, and fences older leaders. */
     STATE_WRITE,      /* Takes all fields; the ranges may be in any order. -1 skips a field. */
     STATE_DELETE,
     STATE_SUMMARIZE, /* As STATE_READ, but changes nothing and also answers for a missing key. */
-};
-
-/* In the leader's log, the records of this epoch and of all earlier ones end there. */
-struct state_epoch_end {
-    int32_t epoch;
-    int64_t end_offset;
 };
 
 enum { STATE_EPOCH_ENDS_MAX = 8 };
@@ -85,8 +84,9 @@ struct state_request {
     /* The argument, then the result of a read. Read the ranges of a result before the next call. */
     struct state_value value;
     /* Of a read, the newest first. State beyond the end of its own epoch is of lost records. */
-    const struct state_epoch_end *epoch_ends;
+    const struct setback_end *epoch_ends;
     uint32_t epoch_end_count;
+    int32_t setback_epoch;    /* Of a read: the partition's last one, as its leader knows it. */
     int64_t cut_from, cut_to; /* The read has removed the state of these offsets; equal: none. */
     enum error error;
     const char *message; /* NULL: the error says it all. */

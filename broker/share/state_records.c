@@ -96,6 +96,9 @@ enum error state_entry_snapshot(struct state_store *store, struct state_entry *e
         .leader_epoch = value->leader_epoch,
         .start_offset = value->start_offset,
         .delivery_complete_count = value->completed_count,
+        .unseen_epoch = value->leader_epoch < 0 ? value->unseen_epoch : 0,
+        .fork_epoch = value->fork.epoch,
+        .fork_offset = value->fork.offset,
         .create_timestamp = entry->created_ms,
         .write_timestamp = executor_wall_clock_ms(coordinator->options.executor),
         .state_batches_count = (uint32_t)value->ranges.count,
@@ -193,7 +196,8 @@ static enum error ranges_reserve(struct arena *arena, uint32_t count, struct sta
 static enum error merge_loaded(const struct state_ranges *stored, const struct state_value *change,
                                struct state_value *ret_value)
 {
-    if (change->start_offset < -1 || !state_ranges_are_valid(&change->ranges))
+    if (change->start_offset < -1 || change->fork.offset < 0 ||
+        !state_ranges_are_valid(&change->ranges))
         return ERROR_MALFORMED;
     return merge(stored, change, ret_value);
 }
@@ -211,7 +215,9 @@ static enum error load_snapshot(struct state_store *store, const struct state_ke
     struct state_value merged, value = {.state_epoch = body.state_epoch,
                                         .leader_epoch = body.leader_epoch,
                                         .start_offset = body.start_offset,
-                                        .completed_count = body.delivery_complete_count};
+                                        .completed_count = body.delivery_complete_count,
+                                        .unseen_epoch = body.unseen_epoch,
+                                        .fork = {body.fork_epoch, body.fork_offset}};
     error = ranges_reserve(arena, body.state_batches_count, &value.ranges);
     if (error != ERROR_NONE)
         return error;

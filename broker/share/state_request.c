@@ -30,6 +30,7 @@ static enum error initialize(struct state_store *store, struct state_entry *entr
                                                                         : entry->value.state_epoch,
                                 .leader_epoch = -1,
                                 .start_offset = asked->start_offset,
+                                .unseen_epoch = asked->unseen_epoch,
                                 .completed_count = asked->start_offset == -1 ? -1 : 0};
     enum error error = state_entry_snapshot(store, entry, &value);
     if (error != ERROR_NONE && is_new)
@@ -38,24 +39,22 @@ static enum error initialize(struct state_store *store, struct state_entry *entr
 }
 
 /* The epochs that the leader has left out end no later than the oldest one that it names. */
-static int64_t epoch_end_of(const struct state_request *request, int32_t epoch)
+static struct setback_end epoch_end_of(const struct state_request *request, int32_t epoch)
 {
-    int64_t end_offset = INT64_MAX;
+    struct setback_end end = {epoch, -1};
     for (uint32_t i = 0; i < request->epoch_end_count; i++) {
-        end_offset = request->epoch_ends[i].end_offset;
-        if (request->epoch_ends[i].epoch <= epoch)
+        end = request->epoch_ends[i];
+        if (end.epoch <= epoch)
             break;
     }
-    return end_offset < 0 ? INT64_MAX : end_offset;
+    return end.offset < 0 ? (struct setback_end){epoch, INT64_MAX} : end;
 }
 
 /* The log has lost the records from `end_offset` on, and gives their offsets to new ones. */
 static enum error cut(struct state_store *store, struct state_entry *entry,
-                      struct state_request *request, int64_t end_offset, int64_t known_end)
+                      struct state_value value, int64_t end_offset)
 {
     const struct state_ranges *ranges = &entry->value.ranges;
-    struct state_value value = entry->value;
-    value.leader_epoch = request->value.leader_epoch;
     value.start_offset = value.start_offset < end_offset ? value.start_offset : end_offset;
     value.completed_count = 0;
     value.ranges =
@@ -69,13 +68,37 @@ static enum error cut(struct state_store *store, struct state_entry *entry,
         value.completed_count = -1; /* The leader's next write has the count. */
     }
     enum error error = state_entry_snapshot(store, entry, &value);
-    if (error != ERROR_NONE) {
+    if (error != ERROR_NONE)
         state_ranges_done(&value.ranges);
-        return error;
+    return error;
+}
+
+/* Compares the state with a new leader's log, in the record that notes the leader's epoch. */
+static enum error leader_take(struct state_store *store, struct state_entry *entry,
+                              struct state_request *request)
+{
+    struct state_value value = entry->value;
+    bool was_read = value.leader_epoch >= 0;
+    int32_t epoch =
+        was_read || value.unseen_epoch <= 0 ? value.leader_epoch : value.unseen_epoch - 1;
+    bool has_setback = request->setback_epoch > 0 && request->setback_epoch > epoch;
+    int64_t known_end = value.ranges.count > 0 ? value.ranges.each[value.ranges.count - 1].last + 1
+                                               : value.start_offset;
+    int64_t end_offset = setback_common_end(value.fork, epoch, epoch_end_of(request, epoch));
+    value.leader_epoch = request->value.leader_epoch;
+    if (has_setback)
+        value.fork = (struct setback_fork){
+            request->setback_epoch, epoch_end_of(request, request->setback_epoch - 1).offset};
+    /* An operator may have set a start offset beyond the end on purpose. */
+    if (known_end > end_offset && (was_read || (has_setback && epoch >= 0))) {
+        request->cut_from = end_offset;
+        request->cut_to = known_end;
+        return cut(store, entry, value, end_offset);
     }
-    request->cut_from = end_offset;
-    request->cut_to = known_end;
-    return ERROR_NONE;
+    if (has_setback) /* An update has no room for the fork. */
+        return state_entry_snapshot(store, entry, &value);
+    value.ranges.count = 0;
+    return state_entry_update(store, entry, &value);
 }
 
 static enum error read_state(struct state_store *store, struct state_entry *entry,
@@ -86,21 +109,8 @@ static enum error read_state(struct state_store *store, struct state_entry *entr
         return refuse(request, ERROR_INVALID_REQUEST, "The share partition is not initialized.");
     if (leader_epoch != -1 && leader_epoch < entry->value.leader_epoch)
         return ERROR_FENCED_LEADER_EPOCH;
-    const struct state_ranges *ranges = &entry->value.ranges;
-    int64_t known_end =
-        ranges->count > 0 ? ranges->each[ranges->count - 1].last + 1 : entry->value.start_offset;
-    int64_t end_offset = epoch_end_of(request, entry->value.leader_epoch);
-    /* A start offset that no leader has read yet was set by an operator, for this log. */
-    if (leader_epoch > entry->value.leader_epoch && entry->value.leader_epoch >= 0 &&
-        known_end > end_offset) {
-        enum error error = cut(store, entry, request, end_offset, known_end);
-        if (error != ERROR_NONE)
-            return error;
-    } else if (leader_epoch > entry->value.leader_epoch) {
-        struct state_value change = entry->value;
-        change.leader_epoch = leader_epoch;
-        change.ranges.count = 0;
-        enum error error = state_entry_update(store, entry, &change);
+    if (leader_epoch > entry->value.leader_epoch) {
+        enum error error = leader_take(store, entry, request);
         if (error != ERROR_NONE)
             return error;
     }

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The first state of a share group, while the group's coordinator is replaced. */
+/* The first state of a share group, while the group's coordinator is replaced, and after the loss
+ * of either coordinator's records. */
+#include "catalog/deletions.h"
 #include "group/group.h"
 #include "group/share/requests.h"
 #include "handle/memory_sweep.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
+#include "wire/api_delete_topics.h"
 
 #include <cmocka.h>
 
@@ -50,6 +53,98 @@ static int64_t start_after(struct broker_fixture *f, struct uuid topic_id, bool 
     return request.error == ERROR_NONE ? request.value.start_offset : -2;
 }
 
+static void coordinators_make(struct broker_fixture *f)
+{
+    (void)group_coordinator_check(f->broker.groups, slice_of("g"));
+    (void)share_topic_partitions(&f->broker, true);
+    simulated_executor_run_for(f->executor, 1000);
+}
+
+static struct uuid prepare(struct broker_fixture *f)
+{
+    fixture_raise_level(f);
+    assert_true(group_coordinator_change_over(f->broker.groups));
+    fixture_set(f, "offsets.topic.num.partitions", "1");
+    fixture_set(f, "share.coordinator.state.topic.num.partitions", "1");
+    coordinators_make(f);
+    return fixture_topic(f, "jobs", 1)->id;
+}
+
+static void topic_lose(struct broker_fixture *f, const char *name)
+{
+    struct exchange exchange;
+    struct slice topic = slice_of(name);
+    struct delete_topics_request *body = exchange_begin(f, &exchange, API_DELETE_TOPICS, 5);
+    body->topic_names = &topic;
+    body->topic_names_count = 1;
+    body->timeout_ms = 1000;
+    const struct delete_topics_response *answer = exchange_run(f, &exchange);
+    assert_int_equal(answer->responses->error_code, 0);
+    exchange_done(&exchange);
+    coordinators_make(f);
+    assert_true(deletion_is_open(f->broker.catalog, f->broker.config, name));
+}
+
+static int64_t start_after_join(struct broker_fixture *f, struct uuid id, const char *member_id)
+{
+    join(f, member_id);
+    simulated_executor_run_for(f->executor, 1000);
+    return start_after(f, id, false);
+}
+
+static void expect_lost(struct partition_reporter *reporter, int level, const char *event,
+                        const char *topic, int32_t partition, const char *detail)
+{
+    (void)reporter, (void)level, (void)partition, (void)detail;
+    assert_string_equal(event, "share_state_lost");
+    assert_string_equal(topic, "jobs");
+    function_called();
+}
+
+static void lost_state_begins_again_at_the_first_record(void **state)
+{
+    static struct partition_reporter reporter = {expect_lost};
+    struct broker_fixture *f = *state;
+    struct uuid id = prepare(f);
+    f->broker.share_state->reporter = &reporter;
+    assert_int_equal(start_after_join(f, id, "a"), -1);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(start_after(f, id, true), 7);
+        group_coordinator_resigned(f->broker.groups, 0);
+        group_coordinator_elected(f->broker.groups, 0);
+        coordinators_make(f);
+        assert_int_equal(start_after_join(f, id, "a"), 7);
+        topic_lose(f, SHARE_STATE_TOPIC);
+        expect_function_call(expect_lost);
+        assert_int_equal(start_after_join(f, id, "a"), 0);
+    }
+}
+
+static void start_set(struct broker_fixture *f, int64_t start)
+{
+    struct exchange exchange;
+    struct alter_share_group_offsets_request_partition partition = {.start_offset = start};
+    struct alter_share_group_offsets_request_topic topic = {slice_of("jobs"), &partition, 1};
+    struct alter_share_group_offsets_request *body =
+        exchange_begin(f, &exchange, API_ALTER_SHARE_GROUP_OFFSETS, 0);
+    *body = (struct alter_share_group_offsets_request){slice_of("g"), &topic, 1};
+    exchange_start(f, &exchange);
+    simulated_executor_run_for(f->executor, 1000);
+    exchange_done(&exchange);
+}
+
+static void a_lost_group_keeps_its_state_and_can_set_it(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct uuid id = prepare(f);
+    start_set(f, 3);
+    topic_lose(f, "__consumer_offsets");
+    start_set(f, 5);
+    assert_int_equal(start_after(f, id, false), 5);
+    topic_lose(f, "__consumer_offsets");
+    assert_int_equal(start_after_join(f, id, "a"), 5);
+}
+
 /* A mount reads a partition as soon as it has state, also before the group has stored that. */
 static void an_interrupted_initialization_keeps_what_was_read(void **unused)
 {
@@ -59,14 +154,7 @@ static void an_interrupted_initialization_keeps_what_was_read(void **unused)
         assert_true(steps < 1000);
         assert_int_equal(broker_fixture_setup(&state), 0);
         struct broker_fixture *f = state;
-        fixture_raise_level(f);
-        assert_true(group_coordinator_change_over(f->broker.groups));
-        fixture_set(f, "offsets.topic.num.partitions", "1");
-        fixture_set(f, "share.coordinator.state.topic.num.partitions", "1");
-        struct uuid id = fixture_topic(f, "jobs", 1)->id;
-        (void)group_coordinator_check(f->broker.groups, slice_of("g"));
-        (void)share_topic_partitions(&f->broker, true);
-        simulated_executor_run_for(f->executor, 1000);
+        struct uuid id = prepare(f);
         join(f, "a");
         for (int i = 0; i < steps; i++)
             assert_true(simulated_executor_step(f->executor));
@@ -87,6 +175,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_interrupted_initialization_keeps_what_was_read),
+        WITH_BROKER(lost_state_begins_again_at_the_first_record),
+        WITH_BROKER(a_lost_group_keeps_its_state_and_can_set_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

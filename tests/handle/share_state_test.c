@@ -22,6 +22,7 @@ typedef struct write_share_group_state_request_state_batch range;
 typedef struct read_share_group_state_request_epoch_end epoch_end;
 
 static struct uuid topic_id;
+static int32_t setback_epoch; /* As reads name it. */
 
 static void prepare(struct broker_fixture *f)
 {
@@ -136,6 +137,7 @@ static const char *read_beside_log(struct broker_fixture *f, int32_t index, int3
     ONE_PARTITION(body, &exchange.arena, index)->leader_epoch = leader_epoch;
     body->topics->partitions->epoch_ends = ends;
     body->topics->partitions->epoch_ends_count = end_count;
+    body->topics->partitions->setback_epoch = setback_epoch;
     const struct read_share_group_state_response *answer = exchange_run(f, &exchange);
     const struct read_share_group_state_response_partition_result *part =
         answer->results->partitions;
@@ -532,6 +534,23 @@ static void state_beyond_the_end_of_its_epoch_is_cut(void **state)
     }
 }
 
+static void an_unread_start_and_a_log_that_comes_back_are_cut(void **state)
+{
+    struct broker_fixture *f = *state;
+    written part = WRITE(0, 80, {85, 89, ACKNOWLEDGED, 1});
+    part.leader_epoch = 2;
+    prepare(f);
+    assert_int_equal(initialize(f, 0, 1, 50), ERROR_NONE);
+    reload(f);
+    setback_epoch = 2;
+    assert_string_equal(read_beside_log(f, 0, 2, &(epoch_end){0, 40}, 1), "1 40 cut 40-50");
+    assert_int_equal(write_state(f, part), ERROR_NONE);
+    reload(f);
+    setback_epoch = 4;
+    assert_string_equal(read_beside_log(f, 0, 4, &(epoch_end){0, 100}, 1), "1 40 cut 40-90");
+    setback_epoch = 0;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -547,6 +566,7 @@ int main(void)
         WITH_BROKER(a_load_at_any_step_of_a_round_finds_the_same_state),
         WITH_BROKER(state_stays_in_the_trash_and_goes_with_its_topic),
         WITH_BROKER(state_beyond_the_end_of_its_epoch_is_cut),
+        WITH_BROKER(an_unread_start_and_a_log_that_comes_back_are_cut),
         WITH_BROKER(keys_are_placed_as_in_kafka),
         WITH_BROKER(clients_need_the_right_of_nodes),
         WITH_BROKER(loading_and_pruning_survive_each_refused_allocation),

@@ -72,7 +72,6 @@ static void set_start(struct share_rig *rig, int64_t start)
     exchange_done(&exchange);
 }
 
-/* The repair that topicfs-groups(7) describes. */
 static void setting_the_start_offset_repairs_a_lost_state(void **state)
 {
     struct share_rig *rig = *state;

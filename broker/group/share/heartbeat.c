@@ -60,6 +60,22 @@ static enum error plan_settling(struct share_job *job)
     return ERROR_NONE;
 }
 
+/* Lost state begins again at the first record, which skips none. */
+static enum error plan_repair(struct share_job *job)
+{
+    for (struct share_topic *topic = job->group->topics; topic != NULL; topic = topic->hh.next) {
+        /* A restored topic may have fewer partitions than the group has known. */
+        uint32_t count = job->service->topic_partitions(job->service, &topic->id);
+        for (uint32_t i = 0; i < topic->slot_count && i < count; i++)
+            if (topic->slots[i].status == SHARE_READY &&
+                !share_job_initialize(job, topic, (int32_t)i, 0))
+                return ERROR_OUT_OF_MEMORY;
+    }
+    if (job->state.count == 0)
+        job->group->checked_losses = job->losses + 1;
+    return ERROR_NONE;
+}
+
 /* A member that may get partitions soon asks again soon, and less often the longer it takes. */
 static int32_t heartbeat_ms(const struct epoch_member *member, bool is_new, bool waits)
 {
@@ -149,6 +165,7 @@ void share_heartbeat_start(struct group_coordinator *coordinator, struct state_s
                            struct share_group_heartbeat_response *response)
 {
     static const struct share_job_kind settling = {.plan = plan_settling};
+    static const struct share_job_kind repair = {.repairs = true, .plan = plan_repair};
     struct epoch_group *core = NULL;
     const char *fault = fault_of(request);
     enum error error = fault != NULL
@@ -168,10 +185,12 @@ void share_heartbeat_start(struct group_coordinator *coordinator, struct state_s
     bool leaves = request->member_epoch == EPOCH_LEAVE;
     error = leaves ? epoch_member_leave(core, &claim, call)
                    : stay(group, service, call, request, response);
-    bool starts_job = error == ERROR_NONE && !leaves && group->is_waiting && group->job == NULL;
+    bool starts_job = error == ERROR_NONE && !leaves && group->job == NULL &&
+                      (group->is_waiting || group->checked_losses != service->losses(service) + 1);
+    const struct share_job_kind *kind = group->is_waiting ? &settling : &repair;
     epoch_group_commit(core, call, error);
     if (starts_job)
         share_job_start(
-            &(struct share_job){.kind = &settling, .coordinator = coordinator, .service = service},
+            &(struct share_job){.kind = kind, .coordinator = coordinator, .service = service},
             request->group_id);
 }

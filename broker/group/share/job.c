@@ -165,8 +165,43 @@ static void state_answered(struct state_call *state)
     epoch_group_commit(core, &job->call, error != ERROR_NONE ? error : reported);
 }
 
+static void repair_answered(struct state_call *state)
+{
+    struct share_job *job = container_of(state, struct share_job, state);
+    for (uint32_t i = 0; i < state->count; i++)
+        if (state->items[i].error != ERROR_NONE)
+            job->call.error = state->items[i].error;
+    if (job->group != NULL && job->call.error == ERROR_NONE)
+        job->group->checked_losses = job->losses + 1;
+    job_end(&job->call);
+}
+
+/* One share coordinator that is away does not keep the other partitions waiting. */
+static void repair_missing(struct state_call *state)
+{
+    struct share_job *job = container_of(state, struct share_job, state);
+    uint32_t count = 0;
+    for (uint32_t i = 0; job->group != NULL && i < state->count; i++) {
+        if (state->items[i].error != ERROR_NONE) {
+            job->call.error = state->items[i].error;
+        } else if (state->items[i].is_missing) {
+            job->service->report_lost(job->service, state->group_id, &state->items[i]);
+            state->items[count++] = state->items[i];
+        }
+    }
+    state->count = count;
+    state->kind = STATE_CALL_INITIALIZE;
+    state->done = repair_answered;
+    if (count == 0)
+        repair_answered(state);
+    else if (job->service->start(job->service, state) != ERROR_NONE)
+        job_end(&job->call);
+}
+
 /* A mount reads a partition as soon as it has state, and a higher state epoch would reset that. So
- * state that an earlier job has made is initialized with its own epoch, which changes nothing. */
+ * state that an earlier job has made is initialized with its own epoch, which changes nothing.
+ * The same holds for a group that has lost its own records, whose epoch is too low for an operator.
+ */
 static void epochs_answered(struct state_call *state)
 {
     struct share_job *job = container_of(state, struct share_job, state);
@@ -174,6 +209,9 @@ static void epochs_answered(struct state_call *state)
     for (uint32_t i = 0; i < state->count; i++) {
         goes_on = goes_on && state->items[i].error == ERROR_NONE;
         state->items[i].error = ERROR_COORDINATOR_NOT_AVAILABLE;
+        int32_t *epoch = &state->items[i].state_epoch;
+        if (state->items[i].replaces)
+            *epoch = *epoch >= state->state_epoch && *epoch < INT32_MAX ? *epoch + 1 : 0;
     }
     state->kind = STATE_CALL_INITIALIZE;
     state->done = state_answered;
@@ -184,9 +222,10 @@ static void epochs_answered(struct state_call *state)
 static void intent_stored(struct group_call *call)
 {
     struct share_job *job = container_of(call, struct share_job, call);
-    if (job->resumes) {
+    if (job->state.kind == STATE_CALL_INITIALIZE && job->state.count > 0 &&
+        (job->resumes || job->losses > 0 || job->kind->repairs)) {
         job->state.kind = STATE_CALL_EPOCH;
-        job->state.done = epochs_answered;
+        job->state.done = job->kind->repairs ? repair_missing : epochs_answered;
     }
     if (call->error != ERROR_NONE) {
         job_end(call);
@@ -207,6 +246,9 @@ static enum error plan(struct share_job *job, struct share_group *group)
                                  "The state of the group is being changed.");
     group->job = job;
     job->group = group;
+    job->losses = job->service->losses(job->service);
+    if (group->topics == NULL)
+        group->checked_losses = job->losses + 1;
     enum error error = job->kind->plan(job);
     if (error != ERROR_NONE || job->state.count == 0)
         return error;
@@ -214,7 +256,7 @@ static enum error plan(struct share_job *job, struct share_group *group)
     if (job->outer != NULL && job->state.kind == STATE_CALL_INITIALIZE)
         epoch_group_raise(&group->core);
     job->state.state_epoch = group->core.epoch;
-    return share_topics_store(group);
+    return job->kind->repairs ? ERROR_NONE : share_topics_store(group);
 }
 
 void share_job_start(const struct share_job *model, struct slice group_id)

@@ -34,6 +34,8 @@ static bool plan_topic(struct share_job *job,
         else if (!share_job_initialize(job, topic, partition->partition_index,
                                        asked->partitions[i].start_offset))
             return false;
+        else
+            job->state.items[job->state.count - 1].replaces = true;
     }
     return true;
 }
@@ -74,7 +76,8 @@ void share_alter_offsets_start(struct group_coordinator *coordinator, struct sta
                                const struct alter_share_group_offsets_request *request,
                                struct alter_share_group_offsets_response *response)
 {
-    static const struct share_job_kind kind = {true, plan_alter, report_alter};
+    static const struct share_job_kind kind = {
+        .creates_group = true, .plan = plan_alter, .report = report_alter};
     share_job_start(&(struct share_job){.kind = &kind,
                                         .coordinator = coordinator,
                                         .service = service,
@@ -122,7 +125,7 @@ void share_delete_offsets_start(struct group_coordinator *coordinator,
                                 struct slice group_id,
                                 struct delete_share_group_offsets_response *response)
 {
-    static const struct share_job_kind kind = {false, plan_delete, report_delete};
+    static const struct share_job_kind kind = {.plan = plan_delete, .report = report_delete};
     share_job_start(&(struct share_job){.kind = &kind,
                                         .coordinator = coordinator,
                                         .service = service,
@@ -154,7 +157,8 @@ static enum error report_delete_all(struct share_job *job)
 void share_delete_state_start(struct group_coordinator *coordinator, struct state_service *service,
                               struct group_call *call, struct slice group_id)
 {
-    static const struct share_job_kind kind = {false, plan_delete_all, report_delete_all};
+    static const struct share_job_kind kind = {.plan = plan_delete_all,
+                                               .report = report_delete_all};
     share_job_start(
         &(struct share_job){
             .kind = &kind, .coordinator = coordinator, .service = service, .outer = call},

@@ -35,6 +35,7 @@ struct share_group {
     struct share_topic *topics; /* By id. */
     struct share_job *job;      /* The one change of state that is under way. */
     int32_t settled_epoch;      /* At this group epoch no state had to be changed. */
+    uint64_t checked_losses;    /* The service's `losses` + 1 when all state was last found. */
     bool is_waiting;            /* Members wait for state, */
     int64_t waiting_since_ms;   /* since this monotonic time. */
 };
@@ -71,6 +72,7 @@ void share_topics_clear(struct epoch_group *core);
 
 struct share_job_kind {
     bool creates_group;
+    bool repairs; /* It makes only missing state, and leaves record 15 as it is. */
     /* Picks the topics with share_job_initialize and share_job_delete. */
     enum error (*plan)(struct share_job *job);
     /* Runs when each planned topic has its `error`, and gives the call's. May be NULL. */
@@ -90,7 +92,8 @@ struct share_job {
     struct arena arena;
     struct state_call state;
     uint32_t item_capacity;
-    bool resumes; /* It finishes an initialization that an earlier job began. */
+    bool resumes;    /* It finishes an initialization that an earlier job began. */
+    uint64_t losses; /* The service's, when it was planned. */
 };
 
 /* Copies `model`, of which the fields up to `response` count. */

@@ -23,6 +23,8 @@ struct state_item {
     int32_t leader_epoch, completed_count; /* Results of SUMMARIZE. */
     /* The result of EPOCH; 0: there is no state. INITIALIZE sends it in place of the call's. */
     int32_t state_epoch;
+    bool is_missing;    /* Another result of EPOCH. */
+    bool replaces;      /* The caller's: an operator sets this start offset. */
     int64_t end_offset; /* The result of END_OFFSET. */
     enum error error;
     void *context; /* The caller's. */
@@ -44,6 +46,11 @@ struct state_service {
     enum error (*start)(struct state_service *service, struct state_call *call);
     /* Also of a topic in the trash; 0: there is no such topic. */
     uint32_t (*topic_partitions)(struct state_service *service, const struct uuid *topic_id);
+    /* Changes when the topics of the coordinators may have lost records. 0: they never have. */
+    uint64_t (*losses)(struct state_service *service);
+    /* Tells the operator that the item's state is lost, and is made anew. */
+    void (*report_lost)(struct state_service *service, struct slice group_id,
+                        const struct state_item *item);
 };
 
 #endif

@@ -4,7 +4,13 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/report.h"
+#include "catalog/deletions.h"
 #include "handle/topics/topic_creation.h"
+
+#include <stdio.h>
+
+enum { GROUP_SHOWN_BYTES = 256 };
 
 bool share_state_place(struct broker *broker, const struct state_key *key,
                        struct catalog_partition *ret_partition)
@@ -31,6 +37,45 @@ static uint32_t topic_partitions(void *context, const struct uuid *topic_id)
 static uint32_t service_topic_partitions(struct state_service *service, const struct uuid *topic_id)
 {
     return topic_partitions(container_of(service, struct share_state, service)->broker, topic_id);
+}
+
+static uint64_t topic_losses(const struct catalog *catalog, const char *name)
+{
+    const struct catalog_topic *topic = catalog_topic_find(catalog, slice_of(name));
+    uint64_t sum = (uint64_t)deletion_time_ms(catalog, name);
+    if (sum > 0 && topic != NULL) /* The note stays the same at a second deletion. */
+        sum += (uint64_t)topic->created_ms;
+    for (uint32_t i = 0; topic != NULL && i < topic->partition_count; i++)
+        sum += (uint64_t)catalog_setback_epoch(catalog, topic, (int32_t)i);
+    return sum;
+}
+
+static uint64_t service_losses(struct state_service *service)
+{
+    struct share_state *state = container_of(service, struct share_state, service);
+    const struct catalog *catalog = state->broker->catalog;
+    if (state->losses_version != catalog_topics_version(catalog))
+        state->losses =
+            topic_losses(catalog, SHARE_STATE_TOPIC) + topic_losses(catalog, "__consumer_offsets");
+    state->losses_version = catalog_topics_version(catalog);
+    return state->losses;
+}
+
+static void service_report_lost(struct state_service *service, struct slice group_id,
+                                const struct state_item *item)
+{
+    struct share_state *state = container_of(service, struct share_state, service);
+    const struct catalog_topic *topic =
+        catalog_held_find_id(state->broker->catalog, &item->topic_id);
+    char group[GROUP_SHOWN_BYTES], detail[2 * GROUP_SHOWN_BYTES];
+    if (state->reporter == NULL || topic == NULL)
+        return;
+    (void)snprintf(detail, sizeof detail,
+                   "group=\"%s\" outcome=\"the group begins again at the first record, so finished "
+                   "records come again\"",
+                   report_escape(group_id.data, group_id.size, group, sizeof group));
+    state->reporter->report(state->reporter, REPORT_WARNING, "share_state_lost", topic->name,
+                            item->partition, detail);
 }
 
 enum error share_state_make(struct broker *broker, struct partition_reporter *reporter)
@@ -62,7 +107,9 @@ enum error share_state_make(struct broker *broker, struct partition_reporter *re
         return error;
     }
     state->broker = broker;
-    state->service = (struct state_service){state_calls_start, service_topic_partitions};
+    state->service = (struct state_service){state_calls_start, service_topic_partitions,
+                                            service_losses, service_report_lost};
+    state->reporter = reporter;
     list_init(&state->calls);
     broker->share_state = state;
     return ERROR_NONE;

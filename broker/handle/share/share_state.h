@@ -12,7 +12,9 @@ struct share_state {
     struct broker *broker;
     struct state_coordinator *coordinator;
     struct state_service service;
-    struct list calls; /* The service's calls: state_calls.c. */
+    struct partition_reporter *reporter; /* May be NULL. */
+    uint64_t losses, losses_version;     /* The service's answer, and its catalog_topics_version. */
+    struct list calls;                   /* The service's calls: state_calls.c. */
     bool stopping;
 };
 

@@ -141,6 +141,7 @@ static enum error epoch_answer(const void *response, uint32_t i, struct state_it
 {
     PART(read_share_group_state_summary, results);
     item->state_epoch = part->state_epoch;
+    item->is_missing = part->state_epoch == 0 && part->start_offset < 0;
     return error_from_kafka(part->error_code);
 }
 

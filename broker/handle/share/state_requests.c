@@ -54,6 +54,12 @@ static bool initialize_one(struct part *part,
                            struct initialize_share_group_state_response_partition_result *answer)
 {
     (void)answer;
+    const struct catalog *catalog = part->request->broker->catalog;
+    const struct catalog_topic *topic = catalog_held_find_id(catalog, &part->state.key.topic_id);
+    struct catalog_partition found;
+    if (asked->start_offset > 0 && topic != NULL &&
+        catalog_partition_find(catalog, topic, asked->partition, &found))
+        part->state.value.unseen_epoch = found.leader_epoch + 1;
     part->state.value.state_epoch = asked->state_epoch;
     part->state.value.start_offset = asked->start_offset;
     (void)part_start(part, STATE_INITIALIZE);
@@ -66,13 +72,14 @@ static bool read_one(struct part *part,
 {
     const struct state_value *value = &part->state.value;
     part->state.value.leader_epoch = asked->leader_epoch;
-    struct state_epoch_end ends[STATE_EPOCH_ENDS_MAX];
+    struct setback_end ends[STATE_EPOCH_ENDS_MAX];
     uint32_t count = 0;
     for (; count < asked->epoch_ends_count && count < STATE_EPOCH_ENDS_MAX; count++)
-        ends[count] = (struct state_epoch_end){asked->epoch_ends[count].epoch,
-                                               asked->epoch_ends[count].end_offset};
+        ends[count] = (struct setback_end){asked->epoch_ends[count].epoch,
+                                           asked->epoch_ends[count].end_offset};
     part->state.epoch_ends = ends;
     part->state.epoch_end_count = count;
+    part->state.setback_epoch = asked->setback_epoch;
     bool has_result = part_start(part, STATE_READ);
     part->state.epoch_ends = NULL;
     if (!has_result)
