@@ -29,8 +29,9 @@ static bool exponent_parse(const uint8_t *at, const uint8_t *end, int64_t *ret_e
     *ret_exponent = 0;
     if (at == end)
         return true;
-    if ((*at++ | 0x20) != 'e' || at == end)
+    if ((*at | 0x20) != 'e' || end - at < 2)
         return false;
+    at++;
     bool is_negative = *at == '-';
     at += is_negative || *at == '+';
     if (at == end || digits_end(at, end) != end)

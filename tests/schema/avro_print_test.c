@@ -15,6 +15,7 @@ static void a_text_and_its_reprint_are_one_schema(void **state)
         {FIELD("'int','aliases':['b','a','b']"), FIELD("'int','aliases':['a','b']")},
         {FIELD("'double','default':'1e10'"), FIELD("'double','default':1.0E10")},
         {FIELD(TAG(",'aliases':['n.Old'],'items':1")), FIELD(TAG(",'aliases':['Old']"))},
+        {"{'type':'fixed','name':'..Tag','size':1}", TAG(",'namespace':'.'")},
         {"{'type':'string','doc':'d','size':20}", "'string'"},
         {"{'type':'map','name':'m','values':'int'}", "{'values':'int','type':'map'}"},
         {"{'type':'int','x':{'b':1.50,'a':-0}}", "{'type':'int','x':{'a':0,'b':1.5}}"},

@@ -414,6 +414,20 @@ static void schemas_for_java_and_for_the_drafts_are_read(void **state)
     assert_cases(cases, sizeof cases / sizeof cases[0]);
 }
 
+static void a_long_array_is_checked_for_equal_elements(void **state)
+{
+    struct schema *schema = parsed(SCHEMA_JSON, json("{'uniqueItems':true}"));
+    struct text value = {0};
+    (void)state;
+    add_list(&value, (const char *[]){"[", "", "", "]"}, 50000);
+    assert_codec(schema, value.bytes, SLICE_NULL, NULL);
+    value.size--;
+    text_add(&value, ",1.2e3]");
+    assert_not_encoded(schema, value.bytes, "two elements are equal");
+    text_done(&value);
+    schema_release(schema);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -433,6 +447,7 @@ int main(void)
         cmocka_unit_test(records_share_a_budget_of_steps),
         cmocka_unit_test(numbers_and_names_count_to_their_last_character),
         cmocka_unit_test(schemas_for_java_and_for_the_drafts_are_read),
+        cmocka_unit_test(a_long_array_is_checked_for_equal_elements),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -128,7 +128,7 @@ static void name_join(const char *space, const char *name, char ret_full[2 * NAM
 {
     bool is_full = space[0] == '\0' || strchr(name, '.') != NULL;
     (void)snprintf(ret_full, 2 * NAME_BYTES_MAX + 2, "%s%s%s", is_full ? "" : space,
-                   is_full ? "" : ".", name + (name[0] == '.'));
+                   is_full ? "" : ".", name + (name[0] == '.' && name[1] != '.'));
 }
 
 /* This and the next are not inlined: their buffers would lie in every frame of the recursion. */

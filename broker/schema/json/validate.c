@@ -2,8 +2,6 @@
 /* Whether a JSON value meets a schema. `format` and the content keywords are annotations only. */
 #include "schema/json/node.h"
 
-#include <stdlib.h>
-
 enum { FREE_STEPS = 1000000, STEPS_PER_BYTE = 200, DEPTH_MAX = 4 * SCHEMA_DEPTH_MAX };
 
 struct validator {
@@ -140,36 +138,24 @@ static uint64_t hash_of(const struct jvalue *value, int64_t *steps)
     return hash;
 }
 
-struct hashed {
-    uint64_t hash;
-    const struct jvalue *value;
-};
-
-static int by_hash(const void *a, const void *b)
-{
-    uint64_t first = ((const struct hashed *)a)->hash;
-    uint64_t second = ((const struct hashed *)b)->hash;
-    return (first > second) - (first < second);
-}
-
+/* A slot of the hash table has an element's index from 1, or 0. Collisions cost steps. */
 static enum error check_unique(struct validator *validator, struct instance instance)
 {
-    size_t count = jvalue_length(instance.value);
-    struct hashed *all = memory_allocate_array(count, sizeof *all);
-    if (all == NULL)
+    size_t count = jvalue_length(instance.value), size = count + count / 2 + 1;
+    uint32_t *slots = memory_allocate_array(size, sizeof *slots);
+    if (slots == NULL)
         return ERROR_OUT_OF_MEMORY;
-    for (size_t i = 0; i < count; i++) {
-        all[i].value = jvalue_at(instance.value, i);
-        all[i].hash = hash_of(all[i].value, &validator->steps);
-    }
-    qsort(all, count, sizeof *all, by_hash);
     bool is_unique = true;
-    for (size_t i = 0; i < count && is_unique; i++) {
-        for (size_t j = i + 1;
-             j < count && all[j].hash == all[i].hash && is_unique && validator->steps >= 0; j++)
-            is_unique = !json_values_equal(all[i].value, all[j].value, &validator->steps);
+    for (size_t i = 0; i < count && is_unique && validator->steps >= 0; i++) {
+        const struct jvalue *value = jvalue_at(instance.value, i);
+        /* The golden ratio spreads the hashes of consecutive numbers. */
+        size_t at = (hash_of(value, &validator->steps) * UINT64_C(0x9e3779b97f4a7c15) >> 32) % size;
+        for (; slots[at] != 0 && is_unique; at = (at + 1) % size)
+            is_unique = !json_values_equal(value, jvalue_at(instance.value, slots[at] - 1),
+                                           &validator->steps);
+        slots[at] = (uint32_t)i + 1;
     }
-    memory_free(all);
+    memory_free(slots);
     return is_unique ? ERROR_NONE : REFUSE(validator, instance, "two elements are equal");
 }
 
