@@ -12,6 +12,8 @@ fs_sources = files(
     'formats/lines.c',
     'formats/listing.c',
     'formats/name.c',
+    'formats/outline.c',
+    'formats/parsed.c',
     'formats/raw.c',
     'formats/schema_set.c',
     'formats/selector.c',

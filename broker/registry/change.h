@@ -30,6 +30,8 @@ enum {
     CODE_OTHER_ID = 42207,
     CODE_BAD_SUBJECT = 42208,
     CODE_TOO_LARGE = 42209,
+    CODE_BAD_RULES = 42210,
+    CODE_CONTEXT_NOT_EMPTY = 42211,
     CODE_STORE_FAILED = 50001,
     CODE_TIMED_OUT = 50002,
 };
@@ -43,12 +45,16 @@ struct level {
 
 /* The schema of a request, and how far it has been compared. */
 struct candidate {
+    struct stored_schema *base; /* Held: the latest version, if the request has no text. */
+    enum schema_format format;
+    struct slice text;
     struct text references; /* Packed. */
-    bool normalizes;
+    struct text contract;   /* With all that it inherits, as it is to be stored. */
+    bool normalizes;        /* By the request, or by a setting. */
     struct parsing parsing;
     struct text stored; /* The text as it is to be stored. */
     struct uuid guid, sent_guid;
-    struct identity identity;
+    struct identity identity, sent_identity; /* They differ only if it normalizes. */
     uint64_t subject_generation; /* The next two hold for this generation of the subject. */
     int64_t compared_from;       /* The versions from this number on have been compared. */
     struct text reasons;
@@ -84,11 +90,15 @@ void change_fail(struct change *change, enum error error);
 /* Refuses the change and returns true, if the mode in force allows none. */
 bool change_refuse_if_read_only(struct change *change);
 
+/* The same while the cluster has a node that would ignore contexts and contracts. */
+bool change_refuse_if_mixed(struct change *change, const char *feature);
+
 /* The rules of the actions: schemas.c and edits.c. */
 void step_with_schema(struct change *change);
 void step_delete_version(struct change *change);
 void step_delete_subject(struct change *change);
 void step_settings(struct change *change);
+void step_delete_context(struct change *change);
 
 /* judge.c. Each starts a job of the pool, which ends with change_step or ends the change. */
 const struct level *level_find(struct slice name); /* NULL: there is no such level. */

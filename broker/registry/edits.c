@@ -2,6 +2,7 @@
 /* The rules of deletions, settings and modes. */
 #include "handle/broker.h"
 #include "registry/change.h"
+#include "registry/settings.h"
 
 /* ---- deleting ---- */
 
@@ -16,10 +17,10 @@ static bool is_done_before(struct change *change)
 
 /* Refuses the change and returns true, if the version has to stay. */
 static bool refuse_if_needed(struct change *change, const struct registry_version *version,
-                             const struct registry_subject *except)
+                             const struct slice *except)
 {
     const struct registry *registry = change->registry;
-    bool is_permanent = change->request->is_permanent;
+    bool is_permanent = version->is_deleted;
     const struct registry_version *referrer =
         referrer_find(registry, version, is_permanent, except);
     /* Older nodes do not read the record of the highest id. */
@@ -49,10 +50,11 @@ static void highest_id_add(struct change *change)
     change_add(change, &record, NULL);
 }
 
+/* A softly deleted version is deleted permanently. */
 static void deletion_add(struct change *change, const struct registry_version *version)
 {
     const struct schema_record record = {.kind = SCHEMA_RECORD_VERSION,
-                                         .is_tombstone = change->request->is_permanent,
+                                         .is_tombstone = version->is_deleted,
                                          .subject = version->subject->name,
                                          .version = version->number,
                                          .id = version->schema->id,
@@ -62,6 +64,28 @@ static void deletion_add(struct change *change, const struct registry_version *v
                                          .references =
                                              stored_schema_of(version->schema)->packed_references};
     change_add(change, &record, stored_version_of(version)->heritage);
+}
+
+static void tombstone_add(struct change *change, enum schema_record_kind kind,
+                          const struct stored_subject *subject)
+{
+    const struct schema_record record = {
+        .kind = kind, .is_tombstone = true, .subject = subject->shown.name};
+    change_add(change, &record,
+               kind == SCHEMA_RECORD_CONFIG ? subject->config_heritage
+               : kind == SCHEMA_RECORD_MODE ? subject->mode_heritage
+                                            : NULL);
+}
+
+/* A subject's settings last until its last version is deleted permanently. */
+static void settings_drop(struct change *change)
+{
+    const struct stored_subject *subject =
+        stored_subject_find(change->registry, change->request->subject);
+    if (subject->has_config)
+        tombstone_add(change, SCHEMA_RECORD_CONFIG, subject);
+    if (subject->shown.settings.mode != MODE_UNSET)
+        tombstone_add(change, SCHEMA_RECORD_MODE, subject);
 }
 
 static void subject_refuse(struct change *change, int32_t code, const char *why)
@@ -86,29 +110,25 @@ void step_delete_version(struct change *change)
     } else if (version == NULL) {
         change_refuse(change, CODE_NO_VERSION, "Version %d not found.", number);
     } else if (is_gone) {
-        change_refuse(change, CODE_VERSION_DELETED,
-                      "Version %d was soft deleted. Set permanent=true to delete permanently",
-                      version->number);
+        change_refuse(
+            change, CODE_VERSION_DELETED,
+            "Subject '%.*s' Version %d was soft deleted. Set permanent=true to delete permanently",
+            SLICE_PRINT(request->subject), version->number);
     } else if (request->is_permanent && !version->is_deleted) {
-        change_refuse(change, CODE_VERSION_NOT_DELETED,
-                      "Version %d was not deleted first before being permanently deleted",
-                      version->number);
+        change_refuse(
+            change, CODE_VERSION_NOT_DELETED,
+            "Subject '%.*s' Version %d was not deleted first before being permanently deleted",
+            SLICE_PRINT(request->subject), version->number);
     } else if (!change_refuse_if_read_only(change) && !refuse_if_needed(change, version, NULL)) {
         request->version = version->number;
         request->id = version->schema->id;
         if (request->is_permanent)
             highest_id_add(change);
         deletion_add(change, version);
+        if (request->is_permanent && subject->version_count == 1)
+            settings_drop(change);
         change_write(change);
     }
-}
-
-static void tombstone_add(struct change *change, enum schema_record_kind kind,
-                          const struct heritage *heritage)
-{
-    const struct schema_record record = {
-        .kind = kind, .is_tombstone = true, .subject = change->request->subject};
-    change_add(change, &record, heritage);
 }
 
 static void subject_delete(struct change *change, const struct stored_subject *stored)
@@ -117,7 +137,7 @@ static void subject_delete(struct change *change, const struct stored_subject *s
     const struct registry_subject *subject = &stored->shown;
     for (uint32_t i = 0; i < subject->version_count; i++) {
         if (subject->versions[i]->is_deleted == request->is_permanent &&
-            refuse_if_needed(change, subject->versions[i], subject))
+            refuse_if_needed(change, subject->versions[i], &subject->name))
             return;
     }
     registry_request_done(request);
@@ -140,10 +160,8 @@ static void subject_delete(struct change *change, const struct stored_subject *s
         if (request->is_permanent)
             deletion_add(change, subject->versions[i]);
     }
-    if (stored->has_config && !request->keeps_settings)
-        tombstone_add(change, SCHEMA_RECORD_CONFIG, stored->config_heritage);
-    if (subject->settings.mode != MODE_UNSET && !request->keeps_settings)
-        tombstone_add(change, SCHEMA_RECORD_MODE, stored->mode_heritage);
+    if (request->is_permanent)
+        settings_drop(change);
     change_write(change);
 }
 
@@ -168,22 +186,50 @@ void step_delete_subject(struct change *change)
         subject_delete(change, stored_subject_find(change->registry, request->subject));
 }
 
-/* ---- settings ---- */
-
-static bool slice_set(struct slice *setting, struct slice value)
+/* The next subject in the request's scope. `after` may be NULL. */
+static const struct stored_subject *scope_next(const struct change *change,
+                                               const struct stored_subject *after)
 {
-    if (slice_is_null(value) || slice_equals(*setting, value))
-        return false;
-    *setting = value;
-    return true;
+    struct slice scope = change->request->subject;
+    if (without_context(scope).size > 0)
+        return after == NULL ? stored_subject_find(change->registry, scope) : NULL;
+    const struct stored_subject *at = after == NULL ? change->registry->subjects : after->hh.next;
+    while (at != NULL && !scope_has(scope, at->shown.name))
+        at = at->hh.next;
+    return at;
 }
+
+static bool scope_has_version(const struct change *change, bool with_deleted)
+{
+    for (const struct stored_subject *at = NULL; (at = scope_next(change, at)) != NULL;) {
+        if (registry_version_find(&at->shown, -1, with_deleted) != NULL)
+            return true;
+    }
+    return false;
+}
+
+void step_delete_context(struct change *change)
+{
+    const struct stored_subject *context =
+        stored_subject_find(change->registry, change->request->subject);
+    if (scope_has_version(change, true)) {
+        change_refuse(change, CODE_CONTEXT_NOT_EMPTY,
+                      "The context is not empty: delete its subjects permanently first");
+    } else if (context == NULL || !context->shown.is_context) {
+        change_finish(change);
+    } else if (!change_refuse_if_read_only(change)) {
+        tombstone_add(change, SCHEMA_RECORD_CONTEXT, context);
+        change_write(change);
+    }
+}
+
+/* ---- settings ---- */
 
 static void config_set(struct change *change, const struct stored_subject *subject)
 {
     const struct registry_settings *wanted = &change->request->settings;
     struct schema_record record = {.kind = SCHEMA_RECORD_CONFIG,
-                                   .subject = change->request->subject,
-                                   .settings.normalize = -1};
+                                   .subject = change->request->subject};
     if (!slice_is_null(wanted->compatibility) && level_find(wanted->compatibility) == NULL) {
         change_refuse(change, CODE_BAD_LEVEL,
                       "NONE, BACKWARD, FORWARD or FULL, the last three also with _TRANSITIVE");
@@ -196,13 +242,10 @@ static void config_set(struct change *change, const struct stored_subject *subje
     }
     if (subject != NULL)
         record.settings = subject->shown.settings;
-    bool differs = wanted->normalize >= 0 && wanted->normalize != record.settings.normalize;
-    if (differs)
-        record.settings.normalize = wanted->normalize;
-    differs |= slice_set(&record.settings.compatibility, wanted->compatibility);
-    differs |= slice_set(&record.settings.policy, wanted->policy);
-    differs |= slice_set(&record.settings.alias, wanted->alias);
-    if (!differs) {
+    if ((wanted->group.size > 0 || settings_has_contract(wanted)) &&
+        change_refuse_if_mixed(change, "metadata, rules and compatibility groups"))
+        return;
+    if (!settings_update(&record.settings, change->request)) {
         change_finish(change);
     } else if (!change_refuse_if_read_only(change)) {
         change_add(change, &record, subject == NULL ? NULL : subject->config_heritage);
@@ -210,15 +253,26 @@ static void config_set(struct change *change, const struct stored_subject *subje
     }
 }
 
-static bool has_live_version(const struct registry *registry, const struct stored_subject *subject)
+/* Frees the ids and numbers of the softly deleted versions for an import. False: it is refused. */
+static bool import_prepare(struct change *change)
 {
-    if (subject != registry->own)
-        return subject != NULL && registry_version_find(&subject->shown, -1, false) != NULL;
-    for (const struct stored_subject *at = registry->subjects; at != NULL; at = at->hh.next) {
-        if (registry_version_find(&at->shown, -1, false) != NULL)
-            return true;
+    if (scope_has_version(change, false)) {
+        change_refuse(
+            change, CODE_NOT_PERMITTED,
+            "Cannot import since found existing subjects: delete them, or set force=true");
+        return false;
     }
-    return false;
+    if (change->request->keeps_deleted || !scope_has_version(change, true))
+        return true;
+    highest_id_add(change);
+    for (const struct stored_subject *at = NULL; (at = scope_next(change, at)) != NULL;) {
+        for (uint32_t i = 0; i < at->shown.version_count; i++) {
+            if (refuse_if_needed(change, at->shown.versions[i], &change->request->subject))
+                return false;
+            deletion_add(change, at->shown.versions[i]);
+        }
+    }
+    return true;
 }
 
 static void mode_set(struct change *change, const struct stored_subject *subject)
@@ -228,18 +282,13 @@ static void mode_set(struct change *change, const struct stored_subject *subject
     const struct schema_record record = {
         .kind = SCHEMA_RECORD_MODE, .subject = request->subject, .settings = request->settings};
     enum registry_mode mode = request->settings.mode;
-    enum registry_mode in_force =
-        registry_settings_in_force(registry, subject == NULL ? NULL : &subject->shown).mode;
+    enum registry_mode in_force = registry_settings_in_force(registry, request->subject).mode;
     if (mode == MODE_UNSET) {
         change_refuse(change, CODE_BAD_MODE, "READWRITE, READONLY, READONLY_OVERRIDE or IMPORT");
     } else if (subject != NULL && subject->shown.settings.mode == mode) {
         change_finish(change);
-    } else if (mode == MODE_IMPORT && in_force != MODE_IMPORT && !request->is_forced &&
-               has_live_version(registry, subject)) {
-        change_refuse(
-            change, CODE_NOT_PERMITTED,
-            "Cannot import since found existing subjects: delete them, or set force=true");
-    } else {
+    } else if (mode != MODE_IMPORT || in_force == MODE_IMPORT || request->is_forced ||
+               import_prepare(change)) {
         change_add(change, &record, subject == NULL ? NULL : subject->mode_heritage);
         change_write(change);
     }
@@ -255,10 +304,28 @@ static void settings_delete(struct change *change, const struct stored_subject *
     } else if (!is_set) {
         subject_refuse(change, CODE_NO_SUBJECT, "not found.");
     } else if (is_mode || !change_refuse_if_read_only(change)) {
-        tombstone_add(change, is_mode ? SCHEMA_RECORD_MODE : SCHEMA_RECORD_CONFIG,
-                      is_mode ? subject->mode_heritage : subject->config_heritage);
+        tombstone_add(change, is_mode ? SCHEMA_RECORD_MODE : SCHEMA_RECORD_CONFIG, subject);
         change_write(change);
     }
+}
+
+static void modes_delete(struct change *change)
+{
+    const struct stored_subject *own = change->registry->own;
+    bool has_any =
+        slice_is_null(change->request->subject) && own->shown.settings.mode != MODE_UNSET;
+    if (has_any)
+        tombstone_add(change, SCHEMA_RECORD_MODE, own);
+    for (const struct stored_subject *at = NULL; (at = scope_next(change, at)) != NULL;) {
+        if (at->shown.settings.mode == MODE_UNSET)
+            continue;
+        tombstone_add(change, SCHEMA_RECORD_MODE, at);
+        has_any = true;
+    }
+    if (has_any)
+        change_write(change);
+    else
+        change_finish(change);
 }
 
 void step_settings(struct change *change)
@@ -270,6 +337,8 @@ void step_settings(struct change *change)
         config_set(change, subject);
     else if (action == REGISTRY_SET_MODE)
         mode_set(change, subject);
+    else if (action == REGISTRY_DELETE_MODE && change->request->is_recursive)
+        modes_delete(change);
     else
         settings_delete(change, subject, action == REGISTRY_DELETE_MODE);
 }

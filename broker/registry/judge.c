@@ -104,21 +104,21 @@ static void job_end(struct work *work)
 
 /* ---- identities ---- */
 
-static int identity_order(const void *one, const void *other)
+static int digest_order(const void *one, const void *other)
 {
-    return memcmp(one, other, sizeof(struct identity));
+    return memcmp(one, other, sizeof(struct digest));
 }
 
-static struct identity digest_of(const void *bytes, size_t size)
+static struct digest digest_of(const void *bytes, size_t size)
 {
-    uint8_t digest[SHA256_DIGEST_LENGTH];
-    struct identity identity;
+    uint8_t whole[SHA256_DIGEST_LENGTH];
+    struct digest digest;
     SHA256_CTX context;
     (void)SHA256_Init(&context);
     (void)SHA256_Update(&context, bytes, size);
-    (void)SHA256_Final(digest, &context);
-    memcpy(identity.bytes, digest, sizeof identity.bytes);
-    return identity;
+    (void)SHA256_Final(whole, &context);
+    memcpy(digest.bytes, whole, sizeof digest.bytes);
+    return digest;
 }
 
 /* The order of the references makes no difference. */
@@ -129,15 +129,17 @@ static enum error identity_of(const struct schema *schema, struct slice referenc
     struct registry_reference reference;
     for (const uint8_t *at = references.data; reference_unpack(&references, &reference);
          at = references.data) {
-        struct identity digest = digest_of(at, (size_t)(references.data - at));
+        struct digest digest = digest_of(at, (size_t)(references.data - at));
         text_add_bytes(&text, &digest, sizeof digest);
     }
     if (text.size > 0)
-        qsort(text.bytes, text.size / sizeof *ret_identity, sizeof *ret_identity, identity_order);
+        qsort(text.bytes, text.size / sizeof(struct digest), sizeof(struct digest), digest_order);
+    ret_identity->references = digest_of(text.bytes, text.size);
+    text.size = 0;
     text_add(&text, "%s ", schema_format_name(schema_format_of(schema)));
     enum error error = schema_print(schema, SCHEMA_FORM_IDENTITY, &text);
     if (error == ERROR_NONE)
-        *ret_identity = digest_of(text.bytes, text.size);
+        ret_identity->meaning = digest_of(text.bytes, text.size);
     text_done(&text);
     return error;
 }
@@ -176,7 +178,7 @@ static void identify_done(struct work *work)
 static bool lacks_identity(const struct change *change, const struct registry_schema *schema)
 {
     const struct stored_schema *stored = stored_schema_of(schema);
-    return schema->format == change->request->format && !stored->has_identity &&
+    return schema->format == change->candidate.format && !stored->has_identity &&
            stored->identity_failed <= change->first_generation;
 }
 
@@ -259,6 +261,24 @@ void candidate_forget(struct candidate *candidate)
     candidate->compared_from = INT64_MAX;
 }
 
+/* A stored version is known by the identity of its text, so the normal text is parsed too. */
+static enum error normal_identify(struct candidate *candidate)
+{
+    struct parsing *parsing = &candidate->parsing;
+    struct schema *normal;
+    parsing->error = schema_parse(parsing->format, text_slice(&candidate->stored), parsing->sources,
+                                  parsing->count, &normal, &parsing->problem);
+    if (parsing->error != ERROR_NONE) { /* It may have grown beyond a limit. */
+        schema_release(parsing->schema);
+        parsing->schema = NULL;
+        return parsing->error == ERROR_OUT_OF_MEMORY ? parsing->error : ERROR_NONE;
+    }
+    enum error error =
+        identity_of(normal, text_slice(&candidate->references), &candidate->identity);
+    schema_release(normal);
+    return error;
+}
+
 static void parse_run(struct work *work)
 {
     struct job *job = container_of(work, struct job, work);
@@ -270,20 +290,26 @@ static void parse_run(struct work *work)
         job->error = parsing->error == ERROR_OUT_OF_MEMORY ? parsing->error : ERROR_NONE;
         return;
     }
-    job->error = schema_print(parsing->schema,
-                              candidate->normalizes ? SCHEMA_FORM_NORMAL : SCHEMA_FORM_STORED,
+    /* A client that has not asked for it would name messages by their positions in its own text. */
+    bool normalizes = candidate->normalizes &&
+                      (job->change->request->normalize || !parsing->schema->normal_moves_messages);
+    job->error = schema_print(parsing->schema, normalizes ? SCHEMA_FORM_NORMAL : SCHEMA_FORM_STORED,
                               &candidate->stored);
     if (job->error == ERROR_NONE)
         job->error = identity_of(parsing->schema, references, &candidate->identity);
-    candidate->guid = schema_guid(text_slice(&candidate->stored), references);
-    candidate->sent_guid = schema_guid(parsing->text, references);
+    candidate->sent_identity = candidate->identity;
+    if (job->error == ERROR_NONE && normalizes)
+        job->error = normal_identify(candidate);
+    struct slice contract = text_slice(&candidate->contract);
+    candidate->guid = schema_guid(text_slice(&candidate->stored), references, contract);
+    candidate->sent_guid = schema_guid(parsing->text, references, contract);
 }
 
 void judge_parse(struct change *change)
 {
     struct candidate *candidate = &change->candidate;
-    parsing_init(&candidate->parsing, change->registry, change->request->format,
-                 change->request->text, text_slice(&candidate->references));
+    parsing_init(&candidate->parsing, change->registry, change->request->subject, candidate->format,
+                 candidate->text, text_slice(&candidate->references));
     if (!share_take(change, candidate->parsing.bytes)) {
         candidate_forget(candidate);
         return;
@@ -359,11 +385,23 @@ static void compare_done(struct work *work)
     job_end(work);
 }
 
-static bool is_to_compare(const struct candidate *candidate, const struct registry_version *version,
-                          const struct registry_version *only)
+/* The versions that a candidate has to fit. */
+struct peers {
+    const struct registry_version *only;
+    struct slice group, value; /* The property that they share with it. Empty: none. */
+};
+
+static bool is_peer(const struct peers *peers, const struct registry_version *version)
 {
-    return version->number < candidate->compared_from &&
-           (only == NULL ? !version->is_deleted : version == only);
+    return (peers->only == NULL ? !version->is_deleted : version == peers->only) &&
+           (peers->group.size == 0 ||
+            slice_equals(contract_property(version->schema->contract, peers->group), peers->value));
+}
+
+static bool is_to_compare(const struct candidate *candidate, const struct registry_version *version,
+                          const struct peers *peers)
+{
+    return version->number < candidate->compared_from && is_peer(peers, version);
 }
 
 bool judge_compare(struct change *change, const struct registry_subject *subject,
@@ -374,22 +412,27 @@ bool judge_compare(struct change *change, const struct registry_subject *subject
     if (latest == NULL || candidate->reasons.size > 0 ||
         !(level->reads_old || level->is_read_by_old))
         return false;
-    if (only == NULL && !level->is_transitive)
-        only = latest;
+    struct registry_settings settings = registry_settings_in_force(change->registry, subject->name);
+    struct peers peers = {only, settings.group,
+                          contract_property(text_slice(&candidate->contract), settings.group)};
+    for (uint32_t i = subject->version_count;
+         peers.only == NULL && !level->is_transitive && i-- > 0;) {
+        if (is_peer(&peers, subject->versions[i]))
+            peers.only = subject->versions[i];
+    }
     uint32_t wanted = 0;
     for (uint32_t i = 0; i < subject->version_count; i++)
-        wanted += is_to_compare(candidate, subject->versions[i], only);
+        wanted += is_to_compare(candidate, subject->versions[i], &peers);
     if (wanted == 0)
         return false;
     struct job *job = job_new(change, wanted);
     if (job == NULL)
         return true;
-    struct slice policy = registry_settings_in_force(change->registry, subject).policy;
     job->level = level;
-    job->flags = slice_equals_text(policy, "LENIENT") ? SCHEMA_LENIENT : 0;
+    job->flags = slice_equals_text(settings.policy, "LENIENT") ? SCHEMA_LENIENT : 0;
     for (uint32_t i = subject->version_count; i-- > 0 && !job_is_full(job);) {
         const struct registry_version *version = subject->versions[i];
-        if (!is_to_compare(candidate, version, only))
+        if (!is_to_compare(candidate, version, &peers))
             continue;
         struct job_item *item = job_add(change->registry, job, version->schema);
         item->number = version->number;

@@ -1,20 +1,25 @@
 registry_sources = files(
     'checks/checks.c',
     'checks/scan.c',
+    'contract.c',
+    'contract_read.c',
     'edits.c',
+    'find.c',
     'index.c',
     'judge.c',
     'parsed.c',
     'question.c',
     'refresh.c',
     'request.c',
+    'rest/body.c', # .schemas reads such bodies too.
     'rights.c',
     'schema_record.c',
     'schemas.c',
+    'settings.c',
     'state.c',
     'writer.c',
 )
-registry_needs = [client_dep, schema_dep, jansson, openssl]
+registry_needs = [client_dep, schema_dep, openssl]
 registry_library = static_library('registry', registry_sources, include_directories: root_include,
     dependencies: registry_needs)
 registry_dep = declare_dependency(link_with: registry_library, include_directories: root_include,

@@ -84,9 +84,10 @@ void parsing_keep(const struct parsing *parsing, struct registry *registry)
     stored->cached = cached;
 }
 
-struct schema *registry_load_cached(struct registry *registry, const struct schema_tag *tag)
+struct schema *registry_load_cached(struct registry *registry, const struct registry_load *load)
 {
-    const struct registry_schema *schema = registry_schema_find(registry, tag);
+    const struct registry_schema *schema =
+        registry_schema_of_topic(registry, &load->tag, load->topic, load->is_key);
     const struct cached *cached =
         schema == NULL ? NULL : cache_find(registry, stored_schema_of(schema));
     return cached == NULL || cached->schema == NULL ? NULL : schema_hold(cached->schema);
@@ -148,11 +149,12 @@ static enum error reference_refuse(struct walk *walk, const struct registry_refe
 
 /* Adds the schema behind those that it refers to. The depth is bounded by the limit on their
  * number. */
-static enum error reference_follow(struct walk *walk, const struct registry_reference *reference)
+static enum error reference_follow(struct walk *walk, struct slice from,
+                                   const struct registry_reference *reference)
 {
     struct parsing *parsing = walk->parsing;
     const struct registry_version *version = registry_version_find(
-        registry_subject_find(walk->registry, reference->subject), reference->version, true);
+        registry_subject_from(walk->registry, from, reference->subject), reference->version, true);
     parsing->lacks_reference = version == NULL;
     if (version == NULL)
         return reference_refuse(walk, reference, "names no version that exists");
@@ -172,11 +174,8 @@ static enum error reference_follow(struct walk *walk, const struct registry_refe
     enum error error = ERROR_NONE;
     schema->is_on_path = true;
     walk->depth++;
-    for (uint32_t i = 0; error == ERROR_NONE && i < schema->shown.reference_count; i++) {
-        const struct registry_reference next = {schema->shown.references[i].name,
-                                                schema->links[i].subject, schema->links[i].version};
-        error = reference_follow(walk, &next);
-    }
+    for (uint32_t i = 0; error == ERROR_NONE && i < schema->shown.reference_count; i++)
+        error = reference_follow(walk, schema->shown.context, &schema->shown.references[i]);
     walk->depth--;
     schema->is_on_path = false;
     schema->walk = walk->registry->walks;
@@ -193,13 +192,13 @@ static struct walk walk_begin(struct parsing *parsing, struct registry *registry
     return (struct walk){.registry = registry, .parsing = parsing};
 }
 
-void parsing_init(struct parsing *parsing, struct registry *registry, enum schema_format format,
-                  struct slice text, struct slice references)
+void parsing_init(struct parsing *parsing, struct registry *registry, struct slice subject,
+                  enum schema_format format, struct slice text, struct slice references)
 {
     struct walk walk = walk_begin(parsing, registry, format, text);
     struct registry_reference reference;
     while (parsing->error == ERROR_NONE && reference_unpack(&references, &reference))
-        parsing->error = reference_follow(&walk, &reference);
+        parsing->error = reference_follow(&walk, subject, &reference);
 }
 
 void parsing_init_stored(struct parsing *parsing, struct registry *registry,
@@ -217,11 +216,9 @@ void parsing_init_stored(struct parsing *parsing, struct registry *registry,
                                        "its schemaType is not AVRO, PROTOBUF or JSON");
     stored->is_on_path = true;
     for (uint32_t i = 0;
-         cached == NULL && parsing->error == ERROR_NONE && i < stored->shown.reference_count; i++) {
-        const struct registry_reference next = {stored->shown.references[i].name,
-                                                stored->links[i].subject, stored->links[i].version};
-        parsing->error = reference_follow(&walk, &next);
-    }
+         cached == NULL && parsing->error == ERROR_NONE && i < stored->shown.reference_count; i++)
+        parsing->error =
+            reference_follow(&walk, stored->shown.context, &stored->shown.references[i]);
     stored->is_on_path = false;
 }
 
@@ -315,6 +312,7 @@ static void load_known(struct registry_load *load, struct stored_schema *schema)
 {
     const struct cached *cached = cache_find(load->registry, schema);
     load->id = schema->shown.id;
+    contract_write_rule(schema->shown.contract, load->write_rule);
     if (cached != NULL)
         load_finish(load, schema_refuse(&load->problem, cached->error, "%s", cached->reason),
                     cached->schema);
@@ -324,33 +322,58 @@ static void load_known(struct registry_load *load, struct stored_schema *schema)
         load_finish(load, ERROR_OUT_OF_MEMORY, NULL);
 }
 
+static const struct registry_schema *load_find(const struct registry_load *load)
+{
+    if (slice_is_null(load->subject))
+        return registry_schema_of_topic(load->registry, &load->tag, load->topic, load->is_key);
+    const struct registry_version *latest = registry_version_anywhere(
+        load->registry, alias_or_name(load->registry, load->subject), -1, false);
+    return latest == NULL ? NULL : latest->schema;
+}
+
 static void load_refreshed(struct registry_wait *wait, enum error error)
 {
     struct registry_load *load = container_of(wait, struct registry_load, wait);
-    const struct registry_version *latest =
-        registry_version_find(registry_subject_find(load->registry, load->subject), -1, false);
-    const struct registry_schema *schema = latest == NULL ? NULL : latest->schema;
-    if (slice_is_null(load->subject))
-        schema = registry_schema_find(load->registry, &load->tag);
+    const struct registry_schema *schema = load_find(load);
     if (error != ERROR_NONE || schema == NULL)
         load_finish(load, error == ERROR_NONE ? ERROR_NOT_FOUND : error, NULL);
     else
         load_known(load, stored_schema_of(schema));
 }
 
-void registry_load_start(struct registry *registry, struct registry_load *load)
+static void load_begin(struct registry *registry, struct registry_load *load)
 {
-    const struct registry_schema *schema = slice_is_null(load->subject) && registry->is_whole
-                                               ? registry_schema_find(registry, &load->tag)
-                                               : NULL;
     registry->under_way++;
     load->registry = registry;
     load->problem = (struct schema_problem){0};
-    load->wait.done = load_refreshed;
+    load->write_rule[0] = '\0';
+}
+
+void registry_load_known(struct registry *registry, struct registry_load *load,
+                         const struct registry_schema *schema)
+{
+    load_begin(registry, load);
+    load_known(load, stored_schema_of(schema));
+}
+
+static void load_from_memory(struct registry_wait *wait, enum error error)
+{
+    struct registry_load *load = container_of(wait, struct registry_load, wait);
+    const struct registry_schema *schema =
+        slice_is_null(load->subject) && load->registry->is_whole ? load_find(load) : NULL;
+    (void)error;
+    wait->done = schema == NULL ? load_refreshed : load_from_memory;
+    if (schema == NULL)
+        registry_refresh(load->registry, wait);
+    else if (!registry_refresh_if_old(load->registry, wait))
+        load_known(load, stored_schema_of(schema));
+}
+
+void registry_load_start(struct registry *registry, struct registry_load *load)
+{
+    load_begin(registry, load);
     if (registry->remote != NULL)
         registry->remote->load_start(registry, load);
-    else if (schema != NULL)
-        load_known(load, stored_schema_of(schema));
     else
-        registry_refresh(registry, &load->wait);
+        load_from_memory(&load->wait, ERROR_NONE);
 }

@@ -24,9 +24,9 @@ struct parsing {
 
 void parsing_init_stored(struct parsing *parsing, struct registry *registry,
                          struct stored_schema *stored);
-/* The text and the references are borrowed until parsing_done. */
-void parsing_init(struct parsing *parsing, struct registry *registry, enum schema_format format,
-                  struct slice text, struct slice references);
+/* The text and the references are borrowed until parsing_done. `subject` gives the context. */
+void parsing_init(struct parsing *parsing, struct registry *registry, struct slice subject,
+                  enum schema_format format, struct slice text, struct slice references);
 /* Any thread. */
 void parsing_run(struct parsing *parsing);
 /* Puts the result for a stored schema into the cache. */

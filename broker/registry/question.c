@@ -26,7 +26,7 @@ static void items_give(struct registry_question *question)
 {
     struct registry *registry = question->registry;
     const struct registry_subject *subject = registry_subject_find(registry, question->subject);
-    struct registry_settings settings = registry_settings_in_force(registry, subject);
+    struct registry_settings settings = registry_settings_in_force(registry, question->subject);
     switch (question->kind) {
     case QUESTION_SUBJECTS:
         registry_subject_each(registry, subject_give, question);
@@ -68,10 +68,13 @@ void registry_ask(struct registry *registry, struct registry_question *question)
         registry_refresh(registry, &question->wait);
 }
 
-bool registry_has_schema(const struct registry *registry, const struct schema_tag *tag)
+bool registry_has_schema(const struct registry *registry, const struct schema_tag *tag,
+                         struct slice topic)
 {
-    return registry->remote != NULL ? registry->remote->has_schema(registry, tag)
-                                    : registry_schema_find(registry, tag) != NULL;
+    if (registry->remote != NULL)
+        return registry->remote->has_schema(registry, tag, topic);
+    return registry_schema_of_topic(registry, tag, topic, false) != NULL ||
+           registry_schema_of_topic(registry, tag, topic, true) != NULL;
 }
 
 const char *registry_silence(const struct registry *registry)

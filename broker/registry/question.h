@@ -27,7 +27,7 @@ struct registry_item {
 /* The caller owns it, and all that it points to, until `done`. */
 struct registry_question {
     enum registry_question_kind kind;
-    struct slice subject; /* Null: the whole registry. */
+    struct slice subject; /* Null: the default context. For QUESTION_TAGS it is the topic. */
     int32_t number;
     const struct schema_tag *tags; /* They had no schema when they were loaded. */
     uint32_t tag_count;
@@ -46,7 +46,8 @@ struct registry_question {
 void registry_ask(struct registry *registry, struct registry_question *question);
 
 /* From memory, for a tag that was loaded before. */
-bool registry_has_schema(const struct registry *registry, const struct schema_tag *tag);
+bool registry_has_schema(const struct registry *registry, const struct schema_tag *tag,
+                         struct slice topic);
 
 /* The reason for a load that has not ended in time, or has failed without a problem. */
 const char *registry_silence(const struct registry *registry);
@@ -57,7 +58,7 @@ struct registry_back_end {
     void (*ask)(struct registry *, struct registry_question *);
     void (*load_start)(struct registry *, struct registry_load *);
     void (*request_start)(struct registry *, struct registry_request *);
-    bool (*has_schema)(const struct registry *, const struct schema_tag *);
+    bool (*has_schema)(const struct registry *, const struct schema_tag *, struct slice topic);
     const char *(*silence)(const struct registry *);
 };
 

@@ -12,6 +12,7 @@
 #include "wire/api_metadata.h"
 
 enum { REFRESH_MS_MAX = 10000, FETCH_BYTES = 1 << 20, METADATA_VERSION = 12 };
+enum { RECENT_MS = 5000, PATIENCE_MS = 250 };
 
 /* ---- on the pool ---- */
 
@@ -20,6 +21,9 @@ static void line_write(const struct record_place *place, const struct record *re
 {
     (void)place;
     schema_record_parse(record->key, record->value, line);
+    if (!line->failed && line->size > 0)
+        memcpy(line->bytes + offsetof(struct schema_record, timestamp_ms), &record->timestamp,
+               sizeof record->timestamp);
 }
 
 /* Confluent's registry reads aborted records too, so their ids are taken. */
@@ -79,6 +83,18 @@ const atomic_uint_fast64_t *registry_topic_mark(const struct registry *registry)
 
 /* ---- a round ---- */
 
+static void hurried_serve(struct timer *timer)
+{
+    struct registry *registry = container_of(timer, struct registry, reader.patience);
+    executor_timer_stop(registry->broker->executor, timer);
+    registry->reader.recent_until_ms =
+        executor_monotonic_ms(registry->broker->executor) + RECENT_MS;
+    for (struct list *link; (link = list_take(&registry->reader.hurried)) != NULL;) {
+        struct registry_wait *wait = container_of(link, struct registry_wait, link);
+        wait->done(wait, ERROR_NONE);
+    }
+}
+
 static void round_finish(struct registry *registry)
 {
     struct registry_reader *reader = &registry->reader;
@@ -87,6 +103,7 @@ static void round_finish(struct registry *registry)
     reader->is_reading = false;
     registry->is_whole |= reader->error == ERROR_NONE;
     topic_check(registry);
+    hurried_serve(&reader->patience);
     list_move(&reader->serving, &served);
     for (struct list *link; (link = list_take(&served)) != NULL;) {
         struct registry_wait *wait = container_of(link, struct registry_wait, link);
@@ -263,13 +280,30 @@ static void round_begin(struct task *task)
         round_read(registry);
 }
 
+static void round_want(struct registry *registry)
+{
+    if (!registry->reader.is_busy)
+        executor_post(registry->broker->executor, &registry->reader.task);
+    registry->reader.is_busy = true;
+}
+
 void registry_refresh(struct registry *registry, struct registry_wait *wait)
 {
+    list_push(&registry->reader.waiting, &wait->link);
+    round_want(registry);
+}
+
+bool registry_refresh_if_old(struct registry *registry, struct registry_wait *wait)
+{
     struct registry_reader *reader = &registry->reader;
-    list_push(&reader->waiting, &wait->link);
-    if (!reader->is_busy)
-        executor_post(registry->broker->executor, &reader->task);
-    reader->is_busy = true;
+    struct executor *executor = registry->broker->executor;
+    if (executor_monotonic_ms(executor) < reader->recent_until_ms)
+        return false;
+    if (!timer_running(&reader->patience))
+        executor_timer_start(executor, &reader->patience, PATIENCE_MS);
+    list_push(&reader->hurried, &wait->link);
+    round_want(registry);
+    return true;
 }
 
 /* ---- life ---- */
@@ -279,10 +313,12 @@ bool state_init(struct registry *registry)
     registry->own = memory_allocate(sizeof *registry->own);
     if (registry->own == NULL)
         return false;
-    registry->own->shown.settings.normalize = -1;
     registry->next = -1;
     index_init(&registry->ids);
     index_init(&registry->guids);
+    index_init(&registry->context_ids);
+    index_init(&registry->bare_guids);
+    index_init(&registry->namesakes);
     index_init(&registry->referrers);
     list_init(&registry->cache);
     return true;
@@ -305,6 +341,8 @@ enum error registry_new(struct broker *broker, struct registry **ret_registry)
     list_init(&registry->candidate_queue);
     list_init(&registry->reader.serving);
     list_init(&registry->reader.waiting);
+    list_init(&registry->reader.hurried);
+    registry->reader.patience.fire = hurried_serve;
     registry->reader.task.run = round_begin;
     registry->reader.deadline.fire = deadline_passed;
     registry_writer_init(registry);

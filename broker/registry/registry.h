@@ -8,6 +8,8 @@
 
 #include "base/executor.h"
 #include "base/table.h"
+#include "registry/context.h"
+#include "registry/contract.h"
 #include "schema/envelope.h"
 
 #include <stdatomic.h>
@@ -49,7 +51,9 @@ struct registry_schema {
     struct slice text;
     const struct registry_reference *references;
     uint32_t reference_count;
-    struct list versions; /* struct registry_version, by of_schema. */
+    struct slice contract; /* Packed. */
+    struct slice context;  /* ":.team:", or empty. */
+    struct list versions;  /* struct registry_version, by of_schema. */
 };
 
 struct registry_version {
@@ -58,14 +62,18 @@ struct registry_version {
     struct list of_schema;
     int32_t number;
     bool is_deleted;
+    int64_t timestamp_ms; /* That of its last record. */
 };
 
-/* The settings of a subject, or of the whole registry. A null slice is not set. */
+/* The settings of a subject or a context: see settings.h. A null slice is not set. */
 struct registry_settings {
     struct slice compatibility; /* "BACKWARD", ... */
     struct slice policy;        /* "STRICT", "LENIENT" */
     struct slice alias;
-    int8_t normalize; /* -1: not set. */
+    struct slice normalize, validate_new;
+    struct slice group; /* Only versions that agree in this property are compared. */
+    struct slice defaults[2], overrides[2];                       /* By enum contract_part. */
+    struct slice alias_for_deks, validate_fields, validate_rules; /* Only kept. */
     enum registry_mode mode;
 };
 
@@ -74,6 +82,7 @@ struct registry_subject {
     struct registry_version **versions; /* Ascending. */
     uint32_t version_count;
     struct registry_settings settings;
+    bool is_context; /* The name is that of a context, which stays listed while it is empty. */
 };
 
 /* ---- reading ---- */
@@ -85,6 +94,12 @@ struct registry_wait {
 
 /* NONE: the state is at least as new as this call. Callers of one turn share one round. */
 void registry_refresh(struct registry *registry, struct registry_wait *wait);
+/* For an answer from memory: another node may have deleted the id, and imported another schema
+ * under it. False: the state is recent, and nothing is started. Otherwise `done` comes with NONE,
+ * after a refresh or a moment's wait for it. */
+bool registry_refresh_if_old(struct registry *registry, struct registry_wait *wait);
+/* Rises when an id is imported that may have stood for another schema. */
+uint64_t registry_id_reuses(const struct registry *registry);
 /* Rises with every record that is applied. */
 uint64_t registry_generation(const struct registry *registry);
 /* Stands for the id of the topic `_schemas`, also across restarts; 0: there is none. Schema ids
@@ -94,28 +109,61 @@ const atomic_uint_fast64_t *registry_topic_mark(const struct registry *registry)
 /* These answer from memory. NULL: not known. */
 const struct registry_subject *registry_subject_find(const struct registry *registry,
                                                      struct slice name);
+/* A name without a context is in that of `from`, as in references and aliases. */
+const struct registry_subject *registry_subject_from(const struct registry *registry,
+                                                     struct slice from, struct slice name);
+/* The subject with this name in the next context behind that of `after`. */
+const struct registry_subject *registry_namesake_next(const struct registry *registry,
+                                                      struct slice after);
+/* An id of the default context, or a GUID of any. */
 const struct registry_schema *registry_schema_find(const struct registry *registry,
                                                    const struct schema_tag *tag);
+/* As a deserializer finds it. An id is looked for in the context of the subject or its alias.
+ * Without one, a context in which the subject has the id is preferred to the default context. */
+const struct registry_schema *registry_schema_for(const struct registry *registry,
+                                                  const struct schema_tag *tag,
+                                                  struct slice subject);
+/* The same for the subject TOPIC-key or TOPIC-value. `topic` may be null. */
+const struct registry_schema *registry_schema_of_topic(const struct registry *registry,
+                                                       const struct schema_tag *tag,
+                                                       struct slice topic, bool is_key);
+/* The next schema with this GUID. `after` may be NULL. */
+const struct registry_schema *registry_guid_next(const struct registry *registry,
+                                                 const struct uuid *guid,
+                                                 const struct registry_schema *after);
+/* The newest version of the subject or its alias, in the schema's context, that has the schema. */
+const struct registry_version *registry_version_with(const struct registry *registry,
+                                                     const struct registry_schema *schema,
+                                                     struct slice subject);
+/* If the default context lacks the version, that of the first context that has it. */
+const struct registry_version *registry_version_anywhere(const struct registry *registry,
+                                                         struct slice subject, int32_t number,
+                                                         bool with_deleted);
+int32_t registry_highest_id(const struct registry *registry);
 /* -1 is the latest. `subject` may be NULL. */
 const struct registry_version *registry_version_find(const struct registry_subject *subject,
                                                      int32_t number, bool with_deleted);
-/* The subjects that have a version, deleted or not, in the order of their names. */
+/* All names with a version or a setting, and those of contexts, in order. */
 void registry_subject_each(struct registry *registry,
                            void (*each)(void *context, const struct registry_subject *subject),
                            void *context);
-/* The versions that refer to this one, and are not deleted. */
+/* The versions that refer to this one. */
 void registry_referrer_each(const struct registry *registry, const struct registry_version *version,
+                            bool with_deleted,
                             void (*each)(void *context, const struct registry_version *referrer),
                             void *context);
-/* Only what is set for the whole registry. */
-const struct registry_settings *registry_own_settings(const struct registry *registry);
-/* With the registry's and the defaults filled in. `subject` may be NULL. */
+/* Only what is set for this name. Null is the default context. Never NULL. */
+const struct registry_settings *registry_own_settings(const struct registry *registry,
+                                                      struct slice subject);
+/* With the inherited ones, a level and a mode. */
 struct registry_settings registry_settings_in_force(const struct registry *registry,
-                                                    const struct registry_subject *subject);
+                                                    struct slice subject);
 
 /* A parsed schema, from a bounded cache or from the pool. An unknown one waits for a refresh. */
 struct registry_load {
     struct schema_tag tag;
+    struct slice topic; /* These two choose the context: see registry_schema_of_topic. */
+    bool is_key;
     struct slice subject; /* Not null: its latest version, after a refresh, instead of `tag`. */
     void (*done)(struct registry_load *load);
     /* NOT_FOUND. MALFORMED or TOO_LARGE, with a problem: the stored text cannot be parsed. Any
@@ -124,6 +172,7 @@ struct registry_load {
     struct schema_problem problem;
     struct schema *schema; /* Held for the caller. */
     int32_t id;
+    char write_rule[RULE_LABEL_BYTES]; /* See contract_write_rule. */
     /* The implementation's own. */
     struct registry *registry;
     struct registry_wait wait;
@@ -131,8 +180,11 @@ struct registry_load {
 };
 
 void registry_load_start(struct registry *registry, struct registry_load *load);
+/* The same for a schema of the state. */
+void registry_load_known(struct registry *registry, struct registry_load *load,
+                         const struct registry_schema *schema);
 /* From the cache alone, and held for the caller. NULL: it has to be loaded. */
-struct schema *registry_load_cached(struct registry *registry, const struct schema_tag *tag);
+struct schema *registry_load_cached(struct registry *registry, const struct registry_load *load);
 
 /* ---- requests that parse or write ---- */
 
@@ -146,22 +198,25 @@ enum registry_action {
     REGISTRY_DELETE_CONFIG,
     REGISTRY_SET_MODE,
     REGISTRY_DELETE_MODE,
+    REGISTRY_DELETE_CONTEXT,
 };
 
 /* The caller has checked the user's rights. It owns the struct, and all that it points to, until
  * `done`, and then calls registry_request_done. */
 struct registry_request {
     enum registry_action action;
-    struct slice subject; /* Null: the whole registry. */
+    struct slice subject; /* Null: the default context. */
     enum schema_format format;
     struct slice text;
     const struct registry_reference *references;
     uint32_t reference_count;
-    int32_t id;      /* In mode IMPORT. 0: not given. */
+    struct slice contract; /* Packed. With it an empty text stands for the latest version. */
+    int32_t id;            /* In mode IMPORT. 0: not given. */
     int32_t version; /* 0: not given. -1: the latest. The result is stored here, as is `id`. */
     struct registry_settings settings;
-    bool normalize, with_deleted, is_permanent, is_forced;
-    bool keeps_settings;    /* REGISTRY_DELETE_SUBJECT leaves the subject's config and mode. */
+    uint32_t cleared_rows; /* A bit for each row of settings.h that is to be unset. */
+    bool normalize, with_deleted, is_permanent, is_forced, is_recursive;
+    bool keeps_deleted;     /* Setting the mode IMPORT leaves the softly deleted versions. */
     struct slice principal; /* For the audit. Null: not known, and nothing is audited. */
     struct slice host;
     void (*done)(struct registry_request *request);
@@ -170,7 +225,6 @@ struct registry_request {
     enum error error; /* The same for the mount. */
     /* After an error, its message. After REGISTRY_CHECK, a line for each reason against. */
     struct text message;
-    bool is_cut_off;   /* More text could mend the schema. */
     int32_t *versions; /* The versions that REGISTRY_DELETE_SUBJECT deleted. */
     uint32_t version_count;
     struct uuid guid; /* After REGISTRY_REGISTER and REGISTRY_LOOK_UP. */

@@ -17,6 +17,7 @@ static const char *const operations[] = {
     [REGISTRY_DELETE_CONFIG] = "DeleteSchemaConfig",
     [REGISTRY_SET_MODE] = "SetSchemaMode",
     [REGISTRY_DELETE_MODE] = "DeleteSchemaMode",
+    [REGISTRY_DELETE_CONTEXT] = "DeleteSchemaContext",
 };
 
 /* ---- the end ---- */
@@ -75,6 +76,8 @@ void change_finish(struct change *change)
     candidate_forget(&change->candidate);
     judge_leave(change);
     text_done(&change->candidate.references);
+    text_done(&change->candidate.contract);
+    stored_schema_release(change->candidate.base);
     batch_builder_done(&change->records);
     memory_free(change);
 }
@@ -84,6 +87,7 @@ enum error error_of_code(int32_t code)
     switch (code) {
     case CODE_INCOMPATIBLE:
     case CODE_BAD_SCHEMA:
+    case CODE_BAD_RULES:
         return ERROR_INVALID_RECORD;
     case CODE_BAD_LEVEL:
     case CODE_BAD_MODE:
@@ -96,6 +100,7 @@ enum error error_of_code(int32_t code)
     case CODE_NOT_PERMITTED:
     case CODE_REFERENCED:
     case CODE_OTHER_ID:
+    case CODE_CONTEXT_NOT_EMPTY:
         return ERROR_NOT_PERMITTED;
     case CODE_TOO_LARGE:
         return ERROR_TOO_LARGE;
@@ -150,9 +155,7 @@ void change_fail(struct change *change, enum error error)
 bool change_refuse_if_read_only(struct change *change)
 {
     struct slice name = change->request->subject;
-    enum registry_mode mode =
-        registry_settings_in_force(change->registry, registry_subject_find(change->registry, name))
-            .mode;
+    enum registry_mode mode = registry_settings_in_force(change->registry, name).mode;
     if (mode != MODE_READONLY && mode != MODE_READONLY_OVERRIDE)
         return false;
     if (slice_is_null(name))
@@ -160,6 +163,15 @@ bool change_refuse_if_read_only(struct change *change)
     else
         change_refuse(change, CODE_NOT_PERMITTED, "Subject %.*s is in read-only mode",
                       SLICE_PRINT(name));
+    return true;
+}
+
+bool change_refuse_if_mixed(struct change *change, const char *feature)
+{
+    if (catalog_level(change->registry->broker->catalog) >= CATALOG_LEVEL_SETBACKS)
+        return false;
+    change_refuse(change, CODE_NOT_PERMITTED, "%s cannot be used until every node is upgraded",
+                  feature);
     return true;
 }
 
@@ -191,6 +203,8 @@ void change_step(struct change *change)
         step_delete_version(change);
     else if (change->request->action == REGISTRY_DELETE_SUBJECT)
         step_delete_subject(change);
+    else if (change->request->action == REGISTRY_DELETE_CONTEXT)
+        step_delete_context(change);
     else
         step_settings(change);
 }
@@ -217,6 +231,14 @@ static bool is_name(struct slice name)
     return name.size > 0 && name.size <= REGISTRY_NAME_BYTES_MAX && text_is_utf8(name);
 }
 
+static bool can_have_versions(struct slice subject)
+{
+    struct slice name = without_context(subject);
+    return name.size > 0 && context_of(name).size == 0 &&
+           !name_begins(subject, slice_of(CONTEXT_GLOBAL)) &&
+           !name_begins(subject, slice_of(":.:"));
+}
+
 static bool has_sound_references(const struct registry_request *request)
 {
     for (uint32_t i = 0; i < request->reference_count; i++) {
@@ -237,8 +259,10 @@ static void change_begin(struct change *change)
         change_refuse(change, CODE_BAD_SUBJECT,
                       "a subject has 1 to %d bytes of UTF-8 without control characters",
                       REGISTRY_NAME_BYTES_MAX);
-    else if (request->action == REGISTRY_REGISTER && context_size(request->subject) > 0)
-        change_refuse(change, CODE_BAD_SUBJECT, "schemas cannot be registered in a context");
+    else if (request->action == REGISTRY_REGISTER && !can_have_versions(request->subject))
+        change_refuse(
+            change, CODE_BAD_SUBJECT,
+            "a subject in a context is :.CONTEXT:SUBJECT, and __GLOBAL has only settings");
     else if (request->version < -1)
         change_refuse(change, CODE_BAD_VERSION, "a version is a positive number, or latest");
     else if (request->text.size > SCHEMA_BYTES_MAX)
@@ -259,7 +283,6 @@ void registry_request_start(struct registry *registry, struct registry_request *
 {
     registry->under_way++;
     request->registry = registry;
-    request->is_cut_off = false;
     if (registry->remote != NULL) {
         registry->remote->request_start(registry, request);
         return;

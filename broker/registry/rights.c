@@ -23,7 +23,7 @@ struct registry_demand registry_demand_of(enum registry_right right, struct slic
                                                   [RIGHT_REGISTER] = ACL_WRITE,
                                                   [RIGHT_DELETE] = ACL_DELETE,
                                                   [RIGHT_CONFIGURE] = ACL_ALTER_CONFIGS};
-    struct slice topic = topic_of(subject);
+    struct slice topic = topic_of(without_context(subject));
     if (right != RIGHT_SET_MODE && !slice_is_null(topic))
         return (struct registry_demand){on_topic[right], ACL_TOPIC, topic};
     return (struct registry_demand){right == RIGHT_READ ? ACL_DESCRIBE : ACL_ALTER, ACL_CLUSTER,
@@ -69,7 +69,7 @@ static void search_from(void *context, const struct registry_version *version)
     search->is_found = registry_allows(search->user, RIGHT_READ, version->subject->name);
     search->depth++;
     if (!search->is_found)
-        registry_referrer_each(search->registry, version, search_from, search);
+        registry_referrer_each(search->registry, version, false, search_from, search);
     search->depth--;
 }
 
@@ -107,7 +107,7 @@ const struct registry_reference *registry_denied_reference(const struct registry
         if (registry_allows(user, RIGHT_READ, reference->subject))
             continue;
         const struct registry_subject *subject =
-            registry_subject_find(registry, reference->subject);
+            registry_subject_from(registry, request->subject, reference->subject);
         const struct registry_version *version =
             reference->version < 0 ? NULL
                                    : registry_version_find(subject, reference->version, true);

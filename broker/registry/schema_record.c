@@ -1,15 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads records of `_schemas` with jansson, and prints them. */
+/* Reads records of `_schemas`, and prints them. */
 #include "registry/schema_record.h"
 
+#include "base/base64.h"
 #include "base/byteorder.h"
+#include "registry/settings.h"
 #include "schema/json_print.h"
+#include "schema/jvalue_print.h"
 
 /* A GUID is a name and no secret. EVP refuses MD5 in FIPS mode, and it allocates. */
 #define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/md5.h>
+#include <stdlib.h>
 
-enum { ARENA_BYTES_MAX = 256 << 20, REFERENCE_HEADER_BYTES = 12, GUID_TEXT_BYTES = 36 };
+enum {
+    DEPTH_MAX = 1000,
+    ARENA_BYTES_MAX = 256 << 20,
+    REFERENCE_HEADER_BYTES = 12,
+    GUID_TEXT_BYTES = 36
+};
 
 static const char *const key_types[] = {
     [SCHEMA_RECORD_VERSION] = "SCHEMA",
@@ -17,6 +26,7 @@ static const char *const key_types[] = {
     [SCHEMA_RECORD_MODE] = "MODE",
     [SCHEMA_RECORD_DELETE_SUBJECT] = "DELETE_SUBJECT",
     [SCHEMA_RECORD_CLEAR_SUBJECT] = "CLEAR_SUBJECT",
+    [SCHEMA_RECORD_CONTEXT] = "CONTEXT",
     [SCHEMA_RECORD_NOOP] = "NOOP",
 };
 
@@ -67,7 +77,7 @@ bool reference_unpack(struct slice *packed, struct registry_reference *ret_refer
     return true;
 }
 
-struct uuid schema_guid(struct slice text, struct slice references)
+struct uuid schema_guid(struct slice text, struct slice references, struct slice contract)
 {
     struct uuid guid;
     MD5_CTX context;
@@ -79,6 +89,14 @@ struct uuid schema_guid(struct slice text, struct slice references)
         (void)MD5_Update(&context, reference.name.data, reference.name.size);
         (void)MD5_Update(&context, reference.subject.data, reference.subject.size);
         (void)MD5_Update(&context, version, sizeof version);
+    }
+    for (struct contract_entry entry; contract_unpack(&contract, &entry);) {
+        if (entry.section == SECTION_METADATA || entry.section == SECTION_RULES) {
+            (void)MD5_Update(&context, "\1", 1);
+        } else if (contract_section_name(entry.section) != NULL) {
+            (void)MD5_Update(&context, entry.name.data, entry.name.size);
+            (void)MD5_Update(&context, entry.value.data, entry.value.size);
+        }
     }
     (void)MD5_Final(guid.bytes, &context);
     return guid;
@@ -117,6 +135,14 @@ static void number_print(struct text *text, const char *name, int32_t value)
     text_add_number(text, value);
 }
 
+static void subject_print(const struct schema_record *record, struct text *text)
+{
+    if (record->kind == SCHEMA_RECORD_CONTEXT)
+        member_print(text, ",\"tenant\":\"default\",\"context\":", context_name(record->subject));
+    else
+        member_print(text, ",\"subject\":", record->subject);
+}
+
 void schema_record_key(const struct schema_record *record, struct text *key)
 {
     if (!slice_is_null(record->key)) {
@@ -131,7 +157,7 @@ void schema_record_key(const struct schema_record *record, struct text *key)
         json_print_word(key, "{\"keytype\":\"NOOP\",\"magic\":0}");
     } else {
         member_print(key, "{\"keytype\":", slice_of(key_types[record->kind]));
-        member_print(key, ",\"subject\":", record->subject);
+        subject_print(record, key);
         if (slice_is_null(record->subject))
             json_print_word(key, ",\"subject\":null");
         if (record->kind == SCHEMA_RECORD_VERSION)
@@ -160,26 +186,16 @@ static void version_print(const struct schema_record *record, struct text *value
     json_print_word(value, record->is_deleted ? ",\"deleted\":true" : ",\"deleted\":false");
 }
 
-static void config_print(const struct registry_settings *settings, struct text *value)
-{
-    member_print(value, ",\"alias\":", settings->alias);
-    if (settings->normalize >= 0)
-        json_print_word(value,
-                        settings->normalize ? ",\"normalize\":true" : ",\"normalize\":false");
-    member_print(value, ",\"compatibilityLevel\":", settings->compatibility);
-    member_print(value, ",\"compatibilityPolicy\":", settings->policy);
-}
-
 void schema_record_value(const struct schema_record *record, struct text *value)
 {
     size_t begin = value->size;
     if (record->is_tombstone || record->kind == SCHEMA_RECORD_NOOP)
         return;
-    member_print(value, ",\"subject\":", record->subject);
+    subject_print(record, value);
     if (record->kind == SCHEMA_RECORD_VERSION)
         version_print(record, value);
     else if (record->kind == SCHEMA_RECORD_CONFIG)
-        config_print(&record->settings, value);
+        settings_print(&record->settings, setting_rows[0].name, value);
     else if (record->kind == SCHEMA_RECORD_MODE)
         member_print(value, ",\"mode\":", slice_of(mode_names[record->settings.mode]));
     else if (record->kind == SCHEMA_RECORD_DELETE_SUBJECT)
@@ -200,15 +216,16 @@ void schema_record_value(const struct schema_record *record, struct text *value)
 
 /* ---- the flat form ---- */
 
-enum { SLICE_COUNT = 8 };
+enum { OWN_SLICE_COUNT = 6, SLICE_COUNT = OWN_SLICE_COUNT + SETTING_COUNT };
 
 static struct slice *slice_at(struct schema_record *record, int index)
 {
-    struct slice *slices[SLICE_COUNT] = {&record->subject,         &record->key,
-                                         &record->extra,           &record->text,
-                                         &record->references,      &record->settings.compatibility,
-                                         &record->settings.policy, &record->settings.alias};
-    return slices[index];
+    struct slice *slices[OWN_SLICE_COUNT] = {&record->subject,    &record->key,
+                                             &record->extra,      &record->text,
+                                             &record->references, &record->contract};
+    return index < OWN_SLICE_COUNT
+               ? slices[index]
+               : setting_at(&record->settings, (size_t)(index - OWN_SLICE_COUNT));
 }
 
 static void line_add(struct schema_record *record, struct text *line)
@@ -238,102 +255,71 @@ void schema_record_of_line(const uint8_t *line, struct schema_record *ret_record
 struct reading {
     struct arena arena;
     struct text key, extra, references;
-    struct slice text; /* The member "schema", if value_parse has taken it out. */
     bool lacked_memory;
 };
 
-static json_t *object_parse(struct reading *reading, struct slice text)
+/* Moves a text into the arena. An empty one gives null. */
+static struct slice text_keep(struct reading *reading, struct text *text)
 {
-    struct json_document document;
+    struct slice kept = text->size == 0
+                            ? SLICE_NULL
+                            : arena_copy(&reading->arena, slice_from(text->bytes, text->size));
+    reading->lacked_memory |= text->failed || kept.size != text->size;
+    text_done(text);
+    return kept;
+}
+
+static const struct jvalue *object_parse(struct reading *reading, struct slice text)
+{
+    struct schema_problem problem;
+    const struct jvalue *root = NULL;
     if (slice_is_null(text))
         return NULL;
-    enum error error = json_document_parse(text, JSON_ALLOW_NUL, JSON_PARSER_MAX_DEPTH,
-                                           &reading->arena, &document);
+    enum error error =
+        jvalue_parse(text, JVALUE_KEEP_LAST, DEPTH_MAX, &reading->arena, &root, &problem);
     reading->lacked_memory |= error == ERROR_OUT_OF_MEMORY;
-    return error == ERROR_NONE && json_is_object(document.root) ? document.root : NULL;
+    return error == ERROR_NONE && jvalue_is(root, JVALUE_OBJECT) ? root : NULL;
 }
 
-static struct slice string_of(const json_t *object, const char *name)
+static struct slice string_of(const struct jvalue *object, const char *name)
 {
-    const json_t *value = json_object_get(object, name);
-    return slice_from(json_string_value(value), json_string_length(value));
+    return jvalue_string(jvalue_get(object, name));
 }
 
-/* Unescapes the string whose content begins at `*at`, and moves behind its quote. Null: it is left
- * to jansson, for a rare escape or a fault. */
-static struct slice string_take(struct reading *reading, const uint8_t **at, const uint8_t *end)
+int32_t small_number_of(const struct jvalue *value)
 {
-    uint8_t *bytes = arena_allocate(&reading->arena, (size_t)(end - *at) + 1);
-    size_t size = 0;
-    const uint8_t *from = *at;
-    for (; bytes != NULL && from < end && *from != '"' && *from >= ' '; from++) {
-        bool is_escaped = *from == '\\';
-        from += is_escaped;
-        if (is_escaped && (from == end || (*from != '"' && *from != '\\' && *from != 'n')))
-            return SLICE_NULL;
-        bytes[size++] = is_escaped && *from == 'n' ? '\n' : *from;
-    }
-    if (bytes == NULL || from == end || *from != '"' || !text_is_utf8(slice_from(bytes, size)))
-        return SLICE_NULL;
-    *at = from + 1;
-    return slice_from(bytes, size);
+    const char *text = (const char *)jvalue_number(value).data;
+    char *end;
+    if (text == NULL)
+        return INT32_MIN;
+    long long number = strtoll(text, &end, 10);
+    return *end != '\0' || number < -1 || number > INT32_MAX ? INT32_MIN : (int32_t)number;
 }
 
-/* jansson reads long strings slowly, and a start reads every schema's text. So jansson gets the
- * value with 0 in place of the text. */
-static json_t *value_parse(struct reading *reading, struct slice value)
+static int32_t number_of(const struct jvalue *object, const char *name)
 {
-    static const char name[] = ",\"schema\":\"";
-    const uint8_t *end = value.data + value.size;
-    const uint8_t *found = memmem(value.data, value.size, name, sizeof name - 1);
-    const uint8_t *at = found == NULL ? NULL : found + sizeof name - 1;
-    struct slice text = found == NULL ? SLICE_NULL : string_take(reading, &at, end);
-    size_t before = found == NULL ? 0 : (size_t)(found - value.data) + sizeof name - 2;
-    /* The member is not that of a nested object. */
-    if (slice_is_null(text) || memchr(value.data + 1, '{', before - 1) != NULL)
-        return object_parse(reading, value);
-    size_t size = before + 2 + (size_t)(end - at);
-    uint8_t *rest = arena_allocate(&reading->arena, size);
-    if (rest == NULL)
-        return object_parse(reading, value);
-    memcpy(rest, value.data, before);
-    rest[before] = '0';
-    rest[before + 1] = ' ';
-    memcpy(rest + before + 2, at, (size_t)(end - at));
-    reading->text = text;
-    return object_parse(reading, slice_from(rest, size));
+    return small_number_of(jvalue_get(object, name));
 }
 
-/* INT32_MIN: it is missing, or out of range. */
-static int32_t number_of(const json_t *object, const char *name)
+static void extra_read(const struct jvalue *value, const char *const *known, struct text *extra)
 {
-    const json_t *value = json_object_get(object, name);
-    json_int_t number = json_integer_value(value);
-    return !json_is_integer(value) || number < -1 || number > INT32_MAX ? INT32_MIN
-                                                                        : (int32_t)number;
-}
-
-static void extra_read(json_t *value, const char *const *known, struct text *extra)
-{
-    const char *name;
-    json_t *member;
-    json_object_foreach(value, name, member)
-    {
+    for (size_t i = 0; i < jvalue_member_count(value); i++) {
+        struct jvalue_member member = jvalue_member(value, i);
         const char *const *at = known;
-        while (*at != NULL && strcmp(*at, name) != 0)
+        while (*at != NULL && !slice_equals_text(member.name, *at))
             at++;
         if (*at != NULL)
             continue;
-        member_print(extra, ",", slice_of(name));
+        member_print(extra, ",", member.name);
         json_print_word(extra, ":");
-        json_print_value(extra, member, false);
+        jvalue_print(extra, member.value, JVALUE_SHORT, false);
     }
 }
 
-static bool references_read(const json_t *list, struct text *packed)
+static bool references_read(const struct jvalue *list, struct text *packed)
 {
-    for (size_t i = 0; i < json_array_size(list); i++) {
-        const json_t *one = json_array_get(list, i);
+    for (size_t i = 0; i < jvalue_length(list); i++) {
+        const struct jvalue *one = jvalue_at(list, i);
         const struct registry_reference reference = {
             string_of(one, "name"), string_of(one, "subject"), number_of(one, "version")};
         if (slice_is_null(reference.name) || slice_is_null(reference.subject) ||
@@ -344,23 +330,29 @@ static bool references_read(const json_t *list, struct text *packed)
     return true;
 }
 
-static bool version_read(struct reading *reading, json_t *value, struct schema_record *record)
+/* A registry that encrypts sensitive properties stores the digest of their plain form. */
+static bool digest_read(const struct jvalue *value, struct uuid *ret_guid)
+{
+    size_t size;
+    struct slice text = string_of(value, "md5");
+    return text.size > 0 && base64_decode(text, ret_guid->bytes, UUID_BYTES, &size) &&
+           size == UUID_BYTES;
+}
+
+static bool version_read(struct reading *reading, const struct jvalue *value,
+                         struct schema_record *record)
 {
     static const char *const known[] = {"schemaType", "subject", "version", "id",
                                         "references", "schema",  "deleted", NULL};
     struct slice type = string_of(value, "schemaType");
     record->id = number_of(value, "id");
     record->text = string_of(value, "schema");
-    if (slice_is_null(record->text))
-        record->text = reading->text;
-    record->is_deleted = json_is_true(json_object_get(value, "deleted"));
+    record->is_deleted = jvalue_is(jvalue_get(value, "deleted"), JVALUE_TRUE);
     record->has_unknown_format = !slice_is_null(type) && !schema_format_find(type, &record->format);
-    record->has_rules = json_is_object(json_object_get(value, "metadata")) ||
-                        json_is_object(json_object_get(value, "ruleSet"));
     if (record->id < 0)
         return false;
     if (slice_is_null(record->text) ||
-        !references_read(json_object_get(value, "references"), &reading->references)) {
+        !references_read(jvalue_get(value, "references"), &reading->references)) {
         /* We cannot serve it, but records may carry its id. */
         *record = (struct schema_record){.kind = SCHEMA_RECORD_HIGHEST_ID, .id = record->id};
         return true;
@@ -368,26 +360,40 @@ static bool version_read(struct reading *reading, json_t *value, struct schema_r
     if (reading->references.failed)
         return false;
     record->references = slice_from(reading->references.bytes, reading->references.size);
-    if (!guid_read(string_of(value, "guid"), &record->guid))
-        record->guid = schema_guid(record->text, record->references);
+    struct text contract = {0};
+    contract_read_stored(value, &contract);
+    record->contract = text_keep(reading, &contract);
+    if (!guid_read(string_of(value, "guid"), &record->guid) && !digest_read(value, &record->guid))
+        record->guid = schema_guid(record->text, record->references, record->contract);
     extra_read(value, known + record->has_unknown_format, &reading->extra);
     return true;
 }
 
-static void config_read(struct reading *reading, json_t *value, struct registry_settings *settings)
+static void config_read(struct reading *reading, const struct jvalue *value,
+                        struct registry_settings *settings)
 {
-    static const char *const known[] = {
-        "subject", "alias", "normalize", "compatibilityLevel", "compatibilityPolicy", NULL};
-    const json_t *normalize = json_object_get(value, "normalize");
-    settings->compatibility = string_of(value, "compatibilityLevel");
-    settings->policy = string_of(value, "compatibilityPolicy");
-    settings->alias = string_of(value, "alias");
-    if (json_is_boolean(normalize))
-        settings->normalize = json_is_true(normalize) ? 1 : 0;
+    const char *known[SETTING_COUNT + 2] = {"subject"};
+    for (size_t row = 0; row < SETTING_COUNT; row++) {
+        enum setting_kind kind = setting_rows[row].kind;
+        const struct jvalue *member = jvalue_get(value, setting_rows[row].name);
+        struct text packed = {0};
+        known[row + 1] = setting_rows[row].name;
+        if (kind >= SETTING_METADATA) {
+            (void)contract_read(member, kind == SETTING_RULES ? CONTRACT_RULES : CONTRACT_METADATA,
+                                &packed);
+            *setting_at(settings, row) = text_keep(reading, &packed);
+        } else if (kind != SETTING_FLAG) {
+            *setting_at(settings, row) = string_of(value, setting_rows[row].name);
+        } else if (jvalue_is_boolean(member)) {
+            *setting_at(settings, row) =
+                slice_of(jvalue_is(member, JVALUE_TRUE) ? "true" : "false");
+        }
+    }
     extra_read(value, known, &reading->extra);
 }
 
-static bool value_read(struct reading *reading, json_t *value, struct schema_record *record)
+static bool value_read(struct reading *reading, const struct jvalue *value,
+                       struct schema_record *record)
 {
     static const char *const known_of_mode[] = {"subject", "mode", NULL};
     switch (record->kind) {
@@ -423,7 +429,7 @@ static bool value_read(struct reading *reading, json_t *value, struct schema_rec
 
 static bool key_read(struct reading *reading, struct slice bytes, struct schema_record *record)
 {
-    const json_t *key = object_parse(reading, bytes);
+    const struct jvalue *key = object_parse(reading, bytes);
     struct slice type = string_of(key, "keytype");
     while (!slice_equals_text(type, key_types[record->kind])) {
         if (record->kind++ == SCHEMA_RECORD_NOOP)
@@ -432,6 +438,13 @@ static bool key_read(struct reading *reading, struct slice bytes, struct schema_
     if (record->kind == SCHEMA_RECORD_NOOP)
         return true;
     record->subject = string_of(key, "subject");
+    if (record->kind == SCHEMA_RECORD_CONTEXT) {
+        struct text prefix = {0};
+        text_add(&prefix, ":%.*s:", SLICE_PRINT(string_of(key, "context")));
+        record->subject = text_keep(reading, &prefix);
+        if (record->subject.size <= 3 || without_context(record->subject).size > 0)
+            return false;
+    }
     if (record->kind == SCHEMA_RECORD_VERSION)
         record->version = number_of(key, "version");
     schema_record_key(record, &reading->key);
@@ -445,12 +458,11 @@ static bool key_read(struct reading *reading, struct slice bytes, struct schema_
 void schema_record_parse(struct slice key, struct slice value, struct text *line)
 {
     struct reading reading = {0};
-    struct schema_record record = {.is_tombstone = value.size == 0, .settings.normalize = -1};
+    struct schema_record record = {.is_tombstone = value.size == 0};
     arena_init(&reading.arena, ARENA_BYTES_MAX);
     bool is_record = key_read(&reading, key, &record);
     if (is_record && !record.is_tombstone) {
-        json_t *object = record.kind == SCHEMA_RECORD_VERSION ? value_parse(&reading, value)
-                                                              : object_parse(&reading, value);
+        const struct jvalue *object = object_parse(&reading, value);
         is_record = object != NULL && value_read(&reading, object, &record);
     }
     record.extra = slice_from(reading.extra.bytes, reading.extra.size);

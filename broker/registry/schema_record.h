@@ -19,6 +19,7 @@ enum schema_record_kind {
     SCHEMA_RECORD_MODE,
     SCHEMA_RECORD_DELETE_SUBJECT, /* Soft-deletes the versions up to `version`. */
     SCHEMA_RECORD_CLEAR_SUBJECT,  /* Removes the soft-deleted versions. We never write it. */
+    SCHEMA_RECORD_CONTEXT,        /* `subject` is the prefix of a context. */
     SCHEMA_RECORD_NOOP,
     /* Other registries take these three for a NOOP. */
     SCHEMA_RECORD_HIGHEST_ID, /* No id up to `id` may be given again. */
@@ -38,10 +39,11 @@ struct schema_record {
     struct uuid guid;
     enum schema_format format;
     bool has_unknown_format; /* Then `schemaType` is in `extra`. */
-    bool has_rules;          /* `metadata` or `ruleSet` is in `extra`. */
     bool is_deleted;
     struct slice text;
     struct slice references; /* Packed. */
+    struct slice contract;   /* Packed. It is read from `extra`, and only `extra` is printed. */
+    int64_t timestamp_ms;    /* The reader of the topic sets it. */
     struct registry_settings settings;
 };
 
@@ -59,7 +61,10 @@ void reference_pack(const struct registry_reference *reference, struct text *pac
 /* Takes the first reference off `packed`. False: it is empty. */
 bool reference_unpack(struct slice *packed, struct registry_reference *ret_reference);
 
-struct uuid schema_guid(struct slice text, struct slice references);
+/* An id or a version: a whole number from -1 to INT32_MAX. INT32_MIN: it is none. */
+int32_t small_number_of(const struct jvalue *value);
+
+struct uuid schema_guid(struct slice text, struct slice references, struct slice contract);
 /* False: it is no GUID in lower case. */
 bool guid_read(struct slice text, struct uuid *ret_guid);
 

@@ -1,222 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Applies records to the state, and answers from it. Compaction may have removed any earlier record
+/* Applies records to the state. Compaction may have removed any earlier record
  * of a key, so no record relies on one before it. */
 #include "registry/state.h"
 
 #include "base/assertion.h"
 #include "handle/broker.h"
 #include "registry/parsed.h"
+#include "registry/settings.h"
 
 enum { CLAIM_MS = 300 };
-
-/* ---- answers ---- */
-
-uint64_t registry_generation(const struct registry *registry)
-{
-    return registry->generation;
-}
-
-size_t context_size(struct slice subject)
-{
-    if (subject.size < 3 || memcmp(subject.data, ":.", 2) != 0)
-        return 0;
-    const uint8_t *end = memchr(subject.data + 2, ':', subject.size - 2);
-    return end == NULL ? 0 : (size_t)(end - subject.data) + 1;
-}
-
-struct stored_subject *stored_subject_find(const struct registry *registry, struct slice name)
-{
-    struct stored_subject *subject = registry->own;
-    if (!slice_is_null(name))
-        HASH_FIND(hh, registry->subjects, name.data, name.size, subject);
-    return subject;
-}
-
-const struct registry_subject *registry_subject_find(const struct registry *registry,
-                                                     struct slice name)
-{
-    struct stored_subject *subject =
-        slice_is_null(name) ? NULL : stored_subject_find(registry, name);
-    return subject == NULL ? NULL : &subject->shown;
-}
-
-static uint32_t id_hash(int32_t id)
-{
-    return index_hash(SLICE_EMPTY, (uint32_t)id);
-}
-
-static uint32_t guid_hash(const struct uuid *guid)
-{
-    return index_hash(slice_from(guid->bytes, UUID_BYTES), 0);
-}
-
-/* If a faulty writer gave one id to two schemas, the first keeps it, as in Confluent's registry. */
-const struct registry_schema *registry_schema_find(const struct registry *registry,
-                                                   const struct schema_tag *tag)
-{
-    bool by_id = uuid_is_zero(&tag->guid);
-    const struct index *index = by_id ? &registry->ids : &registry->guids;
-    uint32_t hash = by_id ? id_hash(tag->id) : guid_hash(&tag->guid);
-    for (struct index_entry *at = NULL; (at = index_next(index, hash, at)) != NULL;) {
-        const struct stored_schema *schema = by_id
-                                                 ? container_of(at, struct stored_schema, by_id)
-                                                 : container_of(at, struct stored_schema, by_guid);
-        if (by_id ? schema->shown.id == tag->id : uuid_equals(&schema->shown.guid, &tag->guid))
-            return &schema->shown;
-    }
-    return NULL;
-}
-
-bool schema_has_content(const struct stored_schema *schema, enum schema_format format,
-                        struct slice text, struct slice references)
-{
-    return schema->shown.format == format && slice_compare(schema->shown.text, text) == 0 &&
-           slice_compare(schema->packed_references, references) == 0;
-}
-
-struct stored_schema *schema_find_content(const struct registry *registry,
-                                          enum schema_format format, struct slice text,
-                                          struct slice references, struct uuid guid)
-{
-    uint32_t hash = guid_hash(&guid);
-    for (struct index_entry *at = NULL; (at = index_next(&registry->guids, hash, at)) != NULL;) {
-        struct stored_schema *schema = container_of(at, struct stored_schema, by_guid);
-        const struct schema_tag tag = {.id = schema->shown.id};
-        if (!schema->has_rules && !schema->has_unknown_format &&
-            registry_schema_find(registry, &tag) == &schema->shown &&
-            schema_has_content(schema, format, text, references))
-            return schema;
-    }
-    return NULL;
-}
-
-/* The place of the first version that is not below `number`. */
-static uint32_t version_place(const struct registry_subject *subject, int32_t number)
-{
-    uint32_t low = 0;
-    for (uint32_t high = subject->version_count; low < high;) {
-        uint32_t middle = low + (high - low) / 2;
-        if (subject->versions[middle]->number < number)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
-const struct registry_version *registry_version_find(const struct registry_subject *subject,
-                                                     int32_t number, bool with_deleted)
-{
-    if (subject == NULL)
-        return NULL;
-    for (uint32_t i = subject->version_count; number == -1 && i-- > 0;) {
-        if (with_deleted || !subject->versions[i]->is_deleted)
-            return subject->versions[i];
-    }
-    uint32_t at = version_place(subject, number);
-    if (at == subject->version_count || subject->versions[at]->number != number)
-        return NULL;
-    return with_deleted || !subject->versions[at]->is_deleted ? subject->versions[at] : NULL;
-}
-
-static int subject_order(const struct stored_subject *one, const struct stored_subject *other)
-{
-    return slice_compare(one->shown.name, other->shown.name);
-}
-
-void registry_subject_each(struct registry *registry,
-                           void (*each)(void *context, const struct registry_subject *subject),
-                           void *context)
-{
-    if (!registry->is_sorted)
-        HASH_SORT(registry->subjects, subject_order);
-    registry->is_sorted = true;
-    for (const struct stored_subject *at = registry->subjects; at != NULL; at = at->hh.next) {
-        if (at->shown.version_count > 0)
-            each(context, &at->shown);
-    }
-}
-
-/* The next reference to the version behind `after`, from another schema than that of `after`. */
-static const struct stored_reference *reference_next(const struct registry *registry,
-                                                     const struct registry_version *version,
-                                                     const struct stored_reference *after)
-{
-    uint32_t hash = index_hash(version->subject->name, (uint32_t)version->number);
-    const struct index_entry *at = after == NULL ? NULL : &after->entry;
-    while ((at = index_next(&registry->referrers, hash, at)) != NULL) {
-        const struct stored_reference *link = container_of(at, struct stored_reference, entry);
-        if (link->version == version->number &&
-            slice_equals(link->subject, version->subject->name) &&
-            (after == NULL || link->from != after->from))
-            return link;
-    }
-    return NULL;
-}
-
-void registry_referrer_each(const struct registry *registry, const struct registry_version *version,
-                            void (*each)(void *context, const struct registry_version *referrer),
-                            void *context)
-{
-    for (const struct stored_reference *at = NULL;
-         (at = reference_next(registry, version, at)) != NULL;) {
-        list_for_each(link, &at->from->shown.versions)
-        {
-            const struct registry_version *referrer =
-                container_of(link, struct registry_version, of_schema);
-            if (!referrer->is_deleted)
-                each(context, referrer);
-        }
-    }
-}
-
-const struct registry_version *referrer_find(const struct registry *registry,
-                                             const struct registry_version *version,
-                                             bool with_deleted,
-                                             const struct registry_subject *except)
-{
-    for (const struct stored_reference *at = NULL;
-         (at = reference_next(registry, version, at)) != NULL;) {
-        list_for_each(link, &at->from->shown.versions)
-        {
-            const struct registry_version *referrer =
-                container_of(link, struct registry_version, of_schema);
-            if ((with_deleted || !referrer->is_deleted) && referrer->subject != except)
-                return referrer;
-        }
-    }
-    return NULL;
-}
-
-const struct registry_settings *registry_own_settings(const struct registry *registry)
-{
-    return &registry->own->shown.settings;
-}
-
-static void settings_fill(struct registry_settings *settings, const struct registry_settings *from)
-{
-    if (slice_is_null(settings->compatibility))
-        settings->compatibility = from->compatibility;
-    if (slice_is_null(settings->policy))
-        settings->policy = from->policy;
-    if (settings->normalize < 0)
-        settings->normalize = from->normalize;
-    if (settings->mode == MODE_UNSET || from->mode == MODE_READONLY_OVERRIDE)
-        settings->mode = from->mode;
-}
-
-struct registry_settings registry_settings_in_force(const struct registry *registry,
-                                                    const struct registry_subject *subject)
-{
-    const struct registry_settings defaults = {.compatibility = slice_of("BACKWARD"),
-                                               .policy = slice_of("STRICT"),
-                                               .mode = MODE_READWRITE};
-    struct registry_settings settings =
-        subject == NULL ? *registry_own_settings(registry) : subject->settings;
-    settings_fill(&settings, registry_own_settings(registry));
-    settings_fill(&settings, &defaults);
-    return settings;
-}
 
 /* ---- schemas ---- */
 
@@ -244,10 +36,11 @@ static struct slice bytes_put(uint8_t **room, struct slice bytes)
 /* One block holds the struct, both arrays of references, and all texts. */
 static struct stored_schema *schema_copy(const struct schema_record *record)
 {
-    struct slice context = slice_from(record->subject.data, context_size(record->subject));
+    struct slice context = context_of(record->subject);
     struct registry_reference reference;
     uint32_t count = 0;
-    size_t size = sizeof(struct stored_schema) + record->references.size + record->text.size + 1;
+    size_t size = sizeof(struct stored_schema) + record->references.size + record->contract.size +
+                  context.size + record->text.size + 1;
     for (struct slice rest = record->references; reference_unpack(&rest, &reference); count++)
         size += sizeof reference + sizeof(struct stored_reference) +
                 (context.size > 0 ? context.size + reference.subject.size : 0);
@@ -259,44 +52,53 @@ static struct stored_schema *schema_copy(const struct schema_record *record)
     uint8_t *room = (uint8_t *)(schema->links + count);
     struct slice rest = schema->packed_references = bytes_put(&room, record->references);
     for (uint32_t i = 0; reference_unpack(&rest, &references[i]); i++) {
-        struct slice subject = references[i].subject;
-        if (context.size > 0 && context_size(subject) == 0) {
+        struct slice subject = without_default_context(references[i].subject);
+        if (context.size > 0 && context_of(subject).size == 0) {
             const uint8_t *begin = bytes_put(&room, context).data;
             subject = slice_from(begin, context.size + bytes_put(&room, subject).size);
         }
         schema->links[i] = (struct stored_reference){
             .from = schema, .subject = subject, .version = references[i].version};
     }
+    context = bytes_put(&room, context);
+    struct slice contract = bytes_put(&room, record->contract);
     schema->shown = (struct registry_schema){.id = record->id,
                                              .guid = record->guid,
                                              .format = record->format,
                                              .text = bytes_put(&room, record->text),
                                              .references = references,
-                                             .reference_count = count};
+                                             .reference_count = count,
+                                             .contract = contract,
+                                             .context = context};
     list_init(&schema->shown.versions);
     schema->holds = 1;
-    schema->is_in_context = context.size > 0;
     schema->has_unknown_format = record->has_unknown_format;
-    schema->has_rules = record->has_rules;
     return schema;
+}
+
+static struct index *ids_of(struct registry *registry, struct slice context)
+{
+    return context.size > 0 ? &registry->context_ids : &registry->ids;
 }
 
 static struct stored_schema *schema_enter(struct registry *registry,
                                           const struct schema_record *record)
 {
     uint32_t hash = id_hash(record->id);
-    for (struct index_entry *at = NULL; context_size(record->subject) == 0 &&
-                                        (at = index_next(&registry->ids, hash, at)) != NULL;) {
+    struct index *ids = ids_of(registry, context_of(record->subject));
+    for (struct index_entry *at = NULL; (at = index_next(ids, hash, at)) != NULL;) {
         struct stored_schema *known = container_of(at, struct stored_schema, by_id);
-        if (known->shown.id == record->id &&
-            schema_has_content(known, record->format, record->text, record->references))
+        if (known->shown.id == record->id && schema_is_of_record(&known->shown, record))
             return known;
     }
     struct stored_schema *schema = schema_copy(record);
     if (schema == NULL)
         return NULL;
-    if (!schema->is_in_context)
-        index_add(&registry->ids, &schema->by_id, hash);
+    index_add(ids, &schema->by_id, hash);
+    if (record->contract.size > 0) {
+        schema->bare_guid = schema_guid(record->text, record->references, SLICE_NULL);
+        index_add(&registry->bare_guids, &schema->by_bare_guid, guid_hash(&schema->bare_guid));
+    }
     index_add(&registry->guids, &schema->by_guid, guid_hash(&record->guid));
     for (uint32_t i = 0; i < schema->shown.reference_count; i++) {
         struct stored_reference *link = &schema->links[i];
@@ -309,15 +111,17 @@ static struct stored_schema *schema_enter(struct registry *registry,
 static void schema_leave(struct registry *registry, struct registry_version *version)
 {
     struct stored_schema *schema = stored_schema_of(version->schema);
-    if (reference_next(registry, version, NULL) != NULL) { /* The referrers' meaning changes. */
+    if (referrer_find(registry, version, true, NULL) !=
+        NULL) { /* The referrers' meaning changes. */
         cache_empty(registry);
         registry->upheaval = registry->generation;
     }
     list_remove(&version->of_schema);
     if (!list_empty(&schema->shown.versions))
         return;
-    if (!schema->is_in_context)
-        index_remove(&registry->ids, &schema->by_id);
+    index_remove(ids_of(registry, schema->shown.context), &schema->by_id);
+    if (schema->shown.contract.size > 0)
+        index_remove(&registry->bare_guids, &schema->by_bare_guid);
     index_remove(&registry->guids, &schema->by_guid);
     for (uint32_t i = 0; i < schema->shown.reference_count; i++)
         index_remove(&registry->referrers, &schema->links[i].entry);
@@ -408,7 +212,8 @@ static bool version_add(struct registry *registry, struct stored_subject *subjec
     version->shown = (struct registry_version){.subject = shown,
                                                .schema = &schema->shown,
                                                .number = record->version,
-                                               .is_deleted = record->is_deleted};
+                                               .is_deleted = record->is_deleted,
+                                               .timestamp_ms = record->timestamp_ms};
     list_push(&schema->shown.versions, &version->shown.of_schema);
     uint32_t at = version_place(shown, record->version);
     memmove(&shown->versions[at + 1], &shown->versions[at],
@@ -429,9 +234,7 @@ static bool version_apply(struct registry *registry, struct stored_subject *subj
         return true;
     }
     struct stored_version *version = stored_version_of(known);
-    if (known->schema->id != record->id ||
-        !schema_has_content(stored_schema_of(known->schema), record->format, record->text,
-                            record->references)) {
+    if (known->schema->id != record->id || !schema_is_of_record(known->schema, record)) {
         struct stored_schema *schema = schema_enter(registry, record);
         if (schema == NULL)
             return false;
@@ -440,6 +243,7 @@ static bool version_apply(struct registry *registry, struct stored_subject *subj
         list_push(&schema->shown.versions, &version->shown.of_schema);
     }
     version->shown.is_deleted = record->is_deleted;
+    version->shown.timestamp_ms = record->timestamp_ms;
     return heritage_take(&version->heritage, record);
 }
 
@@ -471,16 +275,16 @@ static bool config_apply(struct stored_subject *subject, const struct schema_rec
 {
     struct registry_settings *settings = &subject->shown.settings;
     subject->has_config = !record->is_tombstone;
-    settings->normalize = record->settings.normalize;
-    return slice_replace(&settings->compatibility, record->settings.compatibility) &&
-           slice_replace(&settings->policy, record->settings.policy) &&
-           slice_replace(&settings->alias, record->settings.alias) &&
-           heritage_take(&subject->config_heritage, record);
+    for (size_t row = 0; row < SETTING_COUNT; row++) {
+        if (!slice_replace(setting_at(settings, row), setting_of(&record->settings, row)))
+            return false;
+    }
+    return heritage_take(&subject->config_heritage, record);
 }
 
 static void subject_empty(struct registry *registry, struct stored_subject *subject)
 {
-    const struct schema_record tombstone = {.is_tombstone = true, .settings.normalize = -1};
+    const struct schema_record tombstone = {.is_tombstone = true};
     versions_remove(registry, &subject->shown, true);
     (void)config_apply(subject, &tombstone); /* It only frees. */
     subject->shown.settings.mode = MODE_UNSET;
@@ -490,6 +294,8 @@ static void subject_empty(struct registry *registry, struct stored_subject *subj
 static void subject_free(struct registry *registry, struct stored_subject *subject)
 {
     subject_empty(registry, subject);
+    if (context_of(subject->shown.name).size > 0)
+        index_remove(&registry->namesakes, &subject->by_bare_name);
     HASH_DEL(registry->subjects, subject);
     memory_free(subject->shown.versions);
     memory_free(subject);
@@ -505,13 +311,16 @@ static struct stored_subject *subject_enter(struct registry *registry, struct sl
         return NULL;
     memcpy(subject->name, name.data, name.size);
     subject->shown.name = slice_from(subject->name, name.size);
-    subject->shown.settings.normalize = -1;
     HASH_ADD_KEYPTR(hh, registry->subjects, subject->name, name.size, subject);
     registry->is_sorted = false;
-    if (subject->hh.tbl != NULL)
-        return subject;
-    memory_free(subject);
-    return NULL;
+    if (subject->hh.tbl == NULL) {
+        memory_free(subject);
+        return NULL;
+    }
+    if (context_of(name).size > 0)
+        index_add(&registry->namesakes, &subject->by_bare_name,
+                  index_hash(without_context(name), 0));
+    return subject;
 }
 
 static bool subject_apply(struct registry *registry, struct stored_subject *subject,
@@ -526,6 +335,10 @@ static bool subject_apply(struct registry *registry, struct stored_subject *subj
         shown->settings.mode = record->settings.mode;
         return heritage_take(&subject->mode_heritage, record);
     }
+    if (record->kind == SCHEMA_RECORD_CONTEXT) {
+        shown->is_context = !record->is_tombstone;
+        return true;
+    }
     if (record->is_tombstone)
         return true;
     if (record->kind == SCHEMA_RECORD_DELETE_SUBJECT) {
@@ -535,9 +348,12 @@ static bool subject_apply(struct registry *registry, struct stored_subject *subj
     }
     ASSERT(record->kind == SCHEMA_RECORD_CLEAR_SUBJECT);
     versions_remove(registry, shown, false);
-    for (struct stored_subject *at = registry->subjects; subject == registry->own && at != NULL;
-         at = at->hh.next)
-        versions_remove(registry, &at->shown, false);
+    if (without_context(shown->name).size > 0)
+        return true;
+    for (struct stored_subject *at = registry->subjects; at != NULL; at = at->hh.next) {
+        if (subject == registry->own || scope_has(shown->name, at->shown.name))
+            versions_remove(registry, &at->shown, false);
+    }
     return true;
 }
 
@@ -561,7 +377,10 @@ bool state_apply(struct registry *registry, const struct schema_record *record)
             registry->gap_epoch = record->version;
         return true;
     }
-    /* Ids of other contexts count too: an id that is skipped costs nothing. */
+    registry->id_reuses +=
+        registry->is_whole && record->kind == SCHEMA_RECORD_VERSION && !record->is_tombstone &&
+        record->id <= registry->highest_id &&
+        schema_find_id(registry, context_of(record->subject), record->id) == NULL;
     if (record->id > registry->highest_id)
         registry->highest_id = record->id;
     if (record->kind >= SCHEMA_RECORD_NOOP)
@@ -572,10 +391,11 @@ bool state_apply(struct registry *registry, const struct schema_record *record)
         return false;
     subject->generation = ++registry->generation;
     bool is_applied = subject_apply(registry, subject, record);
-    if (subject == registry->own)
+    if (without_context(record->subject).size == 0)
         registry->upheaval = registry->generation;
-    else if (subject->shown.version_count == 0 && !subject->has_config &&
-             subject->shown.settings.mode == MODE_UNSET)
+    if (subject != registry->own && !subject->shown.is_context &&
+        subject->shown.version_count == 0 && !subject->has_config &&
+        subject->shown.settings.mode == MODE_UNSET)
         subject_free(registry, subject);
     return is_applied;
 }
@@ -587,6 +407,9 @@ void state_empty(struct registry *registry)
     subject_empty(registry, registry->own);
     index_done(&registry->ids);
     index_done(&registry->guids);
+    index_done(&registry->context_ids);
+    index_done(&registry->bare_guids);
+    index_done(&registry->namesakes);
     index_done(&registry->referrers);
     registry->upheaval = ++registry->generation;
     registry->highest_id = registry->gap_epoch = 0;

@@ -11,8 +11,12 @@
 #include "registry/question.h"
 #include "registry/schema_record.h"
 
-struct identity {
+struct digest {
     uint8_t bytes[16];
+};
+
+struct identity {
+    struct digest meaning, references;
 };
 
 /* One reference of a schema, in the index of referrers. */
@@ -29,8 +33,11 @@ struct stored_schema {
     struct slice packed_references;
     struct stored_reference *links;
     struct index_entry by_id, by_guid;
-    bool is_in_context; /* Then its id means nothing here. */
-    bool has_unknown_format, has_rules;
+    /* With a contract: the GUID without it. Earlier releases served that, so records may carry it.
+     */
+    struct uuid bare_guid;
+    struct index_entry by_bare_guid;
+    bool has_unknown_format;
     /* judge.c fills these in when a request first needs them. */
     bool has_identity;
     struct identity identity;
@@ -56,6 +63,7 @@ struct stored_version {
 struct stored_subject {
     struct registry_subject shown;
     UT_hash_handle hh;
+    struct index_entry by_bare_name; /* Only in a context. */
     uint32_t version_capacity;
     uint64_t generation; /* Set at the last change. */
     bool has_config;
@@ -67,6 +75,9 @@ struct stored_subject {
 struct registry_reader {
     bool is_busy, is_reading;
     struct list serving, waiting; /* struct registry_wait: of this round, and of the next. */
+    struct list hurried;          /* Those of registry_refresh_if_old. */
+    struct timer patience;
+    int64_t recent_until_ms;
     struct task task;
     struct timer deadline;
     struct client_request request;
@@ -106,15 +117,18 @@ struct registry {
     bool is_whole;        /* A refresh has succeeded since the state was last emptied. */
     uint64_t generation;
     uint64_t upheaval; /* The generation of the last change that may concern every subject. */
-    int32_t highest_id;
+    uint64_t id_reuses;
+    int32_t highest_id;    /* All contexts take new ids from this one sequence. */
     int32_t setback_epoch; /* The topic's, when the reading began (catalog/setback.h). */
     int32_t gap_epoch;     /* Ids have been skipped for the setbacks up to this one. */
     int32_t claimant;      /* The node that is to write next, until the time below. */
     int64_t claim_until_ms;
     struct stored_subject *subjects;
     bool is_sorted;
-    struct stored_subject *own; /* The settings of the whole registry. */
-    struct index ids, guids, referrers;
+    struct stored_subject *own;    /* The settings of the default context. */
+    struct index ids, context_ids; /* Of the default context, and of all others. */
+    struct index guids, bare_guids, referrers;
+    struct index namesakes; /* The subjects in contexts, by their names without it. */
 
     struct list cache; /* struct cached: the least recently used comes first. */
     size_t cache_bytes;
@@ -142,6 +156,16 @@ static inline struct slice text_slice(const struct text *text)
     return slice_from(text->bytes, text->size);
 }
 
+static inline uint32_t id_hash(int32_t id)
+{
+    return index_hash(SLICE_EMPTY, (uint32_t)id);
+}
+
+static inline uint32_t guid_hash(const struct uuid *guid)
+{
+    return index_hash(slice_from(guid->bytes, UUID_BYTES), 0);
+}
+
 /* For a zeroed one. False: out of memory, and nothing is to be freed. A state that is in no broker
  * may be used by any one thread. */
 bool state_init(struct registry *registry);
@@ -152,23 +176,29 @@ void state_empty(struct registry *registry);
 /* The highest id once so many are skipped. */
 int32_t state_id_after_gap(const struct registry *registry, int32_t gap);
 
-/* A null name gives the settings of the whole registry. */
+/* A null name gives the settings of the default context. */
 struct stored_subject *stored_subject_find(const struct registry *registry, struct slice name);
 struct stored_schema *stored_schema_hold(struct stored_schema *schema);
 void stored_schema_release(struct stored_schema *schema); /* Accepts NULL. */
 
 bool schema_has_content(const struct stored_schema *schema, enum schema_format format,
                         struct slice text, struct slice references);
-/* A schema of the default context with exactly this content, and without rules. */
-struct stored_schema *schema_find_content(const struct registry *registry,
-                                          enum schema_format format, struct slice text,
-                                          struct slice references, struct uuid guid);
-/* A version that refers to this one. Versions of the subject `except` do not count. */
+/* The schema to which the id belongs in this context. */
+const struct registry_schema *schema_find_id(const struct registry *registry, struct slice context,
+                                             int32_t id);
+/* Whether a version's record has this schema, apart from its id. */
+bool schema_is_of_record(const struct registry_schema *schema, const struct schema_record *record);
+/* Such a schema, by the record's GUID. */
+const struct registry_schema *schema_find_content(const struct registry *registry,
+                                                  const struct schema_record *record);
+/* The alias of a subject, or else the subject. Without a context it is in that of `subject`. */
+struct slice alias_or_name(const struct registry *registry, struct slice subject);
+/* The place of the first version that is not below `number`. */
+uint32_t version_place(const struct registry_subject *subject, int32_t number);
+/* A version that refers to this one. Those within the scope `except` do not count, unless that is
+ * NULL. */
 const struct registry_version *referrer_find(const struct registry *registry,
                                              const struct registry_version *version,
-                                             bool with_deleted,
-                                             const struct registry_subject *except);
-/* The size of ":.name:" at the start of a subject, or 0. */
-size_t context_size(struct slice subject);
+                                             bool with_deleted, const struct slice *except);
 
 #endif

@@ -4,7 +4,6 @@
 
 #include "base/base64.h"
 #include "base/escape.h"
-#include "base/memory.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -233,76 +232,4 @@ void json_print_double(struct text *text, double value)
 void json_print_float(struct text *text, float value)
 {
     print_real(text, value, true);
-}
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
-static const char **names_of(const json_t *object)
-{
-    const char **names =
-        (const char **)memory_allocate_array(json_object_size(object), sizeof *names);
-    size_t count = 0;
-    for (void *at = json_object_iter((json_t *)object); names != NULL && at != NULL;
-         at = json_object_iter_next((json_t *)object, at))
-        names[count++] = json_object_iter_key(at);
-    return names;
-}
-
-const char **json_sorted_names(const json_t *object)
-{
-    const char **names = names_of(object);
-    if (names != NULL)
-        qsort((void *)names, json_object_size(object), sizeof *names, by_name);
-    return names;
-}
-
-static void print_object(struct text *text, const json_t *object, bool is_sorted)
-{
-    const char **names = is_sorted ? json_sorted_names(object) : names_of(object);
-    text->failed |= names == NULL;
-    json_print_word(text, "{");
-    for (size_t i = 0; names != NULL && i < json_object_size(object); i++) {
-        json_print_word(text, i > 0 ? "," : "");
-        json_print_string(text, slice_of(names[i]));
-        json_print_word(text, ":");
-        json_print_value(text, json_object_get(object, names[i]), is_sorted);
-    }
-    json_print_word(text, "}");
-    memory_free((void *)names);
-}
-
-void json_print_value(struct text *text, const json_t *value, bool is_sorted)
-{
-    switch (json_typeof(value)) {
-    case JSON_OBJECT:
-        print_object(text, value, is_sorted);
-        break;
-    case JSON_ARRAY:
-        json_print_word(text, "[");
-        for (size_t i = 0; i < json_array_size(value); i++) {
-            json_print_word(text, i > 0 ? "," : "");
-            json_print_value(text, json_array_get(value, i), is_sorted);
-        }
-        json_print_word(text, "]");
-        break;
-    case JSON_STRING:
-        json_print_string(text, slice_from(json_string_value(value), json_string_length(value)));
-        break;
-    case JSON_INTEGER:
-        text_add_number(text, json_integer_value(value));
-        break;
-    case JSON_REAL:
-        json_print_double(text, json_real_value(value));
-        break;
-    case JSON_TRUE:
-    case JSON_FALSE:
-        json_print_word(text, json_is_true(value) ? "true" : "false");
-        break;
-    case JSON_NULL:
-        json_print_word(text, "null");
-        break;
-    }
 }

@@ -3,7 +3,6 @@
 #ifndef BROKER_SCHEMA_JSON_PRINT_H
 #define BROKER_SCHEMA_JSON_PRINT_H
 
-#include "base/json_document.h"
 #include "base/text.h"
 
 /* As text_room, without a call while there is room: a record has dozens of small pieces. */
@@ -38,11 +37,5 @@ void json_print_base64(struct text *text, struct slice bytes);
  * stand for those values. */
 void json_print_double(struct text *text, double value);
 void json_print_float(struct text *text, float value);
-/* Without blanks. `is_sorted`: the members of objects by name, otherwise in their order. */
-void json_print_value(struct text *text, const json_t *value, bool is_sorted);
-
-/* The names of an object's members in ascending order, to be freed with memory_free. NULL: out of
- * memory. */
-const char **json_sorted_names(const json_t *object);
 
 #endif

@@ -139,6 +139,13 @@ static enum error part_store(struct record_input *input, struct part *part)
 {
     if (part->found.schema == NULL)
         return ERROR_NONE;
+    if (part->found.write_rule != NULL && is_null(part))
+        return ERROR_NONE; /* A serializer runs no rule on a tombstone. */
+    if (part->found.write_rule != NULL)
+        return record_input_refuse(input,
+                                   "%s: schema %d has the rule %s, and .decoded runs no rules: "
+                                   "write with a serializer, or copy records through .json",
+                                   part->name, part->found.id, part->found.write_rule);
     enum error error = part_encode(part, &input->encoder->bytes[part->is_key]);
     if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY)
         return error;

@@ -57,7 +57,9 @@ enum { RECORD_HEAD_BYTES = 64 };
 
 /* The table of formats. Each row NAME has a `NAME_format`, and gives the directories `.NAME` and
  * `.follow/.NAME` of a topic, in the node's mount and in that of another cluster. */
-#define RECORD_FORMATS(X) X(bin) X(json) X(kv)
+#define RECORD_FORMATS(X) LISTED_FORMATS(X) X(parsed)
+/* The latter lists these while it is read-only. */
+#define LISTED_FORMATS(X) X(bin) X(json) X(kv)
 
 #define DECLARE(name) extern const struct record_format name##_format;
 RECORD_FORMATS(DECLARE)

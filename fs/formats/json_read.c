@@ -235,6 +235,7 @@ static const struct field {
     {"key_b64", FIELD_KEY, true},
     {"payload", FIELD_PAYLOAD, false},
     {"payload_b64", FIELD_PAYLOAD, true},
+    {"payload_text", FIELD_PAYLOAD, false},
     {"key_schema_id", FIELD_SCHEMA_ID, false},
     {"payload_schema_id", FIELD_SCHEMA_ID, false},
     {"key_message", FIELD_MESSAGE, false},
@@ -244,11 +245,20 @@ static const struct field {
     {"error", FIELD_ERROR, false},
 };
 
+/* Where payload may be any JSON value, this field holds a plain text. */
+static bool is_text_field(const struct field *field)
+{
+    return field->kind == FIELD_PAYLOAD && strcmp(field->name, "payload_text") == 0;
+}
+
 static const struct field *field_find(const struct json_reader *reader, struct slice name)
 {
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
         if (slice_equals_text(name, fields[i].name))
-            return reader->typed != NULL || fields[i].kind < FIELD_SCHEMA_ID ? &fields[i] : NULL;
+            return reader->typed != NULL ||
+                           (fields[i].kind < FIELD_SCHEMA_ID && !is_text_field(&fields[i]))
+                       ? &fields[i]
+                       : NULL;
     return NULL;
 }
 
@@ -308,7 +318,7 @@ static enum error bytes_read(struct json_reader *reader, const struct field *fie
                              struct slice *ret_bytes)
 {
     *ret_bytes = SLICE_NULL;
-    if (reader->typed != NULL && !field->is_base64)
+    if (reader->typed != NULL && !field->is_base64 && !is_text_field(field))
         return typed_read(reader, field, ret_bytes);
     if (takes_null(reader))
         return ERROR_NONE;

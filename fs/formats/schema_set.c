@@ -23,6 +23,7 @@ _Static_assert(sizeof(struct entry_head) == 48, "the hand-over store holds these
 struct schema_entry {
     UT_hash_handle hh;
     struct schema *schema;
+    char *write_rule;
     struct entry_head head;
     char flaw[];
 };
@@ -55,13 +56,16 @@ static struct schema_entry *entry_add(struct schema_set *set, const struct entry
     return entry;
 }
 
-static enum error want(struct schema_cursor *cursor, const struct schema_tag *tag, int64_t offset)
+static enum error want(struct schema_cursor *cursor, const struct schema_tag *tag, bool is_key,
+                       int64_t offset)
 {
     uint32_t at = cursor->wanted_count == SCHEMA_WANTS_MAX ? SCHEMA_WANTS_MAX : 0;
     while (at < cursor->wanted_count && memcmp(&cursor->wanted[at], tag, sizeof *tag) != 0)
         at++;
-    if (at == cursor->wanted_count && at < SCHEMA_WANTS_MAX)
+    if (at == cursor->wanted_count && at < SCHEMA_WANTS_MAX) {
+        cursor->is_wanted_for_key[at] = is_key;
         cursor->wanted[cursor->wanted_count++] = *tag;
+    }
     if (cursor->wanted_to <= offset)
         cursor->wanted_to = offset + 1;
     return ERROR_PENDING;
@@ -115,14 +119,14 @@ enum error schema_set_find(struct schema_cursor *cursor, const struct schema_tag
         if (entry != NULL && offset < entry->head.unknown_to)
             error = unknown_explain(entry, problem);
         else if (entry == NULL || entry->schema == NULL)
-            error = want(cursor, tag, offset);
+            error = want(cursor, tag, is_key, offset);
         else
             cursor->last[is_key] = entry;
         (void)pthread_mutex_unlock(&cursor->set->lock);
     }
     *ret_found = (struct schema_found){.id = tag->id};
     if (error == ERROR_NONE && entry != NULL)
-        *ret_found = (struct schema_found){entry->schema, entry->head.id};
+        *ret_found = (struct schema_found){entry->schema, entry->head.id, entry->write_rule};
     return error;
 }
 
@@ -137,6 +141,11 @@ static enum error entry_update(struct schema_set *set, struct schema_entry *entr
         if (entry->head.unknown_to < answer->unknown_to)
             entry->head.unknown_to = answer->unknown_to;
         return ERROR_NONE;
+    }
+    if (answer->write_rule != NULL) {
+        entry->write_rule = memory_copy_text(answer->write_rule, strlen(answer->write_rule));
+        if (entry->write_rule == NULL)
+            return ERROR_OUT_OF_MEMORY;
     }
     if (entry->head.id == 0) {
         entry->head.id = answer->id;
@@ -279,6 +288,7 @@ void schema_set_done(struct schema_set *set)
     while (entry != NULL) {
         struct schema_entry *next = entry->hh.next;
         schema_release(entry->schema);
+        memory_free(entry->write_rule);
         memory_free(entry);
         entry = next;
     }

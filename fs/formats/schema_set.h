@@ -30,6 +30,7 @@ struct schema_set {
     /* See schema_set_bind. Each is set once. */
     uint64_t topic_mark;
     const atomic_uint_fast64_t *current_mark;
+    uint64_t id_reuses; /* The registry's, at the first answer. Inside the monitor. */
     uint32_t unknown_count;
     bool has_forgotten;
     bool has_former_lines; /* An older release counted the positions. Set before the first read. */
@@ -48,11 +49,13 @@ struct schema_cursor {
     uint32_t wanted_count;
     int64_t wanted_to;
     struct schema_tag wanted[SCHEMA_WANTS_MAX];
+    bool is_wanted_for_key[SCHEMA_WANTS_MAX];
 };
 
 struct schema_found {
     const struct schema *schema; /* Valid as long as the set. */
     int32_t id;                  /* 0: a GUID without a schema. */
+    const char *write_rule;      /* A rule that a writer would have to run, or NULL. */
 };
 
 /* The schema of the record at `offset`. NOT_FOUND with a problem. PENDING: the tag is wanted now.
@@ -66,9 +69,10 @@ struct schema_answer {
     struct schema_tag tag;
     int32_t partition;
     int32_t id;
-    struct schema *schema; /* The set takes a hold of its own. NULL: there is none, */
-    int64_t unknown_to;    /* for the records below this offset, */
-    const char *flaw;      /* or it cannot be parsed for this reason. */
+    struct schema *schema;  /* The set takes a hold of its own. NULL: there is none, */
+    int64_t unknown_to;     /* for the records below this offset, */
+    const char *flaw;       /* or it cannot be parsed for this reason. */
+    const char *write_rule; /* See schema_found. The set copies it. */
 };
 
 /* Ties the set to the topic `_schemas` that `current_mark` stands for now (0: none yet). Another

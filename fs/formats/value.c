@@ -61,9 +61,27 @@ enum error value_add(struct value *value, off_t position, bool appends, struct s
     size_t bytes_max = value->bytes_max == 0 ? VALUE_TEXT_BYTES_MAX : value->bytes_max;
     if (piece.size > bytes_max - at)
         return refuse(value, ERROR_MESSAGE_TOO_LARGE);
+    if (at < value->outlined) {
+        value->outline = (struct outline){0};
+        value->outlined = value->checked_size = 0;
+    }
     value->text.size = at;
     text_add_bytes(&value->text, piece.data, piece.size);
     return value->text.failed ? refuse(value, ERROR_OUT_OF_MEMORY) : ERROR_NONE;
+}
+
+bool value_schema_is_due(struct value *value)
+{
+    enum { ALWAYS_BYTES = 1024 }; /* A person who types hears of a mistake in its line. */
+    size_t size = value->text.size;
+    bool had_ended = value->outline.has_ended;
+    while (value->outlined < size)
+        outline_take(&value->outline, (uint8_t)value->text.bytes[value->outlined++]);
+    if (size > ALWAYS_BYTES && size < 2 * value->checked_size &&
+        value->outline.has_ended == had_ended)
+        return false;
+    value->checked_size = size;
+    return true;
 }
 
 const char *value_find(struct slice text, enum value_kind kind, struct slice *ret_value)
@@ -72,7 +90,7 @@ const char *value_find(struct slice text, enum value_kind kind, struct slice *re
     struct slice second;
     struct typed_text reader =
         typed_text_start(text, kind == VALUE_SETTING ? TYPED_SETTINGS : TYPED_DATA);
-    if (kind == VALUE_DOCUMENT) {
+    if (kind >= VALUE_DOCUMENT) {
         *ret_value = typed_without_mark(text);
         return reader.problem;
     }

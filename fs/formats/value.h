@@ -9,6 +9,7 @@
 #include "base/error.h"
 #include "base/slice.h"
 #include "base/text.h"
+#include "fs/formats/outline.h"
 
 #include <sys/types.h>
 
@@ -18,6 +19,7 @@ enum value_kind {
     VALUE_SETTING,  /* One line. Blanks around it and comments are dropped. */
     VALUE_PASSWORD, /* One line. Blanks and '#' are data. */
     VALUE_DOCUMENT, /* The whole text, without a byte order mark. */
+    VALUE_SCHEMA,   /* A document that must not be empty: see value_schema_is_due. */
 };
 
 struct value {
@@ -28,6 +30,8 @@ struct value {
     enum error refused;
     bool has_lines; /* Of a document: no piece starts over after a refusal, as it may be line 2. */
     bool is_lost;   /* It was refused by a restart of the node, and .errors does not say so yet. */
+    struct outline outline; /* A schema: that of the first `outlined` bytes. */
+    size_t outlined, checked_size;
 };
 #define VALUE_ANYWHERE ((off_t)-1)
 
@@ -60,6 +64,10 @@ static inline bool value_is_line(const struct value *value)
 {
     return value->text.size > 0 && value->text.bytes[value->text.size - 1] == '\n';
 }
+
+/* Whether to check a schema now: when it has just ended, or has doubled since the last check. A
+ * check for each line would cost the square of its size. */
+bool value_schema_is_due(struct value *value);
 
 /* Finds the value in written text; it is null when the text has only comments. Returns NULL, or why
  * the text is no value. */

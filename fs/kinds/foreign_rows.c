@@ -22,11 +22,13 @@ const struct foreign_row foreign_rows[] = {
     {"topic", ".decoded", PRESENCE_BY_NAME, true},
     {"topic", ".follow", PRESENCE_BY_NAME, false},
     {"topic", ".info", PRESENCE_LISTED, false},
+    {"topic", ".parsed", PRESENCE_BY_NAME, false},
     {"topic", ".raw", PRESENCE_BY_NAME, false},
     {"follow/", ".decoded", PRESENCE_BY_NAME, true},
+    {"follow/", ".parsed", PRESENCE_BY_NAME, false},
 #define ROWS(name)                                                                                 \
     {"topic", "." #name, PRESENCE_LISTED, false}, {"follow/", "." #name, PRESENCE_BY_NAME, false},
-    RECORD_FORMATS(ROWS)
+    LISTED_FORMATS(ROWS)
 #undef ROWS
 
         {"broker", "host", PRESENCE_LISTED, false},

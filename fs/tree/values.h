@@ -35,6 +35,7 @@ enum kept_kind {
     KEPT_ACK,      /* struct kept_ack. */
     KEPT_SUBJECTS, /* For `.decoded`: line_encoder.latest and its set's topic_mark, 16 bytes. */
     KEPT_WRITER,   /* A pid_t: the last process but the opener that wrote, if a close can wait. */
+    KEPT_PIECE,    /* struct kept_value: a newer head for KEPT_VALUE, whose text has only grown. */
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */

@@ -30,7 +30,7 @@ for program in cat 'busybox cat' 'coreutils cat' 'tail -n +1' 'dd status=none if
     case $program in dd*) copy=$(dd status=none if="$prod/orders/0" | cksum) ;; *) copy=$($program "$prod/orders/0" | cksum) ;; esac
     check_equal "$program reads all" "$(cksum < "$MOUNT/orders/0")" "$copy"
 done
-for view in .kv .json .bin; do
+for view in .kv .json .parsed .bin; do
     check_same "$view is the same" "$MOUNT/orders/$view/1" <(cat "$prod/orders/$view/1")
 done
 check_equal 'an empty partition is empty' '' "$(cat "$prod/empty/0")"

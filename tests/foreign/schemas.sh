@@ -71,6 +71,28 @@ check_error 'unless it is referred to' 'not permitted' rm far/.schemas/shop%2Fa%
 check 'a subject is deleted' rmdir far/.schemas/json-value
 check 'a mode is set' put far/.schemas/quotes-value/.mode READONLY
 check_error 'a read-only mount changes nothing' 'Read-only' rm any/.schemas/late-value/2
+
+# ---- a context whose id 1 is another schema, a rule, and plain JSON ----
+mkdir far/moved
+put far/.schemas/:.old:/.mode IMPORT
+put far/.schemas/:.old:hue/new '{"schema":"{\"type\":\"enum\",\"name\":\"Hue\",\"symbols\":[\"RED\"]}","id":9}'
+put far/.schemas/:.old:moved-value/new '{"schema":"[\"Hue\"]","id":1,"references":[{"name":"Hue","subject":"hue","version":1}]}'
+put far/.schemas/:.old:/.mode READWRITE
+put "$MOUNT/moved/.config/topicfs.schema.payload.validation" value
+for mount in far "$MOUNT"; do append_line "$mount/moved/.decoded/0" '{"payload":"RED"}'; done
+check_equal 'a topic finds its context' '[1,"RED"][1,"RED"]' "$(jq -jc '[.payload_schema_id, .payload]' far/moved/.decoded/0)"
+put far/.schemas/:.old:moved-value/new '{"ruleSet":{"domainRules":[{"name":"hide","type":"ENCRYPT"}]}}'
+for mount in far "$MOUNT"; do
+    check_error 'nothing is written under a rule' 'Bad message' append_line "$mount/moved/.decoded/0" '{"payload":"RED"}'
+    check 'which is named' says "$mount" 'has the rule hide (ENCRYPT)'
+done
+check_equal 'and shown' $'null\nhide' "$(jq -r '.ruleSet.domainRules[0].name' far/.schemas/:.old:moved-value/.contracts)"
+check_error 'the checks on write use that context too' 'Invalid argument' append_line "$MOUNT/moved/.json/0" '{"payload_b64":"AAAAAAEC"}'
+mkdir far/plain
+append_line far/plain/0 text
+append_line far/plain/.parsed/0 '{"payload":{"status": "paid"}}'
+check_equal 'plain JSON is JSON' $'null\npaid' "$(jq -r .payload.status far/plain/.parsed/0)"
+same 'these files' 'cat plain/.parsed/{0,all,0@-1} {moved,quotes}/.decoded/0@0:2 .schemas/*/.contracts'
 same '.schemas' 'ls -f .schemas .schemas/* && grep "" .schemas/{.compatibility,.mode,*/{latest,[0-9],compatibility,.mode,.versions}}'
 unmount_remote any
 
@@ -85,7 +107,7 @@ for file in quotes/.decoded/0 quotes/.decoded/all .schemas/quotes-value/latest; 
     check_error "a server that is no registry fails $file" 'Input/output error' cat "wrong/$file"
 done
 check_error 'and a write' 'Input/output error' append_line wrong/quotes/.decoded/0 '{"payload":"text"}'
-check '.errors names it' says wrong "registry at http://127.0.0.1:$page answers GET /schemas/ids/1 with status 404"
+check '.errors names it' says wrong "registry at http://127.0.0.1:$page answers GET /schemas/ids/1?subject=quotes-value with status 404"
 unmount_remote wrong
 
 # ---- a registry that is away ----

@@ -183,6 +183,42 @@ static void a_line_that_is_none_says_why(void **state)
     }
 }
 
+static void parsed_lines_show_json_as_json_and_read_back_equal(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        {"k", "{\"a\":[1.50,18446744073709551617]}",
+         "\"key\":\"k\",\"payload\":{\"a\":[1.50,18446744073709551617]}}\n"},
+        {"{\"id\":1}", "\"paid\"", "\"key\":{\"id\":1},\"payload\":\"paid\"}\n"},
+        {"42", "paid", "\"key\":\"42\",\"payload_text\":\"paid\"}\n"},
+        {"[ 1 ]", "null", "\"key\":\"[ 1 ]\",\"payload_text\":\"null\"}\n"},
+        {NULL, NULL, "\"key\":null,\"payload\":null}\n"},
+        {"", "", "\"key\":\"\",\"payload_text\":\"\"}\n"},
+        {"{", "{}{}", "\"key\":\"{\",\"payload_text\":\"{}{}\"}\n"},
+        {"null", "007", "\"key\":\"null\",\"payload_text\":\"007\"}\n"},
+        {"k", "-7", "\"key\":\"k\",\"payload\":-7}\n"},
+        {"\xff", "[\"\xff\"]", "\"key_b64\":\"/w==\",\"payload_b64\":\"WyL/Il0=\"}\n"},
+    };
+    static const char *const wrong[] = {"{\"payload\":{a}}", "{\"payload\":tru}",
+                                        "{\"payload\":1,\"payload_schema_id\":1}",
+                                        "{\"payload\":1,\"payload_text\":\"\"}"};
+    struct record_input read = {0};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct record record = {.key = slice_of(cases[i][0]), .value = slice_of(cases[i][1])};
+        struct text line = {0};
+        parsed_format.write(&(struct record_place){.topic = "t"}, &record, &line);
+        assert_string_equal(strstr(line.bytes, "\"key"), cases[i][2]);
+        assert_int_equal(parsed_format.read(slice_from(line.bytes, line.size - 1), &read),
+                         ERROR_NONE);
+        assert_true(slice_equals(read.record.key, record.key));
+        assert_true(slice_equals(read.record.value, record.value));
+        text_done(&line);
+    }
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+        assert_int_equal(parsed_format.read(slice_of(wrong[i]), &read), ERROR_MALFORMED);
+    record_input_done(&read);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -190,6 +226,7 @@ int main(void)
         cmocka_unit_test(bytes_that_are_no_text_are_base64),
         cmocka_unit_test(json_is_read_however_it_is_written),
         cmocka_unit_test(what_jq_writes_is_read),
+        cmocka_unit_test(parsed_lines_show_json_as_json_and_read_back_equal),
         cmocka_unit_test(a_line_that_is_none_says_why),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -127,10 +127,30 @@ static void refused_memory_refuses_the_value(void **state)
     value_done(&value);
 }
 
+static void a_schema_in_lines_is_checked_at_its_end_and_seldom_before(void **state)
+{
+    (void)state;
+    struct value value = {.bytes_max = 1 << 20};
+    for (int round = 0; round < 2; round++) {
+        size_t checked = 0;
+        value_reset(&value);
+        for (int i = 0; i < 20000; i++) {
+            const char *line = i == 0 ? "[\n" : "{\"]\\\"]\": 1}, /* ]**/ // ]\"\n";
+            assert_int_equal(value_add(&value, 0, true, slice_of(line)), ERROR_NONE);
+            checked += value_schema_is_due(&value) ? value.text.size : 0;
+        }
+        assert_true(checked < 3 * value.text.size);
+        assert_int_equal(value_add(&value, 0, true, slice_of("1]\n")), ERROR_NONE);
+        assert_true(value_schema_is_due(&value));
+    }
+    value_done(&value);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pieces_are_one_value),
+        cmocka_unit_test(a_schema_in_lines_is_checked_at_its_end_and_seldom_before),
         cmocka_unit_test(each_kind_finds_its_value),
         cmocka_unit_test(appended_pieces_have_no_position),
         cmocka_unit_test(what_is_written_again_replaces),

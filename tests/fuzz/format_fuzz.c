@@ -10,6 +10,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static const struct record_format *const formats[] = {&kv_format, &json_format};
 
+/* `.parsed` shows any bytes as one line, and a copy keeps the key and is shown the same. */
+static void check_parsed(const struct record_place *place, struct slice bytes)
+{
+    struct record_input copy = {0};
+    struct text line = {0}, again = {0};
+    ASSERT(parsed_format.read(bytes, &copy) == ERROR_NONE || copy.reason[0] != '\0');
+    parsed_format.write(place, &(struct record){.key = bytes, .value = bytes}, &line);
+    ASSERT(memchr(line.bytes, '\n', line.size - 1) == NULL);
+    ASSERT(parsed_format.read(slice_from(line.bytes, line.size - 1), &copy) == ERROR_NONE);
+    ASSERT(slice_equals(copy.record.key, bytes));
+    parsed_format.write(place, &(struct record){.key = bytes, .value = copy.record.value}, &again);
+    ASSERT(strcmp(line.bytes, again.bytes) == 0);
+    record_input_done(&copy);
+    text_done(&line);
+    text_done(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct record_place place = {.topic = "fuzz"};
@@ -17,6 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct text line = {0};
     if (size == 0)
         return 0;
+    check_parsed(&place, slice_from(data + 1, size - 1));
     const struct record_format *format = formats[data[0] % (sizeof formats / sizeof formats[0])];
     enum error error = format->read(slice_from(data + 1, size - 1), &first);
     ASSERT(error == ERROR_NONE || first.reason[0] != '\0');

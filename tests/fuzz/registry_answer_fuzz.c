@@ -11,7 +11,7 @@ static void answer_read(struct slice body)
 {
     struct arena arena;
     struct answer_version version;
-    const json_t *root;
+    const struct jvalue *root;
     if (answer_parse(body, &arena, &root) == ERROR_NONE &&
         answer_version_read(root, &arena, &version) == ERROR_NONE) {
         ASSERT(version.schema.text.size > 0 && version.schema.id >= 0 && version.number >= 0);

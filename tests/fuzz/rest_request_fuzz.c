@@ -18,7 +18,7 @@ static void read_target(struct slice line)
         int32_t number;
         ASSERT(!rest_number_parse(segment, &number) || number >= -1);
         (void)rest_guid_parse(segment, &guid);
-        (void)rest_subject_unqualify(&segment);
+        segment = without_context(segment);
         rest_print_text(&shown, segment);
         ASSERT(text_is_utf8(slice_from(shown.bytes, shown.size)));
         text_done(&shown);
@@ -35,7 +35,7 @@ static void read_body(struct slice body, enum registry_action action)
     if (rest_body_read(body, &arena, &request, &problem) != 0)
         ASSERT(problem.reason[0] != '\0');
     else if (action == REGISTRY_REGISTER)
-        ASSERT(text_is_utf8(request.text) && request.id >= 0 && request.version >= 0 &&
+        ASSERT(text_is_utf8(request.text) && request.id >= 0 && request.version >= -1 &&
                request.reference_count <= SCHEMA_REFERENCES_MAX);
     arena_done(&arena);
 }

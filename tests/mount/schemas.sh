@@ -86,11 +86,35 @@ echo readonly > .schemas/event/.mode
 check_equal 'a subject has a mode' $'READONLY\nREADWRITE' "$(cat .schemas/event/.mode .schemas/.mode)"
 check_error 'which is heeded' 'not permitted' rmdir .schemas/event
 
+told=0
+while read -r format text; do
+    register "told$((++told))" "$text"
+    check_equal "$text is $format" "$format" "$(tail -n 1 ".schemas/told$told/.versions" | cut -f 3)"
+done << 'END'
+JSON {"type":"string","maxLength":3}
+JSON {"type":"array","items":{"type":"string","format":"date"}}
+JSON {"type":["object","null"]}
+JSON {"oneOf":[{"type":"integer","maximum":18446744073709551615}]}
+AVRO {"type":"string","logicalType":"varchar","maxLength":3}
+AVRO {"type":"array","items":"string","minItems":1}
+END
+while IFS='|' read -r text words; do
+    printf '%b' "$text" > "$TEST_DIR/wrong"
+    check_error "'$text' is refused" 'Invalid argument' cp "$TEST_DIR/wrong" .schemas/wrong/new
+    check "as: $words" grep -qF "$words" <(reason)
+done << 'END'
+|the file is empty
+\n// a\n|the file is empty but for
+{\n// a\n"type":"object"}|line 2: a JSON Schema cannot have a comment
+/* a */\nprotocol P {}|line 2: the text is Avro IDL
+{"id":1}|line 1: the object is no schema
+END
+
 # The script that holds files open starts the next node. Its commands inherit the files, and so does the node.
 mkdir held blobs
 echo '"long"' > .schemas/held-value/new
 exec 5> .schemas/held/new 6> blobs/.blob/0 7>> held/.decoded/0 8> held/.config/retention.ms
-printf '"str' >&5
+printf '%2000s' '' >&5 && printf '"str' >&5
 env printf 'a ' >&6
 printf '{"payload":' >&7
 printf 36 >&8

@@ -51,8 +51,8 @@ refused 40402 GET $orders/versions/3
 refused 40403 POST $orders "$wrong"
 refused 42201 POST $orders/versions '{"schema":"{"}'
 refused 42202 GET $orders/versions/0
-refused 42205 POST $orders/versions "$(jq -c '. + {ruleSet: {domainRules: [{name: "encrypt"}]}}' <<< "$first")"
-refused 42208 POST /subjects/:.team:orders/versions "$first"
+refused 42210 POST $orders/versions "$(jq -c '. + {ruleSet: {domainRules: [{name: "encrypt"}]}}' <<< "$first")"
+refused 42208 POST /subjects/:.team:/versions "$first"
 refused 42208 GET /subjects/%FF/versions
 
 # Settings and modes.
@@ -93,6 +93,30 @@ descriptor=$(call GET '/subjects/point/versions/1?format=serialized' | jq -c '{s
 check 'the descriptor is in base64' grep -aq Point <(jq -r .schema <<< "$descriptor" | base64 -d)
 has .version 1 POST /subjects/point "$descriptor"
 
+# Contexts, by a subject's name and by the path.
+owned=$(avro Order "$id" 'metadata: {properties: {owner: "ann"}}, ruleSet: {domainRules: [{name: "a", type: "CEL"}]}')
+has '[.subject, .id, .metadata.properties.owner]' '[":.shop:sales",73,"ann"]' POST /contexts/.shop/subjects/sales/versions "$owned"
+answers '[".shop"]' GET '/contexts?offset=1'
+answers '[":.shop:sales"]' GET /contexts/shop/subjects
+answers '[":.shop:sales"]' GET '/subjects?subjectPrefix=:*:sa'
+refused 40403 GET /schemas/ids/73
+has '[.subject, .version, .maxId]' '[":.shop:sales",1,73]' GET '/schemas/ids/73?subject=sales&fetchMaxId=true'
+answers '[{"context":".shop","id":73}]' GET "/schemas/guids/$(call GET /contexts/.shop/schemas/ids/73 | jq -r .guid)/ids"
+has .id 73 POST /subjects/sales "$first"
+refused 40401 POST /subjects/sales "$wrong"
+has .id 73 GET '/subjects/:.shop:sales/metadata?key=owner&value=ann'
+refused 40403 GET '/subjects/:.shop:sales/metadata?key=owner&value=bob'
+has .alias '"sales"' PUT /contexts/.shop/config/deals '{"alias":"sales"}'
+has 'map([.id, .aliases, .ts > 0])' '[[73,[":.shop:deals"],true]]' GET '/schemas?ruleType=CEL&aliases=true'
+has '.message | test("is incompatible with")' true POST /subjects/:.shop:deals/versions "$wrong"
+has .version 2 POST '/subjects/:.shop:deals/versions?force=true' "$wrong"
+answers 2 DELETE /subjects/:.shop:sales/versions/2
+answers '[1,-2]' GET '/subjects/:.shop:sales/versions?deletedAsNegative=true'
+has .is_compatible false POST '/compatibility/subjects/x/versions?verbose=true' '{"schema":"{"}'
+refused 42201 POST /compatibility/subjects/x/versions "$(avro A '{"name":"a","type":"int","default":""}')"
+has .id 71 POST /subjects/bills "$(call GET '/schemas/ids/71?format=resolved' | jq -c '{schema}')"
+refused 42211 DELETE /contexts/.shop
+
 # The manual's migration, into a second node.
 "$TOPICFS" -f --no-mount --override log.dirs=second --override listeners=PLAINTEXT://127.0.0.1:0 \
     --override "${settings[0]}" --override "${settings[1]}" > second.log 2>&1 &
@@ -100,10 +124,15 @@ second_pid=$! old=$REGISTRY
 NODE_LOG=second.log find_registry
 sed -n '/^old=/,/^```/p' "$source_root/broker/registry/topicfs-schemas.7.md" | sed '1d; $d' > migrate.sh
 check 'the migration runs' env "old=$old" "new=$REGISTRY" no_proxy='*' bash -e -o pipefail -c '. ./migrate.sh > migrate.out'
-check_equal 'and keeps ids, versions and references' "$(REGISTRY=$old call GET /schemas)" "$(call GET /schemas)"
+check_equal 'and keeps ids, versions and references' "$(REGISTRY=$old call GET /schemas | jq 'del(.[].ts)')" "$(call GET /schemas | jq 'del(.[].ts)')"
 kill $second_pid
 wait $second_pid
 REGISTRY=$old
+
+answers '[1]' DELETE /subjects/:.shop:sales
+answers '[1,2]' DELETE '/subjects/:.shop:sales?permanent=true'
+answers '' DELETE /contexts/:.shop:
+answers '["."]' GET /contexts
 
 # Another registry has given the same id to a schema in a context.
 point_id=$(call GET /subjects/point/versions/1 | jq .id) guid=11111111-2222-3333-4444-555555555555
@@ -111,6 +140,16 @@ jq -nc --argjson id "$point_id" --arg guid $guid '{subject: ":.team:line", versi
     key: {keytype: "SCHEMA", subject, version, magic: 1} | tojson,
     payload: (. + {$id, $guid, schemaType: "PROTOBUF", schema: "syntax = \"proto3\"; message Line {}"}) | tojson}' >> "$MOUNT/_schemas/.json/0"
 check 'a GUID gives its own descriptor' grep -aq Line <(call GET "/schemas/guids/$guid?format=serialized" | jq -r .schema | base64 -d)
+
+# An import takes the id of a softly deleted version, and .decoded follows.
+mkdir "$MOUNT/trial"
+trial_id=$(call POST /subjects/trial-value/versions '{"schema":"\"boolean\""}' | jq .id)
+echo '{"payload":false}' >> "$MOUNT/trial/.decoded/0"
+check_equal 'a record is decoded' false "$(jq .payload "$MOUNT/trial/.decoded/0")"
+answers '[1]' DELETE /subjects/trial-value
+answers '{"mode":"IMPORT"}' PUT /mode/trial-value '{"mode":"IMPORT"}'
+has .version 1 POST /subjects/trial-value/versions '{"schema":"\"int\"","id":'"$trial_id}"
+check_equal 'by the schema that has its id now' 0 "$(jq .payload "$MOUNT/trial/.decoded/0")"
 
 # Large bodies. curl sends `Expect` with them.
 large() {

@@ -101,8 +101,6 @@ void call_begin(struct registry *registry, struct registry_call *call,
 {
     *call = (struct registry_call){.request = *request};
     call->request.done = answered;
-    if (call->request.settings.normalize == 0)
-        call->request.settings.normalize = -1;
     registry_request_start(registry, &call->request);
     assert_false(call->is_done);
 }

@@ -99,7 +99,7 @@ static void nonsense_says_nothing_about_a_schema(void **state)
 static bool has(struct fixture *f, const struct schema_tag *tag)
 {
     monitor_enter(f->monitor);
-    bool found = registry_has_schema(f->registry, tag);
+    bool found = registry_has_schema(f->registry, tag, SLICE_NULL);
     monitor_leave(f->monitor);
     return found;
 }
@@ -180,13 +180,10 @@ static void a_subject_without_settings_has_those_of_the_registry(void **state)
 static void changes_are_repeated_and_refusals_quoted(void **state)
 {
     struct fixture *f = *state;
-    struct registry_request begun = {.action = REGISTRY_REGISTER, S, .text = slice_of("{\n")};
     ROUTES(ONCE("DELETE /subjects/s", HANG_UP), ROUTE("DELETE /subjects/s", ABSENT),
            ROUTE("POST /subjects/a%2Fb%3F%20%25/versions", 409,
                  "{\"error_code\":409,\"message\":\"No.\"}"),
            ROUTE("POST /subjects/s/versions", 200, "{}"));
-    assert_int_equal(change(f, &begun), ERROR_INVALID_RECORD);
-    assert_true(begun.is_cut_off);
     assert_int_equal(
         CHANGE(SET_CONFIG, .subject = slice_of("."), .settings.compatibility = slice_of("NONE")),
         ERROR_INVALID_REQUEST);

@@ -64,10 +64,9 @@ static void bad_requests_are_refused(void **state)
     assert_int_equal(add(f, "", "\"int\""), -42208);
     assert_int_equal(add(f, "a\nb", "\"int\""), -42208);
     assert_int_equal(add(f, "\xff", "\"int\""), -42208);
-    assert_int_equal(add(f, ":.staging:a", "\"int\""), -42208);
+    assert_int_equal(add(f, ":.staging:", "\"int\""), -42208);
     assert_int_equal(add(f, "a", RECORD("{\"name\":\"x\",\"type\":\"int\",\"default\":\"\"}")),
                      -42201);
-    assert_true(ASK(REGISTER, "a", .text = slice_of("{\"type\":")).request.is_cut_off);
     assert_int_equal(CODE(REGISTER, "a", .text = slice_of("\"int\""), .version = 2), 42201);
     assert_int_equal(CODE(DELETE_VERSION, "a", .version = -2), 42202);
     assert_int_equal(CODE(SET_CONFIG, "a", .settings.compatibility = slice_of("BACK")), 42203);
@@ -148,8 +147,8 @@ static void a_referenced_version_stays(void **state)
     assert_int_equal(schema_of(f, 2)->references[0].version, 1);
     registry_referrer_each(
         f->broker.registry,
-        registry_subject_find(f->broker.registry, slice_of("address"))->versions[0], count_referrer,
-        &count);
+        registry_subject_find(f->broker.registry, slice_of("address"))->versions[0], false,
+        count_referrer, &count);
     assert_int_equal(count, 2);
     assert_int_equal(CODE(DELETE_VERSION, "address", .version = 1), 42206);
     assert_int_equal(CODE(DELETE_SUBJECT, "address", .id = 0), 42206);
@@ -276,7 +275,7 @@ static void deleting_takes_two_steps(void **state)
     assert_int_equal(again.request.version, 3);
     assert_int_equal(CODE(DELETE_SUBJECT, "a", .is_permanent = true), 40405);
     assert_int_equal(ASK(DELETE_SUBJECT, "a", .id = 0).deleted_count, 2);
-    assert_null(
+    assert_non_null(
         registry_subject_find(f->broker.registry, slice_of("a"))->settings.compatibility.data);
     assert_int_equal(CODE(DELETE_SUBJECT, "a", .id = 0), 40404);
     assert_int_equal(ASK(DELETE_SUBJECT, "a", .is_permanent = true).deleted_count, 3);
@@ -300,7 +299,7 @@ static void modes_decide_what_changes(void **state)
     assert_int_equal(add(f, "a", "\"long\""), -42205);
     assert_int_equal(CODE(DELETE_SUBJECT, "a", .id = 0), 42205);
     assert_int_equal(CODE(DELETE_VERSION, "a", .version = 1), 42205);
-    assert_int_equal(CODE(SET_CONFIG, "a", .settings.normalize = 1), 42205);
+    assert_int_equal(CODE(SET_CONFIG, "a", .settings.normalize = slice_of("true")), 42205);
     assert_int_equal(CODE(SET_MODE, "b", .settings.mode = MODE_READWRITE), 0);
     assert_int_equal(add(f, "b", "\"int\""), 1);
     assert_int_equal(CODE(REGISTER, "b", .text = spaced, .id = 50), 42205);

@@ -61,9 +61,8 @@ static void rewritten_records_keep_unknown_members(void **state)
     record_put(f, "{\"keytype\":\"CONFIG\",\"subject\":\"order\",\"magic\":0}",
                "{\"normalize\":true,\"compatibilityGroup\":\"major\"}");
     level_set(f, "order", "FULL");
-    assert_non_null(strstr(last_line(f),
-                           "|{\"subject\":\"order\",\"normalize\":true,\"compatibility"
-                           "Level\":\"FULL\",\"compatibilityGroup\":\"major\"}"));
+    assert_non_null(strstr(last_line(f), "|{\"subject\":\"order\",\"compatibilityLevel\":\"FULL\","
+                                         "\"normalize\":true,\"compatibilityGroup\":\"major\"}"));
     assert_int_equal(CODE(DELETE_VERSION, "order", .version = 1), 0);
     assert_non_null(strstr(last_line(f), REFERS));
     assert_non_null(strstr(last_line(f), "00ff\",\"metadata\":{\"a\":1}}"));
@@ -170,7 +169,7 @@ static void the_cache_is_bounded(void **state)
         assert_true(state_apply(f->broker.registry, &record));
         assert_int_equal(load(f, id, NULL), ERROR_NONE);
         struct schema *first =
-            registry_load_cached(f->broker.registry, &(struct schema_tag){.id = 1});
+            registry_load_cached(f->broker.registry, &(struct registry_load){.tag.id = 1});
         assert_non_null(first);
         schema_release(first);
         if (registry_schema_find(f->broker.registry, &(struct schema_tag){.id = 2}) != NULL &&
@@ -179,7 +178,7 @@ static void the_cache_is_bounded(void **state)
                     ->cached == NULL)
             break;
     }
-    assert_null(registry_load_cached(f->broker.registry, &(struct schema_tag){.id = 2}));
+    assert_null(registry_load_cached(f->broker.registry, &(struct registry_load){.tag.id = 2}));
     assert_in_range(f->broker.registry->cache_bytes, 32 << 20, 64 << 20);
 }
 

@@ -4,6 +4,7 @@
  * BASE64} and {"encode": TEXT, "message"} use it. A refusal is {"error"}. */
 #include "base/assertion.h"
 #include "base/base64.h"
+#include "base/json_document.h"
 #include "schema/json_print.h"
 #include "schema/schema.h"
 

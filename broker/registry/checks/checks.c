@@ -183,17 +183,21 @@ static struct check_table *table_take(struct schema_checks *checks,
 /* ---- entries ---- */
 
 static bool subject_lists(const struct registry *registry, const char *topic,
-                          const struct check_use *use)
+                          const struct check_use *use, const struct registry_schema *schema)
 {
     char name[SUBJECT_BYTES];
     (void)snprintf(name, sizeof name, "%s-%s", topic, use->is_key ? "key" : "value");
-    const struct registry_subject *subject = registry_subject_find(registry, slice_of(name));
-    if (subject != NULL && subject->settings.alias.size > 0)
-        subject = registry_subject_find(registry, subject->settings.alias);
+    struct slice alias = registry_own_settings(registry, slice_of(name))->alias;
+    /* Only one context counts, or a subject in another would get round this one's compatibility. */
+    const struct registry_version *latest =
+        registry_version_anywhere(registry, alias.size > 0 ? alias : slice_of(name), -1, false);
+    const struct registry_subject *subject =
+        latest != NULL && slice_equals(latest->schema->context, schema->context) ? latest->subject
+                                                                                 : NULL;
     for (uint32_t i = subject == NULL ? 0 : subject->version_count; i > 0; i--) {
         const struct registry_version *version = subject->versions[i - 1];
         bool is_named = use->tag.id != 0 ? version->schema->id == use->tag.id
-                                         : uuid_equals(&version->schema->guid, &use->tag.guid);
+                                         : uuid_equals(&version->schema->guid, &schema->guid);
         if (is_named && !version->is_deleted)
             return true;
     }
@@ -225,18 +229,25 @@ static const struct schema_rule *rule_of(const struct write_job *job, const stru
     return use->is_key ? &job->scan.rules.key : &job->scan.rules.value;
 }
 
+/* The topic that chooses the context. Null: the default one. */
+static struct slice topic_of(const struct write_job *job, const struct check_use *use)
+{
+    return rule_of(job, use)->strategy == SUBJECT_BY_TOPIC ? slice_of(job->topic) : SLICE_NULL;
+}
+
 /* Adds nothing if the topic does not accept the schema. OUT_OF_MEMORY. */
 static enum error entry_add(struct write_job *job, const struct check_use *use)
 {
     const struct registry *registry = job->checks->broker->registry;
-    const struct registry_schema *schema = registry_schema_find(registry, &use->tag);
+    const struct registry_schema *schema =
+        registry_schema_of_topic(registry, &use->tag, topic_of(job, use), use->is_key);
     enum subject_strategy strategy = rule_of(job, use)->strategy;
     struct text names = {0};
     if (schema == NULL)
         return ERROR_NONE;
     if (strategy != SUBJECT_BY_TOPIC)
         names_collect(schema, strategy == SUBJECT_BY_RECORD ? NULL : job->topic, &names);
-    if (strategy == SUBJECT_BY_TOPIC ? !subject_lists(registry, job->topic, use)
+    if (strategy == SUBJECT_BY_TOPIC ? !subject_lists(registry, job->topic, use, schema)
                                      : names.size == 0 && !names.failed)
         return ERROR_NONE;
     struct check_entry *entry = names.failed ? NULL : memory_allocate(sizeof *entry);
@@ -317,10 +328,13 @@ static void job_load_next(struct write_job *job)
         struct check_entry *entry = job->added[job->loaded_count];
         if (!check_rule_parses(rule_of(job, &entry->use)))
             continue;
-        entry->schema = registry_load_cached(registry, &entry->use.tag);
+        job->load = (struct registry_load){.tag = entry->use.tag,
+                                           .topic = topic_of(job, &entry->use),
+                                           .is_key = entry->use.is_key,
+                                           .done = job->load.done};
+        entry->schema = registry_load_cached(registry, &job->load);
         if (entry->schema != NULL)
             continue;
-        job->load = (struct registry_load){.tag = entry->use.tag, .done = job->load.done};
         job->state = JOB_LOADING;
         job_limit(job);
         registry_load_start(registry, &job->load);

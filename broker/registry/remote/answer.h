@@ -5,13 +5,13 @@
 #ifndef BROKER_REGISTRY_REMOTE_ANSWER_H
 #define BROKER_REGISTRY_REMOTE_ANSWER_H
 
-#include "base/json_document.h"
 #include "registry/registry.h"
+#include "schema/jvalue.h"
 
 enum { ANSWER_BYTES_MAX = 16 << 20 };
 
 /* Sets the limit of the arena, which is empty. */
-enum error answer_parse(struct slice body, struct arena *arena, const json_t **ret_root);
+enum error answer_parse(struct slice body, struct arena *arena, const struct jvalue **ret_root);
 
 struct answer_version {
     struct registry_schema schema; /* The id and the GUID are zero if the answer has none. */
@@ -19,16 +19,16 @@ struct answer_version {
     bool has_unknown_format;
 };
 
-enum error answer_version_read(const json_t *root, struct arena *arena,
+enum error answer_version_read(const struct jvalue *root, struct arena *arena,
                                struct answer_version *ret_version);
 
 /* A version or an id. 0: it is no positive number of 31 bits. */
-int32_t answer_number(const json_t *value);
+int32_t answer_number(const struct jvalue *value);
 /* Null: it is no string, or it is empty, or has a NUL. */
-struct slice answer_name(const json_t *value);
+struct slice answer_name(const struct jvalue *value);
 /* A level or a mode. Null: it has other characters than capitals and '_'. */
-struct slice answer_word(const json_t *value);
+struct slice answer_word(const struct jvalue *value);
 /* The id of the default context among those of a GUID, or else the first. 0: there is none. */
-int32_t answer_id_of_guid(const json_t *root);
+int32_t answer_id_of_guid(const struct jvalue *root);
 
 #endif

@@ -24,6 +24,7 @@ static enum error schema_body_write(const struct registry_request *request, stru
         text_add(body, ",\"id\":%d", request->id);
     if (request->version != 0)
         text_add(body, ",\"version\":%d", request->version);
+    contract_print(request->contract, body);
     for (uint32_t i = 0; i < request->reference_count; i++) {
         const struct registry_reference *reference = &request->references[i];
         if (slice_is_null(reference->name) || slice_is_null(reference->subject))
@@ -41,31 +42,12 @@ static enum error schema_body_write(const struct registry_request *request, stru
                : schema_refuse(problem, ERROR_INVALID_RECORD, "the schema is not UTF-8");
 }
 
-/* A writer's first lines are no schema yet, which no registry's refusal would tell. All other
- * faults are left to the registry, since it may take what our parsers do not. */
-static enum error end_check(struct registry_request *request, struct schema_problem *problem)
-{
-    struct schema *schema;
-    struct schema_problem found = {0};
-    if (request->format == SCHEMA_PROTOBUF)
-        return ERROR_NONE;
-    enum error error = schema_parse(request->format, request->text, NULL, 0, &schema, &found);
-    if (error == ERROR_NONE)
-        schema_release(schema);
-    request->is_cut_off = error != ERROR_NONE && found.is_cut_off;
-    if (request->is_cut_off)
-        return schema_refuse(problem, ERROR_INVALID_RECORD, "%s", found.reason);
-    return error == ERROR_OUT_OF_MEMORY ? error : ERROR_NONE;
-}
-
 static enum error body_write(struct registry_request *request, struct text *body,
                              struct schema_problem *problem)
 {
     const struct registry_settings *settings = &request->settings;
-    if (request->action == REGISTRY_REGISTER) {
-        enum error error = end_check(request, problem);
-        return error != ERROR_NONE ? error : schema_body_write(request, body, problem);
-    }
+    if (request->action == REGISTRY_REGISTER)
+        return schema_body_write(request, body, problem);
     if (request->action == REGISTRY_SET_CONFIG) {
         const struct level *level = level_find(settings->compatibility);
         if (level == NULL)
@@ -105,7 +87,7 @@ static enum error answer_judge(struct registry_request *request, struct talk *ta
     bool deletes = strcmp(talk->method, "DELETE") == 0;
     request->code = talk->code;
     if (talk_succeeded(talk) && request->action == REGISTRY_REGISTER) {
-        request->id = answer_number(json_object_get(talk->root, "id"));
+        request->id = answer_number(jvalue_get(talk->root, "id"));
         return request->id == 0 ? talk_unexpected(talk) : ERROR_NONE;
     }
     if (talk_succeeded(talk))

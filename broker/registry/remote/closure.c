@@ -14,9 +14,18 @@ struct closure {
 
 /* ---- one schema ---- */
 
-static enum error id_get(struct talk *talk, int32_t id, struct answer_version *ret_version)
+static enum error id_get(struct talk *talk, const struct remote_wish *wish,
+                         struct answer_version *ret_version)
 {
-    enum error error = talk_get(talk, "/schemas/ids", SLICE_NULL, "/%d", id);
+    int32_t id = wish->key.tag.id;
+    bool has_topic = wish->key.topic[0] != '\0';
+    enum error error = ERROR_NONE;
+    if (has_topic) /* Its name has no character to escape. */
+        error = talk_get(talk, "/schemas/ids", SLICE_NULL, "/%d?subject=%s-%s", id, wish->key.topic,
+                         wish->is_key ? "key" : "value");
+    /* Within a context Confluent's registry looks only in that subject. */
+    if (!has_topic || (error == ERROR_NONE && talk_is_absent(talk)))
+        error = talk_get(talk, "/schemas/ids", SLICE_NULL, "/%d", id);
     if (error == ERROR_NONE)
         error = talk_version_read(talk, ret_version);
     ret_version->schema.id = id;
@@ -40,12 +49,12 @@ static enum error guid_get(struct talk *talk, const struct uuid *guid,
         return error != ERROR_NONE ? error : ERROR_NOT_FOUND;
     if (talk->status == 404) {
         /* Many registries have no GUIDs. An id tells them from a server that is no registry. */
-        error = id_get(talk, INT32_MAX, ret_version);
+        error = id_get(talk, &(struct remote_wish){.key.tag.id = INT32_MAX}, ret_version);
         return error != ERROR_NONE ? error : ERROR_NOT_FOUND;
     }
-    if (!talk_succeeded(talk) || !json_is_array(talk->root))
+    if (!talk_succeeded(talk) || !jvalue_is(talk->root, JVALUE_ARRAY))
         return talk_unexpected(talk);
-    if (json_array_size(talk->root) == 0)
+    if (jvalue_length(talk->root) == 0)
         return ERROR_NOT_FOUND;
     int32_t id = answer_id_of_guid(talk->root);
     error = id == 0 ? talk_unexpected(talk) : guid_send(talk, guid, "");
@@ -55,12 +64,12 @@ static enum error guid_get(struct talk *talk, const struct uuid *guid,
     return error;
 }
 
-enum error remote_schema_get(struct talk *talk, const struct schema_tag *tag,
+enum error remote_schema_get(struct talk *talk, const struct remote_wish *wish,
                              struct answer_version *ret_version)
 {
     *ret_version = (struct answer_version){0};
-    return tag->id != 0 ? id_get(talk, tag->id, ret_version)
-                        : guid_get(talk, &tag->guid, ret_version);
+    return wish->key.tag.id != 0 ? id_get(talk, wish, ret_version)
+                                 : guid_get(talk, &wish->key.tag.guid, ret_version);
 }
 
 /* ---- its references ---- */
@@ -125,20 +134,21 @@ static enum error references_fetch(struct closure *closure)
     return ERROR_NONE;
 }
 
-enum error remote_schema_parse(struct talk *talk, const struct schema_tag *tag,
+enum error remote_schema_parse(struct talk *talk, const struct remote_wish *wish,
                                struct remote_parsed *ret_parsed)
 {
     struct closure closure = {.talk = talk};
     struct answer_version version;
-    enum error error = remote_schema_get(talk, tag, &version);
+    enum error error = remote_schema_get(talk, wish, &version);
     if (error != ERROR_NONE)
         return error;
     if (!state_init(&closure.state))
         return ERROR_OUT_OF_MEMORY;
     ret_parsed->id = version.schema.id;
+    contract_write_rule(version.schema.contract, ret_parsed->write_rule);
     version.number = 1;
-    /* No reference can name the empty subject. */
-    struct stored_schema *stored = version_enter(&closure, SLICE_EMPTY, &version);
+    /* No reference can name a context alone. */
+    struct stored_schema *stored = version_enter(&closure, version.schema.context, &version);
     error = stored == NULL ? ERROR_OUT_OF_MEMORY : references_fetch(&closure);
     if (error == ERROR_NONE) {
         struct parsing parsing;

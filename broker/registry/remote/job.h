@@ -49,6 +49,17 @@ struct remote_job {
     int64_t deadline_ms;
 };
 
+/* The same id may stand for another schema in the context of another topic. */
+struct remote_key {
+    struct schema_tag tag;
+    char topic[256]; /* Filled up with zeros. Empty for a GUID. */
+};
+
+struct remote_wish {
+    struct remote_key key;
+    bool is_key;
+};
+
 /* remote.c */
 void remote_job_start(struct remote *remote, struct remote_job *job);
 
@@ -58,25 +69,28 @@ void remote_request_start(struct registry *registry, struct registry_request *re
 
 /* loads.c */
 void remote_load_start(struct registry *registry, struct registry_load *load);
-bool remote_has_schema(const struct registry *registry, const struct schema_tag *tag);
+bool remote_has_schema(const struct registry *registry, const struct schema_tag *tag,
+                       struct slice topic);
 /* Whether the registry's "unknown" for this tag is too old. From now on it counts as new. */
-bool remote_unknown_renew(struct remote *remote, const struct schema_tag *tag);
+bool remote_unknown_renew(struct remote *remote, const struct schema_tag *tag, struct slice topic,
+                          struct remote_wish *ret_wish);
 /* The tag has a schema now. */
-void remote_unknown_drop(struct remote *remote, const struct schema_tag *tag);
+void remote_unknown_drop(struct remote *remote, const struct remote_key *key);
 void remote_schemas_free(struct remote *remote);
 
 /* closure.c, on a thread. NOT_FOUND. */
-enum error remote_schema_get(struct talk *talk, const struct schema_tag *tag,
+enum error remote_schema_get(struct talk *talk, const struct remote_wish *wish,
                              struct answer_version *ret_version);
 
 struct remote_parsed {
     struct schema *schema;
     int32_t id;
     bool lacks_reference;
+    char write_rule[RULE_LABEL_BYTES];
 };
 
 /* The same with all that it refers to, parsed. MALFORMED and TOO_LARGE are the parser's. */
-enum error remote_schema_parse(struct talk *talk, const struct schema_tag *tag,
+enum error remote_schema_parse(struct talk *talk, const struct remote_wish *wish,
                                struct remote_parsed *ret_parsed);
 
 #endif

@@ -10,7 +10,7 @@ enum { CACHE_BYTES_MAX = 32 << 20, UNKNOWN_AGE_MS = 5000 };
 
 struct remote_schema {
     UT_hash_handle hh;
-    struct schema_tag tag;
+    struct remote_wish wish;
     struct list link; /* In remote->recent, unless it is being fetched. */
     size_t bytes;
     bool is_unknown;
@@ -24,24 +24,33 @@ struct remote_schema {
 
 /* ---- the cache ---- */
 
-static struct remote_schema *entry_find(const struct remote *remote, const struct schema_tag *tag)
+static struct remote_key key_of(const struct schema_tag *tag, struct slice topic)
+{
+    struct remote_key key = {.tag = *tag};
+    ASSERT(topic.size < sizeof key.topic);
+    if (tag->id != 0 && topic.size > 0)
+        memcpy(key.topic, topic.data, topic.size);
+    return key;
+}
+
+static struct remote_schema *entry_find(const struct remote *remote, const struct remote_key *key)
 {
     struct remote_schema *entry;
-    HASH_FIND(hh, remote->schemas, tag, sizeof *tag, entry);
+    HASH_FIND(hh, remote->schemas, key, sizeof *key, entry);
     return entry;
 }
 
 /* NULL: out of memory. */
-static struct remote_schema *entry_new(struct remote *remote, const struct schema_tag *tag)
+static struct remote_schema *entry_new(struct remote *remote, const struct remote_key *key)
 {
     struct remote_schema *entry = memory_allocate(sizeof *entry);
     if (entry == NULL)
         return NULL;
-    entry->tag = *tag;
+    entry->wish.key = *key;
     list_init(&entry->link);
     list_init(&entry->waiting);
     list_init(&entry->joined);
-    HASH_ADD(hh, remote->schemas, tag, sizeof *tag, entry);
+    HASH_ADD(hh, remote->schemas, wish.key, sizeof *key, entry);
     if (entry->hh.tbl != NULL)
         return entry;
     memory_free(entry);
@@ -91,9 +100,11 @@ static bool can_exist(const struct schema_tag *tag)
 }
 
 /* A tag that has left the cache counts as registered. At worst a file is then decoded again. */
-bool remote_has_schema(const struct registry *registry, const struct schema_tag *tag)
+bool remote_has_schema(const struct registry *registry, const struct schema_tag *tag,
+                       struct slice topic)
 {
-    const struct remote_schema *entry = entry_find(remote_of(registry), tag);
+    const struct remote_key key = key_of(tag, topic);
+    const struct remote_schema *entry = entry_find(remote_of(registry), &key);
     return can_exist(tag) && (entry == NULL || !entry->is_unknown);
 }
 
@@ -103,21 +114,24 @@ static void asking_note(const struct remote *remote, struct remote_schema *entry
     entry->registrations = remote->registrations;
 }
 
-bool remote_unknown_renew(struct remote *remote, const struct schema_tag *tag)
+bool remote_unknown_renew(struct remote *remote, const struct schema_tag *tag, struct slice topic,
+                          struct remote_wish *ret_wish)
 {
-    struct remote_schema *entry = entry_find(remote, tag);
+    const struct remote_key key = key_of(tag, topic);
+    struct remote_schema *entry = entry_find(remote, &key);
     int64_t now_ms = executor_monotonic_ms(monitor_executor(remote->options.monitor));
     if (entry == NULL || !entry->is_unknown ||
         (now_ms - entry->asked_ms < UNKNOWN_AGE_MS &&
          entry->registrations == remote->registrations))
         return false;
+    *ret_wish = entry->wish;
     asking_note(remote, entry);
     return true;
 }
 
-void remote_unknown_drop(struct remote *remote, const struct schema_tag *tag)
+void remote_unknown_drop(struct remote *remote, const struct remote_key *key)
 {
-    struct remote_schema *entry = entry_find(remote, tag);
+    struct remote_schema *entry = entry_find(remote, key);
     if (entry != NULL)
         entry->is_unknown = false;
 }
@@ -128,13 +142,14 @@ static void load_answer(struct registry_load *load, const struct remote_schema *
 {
     enum error error = entry->job.error;
     load->id = entry->parsed.id;
+    memcpy(load->write_rule, entry->parsed.write_rule, sizeof load->write_rule);
     load->problem = entry->job.problem;
     /* NOT_FOUND would mean that the subject is absent, and its records would be stored as text. */
     if (error == ERROR_NOT_FOUND && !slice_is_null(load->subject))
         error = schema_refuse(
             &load->problem, ERROR_UNKNOWN_SERVER,
             "the schema registry does not have the id %d, which it names as the latest of %.*s",
-            entry->tag.id, SLICE_PRINT(load->subject));
+            entry->wish.key.tag.id, SLICE_PRINT(load->subject));
     load_finish(load, error, entry->parsed.schema);
 }
 
@@ -147,7 +162,7 @@ static void loads_answer(struct list *loads, const struct remote_schema *entry)
 static enum error entry_run(struct remote_job *job, struct talk *talk)
 {
     struct remote_schema *entry = container_of(job, struct remote_schema, job);
-    return remote_schema_parse(talk, &entry->tag, &entry->parsed);
+    return remote_schema_parse(talk, &entry->wish, &entry->parsed);
 }
 
 static void entry_fetch(struct remote *remote, struct remote_schema *entry);
@@ -182,8 +197,9 @@ static void entry_fetch(struct remote *remote, struct remote_schema *entry)
 static void tag_load(struct remote *remote, struct registry_load *load,
                      const struct schema_tag *tag)
 {
-    struct remote_schema *entry = entry_find(remote, tag);
-    if (entry == NULL && (entry = entry_new(remote, tag)) == NULL) {
+    const struct remote_key key = key_of(tag, load->topic);
+    struct remote_schema *entry = entry_find(remote, &key);
+    if (entry == NULL && (entry = entry_new(remote, &key)) == NULL) {
         load_finish(load, ERROR_OUT_OF_MEMORY, NULL);
     } else if (entry->is_final) {
         load_answer(load, entry);
@@ -192,6 +208,7 @@ static void tag_load(struct remote *remote, struct registry_load *load,
         list_push(&entry->joined, &load->wait.link);
     } else {
         list_push(&entry->waiting, &load->wait.link);
+        entry->wish.is_key = load->is_key;
         entry_fetch(remote, entry);
     }
 }

@@ -14,7 +14,7 @@ struct asking {
     struct arena arena;
     size_t bytes;
     struct text items; /* struct registry_item */
-    struct text tags;  /* struct schema_tag: those to ask for, and then those that have appeared. */
+    struct text tags; /* struct remote_wish: those to ask for, and then those that have appeared. */
     uint32_t appeared_count;
 };
 
@@ -77,13 +77,14 @@ static void items_sort(struct asking *asking)
 
 static enum error list_take_all(struct asking *asking, struct talk *talk, bool has_names)
 {
-    enum error error =
-        talk_succeeded(talk) && json_is_array(talk->root) ? ERROR_NONE : talk_unexpected(talk);
-    for (size_t i = 0; error == ERROR_NONE && i < json_array_size(talk->root); i++) {
-        const json_t *value = json_array_get(talk->root, i);
+    enum error error = talk_succeeded(talk) && jvalue_is(talk->root, JVALUE_ARRAY)
+                           ? ERROR_NONE
+                           : talk_unexpected(talk);
+    for (size_t i = 0; error == ERROR_NONE && i < jvalue_length(talk->root); i++) {
+        const struct jvalue *value = jvalue_at(talk->root, i);
         const struct registry_item item = {.word = answer_name(value),
                                            .number = answer_number(value)};
-        if (has_names ? !json_is_string(value) : item.number == 0)
+        if (has_names ? !jvalue_is(value, JVALUE_STRING) : item.number == 0)
             error = talk_unexpected(talk);
         else if (!has_names || !slice_is_null(item.word)) /* No file could have the others. */
             error = item_add(asking, talk, item);
@@ -102,10 +103,10 @@ static enum error subjects_get(struct asking *asking, struct talk *talk)
                                : talk_get(talk, "/subjects", SLICE_NULL, "?offset=%zu", offset);
         if (error == ERROR_NONE)
             error = list_take_all(asking, talk, true);
-        if (error != ERROR_NONE || json_array_size(talk->root) < PAGE_NAMES_MIN ||
+        if (error != ERROR_NONE || jvalue_length(talk->root) < PAGE_NAMES_MIN ||
             asking->items.size == before)
             return error;
-        offset += json_array_size(talk->root);
+        offset += jvalue_length(talk->root);
     }
 }
 
@@ -136,7 +137,9 @@ static enum error version_get(struct asking *asking, struct talk *talk, int32_t 
     schema->references = references;
     if (asking->question->kind == QUESTION_VERSIONS)
         schema->text = SLICE_EMPTY;
-    bool is_kept = slice_keep(asking, &schema->text);
+    asking->bytes += schema->contract.size;
+    bool is_kept = slice_keep(asking, &schema->text) && slice_keep(asking, &schema->context) &&
+                   (schema->contract.size == 0 || slice_keep(asking, &schema->contract));
     for (uint32_t i = 0; i < count && is_kept; i++) {
         references[i] = version.schema.references[i];
         is_kept =
@@ -171,13 +174,12 @@ static enum error word_get(struct asking *asking, struct talk *talk, const char 
     bool is_global = slice_is_null(subject);
     enum error error =
         is_global ? ERROR_NONE : talk_get(talk, path, subject, "?defaultToGlobal=true");
-    if (error == ERROR_NONE &&
-        (is_global || talk->status == 404 ||
-         (talk_succeeded(talk) && json_object_get(talk->root, name) == NULL)))
+    if (error == ERROR_NONE && (is_global || talk->status == 404 ||
+                                (talk_succeeded(talk) && jvalue_get(talk->root, name) == NULL)))
         error = talk_get(talk, path, SLICE_NULL, "%s", "");
     if (error != ERROR_NONE)
         return error;
-    const struct registry_item item = {.word = answer_word(json_object_get(talk->root, name))};
+    const struct registry_item item = {.word = answer_word(jvalue_get(talk->root, name))};
     return talk_succeeded(talk) && !slice_is_null(item.word) ? item_add(asking, talk, item)
                                                              : talk_unexpected(talk);
 }
@@ -186,7 +188,7 @@ static enum error word_get(struct asking *asking, struct talk *talk, const char 
 
 static enum error tags_get(struct asking *asking, struct talk *talk)
 {
-    struct schema_tag *tags = (void *)asking->tags.bytes;
+    struct remote_wish *tags = (void *)asking->tags.bytes;
     for (size_t i = 0; i < asking->tags.size / sizeof *tags; i++) {
         struct answer_version version;
         enum error error = remote_schema_get(talk, &tags[i], &version);
@@ -234,11 +236,11 @@ static void asked(struct remote_job *job)
 {
     struct asking *asking = container_of(job, struct asking, job);
     struct registry_question *question = asking->question;
-    const struct schema_tag *tags = (void *)asking->tags.bytes;
+    const struct remote_wish *tags = (void *)asking->tags.bytes;
     size_t count;
     const struct registry_item *items = items_of(asking, &count);
     for (uint32_t i = 0; i < asking->appeared_count; i++)
-        remote_unknown_drop(job->remote, &tags[i]);
+        remote_unknown_drop(job->remote, &tags[i].key);
     for (size_t i = 0; i < count && job->error == ERROR_NONE; i++)
         question->each(question, &items[i]);
     question->done(question, job->error, job->problem.reason);
@@ -257,8 +259,9 @@ void remote_ask(struct registry *registry, struct registry_question *question)
     struct remote *remote = remote_of(registry);
     struct asking *asking = memory_allocate(sizeof *asking);
     for (uint32_t i = 0; asking != NULL && i < question->tag_count; i++) {
-        if (remote_unknown_renew(remote, &question->tags[i]))
-            text_add_bytes(&asking->tags, &question->tags[i], sizeof question->tags[i]);
+        struct remote_wish wish;
+        if (remote_unknown_renew(remote, &question->tags[i], question->subject, &wish))
+            text_add_bytes(&asking->tags, &wish, sizeof wish);
     }
     question->error = asking == NULL || asking->tags.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     /* A file whose schemas are known must not wait behind the jobs of a registry that is away. */

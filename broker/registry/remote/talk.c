@@ -40,7 +40,7 @@ static bool quotes_login(const struct registry_url *url, const char *text)
 /* ": " and the first line of the registry's message, or nothing. */
 static const char *message_of(const struct talk *talk, char out[MESSAGE_BYTES])
 {
-    const char *message = json_string_value(json_object_get(talk->root, "message"));
+    const char *message = jvalue_text(jvalue_get(talk->root, "message"));
     int size = 0;
     out[0] = '\0';
     if (message == NULL || quotes_login(talk->url, message))
@@ -81,8 +81,7 @@ static enum error answer_judge(struct talk *talk, struct slice body)
     long status = talk->status;
     if (answer_parse(body, &talk->arena, &talk->root) == ERROR_OUT_OF_MEMORY)
         return ERROR_OUT_OF_MEMORY;
-    talk->code =
-        talk_succeeded(talk) ? 0 : answer_number(json_object_get(talk->root, "error_code"));
+    talk->code = talk_succeeded(talk) ? 0 : answer_number(jvalue_get(talk->root, "error_code"));
     talk->is_in_doubt |= status >= 500;
     if (status == 401)
         return fail(talk, ERROR_SASL_AUTHENTICATION_FAILED,
@@ -185,7 +184,7 @@ static enum error rounds_run(struct talk *talk, struct slice body)
 enum error talk_send(struct talk *talk, const char *method, struct slice body, const char *before,
                      struct slice subject, const char *after, ...)
 {
-    char end[80];
+    char end[400]; /* It may hold the name of a topic. */
     va_list arguments;
     va_start(arguments, after);
     (void)vsnprintf(end, sizeof end, after, arguments);

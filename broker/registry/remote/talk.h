@@ -24,8 +24,8 @@ struct talk {
     const struct registry_url *url;
     bool is_in_doubt; /* An attempt without an answer may have been carried out. */
     long status;
-    int32_t code;       /* The error_code of a refusal, or 0. */
-    const json_t *root; /* NULL: a refusal without JSON. */
+    int32_t code;              /* The error_code of a refusal, or 0. */
+    const struct jvalue *root; /* NULL: a refusal without JSON. */
     struct arena arena;
 };
 

@@ -20,13 +20,16 @@ enum rest_code {
     CODE_NO_SCHEMA = 40403,
     CODE_NO_LEVEL = 40408,
     CODE_NO_MODE = 40409,
+    CODE_INCOMPATIBLE = 40901,
     CODE_BAD_SCHEMA = 42201,
     CODE_BAD_VERSION = 42202,
     CODE_BAD_LEVEL = 42203,
     CODE_BAD_MODE = 42204,
     CODE_NOT_PERMITTED = 42205,
+    CODE_REFERENCED = 42206,
     CODE_BAD_SUBJECT = 42208,
     CODE_TOO_LARGE = 42209,
+    CODE_BAD_RULES = 42210,
     CODE_STORE_FAILED = 50001,
     CODE_STORE_TIMED_OUT = 50002,
 };
@@ -35,8 +38,5 @@ enum rest_code {
  * code and its message. */
 enum rest_code rest_body_read(struct slice body, struct arena *arena,
                               struct registry_request *request, struct schema_problem *problem);
-
-/* Takes the default context's prefix off a subject. False: it names another context. */
-bool rest_subject_unqualify(struct slice *subject);
 
 #endif

@@ -41,6 +41,9 @@ struct rest_call {
     int64_t step_began_ns;
 
     const struct rest_route *route;
+    const struct slice *segments; /* The path, without /contexts/NAME in front. */
+    size_t segment_count;
+    struct slice context; /* The prefix for that name, or empty. */
     struct slice subject; /* Null: the route has none. */
     struct slice word;    /* A version, an id or a GUID. */
     bool is_refreshed;
@@ -53,8 +56,11 @@ struct rest_call {
     struct registry_wait wait;
     struct registry_request change;
     enum rest_code body_code;
+    int32_t
+        absence_code; /* Not 0: a look-up got it in the default context, and tries the others. */
     struct schema_problem problem;
     struct registry_load load;
+    enum schema_form form;
     bool is_bare; /* The schema is the whole response. */
 };
 
@@ -95,6 +101,10 @@ void rest_login(struct rest_call *call);
 void rest_route(struct rest_call *call);
 /* Reads the state up to its end, and calls the route's handler again. */
 void rest_refresh(struct rest_call *call);
+/* The same with registry_refresh_if_old. False: the call does not wait. */
+bool rest_refresh_if_old(struct rest_call *call);
+/* Puts a name without a context into the call's. False: the call was refused. */
+bool rest_qualify(struct rest_call *call, struct slice *name);
 /* A parameter that is "true", in any case. */
 bool rest_flag(const struct rest_call *call, const char *name);
 bool rest_number_parse(struct slice text, int32_t *ret_number);
@@ -103,18 +113,24 @@ bool rest_version_read(struct rest_call *call, int32_t *ret_version);
 
 /* ---- reads.c ---- */
 
+/* Whether the next element is on the wanted page. If so, its separator is printed. */
+bool rest_element_begins(struct rest_call *call);
+void rest_answer_listing(struct rest_call *call);
+
 rest_step rest_get_root, rest_get_types, rest_get_contexts, rest_get_associations, rest_get_cluster,
-    rest_get_subjects, rest_get_schemas, rest_get_versions, rest_get_version, rest_get_version_text,
-    rest_get_referrers, rest_get_schema, rest_get_schema_text, rest_get_schema_subjects,
-    rest_get_schema_versions, rest_get_schema_ids, rest_get_config, rest_get_mode;
+    rest_get_release, rest_get_subjects, rest_get_schemas, rest_get_versions, rest_get_version,
+    rest_get_version_text, rest_get_by_metadata, rest_get_referrers, rest_get_config, rest_get_mode;
+
+/* ---- ids.c ---- */
+
+rest_step rest_get_schema, rest_get_schema_text, rest_get_schema_subjects, rest_get_schema_versions,
+    rest_get_schema_ids;
 
 /* ---- print.c ---- */
 
 bool rest_guid_parse(struct slice text, struct uuid *ret_guid);
-/* "id":1,"guid":"..." */
-void rest_print_ids(struct text *text, int32_t id, const struct uuid *guid);
 /* An object up to the value of its last member, "schema". `version` may be NULL. */
-void rest_print_head(struct text *text, const struct registry_schema *schema,
+void rest_print_head(struct rest_call *call, const struct registry_schema *schema,
                      const struct registry_version *version);
 void rest_print_settings(struct text *text, const char *level_name,
                          const struct registry_settings *settings);

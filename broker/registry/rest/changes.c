@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The routes that become a request to the registry: their rights, and their answers. */
 #include "registry/rest/call.h"
+#include "registry/settings.h"
 #include "schema/json_print.h"
 
 static const enum registry_right rights[] = {
@@ -13,6 +14,7 @@ static const enum registry_right rights[] = {
     [REGISTRY_DELETE_CONFIG] = RIGHT_CONFIGURE,
     [REGISTRY_SET_MODE] = RIGHT_SET_MODE,
     [REGISTRY_DELETE_MODE] = RIGHT_SET_MODE,
+    [REGISTRY_DELETE_CONTEXT] = RIGHT_DELETE,
 };
 
 /* ---- answers ---- */
@@ -35,14 +37,18 @@ static void print_verdict(struct rest_call *call, const struct text *reasons)
     json_print_word(body, "}");
 }
 
-static void answer_found(struct rest_call *call, int32_t number)
+/* A serializer runs the rules that this answer has, so the id alone would not do. */
+static void answer_version(struct rest_call *call, const struct registry_request *change)
 {
-    const struct registry_subject *subject = registry_subject_find(call->registry, call->subject);
-    const struct registry_version *version = registry_version_find(subject, number, true);
-    if (version == NULL)
+    const struct registry_version *version = registry_version_find(
+        registry_subject_find(call->registry, change->subject), change->version, true);
+    if (version != NULL && version->schema->id == change->id)
+        rest_answer_schema(call, version->schema, version);
+    else if (change->action == REGISTRY_LOOK_UP)
         rest_refuse(call, CODE_NO_SCHEMA, "Schema not found");
     else
-        rest_answer_schema(call, version->schema, version);
+        rest_refuse(call, CODE_STORE_FAILED,
+                    "The version is stored, but cannot be read yet: repeating the request is safe");
 }
 
 static void answer(struct rest_call *call, const struct registry_request *change)
@@ -50,13 +56,9 @@ static void answer(struct rest_call *call, const struct registry_request *change
     struct text *body = &call->response->body;
     switch (change->action) {
     case REGISTRY_LOOK_UP:
-        answer_found(call, change->version);
-        return;
     case REGISTRY_REGISTER:
-        json_print_word(body, "{");
-        rest_print_ids(body, change->id, &change->guid);
-        text_add(body, ",\"version\":%d}", change->version);
-        break;
+        answer_version(call, change);
+        return;
     case REGISTRY_CHECK:
         print_verdict(call, &change->message);
         break;
@@ -69,12 +71,13 @@ static void answer(struct rest_call *call, const struct registry_request *change
             text_add(body, "%s%d", i == 0 ? "" : ",", change->versions[i]);
         json_print_word(body, "]");
         break;
-    case REGISTRY_SET_CONFIG:
-        rest_print_settings(body, "compatibility", &change->settings);
+    case REGISTRY_DELETE_CONTEXT:
+        call->response->status = 204;
         break;
     case REGISTRY_SET_MODE:
         text_add(body, "{\"mode\":\"%s\"}", registry_mode_name(change->settings.mode));
         break;
+    case REGISTRY_SET_CONFIG:
     case REGISTRY_DELETE_CONFIG:
     case REGISTRY_DELETE_MODE:
         break; /* print_outgoing has printed the answer. */
@@ -82,35 +85,72 @@ static void answer(struct rest_call *call, const struct registry_request *change
     rest_answer(call);
 }
 
+/* A look-up without a context goes on in the next context that has the subject. */
+static void look_up_elsewhere(struct rest_call *call)
+{
+    const struct registry_subject *next =
+        registry_namesake_next(call->registry, call->change.subject);
+    if (next != NULL)
+        call->change.subject = arena_copy(&call->request.arena, next->name);
+    if (slice_is_null(call->change.subject)) {
+        rest_refuse(call, CODE_UNAVAILABLE, "Out of memory");
+    } else if (next != NULL &&
+               registry_denied_reference(call->registry, &call->user, &call->change) == NULL) {
+        call->change.message = (struct text){0};
+        rest_suspend(call);
+        registry_request_start(call->registry, &call->change);
+    } else if (call->absence_code == CODE_NO_SUBJECT) {
+        rest_refuse(call, CODE_NO_SUBJECT, "Subject '%.*s' not found.", SLICE_PRINT(call->subject));
+    } else {
+        rest_refuse(call, CODE_NO_SCHEMA, "Schema not found");
+    }
+}
+
+static void refuse(struct rest_call *call, const struct registry_request *change)
+{
+    struct slice message = slice_from(change->message.bytes, change->message.size);
+    bool is_absent = change->code == CODE_NO_SUBJECT || change->code == CODE_NO_SCHEMA;
+    message.size -= message.size > 0 && message.data[message.size - 1] == '\n';
+    if (is_absent && change->action == REGISTRY_LOOK_UP && context_of(change->subject).size == 0)
+        call->absence_code = change->code;
+    if (call->absence_code != 0 && (is_absent || change->code == CODE_BAD_SCHEMA))
+        look_up_elsewhere(call);
+    else if (change->code == CODE_BAD_SCHEMA && change->action == REGISTRY_CHECK &&
+             rest_flag(call, "verbose"))
+        answer(call, change); /* The fault is the reason against it. */
+    else if (change->code == CODE_INCOMPATIBLE)
+        rest_refuse(call, change->code,
+                    "Schema being registered is incompatible with an earlier schema for subject "
+                    "\"%.*s\", details: [%.*s]",
+                    SLICE_PRINT(call->subject), SLICE_PRINT(message));
+    else
+        rest_refuse(call, change->code, "%.*s", SLICE_PRINT(message));
+}
+
 /* Answering frees the call, so the results are moved out of it first. */
 static void changed(struct registry_request *request)
 {
     struct rest_call *call = container_of(request, struct rest_call, change);
     struct registry_request change = *request;
-    if (rest_resume(call)) {
-        struct slice message = slice_from(change.message.bytes, change.message.size);
-        message.size -= message.size > 0 && message.data[message.size - 1] == '\n';
-        if (change.code == 0)
-            answer(call, &change);
-        else
-            rest_refuse(call, change.code, "%.*s", SLICE_PRINT(message));
-    }
+    if (rest_resume(call))
+        (change.code == 0 ? answer : refuse)(call, &change);
     registry_request_done(&change);
 }
 
-/* A deletion answers with the setting that it removes. */
+/* A deletion answers with the setting that it removes, and an update with the whole new config. */
 static void print_outgoing(struct rest_call *call)
 {
-    const struct registry_subject *subject =
-        slice_is_null(call->subject) ? NULL : registry_subject_find(call->registry, call->subject);
-    struct registry_settings in_force = registry_settings_in_force(call->registry, subject);
-    struct registry_settings own =
-        subject == NULL ? *registry_own_settings(call->registry) : subject->settings;
-    own.compatibility = in_force.compatibility;
-    if (call->change.action == REGISTRY_DELETE_CONFIG)
+    struct registry_settings in_force = registry_settings_in_force(call->registry, call->subject);
+    struct registry_settings own = *registry_own_settings(call->registry, call->subject);
+    if (call->change.action == REGISTRY_SET_CONFIG) {
+        (void)settings_update(&own, &call->change);
+        rest_print_settings(&call->response->body, "compatibility", &own);
+    } else if (call->change.action == REGISTRY_DELETE_CONFIG) {
+        own.compatibility = in_force.compatibility;
         rest_print_settings(&call->response->body, "compatibilityLevel", &own);
-    else if (call->change.action == REGISTRY_DELETE_MODE)
+    } else if (call->change.action == REGISTRY_DELETE_MODE) {
         text_add(&call->response->body, "{\"mode\":\"%s\"}", registry_mode_name(in_force.mode));
+    }
 }
 
 /* ---- rights ---- */
@@ -128,6 +168,7 @@ static bool references_allowed(struct rest_call *call)
 void rest_change(struct rest_call *call)
 {
     struct registry_request *change = &call->change;
+    change->subject = call->subject;
     if (!rest_demand(call, rights[change->action], call->subject) || !references_allowed(call) ||
         (!slice_is_null(call->word) && !rest_version_read(call, &change->version)))
         return;
@@ -135,7 +176,11 @@ void rest_change(struct rest_call *call)
     if (change->settings.alias.size > 0 &&
         !rest_demand(call, RIGHT_CONFIGURE, change->settings.alias))
         return;
-    change->subject = call->subject;
+    /* Skipping the check is as good as setting the level NONE. */
+    if (change->action == REGISTRY_REGISTER && rest_flag(call, "force") &&
+        !rest_demand(call, RIGHT_CONFIGURE, call->subject))
+        return;
+    change->is_recursive = rest_flag(call, "recursive");
     change->normalize = rest_flag(call, "normalize");
     change->with_deleted = rest_flag(call, "deleted");
     change->is_permanent = rest_flag(call, "permanent");

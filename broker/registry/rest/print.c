@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Schemas and settings as the API shows them. */
+#include "base/escape.h"
 #include "registry/rest/call.h"
+#include "registry/settings.h"
 #include "schema/json_print.h"
 
 #include <ctype.h>
@@ -31,7 +33,7 @@ bool rest_guid_parse(struct slice text, struct uuid *ret_guid)
     return true;
 }
 
-void rest_print_ids(struct text *text, int32_t id, const struct uuid *guid)
+static void ids_print(struct text *text, int32_t id, const struct uuid *guid)
 {
     char letters[GUID_TEXT_BYTES], *next = letters;
     for (size_t i = 0; i < UUID_BYTES; i++) {
@@ -46,50 +48,59 @@ void rest_print_ids(struct text *text, int32_t id, const struct uuid *guid)
     json_print_string(text, slice_from(letters, sizeof letters));
 }
 
-void rest_print_head(struct text *text, const struct registry_schema *schema,
+static void references_print(struct text *text, const struct registry_schema *schema,
+                             bool qualifies)
+{
+    for (uint32_t i = 0; i < schema->reference_count; i++) {
+        struct slice subject = schema->references[i].subject;
+        json_print_word(text, i == 0 ? ",\"references\":[{\"name\":" : ",{\"name\":");
+        rest_print_text(text, schema->references[i].name);
+        json_print_word(text, ",\"subject\":\"");
+        if (qualifies && context_of(subject).size == 0)
+            escape_json(text, schema->context);
+        escape_json(text, subject);
+        text_add(text, "\",\"version\":%d}", schema->references[i].version);
+    }
+    json_print_word(text, "]");
+}
+
+void rest_print_head(struct rest_call *call, const struct registry_schema *schema,
                      const struct registry_version *version)
 {
+    struct text *text = &call->response->body;
     json_print_word(text, "{");
     if (version != NULL) {
         json_print_word(text, "\"subject\":");
         rest_print_text(text, version->subject->name);
-        text_add(text, ",\"version\":%d,%s", version->number,
-                 version->is_deleted ? "\"deleted\":true," : "");
+        json_print_word(text, ",\"version\":");
+        json_print_integer(text, version->number);
+        json_print_word(text, ",\"ts\":");
+        json_print_integer(text, version->timestamp_ms);
+        json_print_word(text, version->is_deleted ? ",\"deleted\":true," : ",\"deleted\":false,");
     }
-    rest_print_ids(text, schema->id, &schema->guid);
+    ids_print(text, schema->id, &schema->guid);
     json_print_word(text, ",\"schemaType\":");
     json_print_string(text, slice_of(schema_format_name(schema->format)));
-    for (uint32_t i = 0; i < schema->reference_count; i++) {
-        json_print_word(text, i == 0 ? ",\"references\":[{\"name\":" : ",{\"name\":");
-        rest_print_text(text, schema->references[i].name);
-        json_print_word(text, ",\"subject\":");
-        rest_print_text(text, schema->references[i].subject);
-        text_add(text, ",\"version\":%d}", schema->references[i].version);
-    }
-    json_print_word(text, schema->reference_count > 0 ? "],\"schema\":" : ",\"schema\":");
+    /* Without a subject in the answer, a client cannot know the context of the references. */
+    if (schema->reference_count > 0)
+        references_print(text, schema,
+                         version == NULL || slice_equals_text(http_request_parameter(
+                                                                  call->http, "referenceFormat"),
+                                                              "qualified"));
+    contract_print(schema->contract, text);
+    if (rest_flag(call, "fetchMaxId"))
+        text_add(text, ",\"maxId\":%d", registry_highest_id(call->registry));
+    json_print_word(text, ",\"schema\":");
 }
 
 void rest_print_settings(struct text *text, const char *level_name,
                          const struct registry_settings *settings)
 {
-    const struct {
-        const char *name;
-        struct slice value;
-    } members[] = {{level_name, settings->compatibility},
-                   {"compatibilityPolicy", settings->policy},
-                   {"alias", settings->alias}};
-    const char *separator = "";
-    json_print_word(text, "{");
-    for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
-        if (slice_is_null(members[i].value))
-            continue;
-        text_add(text, "%s\"%s\":", separator, members[i].name);
-        rest_print_text(text, members[i].value);
-        separator = ",";
-    }
-    if (settings->normalize >= 0)
-        text_add(text, "%s\"normalize\":%s", separator, settings->normalize > 0 ? "true" : "false");
-    json_print_word(text, "}");
+    size_t begin = text->size;
+    settings_print(settings, level_name, text);
+    json_print_word(text, text->size == begin ? ",}" : "}");
+    if (!text->failed)
+        text->bytes[begin] = '{'; /* In place of the first comma. */
 }
 
 static void print_tail(struct rest_call *call, struct slice schema)
@@ -107,12 +118,21 @@ static void serialize(struct work *work)
 {
     struct rest_call *call = container_of(work, struct rest_call, work);
     struct text serialized = {0};
-    if (schema_print(call->load.schema, SCHEMA_FORM_SERIALIZED, &serialized) == ERROR_NONE)
+    call->load.error = schema_print(call->load.schema, call->form, &serialized);
+    if (call->load.error == ERROR_NONE)
         print_tail(call, slice_from(serialized.bytes, serialized.size));
     else
         call->response->body.failed = true;
     text_done(&serialized);
     schema_release(call->load.schema);
+}
+
+static void serialized_answer(struct rest_call *call)
+{
+    if (call->load.error == ERROR_TOO_LARGE)
+        rest_refuse(call, CODE_TOO_LARGE, "The schema is too large or too deep for this format");
+    else
+        rest_answer(call);
 }
 
 static void loaded(struct registry_load *load)
@@ -122,9 +142,7 @@ static void loaded(struct registry_load *load)
     if (!rest_resume(call))
         schema_release(schema);
     else if (load->error == ERROR_NONE)
-        rest_work(call, serialize, rest_answer);
-    else if (load->error == ERROR_NOT_FOUND)
-        rest_refuse(call, CODE_NO_SCHEMA, "Schema not found");
+        rest_work(call, serialize, serialized_answer);
     else if (load->error == ERROR_MALFORMED || load->error == ERROR_TOO_LARGE)
         rest_refuse(call, CODE_BAD_SCHEMA, "Schema %d cannot be parsed: %s", load->id,
                     load->problem.reason);
@@ -136,17 +154,19 @@ void rest_answer_schema(struct rest_call *call, const struct registry_schema *sc
                         const struct registry_version *version)
 {
     if (!call->is_bare)
-        rest_print_head(&call->response->body, schema, version);
-    if (schema->format != SCHEMA_PROTOBUF ||
-        !slice_equals_text(http_request_parameter(call->http, "format"), "serialized")) {
+        rest_print_head(call, schema, version);
+    struct slice format = http_request_parameter(call->http, "format");
+    call->form = SCHEMA_FORM_STORED;
+    if (schema->format == SCHEMA_PROTOBUF && slice_equals_text(format, "serialized"))
+        call->form = SCHEMA_FORM_SERIALIZED;
+    if (schema->format == SCHEMA_AVRO && slice_equals_text(format, "resolved"))
+        call->form = SCHEMA_FORM_RESOLVED;
+    if (call->form == SCHEMA_FORM_STORED) {
         print_tail(call, schema->text);
         rest_answer(call);
         return;
     }
     rest_suspend(call);
-    call->load = (struct registry_load){.tag = {.id = schema->id}, .done = loaded};
-    /* In a context the same id stands for another schema. */
-    if (registry_schema_find(call->registry, &call->load.tag) != schema)
-        call->load.tag = (struct schema_tag){.guid = schema->guid};
-    registry_load_start(call->registry, &call->load);
+    call->load = (struct registry_load){.done = loaded};
+    registry_load_known(call->registry, &call->load, schema);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The routes of GET. Listings leave out whatever the user may not read. */
+/* The routes of GET for subjects and settings. Listings leave out whatever the user may not read.
+ */
 #include "registry/rest/call.h"
+#include "registry/settings.h"
 #include "schema/json_print.h"
 
 #include <stdlib.h>
@@ -21,9 +23,9 @@ void rest_get_types(struct rest_call *call)
     answer_with(call, "[\"JSON\",\"PROTOBUF\",\"AVRO\"]");
 }
 
-void rest_get_contexts(struct rest_call *call)
+void rest_get_release(struct rest_call *call)
 {
-    answer_with(call, "[\".\"]");
+    answer_with(call, "{\"version\":\"" TOPICFS_VERSION "\",\"commitId\":\"topicfs\"}");
 }
 
 void rest_get_associations(struct rest_call *call)
@@ -42,8 +44,7 @@ void rest_get_cluster(struct rest_call *call)
 
 /* ---- listings ---- */
 
-/* Whether the next element is on the wanted page. If so, its separator is printed. */
-static bool element_begins(struct rest_call *call)
+bool rest_element_begins(struct rest_call *call)
 {
     struct text *body = &call->response->body;
     if (call->skipped_left-- > 0 || call->shown_left-- <= 0 || body->size > REST_RESPONSE_BYTES_MAX)
@@ -53,7 +54,7 @@ static bool element_begins(struct rest_call *call)
     return true;
 }
 
-static void answer_listing(struct rest_call *call)
+void rest_answer_listing(struct rest_call *call)
 {
     if (call->response->body.size > REST_RESPONSE_BYTES_MAX)
         rest_refuse(call, CODE_TOO_LARGE, "The answer exceeds %d MiB: use offset and limit",
@@ -65,22 +66,64 @@ static void answer_listing(struct rest_call *call)
 struct listing {
     struct rest_call *call;
     struct slice prefix;
-    bool with_live, with_deleted, only_latest;
+    struct slice context; /* Not null: only this one is listed. */
+    struct text aliases;  /* struct alias, sorted. */
+    bool in_any_context, with_live, with_deleted, only_latest;
 };
 
 static struct listing listing_of(struct rest_call *call)
 {
-    struct slice prefix = http_request_parameter(call->http, "subjectPrefix");
     bool only_deleted = rest_flag(call, "deletedOnly");
-    /* The prefixes of every context and of the default one. */
-    if (prefix.size >= 3 &&
-        (memcmp(prefix.data, ":*:", 3) == 0 || memcmp(prefix.data, ":.:", 3) == 0))
-        prefix = slice_from(prefix.data + 3, prefix.size - 3);
     return (struct listing){.call = call,
-                            .prefix = prefix,
+
                             .with_live = !only_deleted,
                             .with_deleted = only_deleted || rest_flag(call, "deleted"),
                             .only_latest = rest_flag(call, "latestOnly")};
+}
+
+/* False: the call was refused. */
+static bool prefix_read(struct listing *listing)
+{
+    struct rest_call *call = listing->call;
+    struct slice prefix = http_request_parameter(call->http, "subjectPrefix");
+    listing->in_any_context = name_begins(prefix, slice_of(":*:"));
+    if (name_begins(prefix, slice_of(":.:")))
+        listing->context = SLICE_EMPTY;
+    listing->prefix =
+        listing->in_any_context ? slice_from(prefix.data + 3, prefix.size - 3) : prefix;
+    return listing->in_any_context || rest_qualify(call, &listing->prefix);
+}
+
+static bool has_prefix(const struct listing *listing, struct slice name)
+{
+    return (slice_is_null(listing->context) || slice_equals(listing->context, context_of(name))) &&
+           name_begins(listing->in_any_context ? without_context(name) : name, listing->prefix);
+}
+
+static void context_add(struct listing *listing, struct slice context)
+{
+    listing->context = context;
+    if (name_begins(context_name(context), listing->prefix) && rest_element_begins(listing->call))
+        rest_print_text(&listing->call->response->body, context_name(context));
+}
+
+static void list_context(void *argument, const struct registry_subject *subject)
+{
+    struct listing *listing = argument;
+    struct slice context = context_of(subject->name);
+    if (context.size > 0 && !slice_equals(context, listing->context) &&
+        (subject->is_context || subject->version_count > 0) &&
+        registry_allows(&listing->call->user, RIGHT_READ, subject->name))
+        context_add(listing, context);
+}
+
+void rest_get_contexts(struct rest_call *call)
+{
+    struct listing listing = {.call = call,
+                              .prefix = http_request_parameter(call->http, "contextPrefix")};
+    context_add(&listing, SLICE_EMPTY);
+    registry_subject_each(call->registry, list_context, &listing);
+    rest_answer_listing(call);
 }
 
 static bool lists_version(const struct listing *listing, const struct registry_version *version)
@@ -92,10 +135,7 @@ static bool lists_version(const struct listing *listing, const struct registry_v
 static const struct registry_version *listed_latest(const struct listing *listing,
                                                     const struct registry_subject *subject)
 {
-    struct slice prefix = listing->prefix, name = subject->name;
-    if (prefix.size > name.size ||
-        (prefix.size > 0 && memcmp(name.data, prefix.data, prefix.size) != 0) ||
-        !registry_allows(&listing->call->user, RIGHT_READ, name))
+    if (!registry_allows(&listing->call->user, RIGHT_READ, subject->name))
         return NULL;
     return registry_version_find(subject, -1, listing->with_deleted);
 }
@@ -103,40 +143,100 @@ static const struct registry_version *listed_latest(const struct listing *listin
 static void list_subject(void *context, const struct registry_subject *subject)
 {
     const struct listing *listing = context;
-    if (listed_latest(listing, subject) != NULL &&
+    if (has_prefix(listing, subject->name) && listed_latest(listing, subject) != NULL &&
         (listing->with_live || registry_version_find(subject, -1, false) == NULL) &&
-        element_begins(listing->call))
+        rest_element_begins(listing->call))
         rest_print_text(&listing->call->response->body, subject->name);
 }
 
 void rest_get_subjects(struct rest_call *call)
 {
     struct listing listing = listing_of(call);
+    if (!prefix_read(&listing))
+        return;
     registry_subject_each(call->registry, list_subject, &listing);
-    answer_listing(call);
+    rest_answer_listing(call);
+}
+
+struct alias {
+    struct slice of, name;
+};
+
+static void alias_collect(void *context, const struct registry_subject *subject)
+{
+    struct listing *listing = context;
+    const struct registry_subject *target =
+        subject->settings.alias.size == 0
+            ? NULL
+            : registry_subject_from(listing->call->registry, subject->name,
+                                    subject->settings.alias);
+    if (target != NULL && registry_allows(&listing->call->user, RIGHT_READ, subject->name))
+        text_add_bytes(&listing->aliases, &(struct alias){target->name, subject->name},
+                       sizeof(struct alias));
+}
+
+/* Descending, so that the listing takes them off the end. */
+static int alias_order(const void *first, const void *second)
+{
+    const struct alias *a = first, *b = second;
+    return slice_equals(a->of, b->of) ? slice_compare(b->name, a->name)
+                                      : slice_compare(b->of, a->of);
+}
+
+/* Prints the subject's member "aliases". True: one of them has the prefix. */
+static bool aliases_take(struct listing *listing, struct slice subject, struct text *member)
+{
+    const struct alias *all = (void *)listing->aliases.bytes;
+    bool is_wanted = false;
+    for (size_t i = listing->aliases.size / sizeof *all;
+         i-- > 0 && slice_equals(all[i].of, subject);) {
+        json_print_word(member, member->size == 0 ? ",\"aliases\":[" : ",");
+        rest_print_text(member, all[i].name);
+        is_wanted |= has_prefix(listing, all[i].name);
+        listing->aliases.size -= sizeof *all;
+    }
+    if (member->size > 0)
+        json_print_word(member, "]");
+    return is_wanted;
 }
 
 static void list_schemas(void *context, const struct registry_subject *subject)
 {
-    const struct listing *listing = context;
-    const struct registry_version *latest = listed_latest(listing, subject);
+    struct listing *listing = context;
     struct text *body = &listing->call->response->body;
+    struct text aliases = {0};
+    struct slice type = http_request_parameter(listing->call->http, "ruleType");
+    bool is_wanted =
+        aliases_take(listing, subject->name, &aliases) || has_prefix(listing, subject->name);
+    const struct registry_version *latest = is_wanted ? listed_latest(listing, subject) : NULL;
     for (uint32_t i = 0; latest != NULL && i < subject->version_count; i++) {
         const struct registry_version *version = subject->versions[i];
         if (!lists_version(listing, version) || (listing->only_latest && version != latest) ||
-            !element_begins(listing->call))
+            (type.size > 0 && !contract_has_rule_type(version->schema->contract, type)) ||
+            !rest_element_begins(listing->call))
             continue;
-        rest_print_head(body, version->schema, version);
+        rest_print_head(listing->call, version->schema, version);
         rest_print_text(body, version->schema->text);
-        json_print_word(body, "}");
+        text_add(body, "%s}", aliases.size > 0 ? aliases.bytes : "");
     }
+    body->failed |= aliases.failed;
+    text_done(&aliases);
 }
 
 void rest_get_schemas(struct rest_call *call)
 {
     struct listing listing = listing_of(call);
+    if (!prefix_read(&listing))
+        return;
+    if (rest_flag(call, "aliases"))
+        registry_subject_each(call->registry, alias_collect, &listing);
+    if (listing.aliases.size > 0)
+        qsort(listing.aliases.bytes, listing.aliases.size / sizeof(struct alias),
+              sizeof(struct alias), alias_order);
     registry_subject_each(call->registry, list_schemas, &listing);
-    answer_listing(call);
+    call->response->body.failed |= listing.aliases.failed;
+    text_done(&listing.aliases);
+    rest_answer_listing(call);
 }
 
 /* ---- subjects ---- */
@@ -157,6 +257,7 @@ void rest_get_versions(struct rest_call *call)
 {
     struct listing listing = listing_of(call);
     const struct registry_subject *subject = subject_find(call, listing.with_deleted);
+    bool negates = rest_flag(call, "deletedAsNegative");
     if (!rest_demand(call, RIGHT_READ, call->subject))
         return;
     if (subject == NULL) {
@@ -164,10 +265,12 @@ void rest_get_versions(struct rest_call *call)
         return;
     }
     for (uint32_t i = 0; i < subject->version_count; i++) {
-        if (lists_version(&listing, subject->versions[i]) && element_begins(call))
-            text_add_number(&call->response->body, subject->versions[i]->number);
+        const struct registry_version *version = subject->versions[i];
+        if ((negates || lists_version(&listing, version)) && rest_element_begins(call))
+            text_add_number(&call->response->body,
+                            negates && version->is_deleted ? -version->number : version->number);
     }
-    answer_listing(call);
+    rest_answer_listing(call);
 }
 
 /* NULL: the call was refused. */
@@ -177,7 +280,10 @@ static const struct registry_version *version_of(struct rest_call *call, bool wi
     if (!rest_version_read(call, &number))
         return NULL;
     const struct registry_subject *subject = subject_find(call, with_deleted);
-    const struct registry_version *version = registry_version_find(subject, number, with_deleted);
+    /* The latest version is a deleted one only if there is no other. */
+    const struct registry_version *version = registry_version_find(subject, number, false);
+    if (version == NULL)
+        version = registry_version_anywhere(call->registry, call->subject, number, with_deleted);
     if (version != NULL && registry_shows_version(call->registry, &call->user, version))
         return version;
     if (!rest_demand(call, RIGHT_READ, call->subject))
@@ -200,6 +306,45 @@ void rest_get_version_text(struct rest_call *call)
 {
     call->is_bare = true;
     rest_get_version(call);
+}
+
+/* The parameters key and value form pairs in their order. */
+static bool has_properties(const struct http_request *http, struct slice contract)
+{
+    const struct http_parameter *value = http->parameters, *end = value + http->parameter_count;
+    for (const struct http_parameter *key = http->parameters; key < end; key++) {
+        if (!slice_equals_text(key->name, "key"))
+            continue;
+        while (value < end && !slice_equals_text(value->name, "value"))
+            value++;
+        if (value == end || !slice_equals(contract_property(contract, key->value), value->value))
+            return false;
+        value++;
+    }
+    return contract_part(contract, CONTRACT_METADATA).size > 0;
+}
+
+void rest_get_by_metadata(struct rest_call *call)
+{
+    struct listing listing = listing_of(call);
+    const struct registry_subject *subject = subject_find(call, listing.with_deleted);
+    const struct registry_version *found = NULL;
+    if (!rest_demand(call, RIGHT_READ, call->subject))
+        return;
+    for (uint32_t i = subject == NULL ? 0 : subject->version_count; found == NULL && i-- > 0;) {
+        if (lists_version(&listing, subject->versions[i]) &&
+            has_properties(call->http, subject->versions[i]->schema->contract))
+            found = subject->versions[i];
+    }
+    if (call->http->parameter_count == HTTP_PARAMETERS_MAX) /* Further ones were dropped. */
+        rest_refuse(call, CODE_BAD_REQUEST, "At most %d parameters are read",
+                    HTTP_PARAMETERS_MAX - 1);
+    else if (found != NULL)
+        rest_answer_schema(call, found->schema, found);
+    else if (subject == NULL)
+        refuse_subject(call);
+    else
+        rest_refuse(call, CODE_NO_SCHEMA, "Schema not found");
 }
 
 struct referrers {
@@ -226,157 +371,59 @@ void rest_get_referrers(struct rest_call *call)
     const struct registry_version *version = version_of(call, true);
     if (version == NULL)
         return;
-    registry_referrer_each(call->registry, version, referrer_add, &referrers);
+    registry_referrer_each(call->registry, version, rest_flag(call, "deleted"), referrer_add,
+                           &referrers);
     int32_t *ids = (void *)referrers.ids.bytes;
     size_t count = referrers.ids.size / sizeof *ids;
     if (count > 0)
         qsort(ids, count, sizeof *ids, id_compare);
     call->response->body.failed = referrers.ids.failed;
     for (size_t i = 0; i < count; i++) {
-        if ((i == 0 || ids[i] != ids[i - 1]) && element_begins(call))
+        if ((i == 0 || ids[i] != ids[i - 1]) && rest_element_begins(call))
             text_add_number(&call->response->body, ids[i]);
     }
     text_done(&referrers.ids);
-    answer_listing(call);
-}
-
-/* ---- ids and GUIDs ---- */
-
-/* NULL: the call was refused, or waits for a refresh. Another node may just have registered the
- * schema, or given it a subject that this user may read. */
-static const struct registry_schema *schema_of(struct rest_call *call)
-{
-    struct schema_tag tag = {0};
-    bool is_tag = slice_equals_text(call->http->segments[1], "guids")
-                      ? rest_guid_parse(call->word, &tag.guid)
-                      : rest_number_parse(call->word, &tag.id);
-    const struct registry_schema *schema =
-        is_tag ? registry_schema_find(call->registry, &tag) : NULL;
-    if (schema != NULL && registry_shows_schema(call->registry, &call->user, schema))
-        return schema;
-    if (is_tag && !call->is_refreshed)
-        rest_refresh(call);
-    else if (schema != NULL)
-        rest_deny(call, RIGHT_READ, SLICE_NULL);
-    else
-        rest_refuse(call, CODE_NO_SCHEMA, "Schema %.*s not found", SLICE_PRINT(call->word));
-    return NULL;
-}
-
-void rest_get_schema(struct rest_call *call)
-{
-    const struct registry_schema *schema = schema_of(call);
-    if (schema != NULL)
-        rest_answer_schema(call, schema, NULL);
-}
-
-void rest_get_schema_text(struct rest_call *call)
-{
-    call->is_bare = true;
-    rest_get_schema(call);
-}
-
-void rest_get_schema_ids(struct rest_call *call)
-{
-    const struct registry_schema *schema = schema_of(call);
-    if (schema == NULL)
-        return;
-    text_add(&call->response->body, "[{\"context\":\".\",\"id\":%d}]", schema->id);
-    rest_answer(call);
-}
-
-/* A subject has a schema twice when it was deleted and registered again. */
-static bool is_last_in_subject(const struct listing *listing,
-                               const struct registry_version *version)
-{
-    const struct registry_subject *subject = version->subject;
-    for (uint32_t i = subject->version_count - 1; subject->versions[i] != version; i--) {
-        if (subject->versions[i]->schema == version->schema &&
-            lists_version(listing, subject->versions[i]))
-            return false;
-    }
-    return true;
-}
-
-static void list_uses(struct rest_call *call, bool with_numbers)
-{
-    struct listing listing = listing_of(call);
-    struct text *body = &call->response->body;
-    const struct registry_schema *schema = schema_of(call);
-    if (schema == NULL)
-        return;
-    list_for_each(link, &schema->versions)
-    {
-        const struct registry_version *version =
-            container_of(link, struct registry_version, of_schema);
-        if (!lists_version(&listing, version) ||
-            !registry_allows(&call->user, RIGHT_READ, version->subject->name) ||
-            (!with_numbers && !is_last_in_subject(&listing, version)) || !element_begins(call))
-            continue;
-        json_print_word(body, with_numbers ? "{\"subject\":" : "");
-        rest_print_text(body, version->subject->name);
-        if (with_numbers)
-            text_add(body, ",\"version\":%d}", version->number);
-    }
-    answer_listing(call);
-}
-
-void rest_get_schema_subjects(struct rest_call *call)
-{
-    list_uses(call, false);
-}
-
-void rest_get_schema_versions(struct rest_call *call)
-{
-    list_uses(call, true);
+    rest_answer_listing(call);
 }
 
 /* ---- settings ---- */
 
-static const struct registry_subject *subject_if_named(const struct rest_call *call)
-{
-    return slice_is_null(call->subject) ? NULL
-                                        : registry_subject_find(call->registry, call->subject);
-}
-
 static bool wants_own(const struct rest_call *call)
 {
-    return !slice_is_null(call->subject) && !rest_flag(call, "defaultToGlobal");
+    return !slice_is_null(call->subject) && !slice_equals_text(call->subject, CONTEXT_GLOBAL) &&
+           !rest_flag(call, "defaultToGlobal");
 }
 
 void rest_get_config(struct rest_call *call)
 {
-    const struct registry_subject *subject = subject_if_named(call);
-    struct registry_settings shown = {.normalize = -1};
+    const struct registry_settings *own = registry_own_settings(call->registry, call->subject);
+    struct registry_settings in_force = registry_settings_in_force(call->registry, call->subject);
+    struct registry_settings shown = settings_has_config(own) ? *own : in_force;
     if (!rest_demand(call, RIGHT_READ, call->subject))
         return;
-    if (subject != NULL)
-        shown = subject->settings;
-    if (slice_is_null(shown.compatibility) && slice_is_null(shown.policy) &&
-        slice_is_null(shown.alias) && shown.normalize < 0) {
-        if (wants_own(call)) {
-            rest_refuse(call, CODE_NO_LEVEL, "Subject '%.*s' has no compatibility of its own",
-                        SLICE_PRINT(call->subject));
-            return;
-        }
-        shown = *registry_own_settings(call->registry);
+    if (wants_own(call) && !settings_has_config(own)) {
+        rest_refuse(call, CODE_NO_LEVEL,
+                    "Subject '%.*s' does not have subject-level compatibility configured",
+                    SLICE_PRINT(call->subject));
+        return;
     }
-    shown.compatibility = registry_settings_in_force(call->registry, subject).compatibility;
+    shown.compatibility = in_force.compatibility;
     rest_print_settings(&call->response->body, "compatibilityLevel", &shown);
     rest_answer(call);
 }
 
 void rest_get_mode(struct rest_call *call)
 {
-    const struct registry_subject *subject = subject_if_named(call);
     if (!rest_demand(call, RIGHT_READ, call->subject))
         return;
-    if (wants_own(call) && (subject == NULL || subject->settings.mode == MODE_UNSET)) {
-        rest_refuse(call, CODE_NO_MODE, "Subject '%.*s' has no mode of its own",
+    if (wants_own(call) &&
+        registry_own_settings(call->registry, call->subject)->mode == MODE_UNSET) {
+        rest_refuse(call, CODE_NO_MODE,
+                    "Subject '%.*s' does not have subject-level mode configured",
                     SLICE_PRINT(call->subject));
         return;
     }
     text_add(&call->response->body, "{\"mode\":\"%s\"}",
-             registry_mode_name(registry_settings_in_force(call->registry, subject).mode));
+             registry_mode_name(registry_settings_in_force(call->registry, call->subject).mode));
     rest_answer(call);
 }

@@ -75,12 +75,34 @@ void rest_answer(struct rest_call *call)
     http_server_answer(response);
 }
 
+/* Users search for these words, and programs match them. */
+static const char *words_of(int32_t code)
+{
+    switch (code) {
+    case CODE_BAD_SCHEMA:
+        return "Invalid schema: ";
+    case CODE_BAD_LEVEL:
+        return "Invalid compatibility level: ";
+    case CODE_BAD_MODE:
+        return "Invalid mode: ";
+    case CODE_BAD_SUBJECT:
+        return "The specified subject is not valid: ";
+    case CODE_BAD_RULES:
+        return "Invalid ruleset: ";
+    case CODE_REFERENCED:
+        return "One or more references exist to the schema: ";
+    default:
+        return "";
+    }
+}
+
 void rest_refuse(struct rest_call *call, int32_t code, const char *format, ...)
 {
     char message[MESSAGE_BYTES];
     va_list arguments;
+    size_t size = (size_t)snprintf(message, sizeof message, "%s", words_of(code));
     va_start(arguments, format);
-    (void)vsnprintf(message, sizeof message, format, arguments);
+    (void)vsnprintf(message + size, sizeof message - size, format, arguments);
     va_end(arguments);
     response_refuse(call->response, code, message);
     rest_answer(call);

@@ -26,6 +26,7 @@ static const struct rest_route routes[] = {
     {GET("subjects/S/versions/*", rest_get_version)},
     {GET("subjects/S/versions/*/schema", rest_get_version_text)},
     {GET("subjects/S/versions/*/referencedby", rest_get_referrers)},
+    {GET("subjects/S/metadata", rest_get_by_metadata)},
     {CHANGE(POST, "subjects/S/versions", REGISTER, "RegisterSchema")},
     {CHANGE(POST, "subjects/S", LOOK_UP, "ReadSchemas")},
     {CHANGE(DELETE, "subjects/S", DELETE_SUBJECT, "DeleteSubject")},
@@ -45,7 +46,9 @@ static const struct rest_route routes[] = {
     {CHANGE(DELETE, "mode", DELETE_MODE, "DeleteSchemaMode")},
     {CHANGE(DELETE, "mode/S", DELETE_MODE, "DeleteSchemaMode")},
     {GET("", rest_get_root), .is_immediate = true},
-    {GET("contexts", rest_get_contexts), .is_immediate = true},
+    {GET("contexts", rest_get_contexts)},
+    {CHANGE(DELETE, "contexts/S", DELETE_CONTEXT, "DeleteSchemaContext")},
+    {GET("v1/metadata/version", rest_get_release), .is_immediate = true},
     {GET("v1/metadata/id", rest_get_cluster), .is_immediate = true},
     /* New serializers ask for these before they fall back to the topic's name. */
     {GET("associations/resources/*/*", rest_get_associations), .is_immediate = true},
@@ -88,7 +91,8 @@ bool rest_version_read(struct rest_call *call, int32_t *ret_version)
         (rest_number_parse(call->word, ret_version) && *ret_version != 0))
         return true;
     rest_refuse(call, CODE_BAD_VERSION,
-                "'%.*s' is no version: use a number from 1 to 2147483647, or latest",
+                "The specified version '%.*s' is not a valid version id: use a number from 1 to "
+                "2147483647, or latest",
                 SLICE_PRINT(call->word));
     return false;
 }
@@ -102,46 +106,108 @@ static bool paging_read(struct rest_call *call)
         (limit.size > 0 && !rest_number_parse(limit, &shown)))
         return false;
     call->skipped_left = skipped;
-    call->shown_left = shown < 0 ? INT64_MAX : shown;
+    call->shown_left = shown <= 0 ? INT64_MAX : shown;
     return true;
+}
+
+/* ---- contexts ---- */
+
+/* False: the call was refused. */
+static bool name_check(struct rest_call *call, struct slice name)
+{
+    if (name.size == 0 || (text_is_utf8(name) && memchr(name.data, '\0', name.size) == NULL))
+        return true;
+    rest_refuse(call, CODE_BAD_SUBJECT, "it must be text in UTF-8");
+    return false;
+}
+
+static bool name_set(struct rest_call *call, struct slice *name, struct slice made)
+{
+    *name = without_default_context(made);
+    if (slice_is_null(made))
+        rest_refuse(call, CODE_UNAVAILABLE, "Out of memory");
+    return !slice_is_null(made);
+}
+
+bool rest_qualify(struct rest_call *call, struct slice *name)
+{
+    if (call->context.size == 0 || name_begins(*name, slice_of(":.")) ||
+        name_begins(*name, slice_of(":*:"))) {
+        *name = without_default_context(*name);
+        return true;
+    }
+    return name_check(call, *name) &&
+           name_set(call, name,
+                    arena_format(&call->request.arena, "%.*s%.*s", SLICE_PRINT(call->context),
+                                 SLICE_PRINT(*name)));
+}
+
+/* Turns team, .team or :.team: into the prefix. False: the call was refused. */
+static bool context_read(struct rest_call *call, struct slice name, struct slice *ret_context)
+{
+    for (const char *mark = ":."; *mark != '\0'; mark++) {
+        if (name_begins(name, slice_from(mark, 1)))
+            name = slice_from(name.data + 1, name.size - 1);
+    }
+    name.size -= name.size > 0 && name.data[name.size - 1] == ':';
+    if (name.size > 0 && memchr(name.data, ':', name.size) != NULL) {
+        rest_refuse(call, CODE_BAD_REQUEST, "The name of a context cannot contain a colon");
+        return false;
+    }
+    return name_check(call, name) &&
+           name_set(call, ret_context,
+                    arena_format(&call->request.arena, ":.%.*s:", SLICE_PRINT(name)));
+}
+
+/* False: the call was refused. */
+static bool path_read(struct rest_call *call)
+{
+    const struct http_request *http = call->http;
+    size_t skipped =
+        http->segment_count > 2 && slice_equals_text(http->segments[0], "contexts") ? 2 : 0;
+    call->segments = http->segments + skipped;
+    call->segment_count = http->segment_count - skipped;
+    return skipped == 0 || context_read(call, http->segments[1], &call->context);
 }
 
 /* ---- steps ---- */
 
 static bool matches(struct rest_call *call, const char *pattern)
 {
-    const struct http_request *http = call->http;
     size_t at = 0;
     call->subject = call->word = SLICE_NULL;
     for (; *pattern != '\0'; at++) {
         struct slice wanted = slice_from(pattern, strcspn(pattern, "/"));
-        if (at == http->segment_count)
+        if (at == call->segment_count)
             return false;
         if (*pattern == 'S')
-            call->subject = http->segments[at];
+            call->subject = call->segments[at];
         else if (*pattern == '*')
-            call->word = http->segments[at];
-        else if (!slice_equals(wanted, http->segments[at]))
+            call->word = call->segments[at];
+        else if (!slice_equals(wanted, call->segments[at]))
             return false;
         pattern += wanted.size + (pattern[wanted.size] == '/');
     }
-    return at == http->segment_count;
+    return at == call->segment_count;
 }
 
 static bool is_for_settings(const struct rest_call *call)
 {
-    return slice_equals_text(call->http->segments[0], "config") ||
-           slice_equals_text(call->http->segments[0], "mode");
+    return call->segment_count > 0 && (slice_equals_text(call->segments[0], "config") ||
+                                       slice_equals_text(call->segments[0], "mode"));
 }
 
 /* An alias stands for another subject, whose rights then count. False: out of memory. */
 static bool alias_follow(struct rest_call *call)
 {
-    if (slice_is_null(call->subject) || is_for_settings(call))
+    if (without_context(call->subject).size == 0 || is_for_settings(call))
         return true;
-    const struct registry_subject *subject = registry_subject_find(call->registry, call->subject);
-    if (subject != NULL && subject->settings.alias.size > 0)
-        call->subject = arena_copy(&call->request.arena, subject->settings.alias);
+    struct slice alias =
+        without_default_context(registry_own_settings(call->registry, call->subject)->alias);
+    struct slice context = context_of(alias).size > 0 ? SLICE_EMPTY : context_of(call->subject);
+    if (alias.size > 0)
+        call->subject = arena_format(&call->request.arena, "%.*s%.*s", SLICE_PRINT(context),
+                                     SLICE_PRINT(alias));
     return !slice_is_null(call->subject);
 }
 
@@ -150,7 +216,6 @@ static void refreshed(struct registry_wait *wait, enum error error)
     struct rest_call *call = container_of(wait, struct rest_call, wait);
     if (!rest_resume(call))
         return;
-    call->is_refreshed = true;
     if (error == ERROR_NONE && !alias_follow(call))
         error = ERROR_OUT_OF_MEMORY;
     if (error != ERROR_NONE)
@@ -164,8 +229,18 @@ static void refreshed(struct registry_wait *wait, enum error error)
 void rest_refresh(struct rest_call *call)
 {
     rest_suspend(call);
+    call->is_refreshed = true;
     call->wait.done = refreshed;
     registry_refresh(call->registry, &call->wait);
+}
+
+bool rest_refresh_if_old(struct rest_call *call)
+{
+    call->wait.done = refreshed;
+    if (!registry_refresh_if_old(call->registry, &call->wait))
+        return false;
+    rest_suspend(call);
+    return true;
 }
 
 static void body_read(struct work *work)
@@ -186,21 +261,20 @@ static void body_was_read(struct rest_call *call)
 /* False: the call was refused. */
 static bool subject_check(struct rest_call *call)
 {
-    struct slice hint = http_request_parameter(call->http, "subject");
-    if (!rest_subject_unqualify(&call->subject) || !rest_subject_unqualify(&hint)) {
-        rest_refuse(call, CODE_BAD_SUBJECT, "Contexts are not supported");
+    struct slice *subject = &call->subject;
+    if (slice_is_null(*subject) && !is_for_settings(call))
+        return true;
+    bool is_context = call->route->action == REGISTRY_DELETE_CONTEXT ||
+                      (name_begins(*subject, slice_of(":.")) && context_of(*subject).size == 0);
+    if (is_context ? !context_read(call, *subject, subject)
+                   : !name_check(call, *subject) || !rest_qualify(call, subject))
         return false;
-    }
-    if (slice_is_null(call->subject))
+    if (subject->size > 0)
         return true;
-    if (call->subject.size == 0 && is_for_settings(call)) {
-        call->subject = SLICE_NULL; /* The default context is the whole registry. */
+    *subject = SLICE_NULL;
+    if (is_for_settings(call))
         return true;
-    }
-    if (call->subject.size > 0 && text_is_utf8(call->subject) &&
-        memchr(call->subject.data, '\0', call->subject.size) == NULL)
-        return true;
-    rest_refuse(call, CODE_BAD_SUBJECT, "A subject must be text in UTF-8");
+    rest_refuse(call, CODE_BAD_SUBJECT, "it names only the default context");
     return false;
 }
 
@@ -208,6 +282,8 @@ void rest_route(struct rest_call *call)
 {
     enum http_method method = call->http->method;
     bool has_path = false;
+    if (!path_read(call))
+        return;
     for (size_t i = 0; call->route == NULL && i < sizeof routes / sizeof *routes; i++) {
         bool is_match = matches(call, routes[i].pattern);
         has_path = has_path || is_match;
@@ -222,9 +298,11 @@ void rest_route(struct rest_call *call)
     if (!subject_check(call))
         return;
     call->change.action = call->route->action;
-    call->change.settings.normalize = -1;
     if (!paging_read(call))
         rest_refuse(call, CODE_BAD_REQUEST, "offset and limit must be whole numbers");
+    else if (http_request_parameter(call->http, "findTags").size > 0)
+        rest_refuse(call, CODE_NOT_PERMITTED,
+                    "findTags is not supported: the tags are in the text");
     else if (method == HTTP_METHOD_POST || method == HTTP_METHOD_PUT)
         rest_work(call, body_read, body_was_read);
     else if (call->route->is_immediate)

@@ -16,9 +16,11 @@ struct check {
     void (*found)(struct node_op *op);
 };
 
-static bool is_registered(void *registry, const struct schema_tag *tag)
+static bool is_registered(void *context, const struct schema_tag *tag)
 {
-    return registry_has_schema(registry, tag);
+    const struct node_op *op = context;
+    return registry_has_schema(op->op.tree->broker->registry, tag,
+                               slice_of(topic_around(op->found)->name));
 }
 
 /* The number stays while the file is being read, as in partition_file_renew. */
@@ -44,8 +46,8 @@ static void refreshed(struct schema_fetch *fetch, enum error error, const char *
     struct registry *registry = tree->broker->registry;
     struct schema_set *set = &records_of(op->found)->schemas;
     bool is_stale = schema_set_bind(set, registry_topic_mark(registry)) != ERROR_NONE ||
-                    set->has_former_lines ||
-                    (error == ERROR_NONE && schema_set_is_stale(set, is_registered, registry));
+                    set->has_former_lines || set->id_reuses != registry_id_reuses(registry) ||
+                    (error == ERROR_NONE && schema_set_is_stale(set, is_registered, op));
     (void)reason;
     error = is_stale ? renew(tree, &op->found) : ERROR_NONE;
     if (error == ERROR_NONE)
@@ -71,8 +73,7 @@ void decoded_inode_check(struct node_op *op, void (*found)(struct node_op *op))
     if (check == NULL)
         return;
     *check = (struct check){.fetch.done = refreshed, .op = op, .found = found};
-    schema_fetch_refresh(&check->fetch, op->op.tree, &records_of(op->found)->schemas,
-                         PARTITION_STAT_WAIT_MS);
+    schema_fetch_refresh(&check->fetch, op->op.tree, op->found, PARTITION_STAT_WAIT_MS);
 }
 
 void decoded_inode_save(struct tree *tree, const struct inode *inode, struct kept_inode *saved)

@@ -22,7 +22,6 @@ enum {
 struct job_load {
     struct registry_load load;
     struct schema_job *job;
-    bool is_key;
 };
 
 struct schema_job {
@@ -37,6 +36,7 @@ struct schema_job {
     struct registry_question refresh;
     struct schema_tag unknown[TAGS_ASKED_MAX];
     bool has_complained; /* A follower's wait is in `.errors`. */
+    char topic[TOPIC_NAME_BYTES_MAX + 1];
     char subjects[2][SUBJECT_BYTES];
     uint32_t pending;
     uint32_t count;
@@ -119,10 +119,13 @@ static enum error answer_take(const struct schema_job *job, const struct job_loa
                                    .flaw = is_flawed(load) ? load->problem.reason : NULL};
     if (load->error != ERROR_NONE && load->error != ERROR_NOT_FOUND && !is_flawed(load))
         return load->error;
+    if (job->file != NULL && load->write_rule[0] != '\0')
+        answer.write_rule = load->write_rule;
     if (job->file == NULL || slice_is_null(load->subject))
         return schema_set_add(set, &answer);
     bool is_absent = load->error == ERROR_NOT_FOUND;
-    appender_of(job->file)->encoder.latest[own->is_key] = is_absent ? SUBJECT_ABSENT : load->id;
+    appender_of(job->file)->encoder.latest[own->load.is_key] =
+        is_absent ? SUBJECT_ABSENT : load->id;
     answer.tag = (struct schema_tag){.id = load->id};
     return is_absent ? ERROR_NONE : schema_set_add(set, &answer);
 }
@@ -135,6 +138,8 @@ static const atomic_uint_fast64_t *current_mark(const struct schema_job *job)
 static enum error answers_take(const struct schema_job *job, struct schema_set *set)
 {
     enum error error = schema_set_bind(set, current_mark(job));
+    if (schema_set_is_empty(set))
+        set->id_reuses = registry_id_reuses(job->tree->broker->registry);
     schema_set_forget(set, true);
     for (uint32_t i = 0; i < job->count && error == ERROR_NONE; i++)
         error = answer_take(job, &job->loads[i], set);
@@ -208,6 +213,7 @@ static void loads_start(struct schema_job *job)
     job->pending = job->count;
     for (uint32_t i = 0; i < job->count; i++) {
         job->loads[i].job = job;
+        job->loads[i].load.topic = slice_of(job->topic);
         job->loads[i].load.done = load_done;
         registry_load_start(job->tree->broker->registry, &job->loads[i].load);
     }
@@ -224,7 +230,7 @@ static void timer_fired(struct timer *timer)
 
 /* With room for the wanted tags and two subjects. NULL: out of memory. */
 static struct schema_job *job_new(struct schema_fetch *fetch, struct tree *tree,
-                                  struct schema_cursor *cursor)
+                                  struct inode *inode, struct schema_cursor *cursor)
 {
     struct schema_job *job =
         memory_allocate(sizeof *job + (cursor->wanted_count + 2) * sizeof job->loads[0]);
@@ -236,8 +242,11 @@ static struct schema_job *job_new(struct schema_fetch *fetch, struct tree *tree,
                                    .unknown_to = cursor->wanted_to,
                                    .timer.fire = timer_fired,
                                    .count = cursor->wanted_count};
-        for (uint32_t i = 0; i < job->count; i++)
+        (void)snprintf(job->topic, sizeof job->topic, "%s", topic_around(inode)->name);
+        for (uint32_t i = 0; i < job->count; i++) {
             job->loads[i].load.tag = cursor->wanted[i];
+            job->loads[i].load.is_key = cursor->is_wanted_for_key[i];
+        }
     }
     cursor->wanted_count = 0;
     cursor->wanted_to = 0;
@@ -264,7 +273,7 @@ void schema_fetch_for_reader(struct schema_fetch *fetch, struct tree *tree, stru
 {
     if (cursor->wanted_to < end_offset)
         cursor->wanted_to = end_offset;
-    struct schema_job *job = job_new(fetch, tree, cursor);
+    struct schema_job *job = job_new(fetch, tree, inode, cursor);
     if (job != NULL)
         job->inode = inode;
     job_start(fetch);
@@ -274,14 +283,14 @@ void schema_fetch_for_writer(struct schema_fetch *fetch, struct tree *tree, stru
 {
     struct appender *appender = appender_of(file);
     (void)pthread_mutex_lock(&appender->writing);
-    struct schema_job *job = job_new(fetch, tree, &appender->encoder.cursor);
+    struct schema_job *job = job_new(fetch, tree, file->inode, &appender->encoder.cursor);
     for (size_t is_key = 0; is_key < 2; is_key++) {
         if (job != NULL && appender->encoder.wants_latest[is_key]) {
             struct job_load *own = &job->loads[job->count++];
             (void)snprintf(job->subjects[is_key], SUBJECT_BYTES, "%s-%s", appender->input.topic,
                            is_key ? "key" : "value");
             own->load.subject = slice_of(job->subjects[is_key]);
-            own->is_key = is_key;
+            own->load.is_key = is_key;
         }
         appender->encoder.wants_latest[is_key] = false;
     }
@@ -304,18 +313,21 @@ static void refreshed(struct registry_question *question, enum error error, cons
         job_end(job, error);
 }
 
-void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, struct schema_set *set,
+void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, struct inode *inode,
                           int64_t timeout_ms)
 {
-    struct schema_job *job = job_new(fetch, tree, &(struct schema_cursor){0});
+    struct schema_job *job = job_new(fetch, tree, inode, &(struct schema_cursor){0});
     if (job == NULL) {
         fetch->done(fetch, ERROR_OUT_OF_MEMORY, NULL);
         return;
     }
     job->pending = 1;
-    job->refresh =
-        (struct registry_question){.kind = QUESTION_TAGS, .tags = job->unknown, .done = refreshed};
-    job->refresh.tag_count = schema_set_unknown(set, job->unknown, TAGS_ASKED_MAX);
+    job->refresh = (struct registry_question){.kind = QUESTION_TAGS,
+                                              .subject = slice_of(job->topic),
+                                              .tags = job->unknown,
+                                              .done = refreshed};
+    job->refresh.tag_count =
+        schema_set_unknown(&records_of(inode)->schemas, job->unknown, TAGS_ASKED_MAX);
     executor_timer_start(tree_executor(tree), &job->timer, timeout_ms);
     registry_ask(tree->broker->registry, &job->refresh);
 }

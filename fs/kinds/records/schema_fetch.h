@@ -26,8 +26,8 @@ void schema_fetch_for_reader(struct schema_fetch *fetch, struct tree *tree, stru
 /* The same for the encoder of a file that appends. */
 void schema_fetch_for_writer(struct schema_fetch *fetch, struct tree *tree, struct open_file *file);
 
-/* Only brings registry_has_schema up to date for the tags of the set. */
-void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, struct schema_set *set,
+/* Only brings registry_has_schema up to date for the tags of the inode's set. */
+void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, struct inode *inode,
                           int64_t timeout_ms);
 
 /* Accepts one that is not under way. */

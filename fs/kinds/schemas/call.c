@@ -22,7 +22,7 @@ struct schemas_call {
     struct arena arena; /* The texts of the request. */
     struct work work;
     enum error error;
-    const char *problem;
+    struct schema_problem problem;
 };
 
 static void op_leave(struct schemas_call *call)
@@ -126,8 +126,7 @@ static void answered(struct registry_request *request)
 {
     struct schemas_call *call = container_of(request, struct schemas_call, request);
     const char *message = request->message.size == 0 ? "" : request->message.bytes;
-    bool may_go_on = is_awaited(call) && call->op->may_go_on && request->is_cut_off;
-    call_end(call, may_go_on ? ERROR_NONE : request->error,
+    call_end(call, request->error,
              slice_from(message, request->error == ERROR_NOT_FOUND ? 0 : strcspn(message, "\n")));
 }
 
@@ -138,7 +137,6 @@ static struct schemas_call *request_new(struct node_op *op, const struct registr
         return NULL;
     struct registry_request *request = &call->request;
     *request = *wanted;
-    request->settings.normalize = -1;
     request->principal = op->op.user == NULL ? SLICE_NULL : slice_of(op->op.user->name);
     request->host = slice_of(ACCESS_LOCAL_HOST);
     request->done = answered;
@@ -194,8 +192,11 @@ static void written_done(struct work *work)
     struct schemas_call *call = container_of(work, struct schemas_call, work);
     call->look.fire = look;
     call->wait.done = references_known;
-    if (call->error != ERROR_NONE || !is_awaited(call))
-        call_end(call, call->error, slice_of(call->problem));
+    if (!is_awaited(call) ||
+        (call->error != ERROR_NONE && call->problem.is_cut_off && call->op->may_go_on))
+        call_end(call, ERROR_NONE, SLICE_NULL);
+    else if (call->error != ERROR_NONE)
+        call_end(call, call->error, slice_of(call->problem.reason));
     else if (call->request.reference_count > 0 && call->op->op.caller != NULL)
         registry_refresh(call->broker->registry, &call->wait);
     else

@@ -4,8 +4,11 @@
  *   .schemas/orders-value/new            what is written there becomes the next version, if it fits
  *   .schemas/orders-value/latest  1  2   the versions
  *   .schemas/orders-value/.versions      their ids, types and references
+ *   .schemas/orders-value/.contracts     their metadata and rules
  *   .schemas/orders-value/compatibility  BACKWARD, ...; the default is .schemas/.compatibility
- *   .schemas/orders-value/.mode          READWRITE, ...; the default is .schemas/.mode */
+ *   .schemas/orders-value/.mode          READWRITE, ...; the default is .schemas/.mode
+ *   .schemas/:.team:orders-value/        a subject in a context
+ *   .schemas/:.team:/                    the settings of that context */
 #include "fs/kinds/schemas/schemas.h"
 
 #include "fs/formats/name.h"
@@ -148,6 +151,24 @@ static const struct inode_class table_class = {.name = "schema-versions",
                                                .allows = reader_allows,
                                                .render = table_render};
 
+static void contract_line_add(struct node_op *op, const struct registry_item *version)
+{
+    text_add(&op->text, "{\"version\":%d", version->number);
+    contract_print(version->schema->contract, &op->text);
+    json_print_word(&op->text, "}\n");
+}
+
+static void contracts_render(struct node_op *op)
+{
+    file_ask(op, QUESTION_VERSIONS, contract_line_add, all_known);
+}
+
+static const struct inode_class contracts_class = {.name = "schema-contracts",
+                                                   .mode = S_IFREG | 0444,
+                                                   .file = &report_file_ops,
+                                                   .allows = reader_allows,
+                                                   .render = contracts_render};
+
 /* ---- new ---- */
 
 /* Registered as soon as it has an end: a shell hears what write(2) says, not close(2), which then
@@ -163,7 +184,7 @@ static void new_store(struct node_op *op)
 static const struct inode_class new_class = {.name = "schema-new",
                                              .mode = S_IFREG | 0222,
                                              .file = &value_file_ops,
-                                             .value_kind = VALUE_DOCUMENT,
+                                             .value_kind = VALUE_SCHEMA,
                                              .value_bytes_max = SCHEMA_BYTES_MAX,
                                              .allows = new_allows,
                                              .needs_controller = true,
@@ -223,6 +244,7 @@ static void mode_store(struct node_op *op)
     uint8_t letters[WORD_BYTES_MAX];
     const struct registry_request wanted = {
         .action = REGISTRY_SET_MODE,
+        .keeps_deleted = true,
         .subject = subject_name(op->op.inode->parent),
         .settings.mode = registry_mode_find(word_in_capitals(op->input, letters))};
     schemas_change(op, &wanted);
@@ -241,11 +263,9 @@ static const struct inode_class mode_class = {
 /* ---- .schemas/SUBJECT/ ---- */
 
 static const struct fixed_entry subject_entries[] = {
-    {"compatibility", &level_class, false},
-    {"new", &new_class, false},
-    {".mode", &mode_class, true},
-    {".versions", &table_class, true},
-    {NULL, NULL, false},
+    {"compatibility", &level_class, false}, {"new", &new_class, false},
+    {".mode", &mode_class, true},           {".versions", &table_class, true},
+    {".contracts", &contracts_class, true}, {NULL, NULL, false},
 };
 
 /* "latest" is version -1. */
@@ -382,8 +402,7 @@ static void subject_remove(struct node_op *op)
         return;
     }
     const struct registry_request wanted = {.action = REGISTRY_DELETE_SUBJECT,
-                                            .subject = slice_from(name, size),
-                                            .keeps_settings = true};
+                                            .subject = slice_from(name, size)};
     char reason[GUARD_REASON_BYTES];
     const struct registry_user user = {.broker = op->op.tree->broker,
                                        .principal = node_op_user(op)};

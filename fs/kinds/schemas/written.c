@@ -2,7 +2,10 @@
 /* Looks at the first word of a text, or at the members of its JSON object. */
 #include "fs/kinds/schemas/written.h"
 
-#include "base/json_document.h"
+#include "fs/formats/outline.h"
+#include "registry/rest/body.h"
+
+enum { DEPTH_MAX = 4 * SCHEMA_DEPTH_MAX };
 
 static bool is_at(struct slice text, size_t at, const char *word)
 {
@@ -12,16 +15,13 @@ static bool is_at(struct slice text, size_t at, const char *word)
 /* The position behind blanks and comments. */
 static size_t first_word(struct slice text)
 {
+    struct outline outline = {0};
     size_t at = 0;
-    while (at < text.size) {
-        const char *end = is_at(text, at, "//") ? "\n" : is_at(text, at, "/*") ? "*/" : NULL;
-        if (end == NULL && text.data[at] > ' ')
+    for (; at < text.size; at++) {
+        if (outline.place == OUTLINE_CODE && text.data[at] > ' ' && !is_at(text, at, "//") &&
+            !is_at(text, at, "/*"))
             break;
-        at += end == NULL ? 1 : 2;
-        while (end != NULL && at < text.size && !is_at(text, at, end))
-            at++;
-        if (end != NULL && at < text.size)
-            at += strlen(end);
+        outline_take(&outline, text.data[at]);
     }
     return at;
 }
@@ -38,72 +38,164 @@ bool written_is_protobuf(struct slice text)
     return false;
 }
 
-static struct slice string_of(const json_t *object, const char *name)
+static size_t line_of(struct slice text, size_t at)
 {
-    const json_t *value = json_object_get(object, name);
-    return slice_from(json_string_value(value), json_string_length(value));
+    size_t line = 1;
+    for (size_t i = 0; i < at; i++)
+        line += text.data[i] == '\n';
+    return line;
 }
 
-static bool number_read(const json_t *object, const char *name, int32_t *ret_number)
+/* Blanks keep lines and columns right. Returns the position of the first comment, or the size. */
+static size_t comments_blank(uint8_t *text, size_t size)
 {
-    const json_t *value = json_object_get(object, name);
-    json_int_t number = json_integer_value(value);
-    *ret_number = (int32_t)number;
-    return value == NULL || (json_is_integer(value) && number >= -1 && number <= INT32_MAX);
-}
-
-static enum error body_read(json_t *body, struct arena *arena, struct registry_request *request,
-                            const char **ret_problem)
-{
-    const json_t *list = json_object_get(body, "references");
-    size_t count = json_array_size(list);
-    struct registry_reference *references =
-        arena_allocate_array(arena, count + 1, sizeof *references);
-    if (references == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    request->text = string_of(body, "schema");
-    request->references = references;
-    request->reference_count = (uint32_t)count;
-    bool has_numbers =
-        number_read(body, "id", &request->id) && number_read(body, "version", &request->version);
-    for (size_t i = 0; i < count && has_numbers; i++) {
-        const json_t *one = json_array_get(list, i);
-        references[i].name = string_of(one, "name");
-        references[i].subject = string_of(one, "subject");
-        has_numbers = number_read(one, "version", &references[i].version);
+    struct outline outline = {0};
+    size_t first = size;
+    for (size_t at = 0; at < size; at++) {
+        bool was_within = outline.place >= OUTLINE_LINE_COMMENT;
+        outline_take(&outline, text[at]);
+        if (was_within && text[at] != '\n') {
+            text[at] = ' ';
+        } else if (!was_within && outline.place >= OUTLINE_LINE_COMMENT) {
+            text[at - 1] = text[at] = ' ';
+            first = first < size ? first : at - 1;
+        }
     }
-    if (json_object_get(body, "schemaType") != NULL &&
-        !schema_format_find(string_of(body, "schemaType"), &request->format))
-        *ret_problem = "schemaType is AVRO, PROTOBUF or JSON";
-    else if (list != NULL && !json_is_array(list))
-        *ret_problem = "references is a list of objects with name, subject and version";
-    else if (!has_numbers)
-        *ret_problem = "an id and a version are whole numbers of 31 bits";
-    else if (json_is_object(json_object_get(body, "metadata")) ||
-             json_is_object(json_object_get(body, "ruleSet")))
-        *ret_problem = "metadata and ruleSet are not supported";
-    return *ret_problem == NULL ? ERROR_NONE : ERROR_INVALID_RECORD;
+    return first;
+}
+
+static bool has_json_keyword(const struct jvalue *schema)
+{
+    static const char *const keywords[] = {"$id",
+                                           "$ref",
+                                           "$defs",
+                                           "definitions",
+                                           "properties",
+                                           "patternProperties",
+                                           "additionalProperties",
+                                           "required",
+                                           "allOf",
+                                           "anyOf",
+                                           "oneOf",
+                                           "not",
+                                           "if",
+                                           "enum",
+                                           "const",
+                                           "format",
+                                           "pattern",
+                                           "minLength",
+                                           "maxLength",
+                                           "minimum",
+                                           "maximum",
+                                           "minItems",
+                                           "maxItems",
+                                           "uniqueItems",
+                                           "contains",
+                                           "prefixItems",
+                                           "additionalItems",
+                                           "unevaluatedItems",
+                                           "contentEncoding",
+                                           "contentMediaType"};
+    for (size_t i = 0; i < sizeof keywords / sizeof keywords[0]; i++) {
+        if (jvalue_get(schema, keywords[i]) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Both formats have the types string, boolean, null and array. An Avro schema may have any other
+ * member, so a keyword counts only if nothing speaks for Avro. */
+static bool is_json_schema(const struct jvalue *schema, bool has_keyword)
+{
+    const struct jvalue *type = jvalue_get(schema, "type"), *items = jvalue_get(schema, "items");
+    if (jvalue_is(schema, JVALUE_ARRAY)) /* A union, or the items of a tuple. */
+        return is_json_schema(jvalue_at(schema, 0), has_keyword);
+    if (!jvalue_is(schema, JVALUE_OBJECT))
+        return jvalue_is_boolean(schema);
+    if (jvalue_is_text(type, "object") || jvalue_is_text(type, "number") ||
+        jvalue_is_text(type, "integer") ||
+        (jvalue_get(schema, "$schema") != NULL && !jvalue_is_text(type, "record")))
+        return true;
+    if (jvalue_get(schema, "logicalType") != NULL || jvalue_get(schema, "fields") != NULL)
+        return false;
+    has_keyword = has_keyword || has_json_keyword(schema);
+    if (jvalue_is_text(type, "array") && items != NULL)
+        return is_json_schema(items, has_keyword);
+    if (jvalue_is(type, JVALUE_ARRAY))
+        return has_keyword || jvalue_get(schema, "name") == NULL;
+    return has_keyword &&
+           (type == NULL || jvalue_is_text(type, "string") || jvalue_is_text(type, "array") ||
+            jvalue_is_text(type, "boolean") || jvalue_is_text(type, "null"));
+}
+
+static bool is_body(const struct jvalue *root)
+{
+    return jvalue_get(root, "type") == NULL &&
+           (jvalue_is(jvalue_get(root, "schema"), JVALUE_STRING) ||
+            (jvalue_member_count(root) > 0 &&
+             jvalue_member_count(root) == (size_t)(jvalue_get(root, "metadata") != NULL) +
+                                              (jvalue_get(root, "ruleSet") != NULL)));
+}
+
+static enum error start_refuse(struct slice text, size_t at, struct schema_problem *problem)
+{
+    static const char *const known[][2] = {{"Obj\1", "an Avro data file"},
+                                           {"<", "XML"},
+                                           {"---", "YAML"},
+                                           {"protocol", "Avro IDL"},
+                                           {"@namespace", "Avro IDL"},
+                                           {"namespace", "Avro IDL or Thrift"},
+                                           {"record", "Avro IDL"}};
+    const char *kind = "neither JSON nor Protobuf";
+    problem->is_cut_off = at == text.size;
+    if (problem->is_cut_off)
+        return schema_refuse(problem, ERROR_INVALID_RECORD,
+                             "the file is empty but for blanks and comments");
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
+        if (is_at(text, at, known[i][0]))
+            kind = known[i][1];
+    }
+    return schema_refuse(
+        problem, ERROR_INVALID_RECORD,
+        "line %zu: the text is %s: write an .avsc file, a JSON Schema or a .proto file",
+        line_of(text, at), kind);
 }
 
 enum error written_read(struct slice text, struct arena *arena, struct registry_request *request,
-                        const char **ret_problem)
+                        struct schema_problem *problem)
 {
-    struct json_document document;
-    *ret_problem = NULL;
+    const struct jvalue *root;
+    size_t start = first_word(text);
     request->text = text;
     request->format = written_is_protobuf(text) ? SCHEMA_PROTOBUF : SCHEMA_AVRO;
     if (request->format == SCHEMA_PROTOBUF)
         return ERROR_NONE;
+    if (start == text.size || strchr("{[\"", text.data[start]) == NULL)
+        return start_refuse(text, start, problem);
+    request->text = arena_copy(arena, text);
+    if (slice_is_null(request->text))
+        return ERROR_OUT_OF_MEMORY;
+    size_t comment = comments_blank((uint8_t *)(uintptr_t)request->text.data, text.size);
     enum error error =
-        json_document_parse(text, JSON_ALLOW_NUL, JSON_PARSER_MAX_DEPTH, arena, &document);
-    if (error != ERROR_NONE) /* Avro's parser takes more than JSON, and says what is wrong. */
-        return error == ERROR_OUT_OF_MEMORY ? error : ERROR_NONE;
-    const json_t *type = json_object_get(document.root, "type");
-    if (type == NULL && json_is_string(json_object_get(document.root, "schema")))
-        return body_read(document.root, arena, request, ret_problem);
-    /* An Avro schema may have any other member. */
-    if (json_equals_text(type, "object") ||
-        (json_object_get(document.root, "$schema") != NULL && !json_equals_text(type, "record")))
+        jvalue_parse(request->text, JVALUE_KEEP_LAST, DEPTH_MAX, arena, &root, problem);
+    if (error != ERROR_NONE || !jvalue_is(root, JVALUE_OBJECT))
+        return error == ERROR_MALFORMED ? ERROR_INVALID_RECORD : error;
+    if (is_body(root)) {
+        enum rest_code code = rest_body_read(request->text, arena, request, problem);
+        return code == 0                  ? ERROR_NONE
+               : code == CODE_UNAVAILABLE ? ERROR_OUT_OF_MEMORY
+                                          : ERROR_INVALID_RECORD;
+    }
+    if (is_json_schema(root, false))
         request->format = SCHEMA_JSON;
+    if (request->format == SCHEMA_JSON && comment < text.size)
+        return schema_refuse(problem, ERROR_INVALID_RECORD,
+                             "line %zu: a JSON Schema cannot have a comment: use \"$comment\"",
+                             line_of(text, comment));
+    if (request->format == SCHEMA_AVRO && jvalue_get(root, "type") == NULL)
+        return schema_refuse(problem, ERROR_INVALID_RECORD,
+                             "line %zu: the object is no schema: Avro needs \"type\", and JSON "
+                             "Schema is told by \"$schema\"",
+                             line_of(text, start));
     return ERROR_NONE;
 }

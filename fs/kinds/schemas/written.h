@@ -3,8 +3,8 @@
  *
  *   begins with a word of Protobuf: syntax, package, message, ...   Protobuf
  *   an object with "schema" and no "type"                          the body of a REST request
- *   an object with "$schema", or with "type": "object"             JSON Schema
- *   all else                                                       Avro */
+ *   an object with a type or keyword that Avro lacks               JSON Schema
+ *   other JSON                                                     Avro */
 #ifndef FS_SCHEMAS_WRITTEN_H
 #define FS_SCHEMAS_WRITTEN_H
 
@@ -13,9 +13,9 @@
 
 bool written_is_protobuf(struct slice text);
 
-/* Sets the request's format, text, references, id and version. They point into `text` and `arena`.
+/* Sets the request's schema, id and version. They point into `text` and `arena`.
  * INVALID_RECORD with a problem. OUT_OF_MEMORY. */
 enum error written_read(struct slice text, struct arena *arena, struct registry_request *request,
-                        const char **ret_problem);
+                        struct schema_problem *problem);
 
 #endif

@@ -22,6 +22,7 @@ static const char topics_part[] =
     "                                      the partition as Kafka's clients do\n"
     "  cat orders/.kv/0                    keys and values, a tab between; >> appends such lines\n"
     "  cat orders/.json/0                  whole records, as kcat -J prints them; >> appends\n"
+    "  jq .payload.id orders/.parsed/0     the same, with values that are JSON as JSON\n"
     "  jq .payload orders/.decoded/0       the same, decoded by their schemas; >> encodes\n"
     "  cp photo.jpg orders/.blob/0         a file as one record; .bin/0 has values of any bytes,\n"
     "                                      each prefixed with its length\n"

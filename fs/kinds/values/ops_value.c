@@ -13,8 +13,9 @@
 
 #include <pthread.h>
 
-enum { CONTROLLER_RETRY_MS = 50 };
+enum { CONTROLLER_RETRY_MS = 50, KEPT_ANEW_BYTES_MAX = 1024 };
 
+#define EMPTY_REASON "the file is empty, so nothing was registered"
 #define LOST_REASON "the node restarted within this value, so nothing was changed: write it again"
 
 struct value_file {
@@ -22,8 +23,10 @@ struct value_file {
     pthread_mutex_t writing;
     struct value value;
     bool is_within_line; /* The last piece, even if it was refused, did not end with a newline. */
-    struct kept_value kept; /* The fields from `request` on are up to date. */
-    bool is_restored;       /* The topic is being restored: see fs/tree/restore.h. */
+    struct kept_value kept;    /* The fields from `request` on are up to date. */
+    bool is_restored;          /* The topic is being restored: see fs/tree/restore.h. */
+    atomic_bool awaits_schema; /* It was opened to take one, and nothing is written yet. */
+    size_t kept_size;          /* The bytes of text in KEPT_VALUE. */
 };
 
 static struct value_file *state_of(const struct open_file *file)
@@ -31,9 +34,14 @@ static struct value_file *state_of(const struct open_file *file)
     return file->state;
 }
 
-/* A password is not written down: after a restart its writer is told to begin anew. Under the
- * `writing` lock. */
-static void kept_value(struct tree *tree, const struct open_file *file)
+static bool is_schema(const struct open_file *file)
+{
+    return file->inode->class->value_kind == VALUE_SCHEMA;
+}
+
+/* A password is not written down: after a restart its writer is told to begin anew. The first
+ * `unchanged` bytes are as at the last call. Under the `writing` lock. */
+static void kept_value_from(struct tree *tree, const struct open_file *file, size_t unchanged)
 {
     const struct value *written = &state_of(file)->value;
     struct slice text = slice_from(written->text.bytes, written->text.size);
@@ -43,8 +51,27 @@ static void kept_value(struct tree *tree, const struct open_file *file)
     value.size = sizeof value;
     value.is_refused = written->refused != ERROR_NONE || is_secret || value.is_resolved;
     value.begin = written->begin;
-    kept_put_with(tree->kept, KEPT_VALUE, file->kernel_number, &value, sizeof value,
-                  is_secret ? SLICE_EMPTY : text);
+    if (tree->kept == NULL)
+        return;
+    kept_begin(tree->kept);
+    if (is_schema(file) && unchanged > KEPT_ANEW_BYTES_MAX &&
+        unchanged == state_of(file)->kept_size) {
+        ledger_add(kept_ledger(tree->kept), (struct ledger_key){KEPT_VALUE, file->kernel_number},
+                   slice_from(text.data + unchanged, text.size - unchanged));
+        kept_put_with(tree->kept, KEPT_PIECE, file->kernel_number, &value, sizeof value,
+                      SLICE_EMPTY);
+    } else {
+        kept_put_with(tree->kept, KEPT_VALUE, file->kernel_number, &value, sizeof value,
+                      is_secret ? SLICE_EMPTY : text);
+        kept_drop(tree->kept, KEPT_PIECE, file->kernel_number);
+    }
+    kept_end(tree->kept);
+    state_of(file)->kept_size = text.size;
+}
+
+static void kept_value(struct tree *tree, const struct open_file *file)
+{
+    kept_value_from(tree, file, 0);
 }
 
 void value_resolve(struct node_op *op, struct slice resolved)
@@ -187,7 +214,7 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
     (void)pthread_mutex_lock(&state_of(file)->writing);
     write_begin(file);
     state_of(file)->value.bytes_max = file->inode->class->value_bytes_max;
-    state_of(file)->value.has_lines = file->inode->class->value_kind == VALUE_DOCUMENT;
+    state_of(file)->value.has_lines = file->inode->class->value_kind >= VALUE_DOCUMENT;
     bool was_refused = value_stays_refused(&state_of(file)->value, position, io->appends);
     bool is_lost = was_refused && state_of(file)->value.is_lost;
     state_of(file)->value.is_lost = false;
@@ -195,8 +222,10 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
     enum error error = value_add(&state_of(file)->value, position, io->appends, piece);
     /* UTF-16 need not end in a newline byte, and is refused here all the same. */
     bool is_line = error == ERROR_NONE &&
-                   (value_is_line(&state_of(file)->value) || typed_is_utf16(written(file)));
-    kept_value(tree, file);
+                   (value_is_line(&state_of(file)->value) || typed_is_utf16(written(file))) &&
+                   (!is_schema(file) || value_schema_is_due(&state_of(file)->value));
+    state_of(file)->awaits_schema = false;
+    kept_value_from(tree, file, error == ERROR_NONE ? written(file).size - piece.size : 0);
     struct text input = is_line ? copy_value(file) : (struct text){0};
     (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (was_refused && !is_lost) { /* The first reason stays the last line of .errors. */
@@ -294,12 +323,19 @@ static bool is_unfinished(const struct open_file *file)
     const struct value_file *state = state_of(file);
     return (!value_is_empty(&state->value) || state->value.refused != ERROR_NONE) &&
            !state->kept.is_resolved &&
-           (state->is_within_line || file->inode->class->value_kind == VALUE_DOCUMENT);
+           (state->is_within_line || file->inode->class->value_kind >= VALUE_DOCUMENT);
+}
+
+static void close_note(struct tree *tree, struct open_file *file, enum error error, const char *why)
+{
+    char path[1024];
+    monitor_enter(tree->monitor);
+    guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path), error, why);
+    monitor_leave(tree->monitor);
 }
 
 static void value_abandon(struct tree *tree, struct open_file *file)
 {
-    char path[1024];
     (void)pthread_mutex_lock(&state_of(file)->writing);
     bool drops = is_unfinished(file) && !value_is_empty(&state_of(file)->value);
     if (drops) {
@@ -307,12 +343,9 @@ static void value_abandon(struct tree *tree, struct open_file *file)
         kept_value(tree, file);
     }
     (void)pthread_mutex_unlock(&state_of(file)->writing);
-    if (!drops)
-        return;
-    monitor_enter(tree->monitor);
-    guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path),
-               ERROR_INTERRUPTED, "the writer was killed within a value: nothing was changed");
-    monitor_leave(tree->monitor);
+    if (drops)
+        close_note(tree, file, ERROR_INTERRUPTED,
+                   "the writer was killed within a value: nothing was changed");
 }
 
 static bool reply_left(struct op *op)
@@ -359,10 +392,24 @@ static void leave_value(struct tree *tree, struct fuse_req *request, struct open
                 writer_is_other_process(closer, file->opener) ? check_nothing : store_value);
 }
 
+/* A failed export leaves an empty file, and its copy must not look like a success. */
+static bool refuse_if_empty(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                            pid_t closer)
+{
+    if (!state_of(file)->awaits_schema ||
+        writer_close_kind(closer, file->opener, file->inode->number) != CLOSE_LAST)
+        return false;
+    state_of(file)->awaits_schema = false;
+    reply_refusal(tree, request, file->inode, "close", NULL, ERROR_INVALID_RECORD, EMPTY_REASON);
+    return true;
+}
+
 /* close(2) of any descriptor, also of a copy that a shell gave to a command. */
 static void value_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     pid_t closer = request_thread(tree, request);
+    if (refuse_if_empty(tree, request, file, closer))
+        return;
     (void)pthread_mutex_lock(&state_of(file)->writing);
     bool may_go_on = is_unfinished(file);
     enum error refused = state_of(file)->value.refused;
@@ -393,6 +440,8 @@ static void value_fsync(struct tree *tree, struct fuse_req *request, struct open
 
 static void value_release(struct tree *tree, struct open_file *file)
 {
+    if (state_of(file)->awaits_schema) /* No close was known to be the last. */
+        close_note(tree, file, ERROR_INVALID_RECORD, EMPTY_REASON);
     if (state_of(file)->value.refused == ERROR_NONE && !value_is_empty(&state_of(file)->value))
         take_value(tree, NULL, file, "close");
 }
@@ -411,6 +460,7 @@ static void value_open(struct node_op *op, struct inode *inode)
     if (file == NULL)
         return;
     state_of(file)->is_restored = (op->flags & O_EXCL) != 0;
+    state_of(file)->awaits_schema = is_schema(file) && (op->flags & (O_TRUNC | O_APPEND)) != 0;
     small_file_render(op);
 }
 
@@ -430,6 +480,9 @@ static enum error value_resume(struct tree *tree, struct open_file *file,
     state_of(file)->is_restored = saved->is_restored;
     if (slice_is_null(text))
         return ERROR_NONE;
+    struct slice newer = kept_left(tree->kept, KEPT_PIECE, file->kernel_number);
+    if (!slice_is_null(newer))
+        (void)kept_read(newer, &was, sizeof was);
     text_add_bytes(&value->text, text.data, text.size);
     value->begin = was.begin;
     state_of(file)->kept = was;

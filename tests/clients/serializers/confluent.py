@@ -7,11 +7,13 @@ import typing
 
 from checks import check, check_equal, check_raises, conclude
 from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.schema_registry import (Schema, SchemaReference, SchemaRegistryClient,
+from confluent_kafka.schema_registry import (Metadata, MetadataProperties, Rule, RuleKind, RuleMode, RuleSet, Schema,
+                                             SchemaReference, SchemaRegistryClient, ServerConfig,
                                              header_schema_id_serializer)
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
+from confluent_kafka.schema_registry.rule_registry import RuleRegistry
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory, timestamp_pb2
 
@@ -127,6 +129,43 @@ def check_references(url: str) -> None:
     check(got == sent, "protobuf: the second message of a file with imports", got)
 
 
+class Shouter:
+    """Runs the rules of the type SHOUT."""
+
+    def type(self) -> str:
+        return "SHOUT"
+
+    def configure(self, *_settings: Value) -> None:
+        pass
+
+    def transform(self, _context: typing.Any, message: Value) -> Value:
+        return message | {"name": message["name"].upper()}
+
+
+def check_contracts(url: str) -> None:
+    def fresh(path: str = "/contexts/.team") -> typing.Any:
+        return SchemaRegistryClient({"url": url + path})
+
+    def major(number: str) -> typing.Any:
+        return Metadata(None, MetadataProperties({"major": number}), None)
+
+    subject, context = "loud-value", SerializationContext("loud", MessageField.VALUE)
+    rule = Rule("shout", None, RuleKind.TRANSFORM, RuleMode.WRITE, "SHOUT", None, None, None, None, None, False)
+    RuleRegistry.register_rule_executor(Shouter())
+    fresh().set_config(subject, ServerConfig(compatibility_group="major", override_rule_set=RuleSet(None, [rule])))
+    check_equal(fresh().get_config(subject).override_rule_set.domain_rules, [rule], "a config keeps its rules")
+    fresh().register_schema(subject, Schema(SCHEMAS["avro"][0], "AVRO", metadata=major("1")))
+    check_raises("409", "a version must fit its group", fresh().register_schema, subject, Schema('"int"', "AVRO"))
+    second = fresh().register_schema_full_response(subject, Schema('"int"', "AVRO", metadata=major("2")))
+    check_equal(second.schema.rule_set.domain_rules, [rule], "another group need not fit, and gets the override")
+    check_equal(fresh().lookup_schema(subject, second.schema).version, 2, "a served version is found again")
+    payload = serialize(fresh(), "avro", 1, context,
+                        {"auto.register.schemas": False, "use.latest.with.metadata": {"major": "1"}})
+    check_equal(deserialize(fresh(""), "avro", payload, context)["name"], "GRÖSSE",
+                "a serializer runs the rule, and a deserializer finds the context")
+    check_equal(fresh("").get_contexts(), [".", ".team"], "the context is listed")
+
+
 def main() -> None:
     verb, bootstrap, url, *rest = sys.argv[1:]
     registry = SchemaRegistryClient({"url": url})
@@ -138,6 +177,7 @@ def main() -> None:
         for kind in SCHEMAS:
             check_settings(url, kind)
         check_references(url)
+        check_contracts(url)
         conclude()
 
 

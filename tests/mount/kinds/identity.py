@@ -16,7 +16,8 @@ from .results import check, require
 from .samples import Sample, expand
 
 UNLISTED = [".acls", ".all", ".bin", ".blob", ".compatibility", ".ctl", ".decoded", ".follow", ".info", ".json", ".kv",
-            ".list", ".metrics", ".mode", ".raw", ".schemas", ".trash", ".tx", ".users", ".versions", "all", "new",
+            ".list", ".metrics", ".mode",
+            ".contracts", ".parsed", ".raw", ".schemas", ".trash", ".tx", ".users", ".versions", "all", "new",
             "next", "next.json", "take", "take.json", "0", "0@start", "0@0:1", "all@start"]
 SECRET = "<4711>"
 

@@ -9,6 +9,8 @@ static const char registration[] =
     "\"metadata\":{\"tags\":{},\"sensitive\":null},\"ruleSet\":null,"
     "\"references\":[{\"name\":\"n\",\"subject\":\":.:s\",\"version\":-1}]}";
 
+#define RULES(rules) "{\"ruleSet\":{\"domainRules\":[" rules "]}}"
+
 static int code_of(enum registry_action action, const char *body)
 {
     struct registry_request request = {.action = action};
@@ -56,12 +58,27 @@ static void mistakes_have_their_codes(void **state)
         {"{\"schema\":\"\",\"version\":2147483648}", REGISTRY_REGISTER, 42202},
         {"{\"schema\":\"\",\"references\":[1]}", REGISTRY_LOOK_UP, 42201},
         {"{\"schema\":\"\",\"references\":[{\"name\":\"n\",\"subject\":\":.c:s\",\"version\":1}]}",
-         REGISTRY_REGISTER, 42208},
-        {"{\"schema\":\"\",\"metadata\":{\"properties\":{\"a\":\"b\"}}}", REGISTRY_REGISTER, 42205},
+         REGISTRY_REGISTER, 0},
+        {"{\"schema\":\"\",\"metadata\":{\"properties\":{\"a\":\"b\"}}}", REGISTRY_REGISTER, 0},
+        {"{\"metadata\":{\"tags\":{\"a\":\"b\"}}}", REGISTRY_REGISTER, 400},
+        {"{\"metadata\":[1]}", REGISTRY_REGISTER, 400},
+        {"{\"schema\":\"\",\"schemaTagsToAdd\":[{}]}", REGISTRY_REGISTER, 42205},
+        {"{\"ruleSet\":{\"enableAt\":\"HOME\"}}", REGISTRY_REGISTER, 42210},
+        {"{\"ruleSet\":{\"migrationRules\":[{\"name\":\"a\",\"type\":\"T\"}]}}", REGISTRY_REGISTER,
+         42210},
+        {RULES("{\"name\":\"a\",\"type\":\"T\",\"onFailure\":\"A,B\"}"), REGISTRY_REGISTER, 0},
+        {RULES("{\"name\":\"a\"}"), REGISTRY_REGISTER, 42210},
+        {RULES("{\"name\":\"1\",\"type\":\"T\"}"), REGISTRY_REGISTER, 42210},
+        {RULES("{\"name\":\"a\",\"type\":\"T\",\"tags\":\"PII\"}"), REGISTRY_REGISTER, 42210},
+        {RULES("{\"name\":\"a\",\"type\":\"T\",\"mode\":\"UPGRADE\"}"), REGISTRY_REGISTER, 42210},
+        {RULES("{\"name\":\"a\",\"type\":\"T\",\"mode\":\"READ\",\"onFailure\":\"A,B\"}"),
+         REGISTRY_REGISTER, 42210},
+        {RULES("{\"name\":\"a\",\"type\":\"T\"},{\"name\":\"a\",\"type\":\"U\"}"),
+         REGISTRY_REGISTER, 42210},
         {"{}", REGISTRY_SET_CONFIG, 42203},
         {"{\"normalize\":1}", REGISTRY_SET_CONFIG, 400},
         {"{\"normalize\":false,\"compatibilityGroup\":null}", REGISTRY_SET_CONFIG, 0},
-        {"{\"normalize\":false,\"compatibilityGroup\":\"g\"}", REGISTRY_SET_CONFIG, 42205},
+        {"{\"normalize\":false,\"compatibilityGroup\":\"g\"}", REGISTRY_SET_CONFIG, 0},
         {"{\"mode\":\"readonly\"}", REGISTRY_SET_MODE, 0},
         {"{}", REGISTRY_SET_MODE, 42204},
     };

@@ -80,6 +80,13 @@ static const struct swept_call calls[] = {
     CALL(DELETE, "/config/alias", NULL, 200, false),
     CALL(PUT, "/mode", "{\"mode\":\"READONLY\"}", 200, false),
     CALL(DELETE, "/mode/j", NULL, 200, false),
+    CALL(GET, "/schemas?aliases=true", NULL, 200, false),
+    CALL(POST, "/contexts/c/subjects/r/versions", RECORD(""), 200, false),
+    CALL(POST, "/subjects/r/versions",
+         "{\"version\":2,\"metadata\":{\"tags\":{\"a\":[\"b\"]}},\"ruleSet\":{\"domainRules\":[{"
+         "\"name\":\"n\",\"type\":\"T\",\"x\":1}]}}",
+         200, false),
+    CALL(PUT, "/config/r", "{\"defaultMetadata\":{\"sensitive\":[\"a\"]}}", 200, false),
 };
 
 /* ---- in place of the server ---- */
@@ -146,6 +153,9 @@ static struct answer answer_of(struct broker_fixture *f, const struct swept_call
     if (response.body.size > 0)
         memcpy(answer.body, response.body.bytes, response.body.size);
     text_done(&response.body);
+    /* A repeated call stores its record later. */
+    for (char *at = answer.body; (at = strstr(at, "\"ts\":")) != NULL;)
+        memmove(at, strchr(at, ','), strlen(strchr(at, ',')) + 1);
     return answer;
 }
 
