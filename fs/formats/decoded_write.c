@@ -79,21 +79,31 @@ static void warning_put(struct text *line, const struct part *part)
              former);
 }
 
+static bool line_has(const struct text *line, const char *text)
+{
+    return memmem(line->bytes, line->size, text, strlen(text)) != NULL;
+}
+
 /* Whether releases up to data format 4 may have shown the part in another way. They had the former
- * numbering, and left out what JSON could not hold. */
+ * numbering, left out what JSON could not hold, named no time in a union, and had other words for
+ * broken JSON. */
 static bool has_changed(const struct part *part, const struct text *line)
 {
-    static const char unknown[] = "\"@unknown\":";
     struct schema_problem problem;
     const char *former;
-    if (!is_protobuf(part))
+    if (!part->has_tag || part->found.schema == NULL)
         return false;
+    if (schema_format_of(part->found.schema) == SCHEMA_JSON)
+        return part->error == ERROR_INVALID_RECORD;
+    if (schema_format_of(part->found.schema) == SCHEMA_AVRO)
+        return part->found.schema->names_times &&
+               (line_has(line, "{\"int\":") || line_has(line, "{\"long\":"));
     if (protobuf_numbering_compare(part->found.schema, part->datum, &former) !=
         PROTOBUF_SAME_MESSAGE)
         return true;
     if (part->error != ERROR_NONE)
         return schema_validate(part->found.schema, part->datum, &problem) == ERROR_NONE;
-    return memmem(line->bytes, line->size, unknown, sizeof unknown - 1) != NULL;
+    return line_has(line, "\"@unknown\":");
 }
 
 static void part_put(struct text *line, struct part *part)

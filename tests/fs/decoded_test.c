@@ -10,7 +10,7 @@
 #define HEAD "{\"topic\":\"orders\",\"partition\":0,\"offset\":7,\"tstype\":\"create\",\"ts\":5,"
 #define GUID "0123456789abcde\xff"
 
-enum { ORDER = 1, NAME, MAYBE, OPEN, EVENTS, SCHEMA_COUNT };
+enum { ORDER = 1, NAME, MAYBE, OPEN, EVENTS, TIMES, SCHEMA_COUNT };
 
 static const struct record_place place = {.topic = "orders"};
 
@@ -29,11 +29,10 @@ static int fixture_up(void **state)
         "\"default\":[]}]}";
     static const char events[] = "syntax='proto3'; message E { map<bool, bool> m = 1; message A { "
                                  "string a = 1; } message B { int32 b = 1; } }";
-    static const char *const texts[SCHEMA_COUNT] = {[ORDER] = order,
-                                                    [NAME] = "\"string\"",
-                                                    [MAYBE] = "[\"null\",\"int\"]",
-                                                    [EVENTS] = events,
-                                                    [OPEN] = "{\"type\":\"object\"}"};
+    static const char times[] = "[\"long\",{\"type\":\"int\",\"logicalType\":\"time-millis\"}]";
+    static const char *const texts[SCHEMA_COUNT] = {
+        [ORDER] = order,   [NAME] = "\"string\"", [MAYBE] = "[\"null\",\"int\"]",
+        [EVENTS] = events, [TIMES] = times,       [OPEN] = "{\"type\":\"object\"}"};
     struct schema_problem problem;
     struct fixture *f = *state = memory_allocate(sizeof *f);
     for (int id = ORDER; id < SCHEMA_COUNT; id++)
@@ -306,6 +305,22 @@ static void positions_of_an_older_release_end_at_a_changed_line(void **state)
     }
 }
 
+static void named_times_and_broken_json_are_changed_lines(void **state)
+{
+    const struct record changed[] = {{.value = BYTES("\0\0\0\0\6\2\1")},
+                                     {.value = BYTES("\0\0\0\0\4{")}};
+    struct fixture *f = *state;
+    f->encoder.set.has_former_lines = true;
+    assert_round_trip(
+        f, (struct record){.key = BYTES("\0\0\0\0\4{}"), .value = BYTES("\0\0\0\0\6\0\1")},
+        HEAD "\"key_schema_id\":4,\"key\":{},\"payload_schema_id\":6,\"payload\":-1}\n");
+    for (size_t i = 0; i < sizeof changed / sizeof changed[0]; i++) {
+        f->line.size = 0;
+        assert_int_equal(decoded_write(&f->encoder.cursor, &place, &changed[i], &f->line),
+                         ERROR_STALE);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +332,7 @@ int main(void)
         TEST(a_refusal_says_what_would_do),
         TEST(an_answer_holds_for_its_records_also_after_a_restart),
         TEST(ids_without_a_schema_are_bounded),
+        TEST(named_times_and_broken_json_are_changed_lines),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
