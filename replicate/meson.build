@@ -40,6 +40,7 @@ replication_library = static_library('replication', files(
     'core/bootstrap_founders.c',
     'core/controller.c',
     'core/defaults.c',
+    'core/departures.c',
     'core/fetcher.c',
     'core/fetcher_answer.c',
     'core/fetcher_request.c',
@@ -60,6 +61,7 @@ replication_library = static_library('replication', files(
     'core/sightings.c',
     'core/upkeep.c',
     'core/voters.c',
+    'core/witnesses.c',
 ),
     include_directories: root_include, dependencies: [wire_dep, catalog_dep, partition_dep, handle_dep])
 replication_dep = declare_dependency(link_with: replication_library, include_directories: root_include,

@@ -269,6 +269,7 @@ TESTED_ELSEWHERE = {
     "broker/daemon/recover_backup.c": "needs a lost majority: tests/readme/disaster_backup.sh",
     "broker/daemon/recover_command.c": RECOVERY,
     "replicate/core/bootstrap_answer.c": "the other side of tests/replicate/bootstrap_test.c",
+    "replicate/core/departures.c": "a part of the sessions: tests/replicate/session_test.c",
     "replicate/core/regrowth.c": RECOVERY,
     **{f"broker/{name}.c": "a part of the mirror: tests/foreign/cluster_test.c and admin_test.c"
        for name in ("catalog/mirror", "foreign/coordinators", "foreign/exchange", "foreign/metadata", "foreign/nodes",

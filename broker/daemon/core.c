@@ -254,6 +254,14 @@ void core_node_unreachable(struct core *core, int32_t node_id)
         controller_node_unreachable(core->controller, node_id);
 }
 
+void core_connection_ended(struct core *core, int32_t node_id, bool was_closed)
+{
+    if (core->heartbeat != NULL)
+        heartbeat_connection_ended(core->heartbeat, node_id);
+    if (was_closed && core->controller != NULL && !core->cluster_stopped)
+        controller_node_closed(core->controller, node_id);
+}
+
 /* ---- ending ---- */
 
 bool core_hand_over(struct core *core, int64_t timeout_ms,

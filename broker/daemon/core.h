@@ -152,6 +152,8 @@ enum error core_start_reading(struct core *core, const struct core_options *opti
 
 /* A node's address refused a connection: the controller looks closer. */
 void core_node_unreachable(struct core *core, int32_t node_id);
+/* A connection to or from a node has ended. `was_closed`: by the other side, and not by a reset. */
+void core_connection_ended(struct core *core, int32_t node_id, bool was_closed);
 
 /* The port may hand requests of clients to the handlers. */
 static inline bool core_is_open(const struct core *core)

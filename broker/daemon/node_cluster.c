@@ -83,6 +83,13 @@ static void node_lost(void *context, int32_t node_id, enum peer_loss loss)
     struct node *node = context;
     if (loss == PEER_REFUSED)
         core_node_unreachable(&node->core, node_id);
+    else
+        core_connection_ended(&node->core, node_id, loss == PEER_CLOSED);
+}
+
+void node_cluster_peer_left(struct broker *broker, int32_t node_id, bool has_closed)
+{
+    core_connection_ended(container_of(broker, struct core, broker), node_id, has_closed);
 }
 
 /* Nodes of releases that did not are gone from then on. */

@@ -84,6 +84,9 @@ void node_cluster_close_peers(struct node *node);
 void node_cluster_free_transport(struct node *node);
 void node_cluster_done(struct node *node);
 
+/* For net_options. */
+void node_cluster_peer_left(struct broker *broker, int32_t node_id, bool has_closed);
+
 /* For net_options: a node's socket for Raft. Any thread. */
 void node_cluster_raft_accepted(void *context, int descriptor, int32_t node_id,
                                 const char *address);

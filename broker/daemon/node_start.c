@@ -116,6 +116,7 @@ static enum error port_open(struct node *node)
         .limits = settings->limits,
         .raft_accepted = in_cluster(node) ? node_cluster_raft_accepted : NULL,
         .raft_context = node,
+        .peer_left = node_cluster_peer_left,
     };
     return net_open(&options, &node->net, &node->failure);
 }

@@ -172,6 +172,12 @@ void connection_close(struct connection *connection)
     if (connection->state == CONNECTION_CLOSED)
         return;
     int descriptor = connection->descriptor;
+    struct net *net = connection->loop->net;
+    if (net->peer_left != NULL && connection_peer(connection) >= 0) {
+        monitor_enter(net->monitor);
+        net->peer_left(net->broker, connection_peer(connection), connection->peer_finished);
+        monitor_leave(net->monitor);
+    }
     connection_end(connection);
     (void)close(descriptor);
 }

@@ -101,6 +101,7 @@ enum error net_open(const struct net_options *options, struct net **ret_net,
     net->limits = options->limits;
     atomic_init(&net->connections_max, accept_clients_max(options->limits.connections_max));
     atomic_init(&net->connections_per_ip_max, options->limits.connections_per_ip_max);
+    net->peer_left = options->peer_left;
     net->raft_accepted = options->raft_accepted;
     net->rate_paid_ns = INT64_MIN;
     net->raft_context = options->raft_context;

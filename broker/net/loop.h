@@ -127,6 +127,7 @@ struct net {
     atomic_uint connections_per_ip_max;
     void (*raft_accepted)(void *context, int descriptor, int32_t node_id, const char *address);
     void *raft_context;
+    void (*peer_left)(struct broker *broker, int32_t node_id, bool has_closed);
     struct peers peers;
     atomic_uint connection_count;
     atomic_uint client_count; /* Of them, those that have not proved to be another node's. */

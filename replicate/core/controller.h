@@ -48,8 +48,9 @@ enum error controller_new(const struct controller_options *options,
 /* What the handlers and this node's heartbeat ask it. */
 struct membership *controller_membership(struct controller *controller);
 
-/* Nobody listens at the node's address: it is fenced unless it is heard of again soon. Harmless
- * while another node is the controller. */
+/* The node's side has closed a connection in order; its address has refused one. After both it is
+ * fenced unless it is heard again soon. Harmless while another node is the controller. */
+void controller_node_closed(struct controller *controller, int32_t node_id);
 void controller_node_unreachable(struct controller *controller, int32_t node_id);
 
 /* Proposes nothing any more; joins under way end with CLOSING. */

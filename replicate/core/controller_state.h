@@ -16,7 +16,9 @@ struct session {
     UT_hash_handle hh;
     int64_t epoch;              /* Of the registration it is about; -1: not registered any more. */
     int64_t heard_ms;           /* The last heartbeat, or when this was made. */
-    int64_t unreachable_due_ms; /* 0: not reported. */
+    int64_t unreachable_due_ms; /* 0: its process is not known to be gone. */
+    int64_t closed_until_ms;    /* It has closed a connection, which counts until then. */
+    bool refuses;               /* Its port has, since its last heartbeat. */
     int64_t away_since_ms;      /* Since it is fenced; 0: it is not. */
     int64_t away_index; /* Applied here when that was seen: what it must have to serve again. */
     bool was_registered;
@@ -134,13 +136,20 @@ void session_echo(struct controller *controller, const struct node_heartbeat_req
  * leads after it was elected later, and whatever it decides came later, too. */
 int64_t session_proved_ms_ago(const struct controller *controller);
 void session_timer_fired(struct timer *timer);
-void session_unreachable(struct controller *controller, int32_t node_id);
+void session_timer_at(struct controller *controller, int64_t due_ms);
 /* Two nodes with one id: the second is refused while the first is alive (Kafka's
  * ClusterControlManager.registerBroker). DUPLICATE_BROKER_REGISTRATION. */
 enum error session_registration_check(struct controller *controller,
                                       const struct catalog_node *node);
 /* For voters_options.away_ms; the context is the controller. */
 int64_t session_away_ms(void *context, int32_t node_id);
+
+/* ---- departures.c ---- */
+
+void departures_begin(struct controller *controller);
+void session_unreachable(struct controller *controller, int32_t node_id);
+/* The node was heard. */
+void departure_forget(struct controller *controller, struct session *session);
 
 /* ---- level.c ---- */
 

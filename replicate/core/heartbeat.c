@@ -12,6 +12,7 @@
 #include "handle/cluster/cluster_view.h"
 #include "handle/nodes/membership.h"
 #include "replicate/core/lease.h"
+#include "replicate/core/witnesses.h"
 #include "wire/api_node_heartbeat.h"
 
 #include <stdio.h>
@@ -31,6 +32,7 @@ struct heartbeat {
     struct timer beat_timer;
     struct timer lease_timer;
     struct lease lease;
+    struct witnesses witnesses;
     bool lease_told; /* What the owner was told last. */
     bool fenced;
     int64_t lease_lost_ms; /* When the owner was last told so, or this was made. */
@@ -41,6 +43,7 @@ struct heartbeat {
     bool calling;
     int64_t sent_ms;
     int64_t sent_epoch;
+    int32_t asked_id;      /* The controller that the last beat went to; -1: none yet. */
     int32_t clock_node_id; /* Whose clock the last answer told, for the next beat. */
     int64_t clock_term;
     int64_t clock_ms;
@@ -86,9 +89,11 @@ static int64_t lease_until_ms(const struct heartbeat *heartbeat)
 {
     int64_t from_ms =
         lease_from_ms(&heartbeat->lease, catalog_applied_index(heartbeat->options.catalog));
-    return from_ms == LEASE_NONE || knows_itself_fenced(heartbeat)
-               ? 0
-               : from_ms + heartbeat->options.session_timeout_ms * LEASE_PERCENT / 100;
+    if (from_ms == LEASE_NONE || knows_itself_fenced(heartbeat))
+        return 0;
+    int64_t until_ms = from_ms + heartbeat->options.session_timeout_ms * LEASE_PERCENT / 100;
+    int64_t limit_ms = witnesses_limit_ms(&heartbeat->witnesses);
+    return until_ms < limit_ms ? until_ms : limit_ms;
 }
 
 static void tell_lease(struct heartbeat *heartbeat)
@@ -112,6 +117,11 @@ static void tell_lease(struct heartbeat *heartbeat)
 static void lease_timer_fired(struct timer *timer)
 {
     tell_lease(container_of(timer, struct heartbeat, lease_timer));
+}
+
+static void witnessed(struct witnesses *witnesses)
+{
+    tell_lease(container_of(witnesses, struct heartbeat, witnesses));
 }
 
 static void tell_fenced(struct heartbeat *heartbeat, bool fenced)
@@ -159,14 +169,16 @@ static int64_t retry_ms(const struct heartbeat *heartbeat)
     return delay_ms < RETRY_MS_MIN ? RETRY_MS_MIN : delay_ms;
 }
 
-/* Sooner while something is waited for: to serve, or to be let go. */
+/* Sooner while something is waited for: to serve, or to be let go. Also after a lost connection,
+ * which the controller may notice later than this node. */
 static int64_t next_ms(const struct heartbeat *heartbeat)
 {
     int64_t interval_ms = heartbeat->options.interval_ms;
     int64_t sooner_ms = interval_ms;
     if (heartbeat->shutdown == SHUTDOWN_ASKING)
         sooner_ms = SHUTDOWN_INTERVAL_MS;
-    else if (heartbeat->fenced)
+    else if (heartbeat->fenced ||
+             now_ms(heartbeat) - heartbeat->witnesses.lost_ms < WITNESS_LEASE_MS)
         sooner_ms = retry_ms(heartbeat);
     return sooner_ms < interval_ms ? sooner_ms : interval_ms;
 }
@@ -177,6 +189,7 @@ static int64_t next_ms(const struct heartbeat *heartbeat)
 static void take_opinion(struct heartbeat *heartbeat, const struct membership_answer *answer)
 {
     heartbeat->shutdown_heard_ms = now_ms(heartbeat);
+    witnesses_note_answer(&heartbeat->witnesses, heartbeat->asked_id, heartbeat->sent_ms);
     bool proved = answer->proved_ms_ago >= 0 && answer->proved_ms_ago <= heartbeat->sent_ms;
     if (answer->fenced)
         lease_init(&heartbeat->lease);
@@ -319,6 +332,7 @@ static void ask_here(struct heartbeat *heartbeat)
     struct membership *membership = heartbeat->options.membership;
     struct membership_answer answer = {.error = ERROR_NONE};
     heartbeat->answered_index = 0;
+    heartbeat->asked_id = heartbeat->options.node_id;
     heartbeat->silent_id = -1;
     request_fill(heartbeat);
     membership->ops->heartbeat(membership, &heartbeat->request, &answer);
@@ -343,6 +357,7 @@ static void ask_at(struct heartbeat *heartbeat, int32_t leader_id)
         timeout_ms = heartbeat->options.interval_ms;
     request_fill(heartbeat);
     echo_fill(heartbeat, leader_id);
+    heartbeat->asked_id = leader_id;
     if (heartbeat->silent_id != leader_id) {
         heartbeat->silent_id = leader_id;
         heartbeat->silent_since_ms = now_ms(heartbeat);
@@ -470,6 +485,8 @@ enum error heartbeat_new(const struct heartbeat_options *options, struct heartbe
     heartbeat->epoch = -1;
     heartbeat->fenced = true;
     heartbeat->hinted_leader_id = heartbeat->clock_node_id = heartbeat->silent_id = -1;
+    heartbeat->asked_id = -1;
+    witnesses_init(&heartbeat->witnesses, &heartbeat->options, witnessed);
     heartbeat->lease_lost_ms = now_ms(heartbeat);
     lease_init(&heartbeat->lease);
     heartbeat->nodes_asked_ms = executor_monotonic_ms(options->executor) - NODES_INTERVAL_MS;
@@ -493,6 +510,16 @@ void heartbeat_start(struct heartbeat *heartbeat, int64_t epoch)
         beat_in(heartbeat, 0);
 }
 
+void heartbeat_connection_ended(struct heartbeat *heartbeat, int32_t node_id)
+{
+    if (heartbeat->stopped ||
+        !witnesses_note_loss(&heartbeat->witnesses, heartbeat->asked_id, node_id))
+        return;
+    executor_timer_start(heartbeat->options.executor, &heartbeat->lease_timer, 0);
+    if (!heartbeat->calling)
+        beat_in(heartbeat, 1); /* Its answer counts only if it was sent after the loss. */
+}
+
 bool heartbeat_lease_held(const struct heartbeat *heartbeat)
 {
     return now_ms(heartbeat) < lease_until_ms(heartbeat);
@@ -511,6 +538,7 @@ struct cluster_standing heartbeat_standing(const struct heartbeat *heartbeat)
     return (struct cluster_standing){
         .fenced = heartbeat->fenced,
         .lease_is_lost = unleased_ms >= heartbeat->options.session_timeout_ms / 2,
+        .misses_controller = witnesses_miss_controller(&heartbeat->witnesses),
         .unleased_ms = unleased_ms,
         .controller_index = heartbeat->answered_index,
     };
@@ -529,13 +557,15 @@ void heartbeat_stop(struct heartbeat *heartbeat)
     executor_timer_stop(heartbeat->options.executor, &heartbeat->beat_timer);
     executor_timer_stop(heartbeat->options.executor, &heartbeat->lease_timer);
     shutdown_end(heartbeat, ERROR_CLOSING);
+    witnesses_stop(&heartbeat->witnesses);
     if (heartbeat->calling)
         call_cancel(&heartbeat->call);
 }
 
 bool heartbeat_idle(const struct heartbeat *heartbeat)
 {
-    return !heartbeat->calling && !heartbeat->transferring && !heartbeat->shutdown_answering;
+    return !heartbeat->calling && !heartbeat->transferring && !heartbeat->shutdown_answering &&
+           witnesses_idle(&heartbeat->witnesses);
 }
 
 void heartbeat_free(struct heartbeat *heartbeat)
@@ -548,5 +578,6 @@ void heartbeat_free(struct heartbeat *heartbeat)
     executor_timer_stop(heartbeat->options.executor, &heartbeat->shutdown_timer);
     if (heartbeat->calling)
         call_done(&heartbeat->call);
+    witnesses_done(&heartbeat->witnesses);
     memory_free(heartbeat);
 }

@@ -58,6 +58,9 @@ enum error heartbeat_new(const struct heartbeat_options *options, struct heartbe
  * epoch. At once one heartbeat. */
 void heartbeat_start(struct heartbeat *heartbeat, int64_t epoch);
 
+/* A connection to or from that node has ended, in any way: see witnesses.h. */
+void heartbeat_connection_ended(struct heartbeat *heartbeat, int32_t node_id);
+
 /* By the clock, also when a timer is late: a stopped process finds that its lease has lapsed. */
 bool heartbeat_lease_held(const struct heartbeat *heartbeat);
 bool heartbeat_fenced(const struct heartbeat *heartbeat);

@@ -84,7 +84,7 @@ bool session_may_lease(const struct controller *controller, int32_t node_id)
 }
 
 /* Later than needed never; sooner does no harm. */
-static void timer_at(struct controller *controller, int64_t due_ms)
+void session_timer_at(struct controller *controller, int64_t due_ms)
 {
     bool running = timer_running(&controller->session_timer);
     if (due_ms < controller_now_ms(controller)) /* Else forgive_pause would take it for a pause. */
@@ -106,7 +106,7 @@ static void fence_decided(struct controller *controller, int32_t node_id,
     if (session == NULL)
         return;
     session->deciding = session->fencing = false;
-    timer_at(controller, controller_now_ms(controller) + CONTROLLER_UNREACHABLE_MS / 3);
+    session_timer_at(controller, controller_now_ms(controller) + CONTROLLER_UNREACHABLE_MS / 3);
 }
 
 static void propose_fence(struct controller *controller, struct session *session, bool fenced)
@@ -183,7 +183,7 @@ static void follow_node(void *context, const struct catalog_node *node)
     }
     if (!node->draining)
         session->drained = false;
-    timer_at(controller, fence_due_ms(controller, session));
+    session_timer_at(controller, fence_due_ms(controller, session));
 }
 
 void sessions_follow(struct controller *controller)
@@ -231,12 +231,12 @@ void sessions_begin(struct controller *controller)
         if (lost_leader)
             session->heard_ms -=
                 controller->options.session_timeout_ms - lost_leader_ms(controller);
-        session->unreachable_due_ms = 0;
         session->applied_index = session->owed_index = session->echoed_ms = -1;
         session->shutdown_index = 0;
         session->image = IMAGE_UNKNOWN;
         session->image_is_stale = false;
     }
+    departures_begin(controller);
     sessions_follow(controller);
 }
 
@@ -338,17 +338,9 @@ void session_timer_fired(struct timer *timer)
         }
         /* Also when it could not be proposed: again soon. */
         int64_t due_ms = fence_due_ms(controller, session);
-        timer_at(controller, due_ms > now_ms ? due_ms : now_ms + CONTROLLER_UNREACHABLE_MS / 3);
+        session_timer_at(controller,
+                         due_ms > now_ms ? due_ms : now_ms + CONTROLLER_UNREACHABLE_MS / 3);
     }
-}
-
-void session_unreachable(struct controller *controller, int32_t node_id)
-{
-    struct session *session = session_find(controller, node_id);
-    if (session == NULL || session->epoch < 0 || session->unreachable_due_ms > 0)
-        return;
-    session->unreachable_due_ms = controller_now_ms(controller) + CONTROLLER_UNREACHABLE_MS;
-    timer_at(controller, session->unreachable_due_ms);
 }
 
 /* ---- who follows this controller ---- */
@@ -451,7 +443,7 @@ static void follow_progress(struct controller *controller, struct session *sessi
     bool moved = applied_index != session->applied_index;
     session->applied_index = applied_index;
     if (session->image_is_stale) {
-        timer_at(controller, fence_due_ms(controller, session));
+        session_timer_at(controller, fence_due_ms(controller, session));
         return;
     }
     if (applied_index >= session->owed_index) {
@@ -462,7 +454,7 @@ static void follow_progress(struct controller *controller, struct session *sessi
     }
     session->owed_since_ms = controller_now_ms(controller);
     if (is_behind(session))
-        timer_at(controller, fence_due_ms(controller, session));
+        session_timer_at(controller, fence_due_ms(controller, session));
 }
 
 struct knowing {
@@ -529,7 +521,7 @@ void session_heartbeat(struct controller *controller, const struct node_heartbea
         return;
     }
     session->heard_ms = session->beat_ms = controller_now_ms(controller);
-    session->unreachable_due_ms = 0;
+    departure_forget(controller, session);
     session->level = request->metadata_level;
     follow_progress(controller, session, request->applied_index);
     tell_view(controller, request);

@@ -144,7 +144,7 @@ static void link_lost(struct link *link, enum peer_loss loss)
     struct peers *peers = link->peers;
     if (link->node->node_id < 0 || peers->options.lost == NULL)
         return;
-    link->loss = loss;
+    link->losses |= 1U << loss;
     if (list_empty(&link->lost_link))
         list_push(&peers->lost, &link->lost_link);
 }
@@ -353,11 +353,11 @@ void link_failed(struct link *link, const char *why)
         client_link_failed(link, why);
         return;
     }
+    link_lost(link, link->stream->was_closed ? PEER_CLOSED : PEER_LOST);
     connection_end(link, ERROR_NETWORK);
     if (peers_now_ms(peers) - link->ready_ms >= PEER_RETRY_MS_MAX)
         link->retry_delay_ms = 0; /* It was of use. */
     peer_node_tell(link->node, why);
-    link_lost(link, PEER_LOST);
     if (link->retry_delay_ms == 0)
         link->retry_at_ms = 0;
     else

@@ -28,8 +28,9 @@ enum { PEER_HOST_BYTES = 256 /* With the NUL. */ };
 
 /* How a node was found to be gone. */
 enum peer_loss {
-    PEER_REFUSED, /* Nobody listens at its address: the process is not there. */
-    PEER_LOST     /* An open connection ended, and nothing more is known. */
+    PEER_LOST,   /* An open connection ended, and nothing more is known. */
+    PEER_CLOSED, /* The other side closed an open connection in order. */
+    PEER_REFUSED /* Its address refuses connections. */
 };
 
 enum {

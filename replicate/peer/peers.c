@@ -306,7 +306,11 @@ static void completions_give(struct peers *peers)
     monitor_enter(peers->monitor);
     for (struct list *link; (link = list_take(&lost)) != NULL;) {
         struct link *owner = container_of(link, struct link, lost_link);
-        peers->options.lost(peers->options.context, owner->node->node_id, owner->loss);
+        for (enum peer_loss loss = PEER_LOST; loss <= PEER_REFUSED; loss++) {
+            if ((owner->losses & 1U << loss) != 0)
+                peers->options.lost(peers->options.context, owner->node->node_id, loss);
+        }
+        owner->losses = 0;
     }
     for (struct list *link; (link = list_take(&peers->ended)) != NULL;) {
         struct call *call = container_of(link, struct call, link);

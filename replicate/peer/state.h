@@ -117,7 +117,7 @@ enum link_state { LINK_IDLE, LINK_DIALING, LINK_READY };
 /* Calls of one channel to one node. */
 struct link {
     struct list lost_link; /* In peers.lost, or alone. */
-    enum peer_loss loss;
+    unsigned losses;       /* A bit for each enum peer_loss that is yet to be told. */
     struct peer_node *node;
     struct peers *peers;
     enum call_channel channel;
@@ -164,6 +164,7 @@ struct stream {
     int low_water_bytes;                       /* SO_RCVLOWAT */
     uint64_t sent_bytes;
     uint64_t delivered_bytes; /* As last seen: the other end's system has acknowledged them. */
+    bool was_closed;          /* By the other side, in order. */
     bool has_answered;
     bool has_served; /* It has answered more than ApiVersions, which needs no login. */
 };

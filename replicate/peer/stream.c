@@ -390,6 +390,7 @@ static enum received receive_once(struct stream *stream, size_t *ret_size)
     }
     if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
         return RECEIVED_ALL;
+    stream->was_closed = got == 0;
     if (got <= 0)
         return fail(stream, client_closed_reason(stream, got == 0 ? "it closed the connection"
                                                                   : strerror(errno)));

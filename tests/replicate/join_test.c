@@ -171,6 +171,7 @@ static void a_wiped_node_replaces_its_old_self(void **state)
     cluster_topic(&control->cluster, "orders", replicas, 1);
     control_live(control, 1000);
     control->silent[2] = true;
+    controller_node_closed(control->controllers[0], 2);
     start(control, &joining, 50, -1, "node2");
     control_live(control, 200);
     assert_int_equal(joining.done, 0);

@@ -38,6 +38,7 @@ foreach name : [
     'defaults_test',
     'upkeep_test',
     'voters_test',
+    'witnesses_test',
 ]
     test(name, executable(name, name + '.c', link_with: cluster_fixture, include_directories: include_directories('..'),
         dependencies: [replication_dep, simulation_dep, cmocka]), suite: 'unit')

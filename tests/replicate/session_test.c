@@ -183,16 +183,20 @@ static void a_stale_incarnation_does_not_keep_the_next_alive(void **state)
     assert_true(control_fenced(control, 1));
 }
 
-/* Nobody listens at its port: 300 ms, unless it is heard of. */
+/* It closed a connection, and nobody listens at its port: 300 ms, unless it is heard of. */
 static void a_refused_connection_fences_soon(void **state)
 {
     struct control *control = *state;
     control_live(control, 1000);
+    controller_node_closed(control->controllers[0], 1);
     controller_node_unreachable(control->controllers[0], 1);
     control_live(control, 1000);
     assert_false(control_fenced(control, 1));
     control->silent[1] = true;
     controller_node_unreachable(control->controllers[0], 1);
+    control_live(control, CONTROLLER_UNREACHABLE_MS + 100);
+    assert_false(control_fenced(control, 1)); /* A firewall refuses too. */
+    controller_node_closed(control->controllers[0], 1);
     controller_node_unreachable(control->controllers[0], 1);
     controller_node_unreachable(control->controllers[0], 77);
     controller_node_unreachable(control->controllers[2], 2);

@@ -127,8 +127,12 @@ static bool parted(struct caller_world *world, uint32_t from, uint32_t to)
 
 static void refused(struct caller_world *world, uint32_t from, int32_t node_id)
 {
-    if (from != CLUSTER_CLIENT && node_id >= 0)
-        core_node_unreachable(&cluster_of(world)->nodes[from].core, node_id);
+    if (from == CLUSTER_CLIENT || node_id < 0)
+        return;
+    struct core *core = &cluster_of(world)->nodes[from].core;
+    if (core->controller != NULL) /* The process is gone, so its connections were closed. */
+        controller_node_closed(core->controller, node_id);
+    core_node_unreachable(core, node_id);
 }
 
 /* ---- events ---- */

@@ -2,6 +2,10 @@
 /* The everyday faults of a simulated cluster: crashes, pauses, cuts, failing and full disks. */
 #include "sim/cluster.h"
 
+#include "sim/process_memory.h"
+
+enum { RESET_SEEDS_END = 90000 };
+
 static void network_choose(struct cluster *cluster, bool calm)
 {
     struct random *random = &cluster->random;
@@ -44,6 +48,30 @@ void cluster_faults_choose(struct cluster *cluster)
     network_choose(cluster, false);
 }
 
+static bool can_notice(struct cluster *cluster, uint32_t from, uint32_t to)
+{
+    return cluster->nodes[from].state == NODE_SERVING &&
+           cluster_node_is_up(&cluster->nodes[from]) &&
+           !simulated_network_is_paused(cluster->network, from) &&
+           !simulated_network_is_cut(cluster->network, from, to);
+}
+
+/* Some partitions of the network are not silent. A proxy closes the connections at both ends. A
+ * firewall resets them, perhaps at one end only. Both then refuse new ones. */
+static void connections_reset(struct cluster *cluster, uint32_t from, uint32_t to)
+{
+    bool is_proxy = cluster->seed % 3 == 1;
+    bool is_firewall = cluster->seed % 3 == 2 && from < to;
+    if (cluster->seed >= RESET_SEEDS_END || !(is_proxy || is_firewall) ||
+        !can_notice(cluster, from, to) || !can_notice(cluster, to, from))
+        return;
+    uint32_t before = process_memory_select(from + 1);
+    core_connection_ended(&cluster->nodes[from].core, cluster->nodes[to].founding.node_id,
+                          is_proxy);
+    core_node_unreachable(&cluster->nodes[from].core, cluster->nodes[to].founding.node_id);
+    (void)process_memory_select(before);
+}
+
 static void cut_some(struct cluster *cluster)
 {
     struct random *random = &cluster->random;
@@ -56,6 +84,10 @@ static void cut_some(struct cluster *cluster)
     }
     uint64_t side = random_next(random);
     cluster_say(cluster, "partition %x", (unsigned)(side & 127));
+    for (uint32_t from = 0; from < cluster->node_count; from++)
+        for (uint32_t to = 0; to < cluster->node_count; to++)
+            if ((side >> from & 1) != (side >> to & 1))
+                connections_reset(cluster, from, to);
     for (uint32_t from = 0; from < cluster->node_count; from++)
         for (uint32_t to = 0; to < cluster->node_count; to++)
             if ((side >> from & 1) != (side >> to & 1))

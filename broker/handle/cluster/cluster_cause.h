@@ -16,8 +16,9 @@ enum { CLUSTER_NODE_NAME_BYTES = 300, CLUSTER_CAUSE_BYTES = 1000 };
 
 /* This node's standing with the controller, by its heartbeats. */
 struct cluster_standing {
-    bool fenced;        /* The controller said so last, or has not let it serve yet. */
-    bool lease_is_lost; /* For longer than a failover takes it away. */
+    bool fenced;            /* The controller said so last, or has not let it serve yet. */
+    bool lease_is_lost;     /* For longer than a failover takes it away. */
+    bool misses_controller; /* A connection with it has ended, and it has not answered since. */
     int64_t unleased_ms;
     int64_t controller_index; /* What the controller had applied at its last answer. */
 };

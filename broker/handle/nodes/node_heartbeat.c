@@ -97,6 +97,8 @@ void handle_node_heartbeat(struct request *request)
         membership->ops->heartbeat(membership, body, &answer);
     response->error_code = error_to_kafka(answer.error);
     response->leader_id = membership != NULL ? membership->ops->leader_id(membership) : -1;
+    response->misses_controller =
+        broker->standing != NULL && broker->standing(broker).misses_controller;
     response->fenced = answer.fenced;
     response->should_shutdown = answer.should_shutdown;
     response->applied_index = catalog_applied_index(broker->catalog);
