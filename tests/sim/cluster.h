@@ -310,11 +310,6 @@ bool cluster_combined_reached_all(void);
 
 /* ---- cluster_old_disk.c ---- */
 
-/* `bytes` is NULL for a directory, which comes before its entries. */
-void cluster_disk_walk(struct simulated_storage *disk,
-                       void (*each)(void *context, const char *path, const uint8_t *bytes,
-                                    uint64_t size),
-                       void *context);
 struct simulated_storage *cluster_disk_copy(const struct cluster_node *node);
 /* The node is down, and takes the copy over. */
 void cluster_disk_put_back(struct cluster_node *node, struct simulated_storage *copy);

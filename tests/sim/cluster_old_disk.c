@@ -15,6 +15,7 @@
 #include "record/batch.h"
 #include "sim/process_memory.h"
 #include "sim/settled.h"
+#include "sim/simulated_disk.h"
 #include "sim/simulated_file.h"
 
 #include <inttypes.h>
@@ -22,64 +23,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PATH_BYTES = 512, PAUSE_MS_MAX = 8000, HEAL_MS = 120000, TURN_MS = 20 };
+enum { PAUSE_MS_MAX = 8000, HEAL_MS = 120000, TURN_MS = 20 };
 
-/* ---- files ---- */
-
-struct walk {
-    struct simulated_storage *disk;
-    const char *path;
-    /* `bytes` is NULL for a directory. */
-    void (*each)(void *context, const char *path, const uint8_t *bytes, uint64_t size);
-    void *context;
-};
-
-static void walk_entry(void *context, const struct storage_entry *entry)
-{
-    struct walk walk = *(const struct walk *)context;
-    char path[PATH_BYTES];
-    (void)snprintf(path, sizeof path, "%s%s%s", walk.path, walk.path[0] == '\0' ? "" : "/",
-                   entry->name);
-    uint64_t size = 0;
-    if (!entry->is_directory) {
-        const uint8_t *bytes = simulated_storage_contents(walk.disk, path, &size);
-        walk.each(walk.context, path, size == 0 ? (const uint8_t *)"" : bytes, size);
-        return;
-    }
-    walk.each(walk.context, path, NULL, 0);
-    walk.path = path;
-    enum error error = storage_list(simulated_storage_seam(walk.disk), path, walk_entry, &walk);
-    ASSERT(error == ERROR_NONE);
-}
-
-void cluster_disk_walk(struct simulated_storage *disk,
-                       void (*each)(void *context, const char *path, const uint8_t *bytes,
-                                    uint64_t size),
-                       void *context)
-{
-    struct walk walk = {.disk = disk, .path = "", .each = each, .context = context};
-    enum error error = OUTSIDE(storage_list(simulated_storage_seam(disk), "", walk_entry, &walk));
-    ASSERT(error == ERROR_NONE);
-}
-
-static void copy_entry(void *context, const char *path, const uint8_t *bytes, uint64_t size)
-{
-    struct storage *to = simulated_storage_seam(context);
-    enum error error = bytes == NULL ? storage_make_directory(to, path)
-                                     : storage_write_over(to, path, bytes, size);
-    ASSERT(error == ERROR_NONE);
-}
+/* ---- taking the copy, and putting it back ---- */
 
 struct simulated_storage *cluster_disk_copy(const struct cluster_node *node)
 {
     const struct cluster *cluster = node->cluster;
-    struct simulated_storage *copy =
-        simulated_storage_new(cluster->seed * 1000 + 500 + (uint64_t)cluster->step);
-    cluster_disk_walk(node->disk, copy_entry, copy);
-    return copy;
+    return simulated_disk_copy(node->disk, cluster->seed * 1000 + 500 + (uint64_t)cluster->step);
 }
-
-/* ---- taking the copy, and putting it back ---- */
 
 static bool is_calm(const struct cluster *cluster)
 {
@@ -146,10 +98,6 @@ void cluster_disk_put_back(struct cluster_node *node, struct simulated_storage *
 {
     ASSERT(!cluster_node_is_up(node));
     cluster_say(node->cluster, "node %u: its disk goes back to the copy", node->number);
-    simulated_storage_syncs_all(copy, true);
-    enum error error = storage_sync_all(simulated_storage_seam(copy));
-    ASSERT(error == ERROR_NONE);
-    simulated_storage_syncs_all(copy, false);
     simulated_storage_free(node->disk);
     node->disk = copy;
 }
@@ -311,7 +259,7 @@ static void note_disks(struct cluster *cluster, struct batches *batches, bool li
                                                  cluster->nodes[i].founding.node_id) == NULL;
         bool any_set_aside = batches->any_set_aside;
         if (!live_only || (!removed && i != cluster->old_disk.slot && (stale >> i & 1) == 0))
-            cluster_disk_walk(cluster->nodes[i].disk, note_batches, batches);
+            simulated_disk_walk(cluster->nodes[i].disk, note_batches, batches);
         if (removed || is_unknown) /* Health tells only of the cluster's own nodes. */
             batches->any_set_aside = any_set_aside;
     }

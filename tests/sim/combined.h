@@ -48,6 +48,9 @@
     X(SEEN_READ_LOST, "a record was lost that a group had got")                                    \
     X(SEEN_SCHEMA_LOST, "a schema was lost")                                                       \
     X(SEEN_PUT_BACK, "health asked for objects, and they were put back")                           \
+    X(SEEN_GAP, "tiered records that nobody had any more were given up")                           \
+    X(SEEN_REFILL, "an offline partition was refilled")                                            \
+    X(SEEN_REFILL_CANCELLED, "the refill after a recovery was cancelled")                          \
     X(SEEN_LEFT, "health asked for a new generation")                                              \
     X(SEEN_ABORTED, "health named a transaction that hung")
 
@@ -65,7 +68,7 @@ enum {
     COMBINED_RETAINED = 4,    /* retention.bytes keeps at least so many records. */
     COMBINED_CHECK_MS = 3000, /* The period of the check, and a second for its requests. */
     COMBINED_AGE_MS = 1500,
-    COMBINED_PATIENCE_MS = 90000,
+    COMBINED_PATIENCE_MS = 70000,
 };
 
 /* Groups read the logs before LOG_LATE. That topic is made shortly before a disaster. */
@@ -87,6 +90,7 @@ struct combined_log {
     int32_t partition;
     int16_t replicas;
     bool is_tiered;
+
     bool is_away;                                    /* So are all its replicas. */
     uint32_t readers;                                /* Groups, a bit each. */
     int32_t sequence;                                /* Of the transactional producer. */
@@ -115,6 +119,7 @@ struct combined_record {
     enum combined_fate fate;
     uint8_t key;
     bool is_live;            /* It is committed, and no loss of it has been accepted. */
+    bool is_named;           /* No disk has it, and an order has named its offset. */
     bool is_read, is_hidden; /* In the running comparison. */
     uint32_t got;            /* Groups, a bit each. */
     uint32_t found;          /* Its holders at the last search, */
@@ -149,6 +154,7 @@ struct combined {
     int64_t bucket_changed_ms;
     int64_t verified_ms; /* The time of the checkpoint that was last verified since then. */
     struct combined_objects versions; /* What the bucket has lost, and the operator can put back. */
+    bool lacks_versions;              /* The bucket has just lost objects for good. */
     struct uuid abandoned[2];         /* The generations of cancelled restores. */
     uint32_t abandoned_count;
     int64_t offline_since_ms; /* 0: every partition has a leader. */

@@ -255,8 +255,22 @@ static bool stall_and_cancel(struct combined *all)
     return error == ERROR_NONE && combined_restore_state(all) == RESTORE_CANCELLED;
 }
 
+static bool cancelled_refill(struct combined *all)
+{
+    combined_await_nodes(all);
+    majority_lose(all);
+    bool is_cancelled = stall_and_cancel(all);
+    for (int i = 0; is_cancelled && i < COMBINED_LOGS; i++)
+        all->logs[i].given_up |= HELD_BY_CHECKPOINT;
+    combined_seen(SEEN_REFILL_CANCELLED, is_cancelled);
+    go_on_and_return(all);
+    return is_cancelled;
+}
+
 static bool cancelled_restore(struct combined *all)
 {
+    if (combined_chance(all, 3))
+        return cancelled_refill(all);
     last_work(all);
     struct checkpoint_name name = cluster_replace(all);
     combined_holders_note(all, &name);
@@ -281,7 +295,7 @@ void combined_last_restore(struct combined *all)
 
 /* ---- the bucket ---- */
 
-/* The cluster is busy or idle afterwards. No record may be lost. */
+/* The cluster is busy or idle afterwards.  */
 static void bucket_replace(struct combined *all, bool keeps_older)
 {
     struct combined_objects *older = simulation_allocate(sizeof *older);
@@ -303,8 +317,12 @@ static void bucket_replace(struct combined *all, bool keeps_older)
         all->records[i].owed &= ~(uint32_t)HELD_BY_CHECKPOINT;
     all->bucket_changed_ms = cluster_now_ms(all->cluster);
     all->verified_ms = 0;
+    all->lacks_versions = combined_chance(all, 2);
+    if (all->lacks_versions)
+        combined_objects_done(&all->versions);
     combined_work(all, (int)random_below(&all->random, 3));
     combined_await_health(all);
+    all->lacks_versions = false;
     combined_objects_done(&all->versions);
     combined_compare(all);
 }

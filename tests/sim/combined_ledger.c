@@ -11,6 +11,7 @@
 #include "client/aborted.h"
 #include "log/set_aside.h"
 #include "record/walk.h"
+#include "sim/simulated_disk.h"
 #include "sim/simulated_file.h"
 
 #include <inttypes.h>
@@ -119,7 +120,7 @@ void combined_search(struct combined *all, const struct checkpoint_name *name)
         record->found = 0;
     }
     for (uint32_t i = 0; i < COMBINED_NODES; i++)
-        cluster_disk_walk(all->cluster->nodes[i].disk, file_search, &all->cluster->nodes[i]);
+        simulated_disk_walk(all->cluster->nodes[i].disk, file_search, &all->cluster->nodes[i]);
     combined_bucket_search(all, name);
 }
 
@@ -246,7 +247,8 @@ static void loss_judge(struct combined *all, struct combined_record *record)
     if (record->log->may_go_back)
         held &= ~(uint32_t)HELD_BY_CHECKPOINT;
     record->is_live = false;
-    if (is_cleaned(all, record, &sequel))
+    combined_seen(SEEN_GAP, record->is_named);
+    if (record->is_named || is_cleaned(all, record, &sequel))
         return;
     cluster_say(all->cluster, "combined: record %td at %" PRId64 " of %s-%d is lost, holders %#x",
                 record - all->records, record->offset, record->log->topic, record->log->partition,
@@ -262,7 +264,7 @@ static void loss_judge(struct combined *all, struct combined_record *record)
     combined_seen(SEEN_SCHEMA_LOST, record->schema_id != 0);
     /* No running node can tell that the id was given. Whoever still has its record must report it.
      */
-    if (record->log->may_go_back)
+    if (record->log->may_go_back && all->cluster->old_disk.may_fork)
         record->schema_id = 0;
 }
 
@@ -310,6 +312,7 @@ void combined_compare(struct combined *all)
         combined_seen(SEEN_FROM_BUCKET, record->is_read && record->held == HELD_BY_CHECKPOINT &&
                                             !record->log->is_tiered &&
                                             all->cluster->predecessors == 0);
+        record->is_named = false;
         record->held = HELD_BY_PROMISE;
     }
 }

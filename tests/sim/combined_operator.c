@@ -4,10 +4,13 @@
  *   that is enough to make every partition serve, and health ok again */
 #include "sim/combined.h"
 
+#include "backup/losses.h"
+#include "backup/rounds.h"
 #include "log/set_aside.h"
 #include "page/health.h"
 #include "partition/replica.h"
 #include "sim/process_memory.h"
+#include "sim/simulated_disk.h"
 #include "sim/simulated_file.h"
 #include "wire/api_write_txn_markers.h"
 
@@ -98,6 +101,28 @@ enum restore_state combined_restore_state(struct combined *all)
 
 /* ---- remedies ---- */
 
+/* The order gives up only what the nodes that are away have. */
+static bool refill(struct combined *all, const struct combined_log *offline)
+{
+    struct restore_order order = {.is_offline = true,
+                                  .topic = offline->topic,
+                                  .has_partition = true,
+                                  .partition = offline->partition};
+    if (combined_order(all, restore_begin, &order) != ERROR_NONE)
+        return false;
+    for (struct combined_log *log = all->logs; log < all->logs + COMBINED_LOGS; log++) {
+        if (strcmp(log->topic, offline->topic) == 0 && log->partition == offline->partition) {
+            log->given_up |= all->away;
+            log->may_go_back = false;
+        }
+    }
+    for (int64_t since_ms = cluster_now_ms(all->cluster);
+         combined_restore_state(all) != RESTORE_DONE;)
+        combined_wait(all, since_ms, "a refill does not end");
+    combined_seen(SEEN_REFILL, true);
+    return true;
+}
+
 static void offline_mend(struct combined *all, const char *line)
 {
     static const char key[] = "unclean.leader.election.enable";
@@ -106,7 +131,8 @@ static void offline_mend(struct combined *all, const char *line)
     int64_t since_ms = cluster_now_ms(all->cluster);
     int fields = sscanf(line, "offline: %63[^/]/%d", topic, &offline.partition);
     ASSERT(fields == 2);
-    if (!combined_log_is_there(all, &offline) || combined_leader(all, &offline, NULL) >= 0)
+    if (!combined_log_is_there(all, &offline) || combined_leader(all, &offline, NULL) >= 0 ||
+        (combined_chance(all, 2) && refill(all, &offline)))
         return;
     for (struct combined_log *log = all->logs; log < all->logs + COMBINED_LOGS; log++) {
         if (strcmp(log->topic, topic) == 0 && combined_leader(all, log, NULL) < 0) {
@@ -177,7 +203,7 @@ static void aside_remove(struct cluster_node *node)
 {
     while (node->core.broker.has_set_aside) {
         char path[PATH_BYTES] = "";
-        cluster_disk_walk(node->disk, last_aside_find, path);
+        simulated_disk_walk(node->disk, last_aside_find, path);
         if (path[0] == '\0')
             return;
         enum error error = OUTSIDE(storage_remove(simulated_storage_seam(node->disk), path));
@@ -194,6 +220,86 @@ static void generation_leave(struct combined *all, const char *setting)
         all->logs[i].is_reported = true;
     combined_seen(SEEN_LEFT,
                   combined_set(all, OF_CLUSTER, "", "topicfs.backup.leave.generation", value));
+}
+
+struct repairing {
+    struct rounds_save save;
+    struct losses_order order;
+    bool is_done;
+};
+
+static void saved(struct rounds_save *save)
+{
+    container_of(save, struct repairing, save)->is_done = true;
+}
+
+static void given_up(struct losses_order *order)
+{
+    container_of(order, struct repairing, order)->is_done = true;
+    text_done(&order->named);
+}
+
+/* As `topicfs backup repair`, or with a name as its --give-up. */
+static void repair(struct combined *all, const char *name)
+{
+    struct cluster_node *node = combined_controller(all);
+    struct repairing run = {.save = {.repairs = true, .done = saved},
+                            .order = {.topic = name, .partition = -1, .done = given_up}};
+    uint32_t before = process_memory_select(node->number + 1);
+    if (name == NULL)
+        rounds_save_start(node->core.backup, &run.save);
+    else
+        losses_give_up(node->core.backup, &run.order);
+    (void)process_memory_select(before);
+    (void)combined_await(node, &run.is_done);
+    cluster_say(all->cluster, "combined: repair %s: %s%s", name == NULL ? "" : name,
+                run.save.failure.where, run.order.failure.where);
+}
+
+static void pieces_give_up(struct combined *all, struct combined_log *log)
+{
+    struct uuid id;
+    struct loss loss;
+    if (combined_leader(all, log, &id) < 0 ||
+        !losses_of(combined_controller(all)->catalog, &id, log->partition, &loss))
+        return;
+    combined_search(all, NULL);
+    for (uint32_t i = 0; i < all->record_count; i++) {
+        struct combined_record *record = &all->records[i];
+        if (record->log != log)
+            continue;
+        record->is_named |= loss_next(&loss, record->offset) == record->offset &&
+                            (record->found & HELD_ON_DISKS) == 0;
+        if (record->transaction != 0 && loss_next(&loss, record->offset) != INT64_MAX)
+            record->fate = ENDS_UNKNOWN; /* Its marker may be among them. */
+    }
+    repair(all, log->topic);
+}
+
+static void backup_mend(struct combined *all, const char *health)
+{
+    const char *ahead = strstr(health, "backup ahead: "),
+               *setting = strstr(health, "leave.generation=");
+    const char *lost = strstr(health, "--give-up ");
+    bool lacks_generation = strstr(health, "bring it back") != NULL;
+    char name[NAME_BYTES];
+    if (ahead != NULL && sscanf(strstr(ahead, "checkpoint "), "checkpoint %63[^; ]", name) == 1) {
+        /* The line names one partition, and the next checkpoint has the others. */
+        combined_pass(all, COMBINED_AGE_MS);
+        repair(all, name);
+    } else if ((lost != NULL || lacks_generation) && all->versions.count > 0) {
+        cluster_say(all->cluster, "combined: the objects are put back");
+        combined_seen(SEEN_PUT_BACK, true);
+        combined_bucket_put_back(all, &all->versions);
+    } else if (lost != NULL && all->lacks_versions) {
+        for (struct combined_log *log = all->logs; log < all->logs + COMBINED_LOGS; log++)
+            if (strstr(lost, log->topic) == strchr(lost, ' ') + 1)
+                pieces_give_up(all, log);
+    } else if (lacks_generation && all->lacks_versions) {
+        repair(all, NULL);
+    } else if (setting != NULL && !lacks_generation) {
+        generation_leave(all, setting);
+    }
 }
 
 /* Whether a node that is away has all replicas of the partition. Then no election can help. */
@@ -233,15 +339,7 @@ void combined_operate(struct combined *all)
     line = strstr(health, "records wait in ");
     if (line != NULL)
         transaction_abort(all, line);
-    line = strstr(health, "leave.generation=");
-    if (strstr(health, " it back") != NULL || strstr(health, "put the object back") != NULL) {
-        if (all->versions.count > 0)
-            cluster_say(all->cluster, "combined: the objects are put back");
-        combined_seen(SEEN_PUT_BACK, all->versions.count > 0);
-        combined_bucket_put_back(all, &all->versions);
-    } else if (line != NULL) {
-        generation_leave(all, line);
-    }
+    backup_mend(all, health);
     if (strstr(health, "read its records again") != NULL)
         for (int i = LOG_TIERED; i <= LOG_EXPIRING; i++)
             (void)combined_read(all, &all->logs[i], &(struct combined_reading){.offset = 0});
