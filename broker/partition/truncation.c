@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "log/backlog.h"
 #include "log/set_aside.h"
 #include "partition/comparison.h"
 
@@ -243,6 +244,17 @@ static enum error checkpoint_lower(struct partition *partition, int64_t offset)
     return error;
 }
 
+/* Whether compaction may have used committed records that the leader lacks. It has then removed
+ * values that are the newest of their keys again. A crash can lose the cleaned offset, so every
+ * sealed segment counts. */
+static bool may_lack_values(const struct partition *partition, int64_t offset)
+{
+    const struct log *log = partition->log;
+    return partition->role == PARTITION_FOLLOWER && partition->topic->config.compacted &&
+           log_start_offset(log) < offset && offset < log_sealed_offset(log, log_end_offset(log)) &&
+           (offset < partition->high_watermark || log_epoch_latest(log) < partition->doubted_epoch);
+}
+
 /* Sets the offset to cut at; *ret_end is where the log will end. */
 static enum error cut_find(struct partition_truncation *truncation, int64_t *ret_end)
 {
@@ -256,6 +268,8 @@ static enum error cut_find(struct partition_truncation *truncation, int64_t *ret
         return ERROR_CORRUPT_MESSAGE;
     if (comparison_claims(truncation->partition, divergence, truncation->offset))
         return ERROR_LEADER_NOT_AVAILABLE;
+    if (may_lack_values(truncation->partition, truncation->offset))
+        truncation->offset = log_start_offset(log);
     *ret_end = log_truncates_to(log, truncation->offset, &truncation->lookup);
     return ERROR_NONE;
 }
