@@ -5,7 +5,9 @@
 
 #include "backup/restore.h"
 #include "base/memory.h"
+#include "base/report.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { GONE_MAX = 100000 };
@@ -59,6 +61,25 @@ bool gone_has_expired(const struct rounds *rounds, const struct checkpoint *base
     return base->gone_count > 0 && is_expired(rounds, &base->gone[0]); /* The oldest. */
 }
 
+/* Metadata that went back with old disks looks like a deletion. That cannot have happened while
+ * one controller ran, nor to a topic that is in the trash. */
+static void missing_report(const struct rounds *rounds, const struct checkpoint *base,
+                           const struct checkpoint_gone *gone)
+{
+    const struct catalog *catalog = rounds->broker->catalog;
+    const struct catalog_node *self = catalog_node_find(catalog, rounds->broker->node_id);
+    struct partition_reporter *reporter = rounds->backup->reporter;
+    char detail[REPORT_LINE_BYTES];
+    if (reporter == NULL || catalog_held_find_id(catalog, &gone->topic_id) != NULL ||
+        (self != NULL && uuid_equals(&self->incarnation_id, &base->writer_incarnation)))
+        return;
+    (void)snprintf(detail, sizeof detail,
+                   "checkpoint=%s lost=\"this topic, unless it was deleted\" do=\"topicfs backup "
+                   "restore --topic brings it back\"",
+                   gone->last.text);
+    reporter->report(reporter, REPORT_WARNING, "backup_topic_missing", gone->name, -1, detail);
+}
+
 enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
                      struct checkpoint *next)
 {
@@ -80,6 +101,7 @@ enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
     for (uint32_t i = 0; i < base->live_count; i++) {
         if (live_find(next, &base->live[i]) != NULL)
             continue;
+        missing_report(rounds, base, &base->live[i]);
         next->gone[next->gone_count] = base->live[i];
         next->gone[next->gone_count++].gone_ms = rounds->round.started_ms;
     }

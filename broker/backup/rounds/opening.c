@@ -6,6 +6,7 @@
  *     '--> survey of the prefix --> put a format object --> note --> open */
 #include "backup/rounds/state.h"
 
+#include "backup/restore.h"
 #include "backup/tiers.h"
 #include "base/assertion.h"
 #include "catalog/notes.h"
@@ -213,6 +214,8 @@ static void surveyed(struct backup_survey *survey)
 {
     struct rounds *rounds = container_of(survey, struct rounds, opening.survey);
     struct opening *opening = &rounds->opening;
+    /* A restore that has begun meanwhile does not know yet whether it will leave something out. */
+    opening->is_cancelled |= restore_has_cluster(rounds->broker->catalog);
     struct generation generation = {
         .cluster_id = catalog_cluster_id(rounds->broker->catalog),
         .cluster_name = rounds->broker->cluster_name,
