@@ -95,6 +95,9 @@ struct combined_log {
     uint32_t readers;                                /* Groups, a bit each. */
     int32_t sequence;                                /* Of the transactional producer. */
     int64_t start_offset, stable_offset, end_offset; /* As the last fetch has them. */
+    int64_t position_max;                            /* No group has been further. */
+    /* The cluster went on from old metadata, and so gave these offsets again without a setback. */
+    int64_t reused_from, reused_to;
     /* Since the last disaster: */
     uint32_t given_up; /* An order named the loss of what these holders have. */
     bool may_go_back;  /* Old disks may lead it without an order. */

@@ -74,6 +74,8 @@ static void record_note(struct combined *all, const struct record *stored,
         return;
     combined_record_place(all, record, stored->offset);
     record->got |= sight->groups;
+    if (sight->groups != 0 && record->log->position_max < stored->offset + 2)
+        record->log->position_max = stored->offset + 2; /* A marker may follow. */
     record->is_read = true;
     record->is_hidden = is_hidden;
 }
@@ -170,10 +172,16 @@ void combined_holders_note(struct combined *all, const struct checkpoint_name *n
 void cluster_combined_reported(struct combined *all, const char *event, const char *topic,
                                int32_t partition, const char *detail)
 {
-    for (int i = 0; i < COMBINED_LOGS; i++)
-        if (strcmp(event, "backup_ahead") == 0 && strstr(detail, "checkpoint") != NULL &&
-            strcmp(topic, all->logs[i].topic) == 0 && partition == all->logs[i].partition)
-            all->logs[i].is_reported = true;
+    /* The backup has stopped, and leaves the generation as it is. */
+    bool is_halted =
+        all->cluster->old_disk.may_fork && strstr(detail, "this cluster did not write") != NULL;
+    for (struct combined_log *log = all->logs; log < all->logs + COMBINED_LOGS; log++) {
+        bool names_it = strcmp(topic, log->topic) == 0 &&
+                        (strcmp(event, "backup_topic_missing") == 0 ||
+                         (strcmp(event, "backup_ahead") == 0 && partition == log->partition));
+        log->is_reported |= names_it || is_halted;
+        log->given_up |= is_halted ? HELD_BY_CHECKPOINT : 0;
+    }
 }
 
 void combined_owed_check(struct combined *all, uint32_t holder)
@@ -240,6 +248,19 @@ static bool is_cleaned(const struct combined *all, const struct combined_record 
            sequel->count >= COMBINED_RETAINED;
 }
 
+/* The metadata has gone back too, so no running node can tell that the record's id and offset were
+ * given. Whoever still has the record must report it. */
+static void fork_note(struct combined_record *record)
+{
+    struct combined_log *log = record->log;
+    record->schema_id = 0;
+    if (record->got == 0 || record->owed == 0)
+        return;
+    if (log->reused_to == 0 || log->end_offset < log->reused_from)
+        log->reused_from = log->end_offset;
+    log->reused_to = log->position_max;
+}
+
 static void loss_judge(struct combined *all, struct combined_record *record)
 {
     struct sequel sequel = sequel_of(all, record);
@@ -262,10 +283,8 @@ static void loss_judge(struct combined *all, struct combined_record *record)
                   (record->held & ~record->log->given_up) == 0);
     combined_seen(SEEN_READ_LOST, record->got != 0);
     combined_seen(SEEN_SCHEMA_LOST, record->schema_id != 0);
-    /* No running node can tell that the id was given. Whoever still has its record must report it.
-     */
     if (record->log->may_go_back && all->cluster->old_disk.may_fork)
-        record->schema_id = 0;
+        fork_note(record);
 }
 
 /* A later transaction in the log proves that the marker has survived. */

@@ -216,8 +216,6 @@ static void generation_leave(struct combined *all, const char *setting)
     char value[NAME_BYTES];
     int fields = sscanf(setting, "leave.generation=%63[0-9a-f]", value);
     ASSERT(fields == 1);
-    for (int i = 0; i < COMBINED_LOGS; i++)
-        all->logs[i].is_reported = true;
     combined_seen(SEEN_LEFT,
                   combined_set(all, OF_CLUSTER, "", "topicfs.backup.leave.generation", value));
 }
@@ -284,8 +282,7 @@ static void backup_mend(struct combined *all, const char *health)
     bool lacks_generation = strstr(health, "bring it back") != NULL;
     char name[NAME_BYTES];
     if (ahead != NULL && sscanf(strstr(ahead, "checkpoint "), "checkpoint %63[^; ]", name) == 1) {
-        /* The line names one partition, and the next checkpoint has the others. */
-        combined_pass(all, COMBINED_AGE_MS);
+        combined_pass(all, COMBINED_AGE_MS); /* Nobody types faster than a round takes. */
         repair(all, name);
     } else if ((lost != NULL || lacks_generation) && all->versions.count > 0) {
         cluster_say(all->cluster, "combined: the objects are put back");
