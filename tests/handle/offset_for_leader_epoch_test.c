@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* OffsetForLeaderEpoch: where an epoch ended, and what is refused. */
 #include "handle/broker_fixture.h"
+#include "record/build.h"
 #include "wire/api_offset_for_leader_epoch.h"
 
 #include <cmocka.h>
@@ -107,12 +108,43 @@ static void other_partitions_are_unknown(void **state)
     assert_kafka_error(ask(f, 4, "missing", 0, -1, 0).error_code, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
+static void offsets_that_compaction_removed_are_no_truncation(void **state)
+{
+    struct broker_fixture *f = *state;
+    const struct catalog_topic *topic = fixture_topic(f, "orders", 1);
+    fixture_append(f, "orders", 0, 3, -1);
+    struct partition_config config = *partition_config(orders(f));
+    config.compacted = config.log.compact_enabled = true;
+    partition_table_configure_id(f->broker.partitions, &topic->id, &config);
+    struct batch_options options = batch_options_default();
+    struct batch_builder builder;
+    struct buffer *batch;
+    struct partition_batches copied;
+    struct log *log;
+    options.base_offset = 10;
+    options.leader_epoch = 2;
+    batch_builder_init(&builder, &options);
+    assert_int_equal(batch_builder_append_next(&builder, 1, slice_of("k"), slice_of("v")),
+                     ERROR_NONE);
+    assert_int_equal(batch_builder_finish(&builder, NULL, &batch), ERROR_NONE);
+    assert_int_equal(partition_batches_check(batch->data, batch->size, NULL, &copied), ERROR_NONE);
+    assert_int_equal(partition_log(orders(f), &log), ERROR_NONE);
+    assert_int_equal(OUTSIDE(log_append_replica(log, copied.facts, 1)), ERROR_NONE);
+    partition_batches_done(&copied);
+    buffer_unref(batch);
+    batch_builder_done(&builder);
+    lead_again(f, 3);
+    ends(f, 0, 0, 10);
+    ends(f, 2, 2, 11);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(an_epoch_ends_where_the_next_begins),
         WITH_BROKER(the_present_epoch_needs_no_record),
         WITH_BROKER(a_wrong_current_epoch_is_refused),
+        WITH_BROKER(offsets_that_compaction_removed_are_no_truncation),
         WITH_BROKER(other_partitions_are_unknown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

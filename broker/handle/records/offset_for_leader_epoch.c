@@ -6,6 +6,26 @@
 #include "handle/security/access.h"
 #include "wire/api_offset_for_leader_epoch.h"
 
+/* A replica that has copied a compacted log counts missing offsets to the epoch behind them. A
+ * reader whose place is among them has lost nothing, so that epoch begins with its first batch. */
+static enum error gap_skip(struct request *request, struct partition *partition,
+                           int64_t *end_offset)
+{
+    struct log *log;
+    struct log_slice slice;
+    if (!partition_config(partition)->compacted || !partition_has_log(partition) ||
+        partition_log(partition, &log) != ERROR_NONE || *end_offset < log_start_offset(log) ||
+        *end_offset >= log_end_offset(log))
+        return ERROR_NONE;
+    enum error error = log_read(log, *end_offset, 1, true, LOG_READ_END, &request->lookup, &slice);
+    if (error != ERROR_NONE) /* The lower end skips no record. A Fetch reports the damage. */
+        return error == ERROR_PENDING ? error : ERROR_NONE;
+    if (slice.size > 0 && slice.base_offset > *end_offset)
+        *end_offset = slice.base_offset;
+    log_slice_release(&slice);
+    return ERROR_NONE;
+}
+
 static enum error
 answer_partition(struct request *request, struct slice topic,
                  const struct offset_for_leader_epoch_request_offset_for_leader_partition *asked,
@@ -25,7 +45,7 @@ answer_partition(struct request *request, struct slice topic,
     if (error == ERROR_NONE)
         error = partition_epoch_end(partition, asked->leader_epoch, &answer->leader_epoch,
                                     &answer->end_offset);
-    return error;
+    return error == ERROR_NONE ? gap_skip(request, partition, &answer->end_offset) : error;
 }
 
 void handle_offset_for_leader_epoch(struct request *request)
