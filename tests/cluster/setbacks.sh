@@ -56,12 +56,14 @@ mkdir "$one/.groups/idle" "$one/.groups/live"
 echo 20 > "$one/.groups/idle/jobs/0"
 exec 6< "$one/.groups/live/jobs/next"
 check_equal 'a reader stays in its group' "$(seq 10)" "$(lines 10 <&6)"
+exec 7< "$one/jobs/0" 8< "$one/jobs/.follow/all" 9< "$one/jobs/.follow/0"
+cat <&7 > /dev/null
 
 # ---- the only disk is lost ----
 member_kill 3
 rm -r "${TEST_DIR:?}/3/data"
 for topic in jobs _schemas; do check "$topic has no leader" wait_for 30 has_no_leader "$topic"; done
-member_start 3 6<&-
+member_start 3 6<&- 7<&- 8<&- 9<&-
 new_id=$(sed -n 's/^node.id=//p' "$TEST_DIR/3/data/meta.properties")
 for topic in jobs _schemas; do
     echo true > "$one/$topic/.config/unclean.leader.election.enable"
@@ -76,7 +78,10 @@ check_equal 'once, also for another node' $((second + 1)) "$(register 2 third)"
 check_equal 'an offset without an epoch is moved' 0 "$(cat "$one/.groups/idle/jobs/0")"
 check 'the coordinator reports that' wait_for 5 grep -q 'event=group_offset_moved.*idle.* from=20 to=0 ' "$TEST_DIR"/?/node.log
 check_equal 'the reader gets what it had fetched, and then every new record' "$(seq 11 20; seq 101 130)" "$(lines 40 <&6)"
-exec 6<&-
+for file in 7 8 9; do
+    check_error 'an open file that was behind lost records fails' 'Stale file handle' timeout 20 bash -c "cat <&$file"
+done
+exec 6<&- 7<&- 8<&- 9<&-
 check_equal 'the text of the partition is that of the new log' "$(seq 101 130)" "$(cat "$one/jobs/0")"
 
 # ---- a recovery on a node that has missed a registration ----

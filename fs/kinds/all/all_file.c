@@ -327,9 +327,8 @@ static void open_ranged(struct node_op *op)
     enum error error;
     struct open_file *file = op->file;
     struct range *range = range_new(op, file->inode, &error);
-    bool has_places = range != NULL && op->op.tree->broker->foreign != NULL;
-    struct client_place *places = has_places ? range_places_new(op, range) : NULL;
-    if (has_places && places == NULL) {
+    struct client_place *places = range != NULL ? range_places_new(op, range) : NULL;
+    if (range != NULL && places == NULL) {
         memory_free(range);
         error = ERROR_OUT_OF_MEMORY;
     } else if (range != NULL) {

@@ -20,7 +20,7 @@
 
 struct all_reader;
 
-/* Takes the range and its places over; those are NULL on a node. NULL: out of memory. Inside the
+/* Takes the range and its places over. NULL: out of memory. Inside the
  * monitor, like the others but all_reader_read. */
 struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range,
                                   struct client_place *places);

@@ -350,6 +350,7 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
     if (index < stream->owner->place_count)
         consumer->place = stream->owner->places[index];
     consumer->read_uncommitted = stream->tree->options.read_uncommitted;
+    consumer->checks_place = true;
     consumer->fails_below_start = stream->tree->options.fails_below_start;
     consumer->fails_behind_end = stream->tree->broker->foreign != NULL;
     consumer->write_line = format == NULL ? NULL : format->write;

@@ -109,6 +109,7 @@ static void fix_positions(struct tree *tree, struct inode *inode, uint64_t text_
     records_of(inode)->text_base = text_start;
     records_of(inode)->has_base_offset = true;
     records_of(inode)->base_offset = start_offset;
+    records_of(inode)->setback_epoch = inode_setback_epoch(tree, inode);
     /* cp compares the numbers before and after open(2), and a hidden size is stated unasked. */
     if (!records_of(inode)->keeps_number && !inode_hides_size(tree, inode))
         inode->number = number_of(tree, inode, text_start, start_offset);
@@ -139,7 +140,9 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
     int64_t start_offset;
     if (!records_of(inode)->based || !partition_file_start(tree, inode, &text_start, &start_offset))
         return inode;
-    bool has_moved = start_has_moved(inode, text_start, start_offset);
+    /* After a setback the marks and the size may be of lost records. */
+    bool has_moved = start_has_moved(inode, text_start, start_offset) ||
+                     inode_setback_epoch(tree, inode) > records_of(inode)->setback_epoch;
     if (!has_moved && !records_of(inode)->has_base_offset) {
         records_of(inode)->base_offset = start_offset;
         records_of(inode)->has_base_offset = true;
@@ -255,6 +258,9 @@ enum error partition_file_open(struct tree *tree, struct open_file *file)
         partition_file_of(file)->text_base = records_of(inode)->view_from.text;
         partition_file_of(file)->first_offset = records_of(inode)->view_from.offset;
         partition_file_of(file)->limit_offset = records_of(inode)->view_to.offset;
+        open_file_rely(tree, file, records_of(inode)->view_from.offset,
+                       replica != NULL ? partition_leader_epoch(replica)
+                                       : remote_find(tree, &inode->topic_id, inode->index)->epoch);
     }
     return ERROR_NONE;
 }
@@ -283,6 +289,8 @@ static enum error locate_attempt(struct partition_source *from, uint64_t *text_p
     struct tree *tree = from->tree;
     if (!inode_alive(tree, from->inode))
         return ERROR_STALE;
+    if (from->file != NULL && open_file_is_set_back(tree, from->file))
+        return ERROR_LEADER_NOT_AVAILABLE;
     struct partition *replica = inode_replica(tree, from->inode);
     enum error error = replica == NULL ? ERROR_PENDING : partition_log(replica, &log);
     if (error != ERROR_NONE)
@@ -304,6 +312,8 @@ static enum error locate_attempt(struct partition_source *from, uint64_t *text_p
     from->text_end = log_view_end(log, tree_view(tree));
     from->source.end_offset =
         tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log));
+    if (from->file != NULL)
+        open_file_rely(tree, from->file, from->source.end_offset, log_epoch_latest(log));
     ret_location->text_position -= shift;
     *text_position = wanted - shift;
     return error;
@@ -433,6 +443,7 @@ void partition_source_init(struct partition_source *from, struct tree *tree, str
                    .locate = partition_locate},
         .tree = tree,
         .inode = file->inode,
+        .file = file,
     };
     if (file->inode->class->format != NULL)
         from->source.place = (struct record_place){.topic = topic_around(file->inode)->name,

@@ -24,7 +24,7 @@ struct partition_file {
     int32_t ask_bytes;     /* The fetch size for a remote leader; grows while reading goes on. */
     int64_t round_trip_ms; /* The last fetch took so long. */
     struct foreign_reader foreign;
-    struct client_place place; /* Use open_file_place. */
+    struct client_place place; /* On a foreign cluster use open_file_place. */
 
     /* Around the reader; the monitor may be entered while it is held. */
     pthread_mutex_t reading;
@@ -54,6 +54,11 @@ static inline struct client_place *open_file_place(const struct open_file *file)
     return file->inode->class->follows ? &partition_file_of(file)->place
                                        : &records_of(file->inode)->place;
 }
+
+/* On a node (read_cut.c), inside the monitor: the reader relies on the records before `offset`, of
+ * which none is newer than `epoch`. After a setback it reads no more until that is checked. */
+void open_file_rely(struct tree *tree, struct open_file *file, int64_t offset, int32_t epoch);
+bool open_file_is_set_back(struct tree *tree, const struct open_file *file);
 
 /* Puts the position of a format's reader into the hand-over store. */
 void kept_mark(struct tree *tree, struct open_file *file);
@@ -135,6 +140,7 @@ enum {
 /* Where an open file's reader gets batches from: this node's replica, or what its leader sent. */
 struct partition_source {
     struct text_source source;
+    struct open_file *file; /* NULL: no reader gets the records. */
     struct tree *tree;
     struct inode *inode;
     bool is_elsewhere; /* Only what was given is looked at, and the monitor is not entered. */

@@ -226,6 +226,7 @@ static void partition_resume(struct tree *tree, struct inode *inode, const struc
     records->base_offset = saved->base_offset;
     records->has_base_offset = saved->base_offset > 0;
     records->based = saved->is_based;
+    records->setback_epoch = inode_setback_epoch(tree, inode);
     records->keeps_number = saved->keeps_number;
     records->size_is_wanted = true;
     decoded_inode_resume(tree, inode, saved);

@@ -45,8 +45,8 @@ static bool is_ready(struct tree *tree, struct open_file *file)
     if (is_within_a_record)
         return true;
     const struct client_place *place = open_file_place(file);
-    if (known != NULL && client_place_is_due(place, known->epoch) &&
-        known->high_watermark < place->offset)
+    if (tree->broker->foreign != NULL && known != NULL &&
+        client_place_is_due(place, known->epoch) && known->high_watermark < place->offset)
         return true; /* The log was cut. */
     /* Markers and aborted records at the end take up offsets, and are no text. */
     const struct foreign_reader *foreign = &partition_file_of(file)->foreign;

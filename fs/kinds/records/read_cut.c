@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads of a partition file whose records the log has lost. On a foreign cluster the file has a
- * place (client/place.h), which is checked with each new leader. */
+/* Reads of a partition file whose records the log has lost. The file has a place
+ * (client/place.h). It is checked after a setback, and on a foreign cluster with each new leader.
+ */
 #include "fs/kinds/records/read_op.h"
 
 #include "fs/kinds/records/reason.h"
@@ -23,8 +24,33 @@ void read_refusal_check(struct read_op *read, enum error error)
                   "forbids going on at the partition's start; open the file again");
 }
 
+bool open_file_is_set_back(struct tree *tree, const struct open_file *file)
+{
+    const struct client_place *place = &partition_file_of(file)->place;
+    return place->offset > 0 && inode_setback_epoch(tree, file->inode) > place->leader_epoch;
+}
+
+void open_file_rely(struct tree *tree, struct open_file *file, int64_t offset, int32_t epoch)
+{
+    struct client_place *place = &partition_file_of(file)->place;
+    if (tree->broker->foreign != NULL || offset <= place->offset || epoch < 0)
+        return;
+    if (place->offset == 0)
+        place->leader_epoch = inode_setback_epoch(tree, file->inode);
+    place->offset = offset;
+    place->epoch = epoch;
+}
+
+static struct client_place *place_of(const struct read_op *read)
+{
+    return read->op.tree->broker->foreign != NULL ? open_file_place(read->file)
+                                                  : &partition_file_of(read->file)->place;
+}
+
 bool read_place_is_due(const struct read_op *read)
 {
+    if (read->op.tree->broker->foreign == NULL)
+        return open_file_is_set_back(read->op.tree, read->file);
     const struct inode *inode = read->op.inode;
     const struct remote_partition *known =
         remote_find(read->op.tree, &inode->topic_id, inode->index);
@@ -36,8 +62,13 @@ bool read_place_note(struct read_op *read, const struct client_request *request)
     const struct text_read_request *body = request->body;
     const struct text_piece *piece = read->from.piece;
     struct client_place *place = open_file_place(read->file);
-    if (read->op.tree->broker->foreign == NULL)
+    if (read->op.tree->broker->foreign == NULL) {
+        if (read_place_is_due(read))
+            return false;
+        if (piece != NULL)
+            open_file_rely(read->op.tree, read->file, piece->end_offset, body->leader_epoch);
         return true;
+    }
     if (client_place_is_due(place, body->leader_epoch))
         return false;
     if (piece != NULL)
@@ -52,6 +83,10 @@ static enum error check_prepare(struct client_request *request, int32_t wait_ms)
     const struct remote_partition *known =
         remote_find(read->op.tree, &inode->topic_id, inode->index);
     (void)wait_ms;
+    if (read->op.tree->broker->foreign == NULL) {
+        client_place_check_fill(request, place_of(read), request->route.leader_epoch);
+        return ERROR_NONE;
+    }
     if (known == NULL || known->epoch < request->route.leader_epoch)
         return ERROR_PENDING;
     client_place_check_fill(request, open_file_place(read->file), known->epoch);
@@ -69,10 +104,9 @@ static void check_answered(struct read_op *read)
     char reason[REASON_BYTES];
     const struct inode *inode = read->op.inode;
     int64_t cut_offset = -1;
-    enum error error =
-        read->request.timed_out
-            ? ERROR_REQUEST_TIMED_OUT
-            : client_place_check_end(&read->request, open_file_place(read->file), &cut_offset);
+    enum error error = read->request.timed_out
+                           ? ERROR_REQUEST_TIMED_OUT
+                           : client_place_check_end(&read->request, place_of(read), &cut_offset);
     client_request_done(&read->request);
     if (cut_offset >= 0) {
         foreign_read_end(read);

@@ -79,7 +79,7 @@ void read_fail(struct read_op *read, enum error error, const char *reason);
  * skipped. */
 void read_refusal_check(struct read_op *read, enum error error);
 
-/* Whether the file's place has to be checked with the present leader. False on a node. */
+/* Whether the file's place has to be checked with the present leader. */
 bool read_place_is_due(const struct read_op *read);
 /* Completes the op if the log was cut. Otherwise read_ask follows. */
 void read_place_check(struct read_op *read, int64_t timeout_ms);

@@ -463,7 +463,7 @@ void read_ask(struct read_op *read)
         return;
     }
     read->from.is_elsewhere = inode_replica(tree, inode) == NULL;
-    if (!read->from.is_elsewhere) /* It has come meanwhile. */
+    if (!read->from.is_elsewhere && !read_place_is_due(read)) /* It has come meanwhile. */
         read_here(read);
     else if (foreign_end_is_known(read))
         end_give(read);

@@ -211,3 +211,14 @@ const struct inode_ops blob_attributes = {
     .close = inode_records_close,
     .done = inode_records_done,
 };
+
+int32_t inode_setback_epoch(struct tree *tree, const struct inode *inode)
+{
+    struct catalog_partition partition;
+    const struct catalog_topic *topic =
+        catalog_topic_find_id(tree->broker->catalog, &inode->topic_id);
+    return topic != NULL &&
+                   catalog_partition_find(tree->broker->catalog, topic, inode->index, &partition)
+               ? partition.setback_epoch
+               : 0;
+}

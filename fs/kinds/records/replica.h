@@ -43,6 +43,7 @@ struct inode_records {
     bool has_base_offset;       /* An older program did not hand it over. */
     bool keeps_number;          /* Its positions have moved, but the file is being read. */
     int64_t base_offset;        /* The log start that text_base stands for. */
+    int32_t setback_epoch;      /* The partition's, at that time. */
     struct view_edge view_from; /* Selections: as node_op_look found them last. */
     struct view_edge view_to;
     uint64_t text_end_seen;
@@ -99,6 +100,9 @@ void inode_records_done(struct inode *inode);
 /* This node's replica behind a partition's inode; NULL: it has none, or none to go by yet (it is
  * being given one). Held by the inode: valid until the monitor is left. */
 struct partition *inode_replica(struct tree *tree, struct inode *inode);
+
+/* The partition's last setback (catalog/setback.h). 0: none, or its topic is deleted. */
+int32_t inode_setback_epoch(struct tree *tree, const struct inode *inode);
 
 /* Open files whose replica was removed hand in their anchors. Before an anchor is used. */
 void tree_leave_replicas(struct tree *tree);
