@@ -138,7 +138,9 @@ static void leader_answers(void)
         struct offset_for_leader_epoch_response_offset_for_leader_topic_result topics[2] = {0};
         struct offset_for_leader_epoch_response_epoch_end_offset ends[2] = {0};
         const struct offset_for_leader_epoch_request *body = peers_call(&rig.peers)->body;
+        long countdown = memory_fault_pause();
         struct offset_for_leader_epoch_response *response = peers_response(&rig.peers);
+        memory_fault_resume(countdown);
         assert_true(body->topics_count <= 2);
         for (uint32_t i = 0; i < body->topics_count; i++) {
             epoch_cache_end(&rig.epochs, body->topics[i].partitions->leader_epoch, 1000,
@@ -362,6 +364,28 @@ static void a_snapshot_keeps_the_setback(void **state)
     assert_int_equal(orders().setback_epoch, 2);
 }
 
+static void a_move_survives_each_refused_allocation(void **unused)
+{
+    (void)unused;
+    for (long granted = 0, was_refused = 1; was_refused; granted++) {
+        void *state;
+        (void)setup(&state);
+        commit(100, -1);
+        coordinator_leaves();
+        set_back(40);
+        group_coordinator_elected(rig.f->broker.groups, 0);
+        assert_true(simulated_executor_run_until(rig.f->executor, coordinates, rig.f->broker.groups,
+                                                 10000));
+        memory_fault_arm(granted);
+        leader_answers();
+        was_refused = memory_fault_fired();
+        memory_fault_arm(-1);
+        assert_true(was_refused || granted > 5);
+        assert_int_equal(settled_offset(), 40);
+        (void)teardown(&state);
+    }
+}
+
 #define WITH_RIG(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -378,6 +402,7 @@ int main(void)
         WITH_RIG(an_offset_of_an_earlier_release_is_moved),
         WITH_RIG(a_topic_is_made_anew_without_a_coordinator),
         WITH_RIG(a_snapshot_keeps_the_setback),
+        cmocka_unit_test(a_move_survives_each_refused_allocation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
