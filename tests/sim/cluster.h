@@ -218,7 +218,10 @@ struct cluster {
     uint64_t rots;
     int64_t trash_next_ms; /* Of cluster_trash.c; 0: nobody deletes the topic. */
     int64_t trash_over_ms; /* By then every node knows that the topic is back. */
-    uint32_t spared;       /* Nodes whose disk failed that were not restarted at the end. */
+    /* Groups commit counters, which may lie beyond a log's end. A setback moves those there. This
+     * is the lowest such end that was reported, plus 1; 0: none. */
+    int64_t moved_ends[CLUSTER_PARTITIONS];
+    uint32_t spared; /* Nodes whose disk failed that were not restarted at the end. */
     uint64_t hashes[CLUSTER_INDEXES];
     uint64_t trace, crashes, acknowledged, read, committed, copied;
 };
@@ -567,5 +570,15 @@ bool cluster_any_rotten(const struct cluster *cluster);
 int32_t cluster_controller(struct cluster *cluster);
 /* Everything can be written without this node. */
 bool cluster_can_spare(const struct cluster_node *node);
+
+/* A node has reported group_offset_moved for "t". */
+void cluster_offset_moved(struct cluster *cluster, int32_t partition, const char *detail);
+
+/* Whether a reported move explains an offset of "t" that is below an acknowledged one. */
+static inline bool cluster_offset_was_moved(const struct cluster *cluster, int32_t partition,
+                                            int64_t offset)
+{
+    return cluster->moved_ends[partition] > 0 && offset >= cluster->moved_ends[partition] - 1;
+}
 
 #endif

@@ -9,6 +9,7 @@
  * also not in the eyes of who asks a coordinator that is none any more. */
 #include "sim/cluster_call.h"
 
+#include "base/assertion.h"
 #include "sim/simulated_file.h"
 #include "wire/api_find_coordinator.h"
 #include "wire/api_offset_commit.h"
@@ -110,10 +111,21 @@ static bool commit_owed(const struct client_committer *committer)
 
 /* ---- asking ---- */
 
+void cluster_offset_moved(struct cluster *cluster, int32_t partition, const char *detail)
+{
+    const char *to = strstr(detail, " to=");
+    ASSERT(to != NULL);
+    int64_t end = strtoll(to + strlen(" to="), NULL, 10);
+    if (partition < CLUSTER_PARTITIONS && !cluster_offset_was_moved(cluster, partition, end))
+        cluster->moved_ends[partition] = end + 1;
+}
+
 static bool offset_check(struct client_committer *committer, int32_t partition, int64_t offset)
 {
     struct cluster *cluster = committer->call.cluster;
-    if (offset < committer->floor[partition] || offset > committer->tried[partition])
+    if ((offset < committer->floor[partition] &&
+         !cluster_offset_was_moved(cluster, partition, offset)) ||
+        offset > committer->tried[partition])
         cluster_fail(cluster,
                      "%s: node %d says t-%d is at %" PRId64 "; acknowledged %" PRId64
                      ", tried %" PRId64,

@@ -284,7 +284,9 @@ static void sync(struct client_member *member)
 static void offset_take(struct client_member *member, int32_t partition, int64_t offset)
 {
     const struct client_group *group = member->group;
-    if (offset < member->floor[partition] || offset > group->tried[partition])
+    if ((offset < member->floor[partition] &&
+         !cluster_offset_was_moved(member->call.cluster, partition, offset)) ||
+        offset > group->tried[partition])
         cluster_fail(member->call.cluster,
                      "member %u: t-%d is at %" PRId64 "; acknowledged %" PRId64 ", tried %" PRId64,
                      member->number, partition, offset, member->floor[partition],

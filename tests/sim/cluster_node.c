@@ -137,6 +137,8 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
                 (int)partition, detail);
     if (strcmp(topic, "t") == 0)
         cluster_moment_reported(node, event, partition);
+    if (strcmp(topic, "t") == 0 && strcmp(event, "group_offset_moved") == 0)
+        cluster_offset_moved(node->cluster, partition, detail);
     if (node->cluster->combined != NULL)
         cluster_combined_reported(node->cluster->combined, event, topic, partition, detail);
     else if (strcmp(event, "share_delivery_limit") == 0)
