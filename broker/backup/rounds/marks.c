@@ -149,9 +149,12 @@ static bool has_lost(const struct partition *partition, const struct log *log,
 {
     if (log == NULL || last->last_epoch < 0 || last->end_offset > log_end_offset(log))
         return last->end_offset > mark->end;
-    return !upload_log_agrees(log, last->end_offset, last->last_epoch) &&
-           (!partition_config(partition)->compacted ||
-            log_epoch_at(log, last->end_offset - 1) > last->last_epoch);
+    /* The new records of a tiered log may have left the disk already. */
+    if (last->end_offset > log_start_offset(log) &&
+        log_epoch_at(log, last->end_offset - 1) > last->last_epoch)
+        return true;
+    return !partition_config(partition)->compacted &&
+           !upload_log_agrees(log, last->end_offset, last->last_epoch);
 }
 
 static enum error mark_make(struct rounds *rounds,

@@ -13,6 +13,7 @@ enum { DAMAGES_MAX = 1000 }; /* Further ones are only reported. */
 struct damage {
     struct backup_damage shown;
     struct log_piece piece;
+    bool has_led; /* When the read failed. */
 };
 
 static struct damage *damage_of(struct backup_damage *shown)
@@ -72,7 +73,8 @@ void damages_note(struct backup *backup, const struct log_piece *piece,
     *damage = (struct damage){.shown = {.topic_id = partition_topic_id(partition),
                                         .partition = partition_index(partition),
                                         .failure = *failure},
-                              .piece = *piece};
+                              .piece = *piece,
+                              .has_led = partition_leads(partition)};
     *link = &damage->shown;
 }
 
@@ -84,6 +86,14 @@ void damages_forget(struct backup *backup, const struct log_piece *piece)
         damage_remove(link);
 }
 
+/* Clients read from the next leader, so none would show here that the object is back. While it is
+ * missing, that leader and the controller's check name it. */
+static bool is_handed_on(const struct damage *damage, const struct partition *partition)
+{
+    return damage->has_led && damage->shown.failure.code == ERROR_NOT_FOUND &&
+           partition_role(partition) == PARTITION_FOLLOWER;
+}
+
 void damages_review(struct backup *backup)
 {
     for (struct backup_damage **link = &backup->service.status.damages; *link != NULL;) {
@@ -91,7 +101,8 @@ void damages_review(struct backup *backup)
             backup->is_stopped ? NULL
                                : partition_table_find_id(backup->broker->partitions,
                                                          &(*link)->topic_id, (*link)->partition);
-        if (partition == NULL || partition_has_dropped_piece(partition, &damage_of(*link)->piece))
+        if (partition == NULL || is_handed_on(damage_of(*link), partition) ||
+            partition_has_dropped_piece(partition, &damage_of(*link)->piece))
             damage_remove(link);
         else
             link = &(*link)->next;
