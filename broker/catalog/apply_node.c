@@ -50,6 +50,17 @@ static bool was_synced(const struct image *image, const struct topic_entry *entr
     return text == NULL ? known->sync_default : strcmp(text, "fsync") == 0;
 }
 
+/* Replicas that a move adds do not count until one of them is in sync. */
+static bool is_sole_replica(const struct partition_entry *entry, int32_t index, int32_t id)
+{
+    struct catalog_partition partition;
+    partition_entry_read(entry, index, &partition);
+    return partition.replica_count - partition.adding_count == 1 &&
+           !ids_contain(partition.adding, partition.adding_count, id) &&
+           ids_within(partition.isr, partition.isr_count, &id, 1) &&
+           ids_within(partition.elr, partition.elr_count, &id, 1);
+}
+
 /* A copy of a running node's disk looks like a crash, and a sole replica has none to compare with.
  * On a node alone, everything that points into the log has gone back with it. */
 static enum error sole_replica_set_back(struct partition_changes *changes,
@@ -82,7 +93,7 @@ static enum error settle_node(struct partition_changes *changes, struct election
              * Without any, the operator decides: the right disk may still exist. */
             election->lost_stays = loss == LOSS_UNSYNCED || loss == LOSS_SHARED ||
                                    (loss == LOSS_RECENT && partition->replica_count > 1);
-            bool may_be_old = loss == LOSS_UNSYNCED && partition->replica_count == 1 &&
+            bool may_be_old = loss == LOSS_UNSYNCED && is_sole_replica(partition, (int32_t)i, id) &&
                               image->nodes.count > 1 && election->keeps_setbacks;
             enum error error = may_be_old
                                    ? sole_replica_set_back(changes, election, entry, (int32_t)i)
