@@ -160,6 +160,7 @@ struct combined {
     bool lacks_versions;              /* The bucket has just lost objects for good. */
     struct uuid abandoned[2];         /* The generations of cancelled restores. */
     uint32_t abandoned_count;
+    struct uuid halted;       /* The generation that a fork has stopped. */
     int64_t offline_since_ms; /* 0: every partition has a leader. */
     uint64_t health_hash;     /* Of the text that was last told. */
     uint32_t elections;       /* Unclean ones that the operator has ordered. */

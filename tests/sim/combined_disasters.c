@@ -146,6 +146,19 @@ static void surveyed(void *context)
     *(bool *)context = true;
 }
 
+/* The plan says so if the newest checkpoint is in another generation than the survivor's. */
+static void plan_read(struct combined *all, const struct recovery *recovery)
+{
+    struct uuid known = generation_noted(recovery->catalog, NOTE_GENERATION);
+    struct checkpoint_name name;
+    if (!combined_newest(all, false, &name) || uuid_equals(&known, &name.generation))
+        return;
+    for (int i = 0; i < COMBINED_LOGS; i++) {
+        all->logs[i].given_up |= HELD_BY_CHECKPOINT;
+        all->logs[i].is_reported = true;
+    }
+}
+
 static void recover(struct cluster_node *node)
 {
     struct recovery *recovery = NULL;
@@ -159,6 +172,7 @@ static void recover(struct cluster_node *node)
         recovery_ask(recovery, &node->caller.base, NULL, 0, surveyed, &is_surveyed);
         (void)combined_await(node, &is_surveyed);
         error = recovery_plan(recovery, &failure);
+        plan_read(node->cluster->combined, recovery);
     }
     if (error == ERROR_NONE)
         error = recovery_carry_out(recovery, &failure);
@@ -275,13 +289,15 @@ static bool cancelled_restore(struct combined *all)
     struct checkpoint_name name = cluster_replace(all);
     combined_holders_note(all, &name);
     restore_start(all, &name);
-    bool is_cancelled = stall_and_cancel(all);
+    if (!stall_and_cancel(all)) {
+        combined_compare(all);
+        return false;
+    }
     combined_pass(all, random_between(&all->random, 0, 2000));
-    if (is_cancelled)
-        all->abandoned[all->abandoned_count++] =
-            generation_noted(combined_controller(all)->catalog, NOTE_GENERATION);
+    all->abandoned[all->abandoned_count++] =
+        generation_noted(combined_controller(all)->catalog, NOTE_GENERATION);
     restore_anew(all);
-    return is_cancelled;
+    return true;
 }
 
 void combined_last_restore(struct combined *all)

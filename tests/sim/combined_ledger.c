@@ -160,9 +160,12 @@ void combined_holders_note(struct combined *all, const struct checkpoint_name *n
         record->held = record->found & (HELD_ON_DISKS | HELD_BY_CHECKPOINT);
         record->owed = 0;
     }
+    bool is_halted = name != NULL && all->cluster->old_disk.may_fork &&
+                     uuid_equals(&name->generation, &all->halted);
     for (int i = 0; i < COMBINED_LOGS; i++) {
-        all->logs[i].given_up = 0;
-        all->logs[i].is_reported = all->logs[i].may_go_back = false;
+        all->logs[i].given_up = is_halted ? HELD_BY_CHECKPOINT : 0;
+        all->logs[i].is_reported = is_halted;
+        all->logs[i].may_go_back = false;
     }
     /* The manual has transactional producers restarted. */
     all->is_in_transaction = false;
@@ -175,6 +178,9 @@ void cluster_combined_reported(struct combined *all, const char *event, const ch
     /* The backup has stopped, and leaves the generation as it is. */
     bool is_halted =
         all->cluster->old_disk.may_fork && strstr(detail, "this cluster did not write") != NULL;
+    struct checkpoint_name name;
+    if (is_halted && combined_newest(all, false, &name))
+        all->halted = name.generation;
     for (struct combined_log *log = all->logs; log < all->logs + COMBINED_LOGS; log++) {
         bool names_it = strcmp(topic, log->topic) == 0 &&
                         (strcmp(event, "backup_topic_missing") == 0 ||
