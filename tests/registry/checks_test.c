@@ -182,6 +182,45 @@ static void only_the_pool_checks_json_payloads(void **state)
     arena_done(&arena);
 }
 
+static struct outcome produce_copies(struct broker_fixture *f, struct slice bytes, enum codec codec)
+{
+    enum { COPIES = 20000 };
+    struct record *records = test_calloc(COPIES, sizeof *records);
+    struct batch_options options = batch_options_default();
+    options.codec = codec;
+    for (size_t i = 0; i < COPIES; i++)
+        records[i] = value(bytes);
+    struct buffer *batch = batch_with(options, records, COPIES);
+    test_free(records);
+    return produce(f, batch);
+}
+
+static void the_work_for_a_batch_is_bounded_by_its_bytes(void **state)
+{
+    struct broker_fixture *f = *state;
+    /* An array of 65,536 nulls, and a value whose innermost array is visited 4,096 times. */
+    const struct slice costly[] = {BYTES("\0\0\0\0\2\x80\x80\x08\0"),
+                                   BYTES("\0\0\0\0\3[[[[[[[[[[[[[]]]]]]]]]]]]]")};
+    const struct slice plain[] = {BYTES("\0\0\0\0\2\x7e\0"), BYTES("\0\0\0\0\3[[],[],[]]")};
+    configure(f, "orders", payloads, "value");
+    version_put(f, "orders-value", 2, "{\\\"type\\\":\\\"array\\\",\\\"items\\\":\\\"null\\\"}",
+                false);
+    version_put(f, "orders-value", 3,
+                "{\\\"items\\\":{\\\"allOf\\\":[{\\\"$ref\\\":\\\"#\\\"},{\\\"$ref\\\":\\\"#\\\"}]}"
+                "}\",\"schemaType\":\"JSON",
+                false);
+    for (size_t i = 0; i < COUNT(costly); i++) {
+        stored(f, value(costly[i]));
+        struct outcome outcome = produce_copies(f, costly[i], CODEC_ZSTD);
+        assert_kafka_error(outcome.code, ERROR_INVALID_RECORD);
+        assert_holds(
+            outcome.message,
+            "of the batch is refused: value: checking the batch takes more than 200 steps");
+        assert_kafka_error(produce_copies(f, plain[i], CODEC_NONE).code, ERROR_NONE);
+        assert_kafka_error(produce_copies(f, plain[i], CODEC_ZSTD).code, ERROR_NONE);
+    }
+}
+
 static void a_deleted_version_stops_counting(void **state)
 {
     struct broker_fixture *f = *state;
@@ -466,6 +505,7 @@ int main(void)
         WITH_CHECKS(strategies_choose_the_subject),
         WITH_CHECKS(a_schema_that_cannot_be_parsed_lets_no_payload_pass),
         WITH_CHECKS(only_the_pool_checks_json_payloads),
+        WITH_CHECKS(the_work_for_a_batch_is_bounded_by_its_bytes),
         WITH_CHECKS(a_deleted_version_stops_counting),
         WITH_CHECKS(a_wait_for_a_schema_keeps_the_order),
         WITH_CHECKS(unknown_ids_force_few_refreshes),

@@ -534,8 +534,10 @@ static void checks_start(struct produce *produce)
             part->is_unchecked = false;
         if (!part->is_unchecked || part->error != ERROR_NONE)
             continue;
-        part->check = (struct write_check){
-            .partition = part->partition, .header = &part->facts.header, .done = part_checked};
+        part->check = (struct write_check){.partition = part->partition,
+                                           .header = &part->facts.header,
+                                           .sibling_count = produce->parts_count - 1,
+                                           .done = part_checked};
         part->error = checks->start(checks, &part->check);
         produce->checks_running += part->error == ERROR_NONE;
     }

@@ -19,6 +19,7 @@
 struct write_check {
     const struct partition *partition; /* Read by `start` only. */
     const struct batch_header *header; /* The batch's records must decode. */
+    uint32_t sibling_count; /* Other batches of its request, which share its limit of work. */
     /* NONE, INVALID_RECORD, WRITE_CHECK_UNAVAILABLE or OUT_OF_MEMORY. The middle two have a
      * refusal, which lives until `done` returns. */
     void (*done)(struct write_check *check, enum error error, const struct batch_refusal *refusal);

@@ -441,7 +441,7 @@ static void scan_run(struct work *work)
     struct write_job *job = container_of(work, struct write_job, work);
     size_t bytes_max = job->checks->broker->decompressed_bytes_max;
     job->verdict =
-        check_scan_batch(&job->scan, job->check->header,
+        check_scan_batch(&job->scan, job->check,
                          bytes_max > 0 ? bytes_max : CODEC_DECOMPRESSED_BYTES_MAX, &job->findings);
 }
 

@@ -181,7 +181,15 @@ static enum error side_judge(struct check_scan *scan, const struct record *recor
     /* JSON Schema can take half a MiB of stack. The inspector leaves such a batch to the pool. */
     if (!scan->is_on_pool && schema_format_of(entry->schema) == SCHEMA_JSON)
         return ERROR_PENDING;
-    return schema_validate(entry->schema, datum, &verdict->problem);
+    scan->steps += CHECK_STEPS_PER_BYTE * (int64_t)bytes.size;
+    datum.steps = &scan->steps;
+    error = schema_validate(entry->schema, datum, &verdict->problem);
+    if (scan->steps >= 0 || error == ERROR_OUT_OF_MEMORY)
+        return error;
+    return schema_refuse(&verdict->problem, ERROR_TOO_LARGE,
+                         "checking the batch takes more than %d steps for each of its bytes: "
+                         "simplify the schema, or send smaller batches",
+                         CHECK_STEPS_PER_SENT_BYTE);
 }
 
 /* ---- along with the other checks of Produce ---- */
@@ -317,7 +325,7 @@ static enum error record_judge(struct check_scan *scan, const struct record *rec
                                struct check_findings *findings)
 {
     bool is_refused = false;
-    for (int side = 0; side < 2 && !findings->has_too_many; side++) {
+    for (int side = 0; side < 2 && !findings->has_too_many && scan->steps >= 0; side++) {
         struct verdict verdict;
         enum error error = side_judge(scan, record, side == 0, &verdict);
         if (error == ERROR_NONE)
@@ -332,20 +340,23 @@ static enum error record_judge(struct check_scan *scan, const struct record *rec
     return ERROR_NONE;
 }
 
-enum error check_scan_batch(struct check_scan *scan, const struct batch_header *header,
+enum error check_scan_batch(struct check_scan *scan, const struct write_check *check,
                             size_t decompressed_bytes_max, struct check_findings *findings)
 {
+    const struct batch_header *header = check->header;
     struct codec_context context;
     struct record_walk walk;
     struct record record;
     check_findings_done(findings);
     scan->is_on_pool = true;
+    scan->steps = CHECK_STEPS_PER_REQUEST / ((int64_t)check->sibling_count + 1) +
+                  CHECK_STEPS_PER_SENT_BYTE * (int64_t)header->size;
     if (header->record_count == 0) /* Compaction has emptied it. */
         return ERROR_NONE;
     codec_context_init(&context);
     enum error error = record_walk_init(&walk, header, &context, decompressed_bytes_max);
-    for (int32_t index = 0;
-         error == ERROR_NONE && !findings->has_too_many && record_walk_next(&walk, &record);
+    for (int32_t index = 0; error == ERROR_NONE && !findings->has_too_many && scan->steps >= 0 &&
+                            record_walk_next(&walk, &record);
          index++)
         error = record_judge(scan, &record, index, findings);
     error = error != ERROR_NONE ? error : walk.error;

@@ -9,6 +9,14 @@
 
 enum { CHECK_SCHEMAS_MAX = 1000 }; /* Different ones in one batch, and in a topic's table. */
 
+/* The steps that payload checks may take. A byte as it was sent earns more than a decompressed one,
+ * because a small batch can decompress to 128 MiB. */
+enum {
+    CHECK_STEPS_PER_REQUEST = 1000000,
+    CHECK_STEPS_PER_SENT_BYTE = 200,
+    CHECK_STEPS_PER_BYTE = 4
+};
+
 /* A schema as keys or as values name it. */
 struct check_use {
     struct schema_tag tag;
@@ -60,6 +68,9 @@ struct check_scan {
     bool is_on_pool;    /* Otherwise it may run on a thread of the network, with a small stack. */
     bool has_passed;    /* All records so far. */
     uint64_t passed[2]; /* The last id that passed without more checks: values, keys. */
+    /* Left for payloads. The inspector has only what the payloads earn, so the pool gets a costly
+     * batch. */
+    int64_t steps;
     struct text name;
 };
 
@@ -69,7 +80,7 @@ void check_scan_init(struct check_scan *scan, struct check_table *table,
 void check_scan_done(struct check_scan *scan);
 
 /* Replaces the findings, which begin zeroed. INVALID_RECORD, OUT_OF_MEMORY. */
-enum error check_scan_batch(struct check_scan *scan, const struct batch_header *header,
+enum error check_scan_batch(struct check_scan *scan, const struct write_check *check,
                             size_t decompressed_bytes_max, struct check_findings *findings);
 void check_findings_done(struct check_findings *findings);
 
