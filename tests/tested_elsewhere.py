@@ -372,6 +372,7 @@ TESTED_ELSEWHERE = {
     "broker/page/status/progress.c": PAGES,
     "broker/page/status/topics.c": PAGES,
     "broker/page/status/view.c": PAGES,
+    "broker/s3/shunned.c": "needs a name with two addresses: tests/foreign/http_addresses.sh",
     "broker/net/exchange.c": PORT,
     "broker/net/listener.c": PORT,
     "broker/net/loop.c": PORT,

@@ -94,6 +94,7 @@ MUTABLE_GLOBALS = {
     "broker/base/shortage.c": "descriptors and memory are the whole process's",
     "broker/base/report.c": "anyone may report, before anything else is set up",
     "broker/base/report_output.c": "a process has one standard error",
+    "broker/s3/shunned.c": "an address that does not answer fails every thread and every libcurl handle alike",
     "fs/tree/op.c": "libfuse gives no room for a request's number: the thread that carries it out has it",
 }
 

@@ -221,6 +221,7 @@ static enum error post(const struct token_endpoint *endpoint, struct channel *ch
         .address = &endpoint->address,
         .target = endpoint->address.path,
         .upload = slice_of(endpoint->form.bytes),
+        .is_repeatable = true,
         .bytes_max = ANSWER_BYTES_MAX,
         .stall_ms = ms < 1 ? 1 : ms,
         .limit_ms = ms < 1 ? 1 : ms,

@@ -3,13 +3,16 @@
 #include "s3/exchange.h"
 
 #include "base/assertion.h"
+#include "s3/shunned.h"
 
+#include <arpa/inet.h>
 #include <poll.h>
 
 enum {
     BUFFER_BYTES = 256 << 10,
     REFUSAL_BYTES_MAX = 64 << 10,
     FIRST_BYTES = 16 << 10, /* Of a body of unknown size. */
+    ATTEMPTS_MAX = 8,       /* Each at another address of the name. */
 };
 
 struct transfer {
@@ -21,6 +24,10 @@ struct transfer {
     bool is_cut_short; /* More came than is wanted, and that is no error. */
     curl_off_t moved;
     int64_t moved_ms;
+    int64_t limit_ms;          /* What is left of the exchange's. */
+    uint32_t skipped;          /* Shunned addresses. */
+    char ip[INET6_ADDRSTRLEN]; /* The last one dialled; empty on a kept connection. */
+    long port;
     enum error error; /* Why a callback has ended it. */
 };
 
@@ -142,6 +149,31 @@ static int on_progress(void *context, curl_off_t to_receive, curl_off_t received
     return transfer->error != ERROR_NONE;
 }
 
+static curl_socket_t on_socket(void *context, curlsocktype purpose, struct curl_sockaddr *address)
+{
+    (void)purpose;
+    struct transfer *transfer = context;
+    union {
+        struct sockaddr_in four;
+        struct sockaddr_in6 six;
+    } to = {.six = {0}};
+    char ip[INET6_ADDRSTRLEN] = "";
+    /* The address is longer than the member that libcurl declares. */
+    memcpy(&to, (const char *)address + offsetof(struct curl_sockaddr, addr),
+           address->addrlen < sizeof to ? address->addrlen : sizeof to);
+    (void)inet_ntop(address->family,
+                    address->family == AF_INET ? (void *)&to.four.sin_addr
+                                               : (void *)&to.six.sin6_addr,
+                    ip, sizeof ip);
+    uint32_t entries = shunned_find(ip, ntohs(to.four.sin_port), job_now_ms());
+    transfer->skipped |= entries;
+    if (entries != 0)
+        return CURL_SOCKET_BAD;
+    memcpy(transfer->ip, ip, sizeof ip);
+    transfer->port = ntohs(to.four.sin_port);
+    return socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
+}
+
 /* ---- the request ---- */
 
 static bool line_add(const struct libraries *libraries, struct curl_slist **lines,
@@ -187,14 +219,14 @@ static bool options_set(struct transfer *transfer, const char *url, struct curl_
 {
     const struct channel *channel = transfer->channel;
     const struct exchange *exchange = transfer->exchange;
-    bool is_set = SET(URL, url) && SET(CUSTOMREQUEST, exchange->method) && SET(HTTPHEADER, lines) &&
-                  SET(USERAGENT, "topicfs/" TOPICFS_VERSION) && SET(NOSIGNAL, 1L) &&
-                  SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && SET(TCP_KEEPALIVE, 1L) &&
-                  SET(SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) &&
-                  SET(WRITEFUNCTION, on_received) && SET(WRITEDATA, transfer) &&
-                  SET(NOPROGRESS, 0L) && SET(XFERINFOFUNCTION, on_progress) &&
-                  SET(XFERINFODATA, transfer) && SET(TIMEOUT_MS, (long)exchange->limit_ms) &&
-                  tls_set(channel);
+    bool is_set =
+        SET(URL, url) && SET(CUSTOMREQUEST, exchange->method) && SET(HTTPHEADER, lines) &&
+        SET(USERAGENT, "topicfs/" TOPICFS_VERSION) && SET(NOSIGNAL, 1L) &&
+        SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) && SET(TCP_KEEPALIVE, 1L) &&
+        SET(SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) && SET(WRITEFUNCTION, on_received) &&
+        SET(WRITEDATA, transfer) && SET(NOPROGRESS, 0L) && SET(XFERINFOFUNCTION, on_progress) &&
+        SET(XFERINFODATA, transfer) && SET(TIMEOUT_MS, (long)transfer->limit_ms) &&
+        SET(OPENSOCKETFUNCTION, on_socket) && SET(OPENSOCKETDATA, transfer) && tls_set(channel);
     /* libcurl 7.88 keeps its buffer after a request that got no connection, and refuses this. */
     (void)SET(BUFFERSIZE, (long)BUFFER_BYTES);
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
@@ -267,23 +299,77 @@ static enum error explain(const struct transfer *transfer, CURLcode code, const 
     return failure_because(failure, ERROR_NETWORK, "%s: %.100s", host, reason);
 }
 
-enum error exchange_run(const struct channel *channel, struct exchange *exchange,
-                        struct failure *failure)
+/* Whether a new connection was accepted, and then ended or stalled without an answer. */
+static bool shun_if_mute(const struct transfer *transfer, CURLcode code)
 {
-    struct transfer transfer = {.channel = channel, .exchange = exchange, .moved_ms = job_now_ms()};
+    const struct channel *channel = transfer->channel;
+    const char *ip = NULL;
+    long port = 0, status = 0;
+    bool is_mute = code == CURLE_GOT_NOTHING || code == CURLE_SEND_ERROR ||
+                   code == CURLE_RECV_ERROR || code == CURLE_SSL_CONNECT_ERROR ||
+                   code == CURLE_OPERATION_TIMEDOUT || transfer->error == ERROR_REQUEST_TIMED_OUT;
+    (void)channel->libraries->easy_getinfo(channel->handle, CURLINFO_RESPONSE_CODE, &status);
+    (void)channel->libraries->easy_getinfo(channel->handle, CURLINFO_PRIMARY_IP, &ip);
+    (void)channel->libraries->easy_getinfo(channel->handle, CURLINFO_PRIMARY_PORT, &port);
+    if (!is_mute || status != 0 || transfer->ip[0] == '\0')
+        return false;
+    bool is_told = ip != NULL && ip[0] != '\0'; /* Some releases tell it only after TLS began. */
+    shunned_add(is_told ? ip : transfer->ip, is_told ? port : transfer->port, job_now_ms());
+    return true;
+}
+
+static enum error attempt(struct transfer *transfer, CURLcode *ret_code, struct failure *failure)
+{
+    const struct channel *channel = transfer->channel;
+    struct exchange *exchange = transfer->exchange;
     char reason[CURL_ERROR_SIZE] = "";
     exchange->body = NULL;
     exchange->status = 0;
-    CURLcode code = perform(&transfer, reason);
+    CURLcode code = *ret_code = perform(transfer, reason);
     long sent = 0;
     (void)channel->libraries->easy_getinfo(channel->handle, CURLINFO_REQUEST_SIZE, &sent);
-    exchange->is_sent = sent > 0;
+    exchange->is_sent = exchange->is_sent || sent > 0;
     if (code == CURLE_OK && exchange->body == NULL)
-        transfer.error = body_begin(&transfer);
-    if (transfer.error == ERROR_NONE && (code == CURLE_OK || transfer.is_cut_short))
+        transfer->error = body_begin(transfer);
+    if (transfer->error == ERROR_NONE && (code == CURLE_OK || transfer->is_cut_short))
         return ERROR_NONE;
     buffer_unref(exchange->body);
     exchange->body = NULL;
-    return explain(&transfer, code,
+    return explain(transfer, code,
                    reason[0] != '\0' ? reason : channel->libraries->easy_strerror(code), failure);
+}
+
+/* After a timeout, or a request that must not be repeated, the caller's next exchange goes on to
+ * the next address. */
+enum error exchange_run(const struct channel *channel, struct exchange *exchange,
+                        struct failure *failure)
+{
+    bool is_repeatable = exchange->is_repeatable || strcmp(exchange->method, "GET") == 0;
+    bool has_connected = false, goes_on = true;
+    int64_t deadline_ms = job_now_ms() + exchange->limit_ms;
+    struct failure kept = {0};
+    exchange->is_sent = false;
+    for (int i = 0; i < ATTEMPTS_MAX && goes_on; i++) {
+        struct transfer transfer = {
+            .channel = channel, .exchange = exchange, .moved_ms = job_now_ms()};
+        struct failure met = {0};
+        CURLcode code;
+        if (exchange->limit_ms > 0)
+            transfer.limit_ms =
+                deadline_ms > transfer.moved_ms ? deadline_ms - transfer.moved_ms : 1;
+        enum error error = attempt(&transfer, &code, &met);
+        if (error == ERROR_NONE)
+            return ERROR_NONE;
+        if (code != CURLE_COULDNT_CONNECT || !has_connected)
+            kept = met;
+        if (code == CURLE_COULDNT_CONNECT) { /* The name has no better address. */
+            shunned_remove(transfer.skipped);
+            goes_on = transfer.skipped != 0 && !has_connected;
+        } else {
+            has_connected = true;
+            goes_on = shun_if_mute(&transfer, code) && error == ERROR_NETWORK &&
+                      (is_repeatable || !exchange->is_sent);
+        }
+    }
+    return failure_because(failure, kept.code, "%s", kept.where);
 }

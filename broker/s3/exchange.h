@@ -42,8 +42,9 @@ struct exchange {
      * server may answer a Range header with the whole object. */
     bool is_range;
     uint64_t position;
-    int64_t stall_ms; /* For how long no byte may move. */
-    int64_t limit_ms; /* For the whole request. 0: none. */
+    bool is_repeatable; /* It may be carried out twice, as any GET may. */
+    int64_t stall_ms;   /* For how long no byte may move. */
+    int64_t limit_ms;   /* For the whole request. 0: none. */
 
     long status;
     bool is_sent;        /* After a failure too: the server may have carried it out. */

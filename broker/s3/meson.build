@@ -11,6 +11,7 @@ s3_sources = files(
     'role.c',
     'server.c',
     'settings.c',
+    'shunned.c',
     'signature.c',
     'workers.c',
     'xml.c',
