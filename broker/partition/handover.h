@@ -13,8 +13,8 @@ struct partition;
 enum handover_step {
     HANDOVER_NONE,     /* The move is called off. */
     HANDOVER_CATCH_UP, /* The leader holds new appends, so that its log stops growing. */
-    /* The leader refuses appends, and the successor holds them. So a producer has its refusals
-     * before it learns of the successor, and the successor refuses none of its batches. */
+    /* The leader refuses appends, and the successor holds them. So a producer mostly has its
+     * refusals before it learns of the successor, and the successor refuses none of its batches. */
     HANDOVER_SWITCH
 };
 

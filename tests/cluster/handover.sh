@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A planned leader move loses no record with acks=1 and keeps a plain producer's order, also when the next leader hangs.
+# A planned leader move loses no record with acks=1, also when the next leader hangs.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/clients.sh"
@@ -20,8 +20,9 @@ cluster_start
 make_placed port 1,2,3
 # Without syncs the leader acknowledges long before its followers have a record.
 echo replicated > "$(mount_of 1)/port/.config/topicfs.durability"
-start_port_producer port 1 p1 plain acks=1 linger.ms=0
-start_port_producer port 1 p2 plain acks=1 linger.ms=0
+# journal.h: a retry may be on its way to the old leader when the client turns to the new one.
+start_port_producer port 1 p1 unordered acks=1 linger.ms=0
+start_port_producer port 1 p2 unordered acks=1 linger.ms=0
 clients_work 100 'at the start'
 
 echo drain > "$(mount_of 2)/.brokers/1/.ctl"

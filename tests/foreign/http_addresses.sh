@@ -15,7 +15,7 @@ mount --bind "$TEST_DIR/hosts" /etc/hosts || skip_all 'needs its own /etc/hosts'
 read -r first second < <(getent ahosts web.example.org | awk '$2 == "STREAM" { print $1 }' | paste -sd ' ')
 [ -n "$second" ] || skip_all 'needs "multi on" in /etc/host.conf'
 cd "$TEST_DIR" || exit
-export no_proxy=web.example.org AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=secret AWS_REGION=test AWS_EC2_METADATA_DISABLED=true
+export no_proxy=web.example.org AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=secret AWS_REGION=test
 openssl req -x509 -newkey ed25519 -nodes -subj /CN=web.example.org -addext subjectAltName=DNS:web.example.org -keyout key.pem -out web.pem 2> /dev/null
 
 # Serves this directory with and without TLS, and prints the two ports.

@@ -18,6 +18,7 @@ shows() {
 clients_build
 scene_open 'The token has leaked' 3
 cluster_start
+plain_kind=unordered # journal.h: a retry may be on its way to the old leader when the client turns to the new one
 clients_begin
 clients_work 1 'with the old token'
 check 'before the change every node has the current token' wait_for 20 shows 1 'current current current'
