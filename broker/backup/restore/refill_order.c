@@ -132,6 +132,28 @@ static void offline_check(struct ordering *ordering)
                                                   : "no such partition is offline");
 }
 
+static void ids_raised(struct proposal *proposal)
+{
+    struct ordering *ordering = container_of(proposal, struct ordering, proposal);
+    if (proposal->outcome.error != ERROR_NONE)
+        (void)failure_at(&ordering->failure, proposal->outcome.error, "raise the producer ids");
+    if (!order_is_over(ordering))
+        order_begin_job(ordering);
+}
+
+/* After old disks the backup may have producer ids and epochs that the cluster would give again.
+ * The leader would drop their new records as duplicates. A recovery has raised the ids already. */
+static void ids_raise(struct ordering *ordering)
+{
+    struct broker *broker = ordering->restorer->broker;
+    int64_t own = survivors_first_producer_id(broker->catalog);
+    int64_t saved = survivors_first_producer_id(ordering->image);
+    struct catalog_command command = catalog_producer_ids_command(
+        broker->node_id, (own > saved ? own : saved) + (INT64_C(1) << SURVIVORS_PRODUCER_ID_BITS));
+    ordering->proposal.done = ids_raised;
+    proposal_start(broker, &command, RESTORE_PROPOSAL_MS, &ordering->proposal);
+}
+
 void refill_order_check(struct ordering *ordering)
 {
     struct restorer *restorer = ordering->restorer;
@@ -154,6 +176,8 @@ void refill_order_check(struct ordering *ordering)
     if (!is_offline && ordering->load.checkpoint->catalog_index >> SURVIVORS_INDEX_BITS >= index >>
                            SURVIVORS_INDEX_BITS)
         nothing_found(ordering, foreign);
+    else if (is_offline)
+        ids_raise(ordering);
     else
         order_begin_job(ordering);
 }

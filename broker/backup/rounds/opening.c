@@ -9,6 +9,7 @@
 #include "backup/restore.h"
 #include "backup/tiers.h"
 #include "base/assertion.h"
+#include "base/report.h"
 #include "catalog/notes.h"
 
 #include <stdio.h>
@@ -210,6 +211,27 @@ static void refuse_prefix(struct rounds *rounds, const struct surveyed_generatio
     finish(rounds, &failure);
 }
 
+/* Metadata from before the cluster's first generation cannot be compared with it. */
+static void forgotten_report(const struct rounds *rounds, const struct generation *next)
+{
+    const struct backup_survey *survey = &rounds->opening.survey;
+    struct partition_reporter *reporter = rounds->backup->reporter;
+    for (uint32_t i = 0; reporter != NULL && i < survey->generation_count; i++) {
+        const struct generation *found = &survey->generations[i].generation;
+        char hex[OBJECT_HEX_BYTES], detail[REPORT_LINE_BYTES];
+        if (survey->generations[i].checkpoint_count == 0 ||
+            !uuid_equals(&found->cluster_id, &next->cluster_id) ||
+            uuid_equals(&found->id, &next->parent))
+            continue;
+        object_hex(&found->id, hex);
+        (void)snprintf(detail, sizeof detail,
+                       "generation=%.8s lost=\"records that only this generation has\" do=\"see "
+                       "topicfs backup list\"",
+                       hex);
+        reporter->report(reporter, REPORT_WARNING, "backup_generation_unknown", "", -1, detail);
+    }
+}
+
 static void surveyed(struct backup_survey *survey)
 {
     struct rounds *rounds = container_of(survey, struct rounds, opening.survey);
@@ -234,6 +256,8 @@ static void surveyed(struct backup_survey *survey)
         refuse_prefix(rounds, stranger);
         return;
     }
+    if (uuid_is_zero(&opening->noted))
+        forgotten_report(rounds, &generation);
     backup_survey_done(survey);
     if (has_ended(rounds, survey->error, &survey->failure))
         return;
