@@ -123,6 +123,7 @@ struct combined_record {
     uint8_t key;
     bool is_live;            /* It is committed, and no loss of it has been accepted. */
     bool is_named;           /* No disk has it, and an order has named its offset. */
+    bool has_expired;        /* A leader has begun behind it. The next one may have it again. */
     bool is_read, is_hidden; /* In the running comparison. */
     uint32_t got;            /* Groups, a bit each. */
     uint32_t found;          /* Its holders at the last search, */
@@ -229,6 +230,8 @@ void combined_groups_drain(struct combined *all);
 enum { COMBINED_MARK_BYTES = 12 };
 struct combined_record *combined_record_new(struct combined *all, struct combined_log *log,
                                             char ret_mark[COMBINED_MARK_BYTES]);
+/* A fetch has told where the log starts. */
+void combined_start_note(struct combined *all, struct combined_log *log, int64_t offset);
 void combined_record_place(struct combined *all, struct combined_record *record, int64_t offset);
 void combined_record_fail(const struct combined *all, const struct combined_record *record,
                           const char *what, const char *more) __attribute__((noreturn));

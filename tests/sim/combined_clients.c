@@ -337,7 +337,7 @@ bool combined_read(struct combined *all, struct combined_log *log, struct combin
                                        .aborted = &aborted};
         combined_batches_note(all, data->records.data, &sight);
         client_aborted_done(&aborted);
-        log->start_offset = data->log_start_offset;
+        combined_start_note(all, log, data->log_start_offset);
         log->stable_offset = data->last_stable_offset;
         log->end_offset = data->high_watermark;
         if (sight.end_offset <= reading->offset)

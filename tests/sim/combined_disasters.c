@@ -252,7 +252,11 @@ static void restore_anew(struct combined *all)
 
 static bool lost_cluster(struct combined *all)
 {
+    /* The backup may not have heard of the last disaster. */
+    if (combined_chance(all, 3))
+        simulated_store_faults(all->store)->held = "/checkpoints/";
     last_work(all);
+    simulated_store_faults(all->store)->held = NULL;
     restore_anew(all);
     return true;
 }

@@ -126,7 +126,7 @@ static const struct combined_record *first_missed(const struct combined *all,
     for (uint32_t i = 0; (log->readers >> group & 1) != 0 && i < all->record_count; i++) {
         const struct combined_record *record = &all->records[i];
         if (record->log == log && record->is_live && (record->got >> group & 1) == 0 &&
-            record->offset >= log->start_offset && record->offset < offset &&
+            !record->has_expired && record->offset < offset &&
             (record->offset < log->reused_from || record->offset >= log->reused_to))
             return record;
     }

@@ -58,6 +58,15 @@ void combined_record_place(struct combined *all, struct combined_record *record,
     all->cluster->trace = simulated_hash(all->cluster->trace, facts, sizeof facts);
 }
 
+void combined_start_note(struct combined *all, struct combined_log *log, int64_t offset)
+{
+    log->start_offset = offset;
+    for (uint32_t i = 0; offset > 0 && i < all->record_count; i++) {
+        struct combined_record *record = &all->records[i];
+        record->has_expired |= record->log == log && record->is_live && record->offset < offset;
+    }
+}
+
 static void record_note(struct combined *all, const struct record *stored,
                         const struct combined_sight *sight, bool is_hidden)
 {
@@ -107,7 +116,7 @@ static void file_search(void *context, const char *path, const uint8_t *bytes, u
     const struct cluster_node *node = context;
     const char *suffix = strrchr(path, '.');
     if (bytes == NULL || suffix == NULL || strcmp(suffix, ".log") != 0 || path[1] == '_' ||
-        strstr(path, "-delete/") != NULL)
+        strstr(path, "-delete/") != NULL || strstr(path, "-stray/") != NULL)
         return;
     struct combined_sight sight = {
         .to_offset = INT64_MAX,
@@ -175,9 +184,10 @@ void combined_holders_note(struct combined *all, const struct checkpoint_name *n
 void cluster_combined_reported(struct combined *all, const char *event, const char *topic,
                                int32_t partition, const char *detail)
 {
-    /* The backup has stopped, and leaves the generation as it is. */
+    /* The backup says that it cannot go on in the generation, and leaves it as it is. */
     bool is_halted =
-        all->cluster->old_disk.may_fork && strstr(detail, "this cluster did not write") != NULL;
+        all->cluster->old_disk.may_fork && (strstr(detail, "this cluster did not write") != NULL ||
+                                            strcmp(event, "backup_generation_unknown") == 0);
     struct checkpoint_name name;
     if (is_halted && combined_newest(all, false, &name))
         all->halted = name.generation;

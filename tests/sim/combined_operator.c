@@ -6,6 +6,7 @@
 
 #include "backup/losses.h"
 #include "backup/rounds.h"
+#include "catalog/ids.h"
 #include "log/set_aside.h"
 #include "page/health.h"
 #include "partition/replica.h"
@@ -299,11 +300,14 @@ static void backup_mend(struct combined *all, const char *health)
     }
 }
 
-/* Whether a node that is away has all replicas of the partition. Then no election can help. */
+/* Whether a node that is away has all replicas of the partition, but for those that a move has just
+ * added. The operator then waits for it. */
 static bool is_away(const struct combined *all, const struct catalog_partition *partition)
 {
     for (uint32_t i = 0; i < partition->replica_count; i++)
-        if ((all->away >> all->cluster->slots[partition->replicas[i]] & 1) == 0)
+        if ((all->away >> all->cluster->slots[partition->replicas[i]] & 1) == 0 &&
+            (partition->replicas[i] == partition->leader ||
+             !ids_contain(partition->adding, partition->adding_count, partition->replicas[i])))
             return false;
     return true;
 }

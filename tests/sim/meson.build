@@ -106,7 +106,7 @@ foreach name, slice : {
     'cluster': [simulate_cluster, '1', '20', '5'],
     'group': [simulate_cluster, '10000000', '20', '5'],
     'client': [simulate_cluster, '30000000', '10', '2'],
-    'combined': [simulate_cluster, '40000036', '2', '2'],
+    'combined': [simulate_cluster, '40000000', '24', '2'],
     'disaster': [simulate_cluster, '100000', '10', ''],
     'quorum': [simulate_quorum, '1', '20', '5'],
     'old_disk': [simulate_quorum, '100000', '20', ''],
