@@ -107,7 +107,7 @@ static void put_end(struct text *json, char bracket)
 /* The name of a field needs no escapes. */
 static void put_key(struct text *json, const struct protobuf_field *field)
 {
-    char *out = text_room(json, field->name_size + 3);
+    char *out = json_print_room(json, field->name_size + 3);
     if (out == NULL)
         return;
     out[0] = out[field->name_size + 1] = '"';
@@ -413,7 +413,9 @@ static enum error print_message(struct decoder *decoder, const struct protobuf_m
     while (items.end > items.first && scanner->items[items.end - 1].field >= PROTOBUF_REPLACED)
         items.end--;
     scanner->depth++;
-    error = check_items(scanner, message, (struct protobuf_run){items.end, scanner->count}, path);
+    if (items.end < scanner->count)
+        error =
+            check_items(scanner, message, (struct protobuf_run){items.end, scanner->count}, path);
     if (error == ERROR_NONE && has_unknown)
         error = print_with_unknown(decoder, message, parts, items, path, is_in_any);
     else if (error == ERROR_NONE && message->is_map_entry)
