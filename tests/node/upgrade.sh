@@ -26,6 +26,28 @@ check_newer_data() {
     check "$1: the topic in the trash" grep -q deleted "$MOUNT/.trash/.list"
 }
 
+# Format 4 counted the map, so its index for E.A is now that of E.B. Opens the descriptors 3 and 4.
+open_decoded_files() {
+    local topic
+    for topic in E E.A; do
+        mkdir "$MOUNT/$topic"
+        echo 'syntax = "proto3"; message E { map<bool, bool> m = 1; message A {} message B {} }' > "$MOUNT/.schemas/$topic-value/new"
+        seq -f "{\"key\":\"%g\",\"payload_message\":\"$topic\",\"payload\":{}}" 5000 >> "$MOUNT/$topic/.decoded/0"
+    done
+    exec 3< "$MOUNT/E/.decoded/0" 4< "$MOUNT/E.A/.decoded/0"
+    head -c 1000 <&3 > "$TEST_DIR/decoded"
+    head -c 1000 <&4 > /dev/null
+}
+check_decoded_files() {
+    local changed=$MOUNT/E.A/.decoded/0
+    cat <&3 >> "$TEST_DIR/decoded"
+    check_same 'an open decoded file goes on' "$MOUNT/E/.decoded/0" "$TEST_DIR/decoded"
+    check_error 'unless its lines have changed' 'Stale file handle' bash -c 'cat <&4 > /dev/null'
+    check_equal 'a new reader is told the message that was written' 5000 "$(grep -c '"payload_warning":"[^"]* E.A"' "$changed")"
+    check_equal 'and the size is that of the new lines' "$(wc -c < <(cat "$changed"))" "$(stat -c %s "$changed")"
+    exec 3<&- 4<&-
+}
+
 # A writer and a follower keep their files open while the new program replaces the old one.
 hand_over() {
     local writer follower
@@ -35,10 +57,12 @@ hand_over() {
     { count=0; until [ -e "$TEST_DIR/enough" ]; do echo $((++count)) || exit; done; echo $count > "$TEST_DIR/written"; } >> "$MOUNT/busy/0" &
     writer=$!
     check 'the old program takes records' wait_for 10 test -s "$TEST_DIR/followed"
+    [ "$release_format" != 4 ] || open_decoded_files
     kill -USR2 "$NODE_PID"
     check 'and ends on SIGUSR2' wait_for 20 node_ended
     check 'cleanly' wait "$NODE_PID"
-    start_node
+    start_node 3<&- 4<&-
+    [ "$release_format" != 4 ] || check_decoded_files
     check 'the writer goes on with the new program' wait_for 10 grep -qx $(($(wc -l < "$MOUNT/busy/0") + 10)) "$MOUNT/busy/0"
     touch "$TEST_DIR/enough"
     check 'without an error' wait $writer
