@@ -136,8 +136,8 @@ static int io_send(struct raft_io *raft, struct raft_io_send *request,
     struct letter *letter = NULL;
     uint8_t bytes[OLD_DISK_NOTE_BYTES_MAX];
     struct slice note = slice_from(bytes, old_disk_note_write(engine_of(raft), message, bytes));
-    if (sent == NULL ||
-        (io->options.carrier != NULL && letter_new(message, note, &letter) != ERROR_NONE)) {
+    if (sent == NULL || (io->options.carrier != NULL && message->server_address != NULL &&
+                         letter_new(message, note, &letter) != ERROR_NONE)) {
         memory_free(sent);
         return RAFT_NOMEM;
     }

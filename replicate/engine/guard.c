@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Between libraft and its io: what the engine must know of their talk, and what libraft 0.22.1 gets
- * wrong and can be kept from. Each of the latter was found by tests/sim/quorum.c, and comes back
+ * wrong and can be kept from. Each of the latter was found by tests/sim, and comes back
  * there when it is taken out here.
  *
  *   libraft --load, start, send, snapshot_put, snapshot_get--> guard --> io
@@ -134,6 +134,16 @@ static void refusal_end(struct engine *engine, struct raft_append_entries_result
         result->last_log_index = last < result->rejected ? last : result->rejected - 1;
 }
 
+/* libraft keeps a pointer to the receiver's address while it reads a snapshot, and frees that text
+ * at a change of the members. NULL: the receiver is no member any more. */
+static const char *address_now(const struct raft *raft, raft_id id)
+{
+    for (unsigned i = 0; i < raft->configuration.n; i++)
+        if (raft->configuration.servers[i].id == id)
+            return raft->configuration.servers[i].address;
+    return NULL;
+}
+
 /* A snapshot that was taken while an older one was about to be sent goes out with the older one's
  * term (legacy.c, legacyLoadSnapshotCb); who installs it refuses what comes after, and dies. */
 static int send(struct raft_io *io, struct raft_io_send *request,
@@ -144,6 +154,8 @@ static int send(struct raft_io *io, struct raft_io_send *request,
     for (unsigned i = 0; message->type == RAFT_INSTALL_SNAPSHOT && i < GUARD_SNAPSHOTS; i++)
         if (engine->guard.snapshots[i].index == message->install_snapshot.last_index)
             told.install_snapshot.last_term = engine->guard.snapshots[i].term;
+    if (message->type == RAFT_INSTALL_SNAPSHOT)
+        told.server_address = address_now(&engine->raft, message->server_id);
     if (message->type == RAFT_REQUEST_VOTE)
         old_disk_round_begin(engine);
     if (message->type == RAFT_REQUEST_VOTE_RESULT)
