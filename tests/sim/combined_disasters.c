@@ -81,7 +81,7 @@ static void go_on_and_return(struct combined *all)
  * better comes late. Or all disks go back. */
 static bool old_disk(struct combined *all)
 {
-    enum { ALONE, RESTART, LATE, ALL, WAYS } way = random_below(&all->random, WAYS);
+    enum { ALONE, RESTART, LATE, ALL, WAYS } way = (unsigned)random_below(&all->random, WAYS);
     struct cluster *cluster = all->cluster;
     struct simulated_storage *copies[COMBINED_NODES] = {NULL};
     struct cluster_node *old = any_node(all), *behind = other_node(all, old);
