@@ -70,6 +70,7 @@ TESTED_ELSEWHERE = {
     "broker/daemon/backup/cluster.c": "tests/backup/commands.sh",
     "broker/daemon/backup/command.c": "tests/backup/commands.sh",
     "broker/daemon/backup/files.c": "tests/backup/commands.sh",
+    "broker/daemon/backup/copy.c": "tests/backup/troubles.sh",
     "broker/daemon/backup/forget.c": "tests/backup/commands.sh",
     "broker/daemon/backup/list.c": "tests/backup/commands.sh",
     "broker/daemon/backup/offline.c": "tests/backup/commands.sh",

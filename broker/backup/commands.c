@@ -66,7 +66,7 @@ static bool troubles_fill(const struct backup_status *status, struct request *re
     for (enum backup_job job = 0; is_complete && job < BACKUP_JOBS; job++) {
         const struct failure *trouble = &status->troubles[job];
         if (job == BACKUP_JOB_CHECKPOINTS && trouble->code == ERROR_NONE &&
-            strcmp(status->round.where, status->troubles[BACKUP_JOB_CHECK].where) != 0)
+            status->troubles[BACKUP_JOB_CHECK].code != ERROR_NOT_FOUND)
             trouble = &status->round;
         if (trouble->code != ERROR_NONE)
             response->troubles[response->troubles_count++] = (struct backup_response_trouble){
@@ -307,6 +307,9 @@ static void ordered(struct restore_order *order)
         ((struct backup_response *)request->response)->error_message =
             slice_of(order->behind.where);
     ((struct backup_response *)request->response)->newer = slice_of(order->newer.where);
+    struct backup_response *response = request->response;
+    response->doubt = slice_of(order->doubt.where);
+    response->is_half_copied = order->doubt.code == ERROR_CORRUPT_MESSAGE;
     if (waiting->removed != NULL)
         ((struct backup_response *)request->response)->error_message = slice_of(waiting->removed);
     answer(waiting->backup, request, order->name.text);

@@ -42,7 +42,7 @@ static void page_came(struct bucket_request *request)
         listing->error =
             failure_at(&listing->failure, ERROR_INTERRUPTED, "list %s", listing->folder);
     bucket_request_done(request);
-    if (listing->error == ERROR_NONE && request->is_truncated)
+    if (listing->error == ERROR_NONE && request->is_truncated && !listing->has_enough)
         page_ask(listing, last);
     else
         listing->done(listing);
@@ -62,9 +62,8 @@ static void page_ask(struct bucket_listing *listing, const char after[BUCKET_KEY
 
 void bucket_listing_start(struct bucket_listing *listing)
 {
-    static const char first[BUCKET_KEY_BYTES] = "";
-    listing->is_cancelled = false;
-    page_ask(listing, first);
+    listing->is_cancelled = listing->has_enough = false;
+    page_ask(listing, listing->after);
 }
 
 void bucket_listing_cancel(struct bucket_listing *listing)

@@ -9,6 +9,8 @@
 struct bucket_listing {
     struct bucket *bucket;
     char folder[BUCKET_KEY_BYTES]; /* With its '/', or "". */
+    char after[BUCKET_KEY_BYTES];  /* Only later keys; "": all. */
+    bool has_enough;               /* `each` sets it to end the listing with its page. */
     bool lists_folders;            /* Only what lies directly in the folder. */
     int64_t first_timeout_ms;      /* Of the first page. 0: that of any request. */
     /* Gets each entry once, in byte order. An error ends the listing. */

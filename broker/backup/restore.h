@@ -34,6 +34,7 @@ struct restore_order {
     struct checkpoint_name name; /* The checkpoint that was chosen. */
     struct failure behind;       /* checkpoint_behind of the topics to restore. */
     struct failure newer;        /* The records of theirs that only later, torn checkpoints have. */
+    struct failure doubt;        /* Of backup_survey_doubt. */
     struct task task;            /* The implementation's own. */
 };
 

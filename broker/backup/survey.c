@@ -21,6 +21,8 @@ struct surveying {
     struct bucket_request format;
     uint32_t next; /* The generation that is being read. */
     uint32_t checkpoint_count;
+    enum { LISTED_ALL, LISTED_CHECKPOINTS, LISTED_LATER_TAILS, LISTED_TAILS } step;
+    uint32_t other_tails; /* Outside the folder of the newest checkpoint's hour. */
     bool is_cancelled;
 };
 
@@ -118,13 +120,60 @@ static void format_came(struct bucket_request *request)
     surveying->listing.lists_folders = false;
     surveying->listing.first_timeout_ms = 0;
     surveying->listing.each = checkpoint_found;
+    surveying->listing.after[0] = '\0';
+    surveying->step = survey->is_hurried ? LISTED_CHECKPOINTS : LISTED_ALL;
     bucket_listing_start(&surveying->listing);
+}
+
+static enum error tail_found(struct bucket_listing *listing, const struct bucket_entry *entry)
+{
+    struct surveying *surveying = container_of(listing, struct surveying, listing);
+    struct surveyed_generation *found = &surveying->survey->generations[surveying->next - 1];
+    int64_t base_ms = tail_key_base_ms(entry->key);
+    if (base_ms > found->built_on_ms)
+        found->built_on_ms = base_ms;
+    surveying->other_tails += strncmp(entry->key, listing->after, strlen(listing->folder) + 2) != 0;
+    listing->has_enough = surveying->other_tails >= BUCKET_ENTRIES_MAX;
+    return ERROR_NONE;
+}
+
+/* Looks for tails of missing checkpoints: in the folder of the newest one's hour, and for a page
+ * more in the ring of folders. False: the generation needs no further listing. */
+static bool tails_list(struct surveying *surveying)
+{
+    struct bucket_listing *listing = &surveying->listing;
+    const struct surveyed_generation *found = &surveying->survey->generations[surveying->next - 1];
+    int64_t newest_ms = backup_survey_newest_ms(found);
+    listing->after[0] = '\0';
+    if (surveying->step == LISTED_CHECKPOINTS) {
+        struct uuid first = tail_id_make(newest_ms, 0, 0);
+        object_folder(OBJECT_TAIL, &found->generation.id, listing->folder);
+        object_key(OBJECT_TAIL, &found->generation.id, &first, listing->after);
+        listing->each = tail_found;
+        surveying->other_tails = 0;
+        surveying->step = LISTED_LATER_TAILS;
+    } else if (surveying->step == LISTED_LATER_TAILS && !listing->has_enough) {
+        surveying->step = LISTED_TAILS;
+    } else if (found->built_on_ms > 0 && found->built_on_ms >= newest_ms) {
+        /* A living cluster may have written those checkpoints meanwhile. */
+        object_folder(OBJECT_CHECKPOINT, &found->generation.id, listing->folder);
+        if (found->checkpoint_count > 0)
+            checkpoint_key(&found->checkpoints[found->checkpoint_count - 1], listing->after);
+        listing->each = checkpoint_found;
+        surveying->step = LISTED_ALL;
+    } else {
+        return false;
+    }
+    bucket_listing_start(listing);
+    return true;
 }
 
 static void listed(struct bucket_listing *listing)
 {
     struct surveying *surveying = container_of(listing, struct surveying, listing);
     struct backup_survey *survey = surveying->survey;
+    if (listing->error == ERROR_NONE && surveying->step != LISTED_ALL && tails_list(surveying))
+        return;
     if (listing->error != ERROR_NONE || surveying->next == survey->generation_count) {
         finish(survey, listing->error, &listing->failure);
         return;
@@ -187,11 +236,6 @@ void backup_survey_done(struct backup_survey *survey)
 
 /* ---- choosing ---- */
 
-static int64_t newest_ms(const struct surveyed_generation *found)
-{
-    return found->checkpoints[found->checkpoint_count - 1].time_ms;
-}
-
 bool backup_survey_is_current(const struct backup_survey *survey,
                               const struct surveyed_generation *found)
 {
@@ -201,7 +245,7 @@ bool backup_survey_is_current(const struct backup_survey *survey,
         const struct surveyed_generation *child = &survey->generations[i];
         if (child != found && child->checkpoint_count > 0 && !child->generation.is_partial &&
             uuid_equals(&child->generation.parent, &found->generation.id) &&
-            newest_ms(found) <= child->generation.created_ms)
+            backup_survey_newest_ms(found) <= child->generation.created_ms)
             return false;
     }
     return true;
@@ -247,7 +291,7 @@ static enum error current_find(const struct backup_survey *survey,
         size_t size = strlen(list);
         object_hex(&found->generation.id, hex);
         (void)snprintf(list + size, sizeof list - size, "%s%.8s until %.20s%s",
-                       size > 0 ? ", " : "", hex, text_time(newest_ms(found), time),
+                       size > 0 ? ", " : "", hex, text_time(backup_survey_newest_ms(found), time),
                        found->generation.is_partial ? " restored in part" : "");
     }
     if (count == 0)
@@ -393,6 +437,35 @@ static enum error whole_find(const struct backup_survey *survey,
                            "generation %.8s has no checkpoint with whole transactions: "
                            "--checkpoint %s takes the newest torn one",
                            hex, found->checkpoints[found->checkpoint_count - 1].text);
+}
+
+struct failure backup_survey_doubt(const struct backup_survey *survey,
+                                   const struct checkpoint_name *name)
+{
+    const struct surveyed_generation *own = generation_of(survey, &name->generation);
+    const struct checkpoint_name *whole = own == NULL ? NULL : whole_near(own, INT64_MAX);
+    char hex[OBJECT_HEX_BYTES], time[TIME_TEXT_BYTES];
+    struct failure doubt = {0};
+    if (own == NULL || (whole != NULL && whole->time_ms > name->time_ms))
+        return doubt;
+    /* A generation that lacks all its checkpoints may be the one that replaced this one. */
+    for (uint32_t i = 0; i < survey->generation_count; i++) {
+        const struct surveyed_generation *found = &survey->generations[i];
+        if ((found != own && found->checkpoint_count > 0) ||
+            !backup_survey_lacks_checkpoints(found) || found->built_on_ms <= name->time_ms)
+            continue;
+        object_hex(&found->generation.id, hex);
+        (void)failure_because(&doubt, ERROR_CORRUPT_MESSAGE,
+                              "the bucket is half copied: generation %.8s lacks its checkpoint of "
+                              "%s, which has later records",
+                              hex, text_time(found->built_on_ms, time));
+        return doubt;
+    }
+    if (own->built_on_ms == backup_survey_newest_ms(own))
+        (void)failure_because(&doubt, ERROR_NOT_FOUND,
+                              "the bucket has later records, but no checkpoint of them: their "
+                              "round had not ended, or the bucket is half copied");
+    return doubt;
 }
 
 enum error backup_survey_choose(const struct backup_survey *survey, const char *generation,

@@ -10,7 +10,21 @@ struct surveyed_generation {
     bool is_damaged; /* The format object is, or is missing: only the id is known. */
     struct checkpoint_name *checkpoints; /* Oldest first. */
     uint32_t checkpoint_count;
+    /* Only in a hurried survey: the newest checkpoint that a tail was found to build on. */
+    int64_t built_on_ms;
 };
+
+/* 0: it has no checkpoint. */
+static inline int64_t backup_survey_newest_ms(const struct surveyed_generation *found)
+{
+    uint32_t count = found->checkpoint_count;
+    return count == 0 ? 0 : found->checkpoints[count - 1].time_ms;
+}
+
+static inline bool backup_survey_lacks_checkpoints(const struct surveyed_generation *found)
+{
+    return found->built_on_ms > backup_survey_newest_ms(found);
+}
 
 /* The contract of executor.h holds. Zero-initialised, then filled. */
 struct backup_survey {
@@ -53,6 +67,11 @@ bool backup_survey_is_current(const struct backup_survey *survey,
 enum error backup_survey_choose(const struct backup_survey *survey, const char *generation,
                                 const struct uuid *own, const char *wanted,
                                 struct checkpoint_name *ret_name, struct failure *failure);
+
+/* Of a checkpoint that no whole one follows. CORRUPT_MESSAGE: tails prove that later checkpoints
+ * are missing. NOT_FOUND: one may be missing, or was never written. Else the code is NONE. */
+struct failure backup_survey_doubt(const struct backup_survey *survey,
+                                   const struct checkpoint_name *name);
 
 /* Replaces `name` with the whole checkpoint that its generation was restored from, or the last one
  * before that. False: there is none. */

@@ -74,3 +74,27 @@ enum error tail_index_decode(const struct tail_name *tail, struct slice index,
     *ret_count = count;
     return ERROR_NONE;
 }
+
+/* ---- ids ---- */
+
+enum { HOUR_MS = 3600000, HAS_TIME = 128 };
+
+struct uuid tail_id_make(int64_t base_ms, uint32_t lane, uint64_t number)
+{
+    struct uuid id;
+    store_be64(id.bytes, (uint64_t)base_ms);
+    store_be64(id.bytes + 8, number);
+    id.bytes[0] = (uint8_t)(base_ms / HOUR_MS);
+    id.bytes[1] = (uint8_t)(HAS_TIME + lane);
+    return id;
+}
+
+int64_t tail_key_base_ms(const char *key)
+{
+    enum object_kind kind;
+    struct uuid generation, id;
+    if (!object_key_read(key, &kind, &generation, &id) || kind != OBJECT_TAIL)
+        return 0;
+    int64_t base_ms = (int64_t)(load_be64(id.bytes) << 16 >> 16);
+    return id.bytes[1] >= HAS_TIME && id.bytes[0] == (uint8_t)(base_ms / HOUR_MS) ? base_ms : 0;
+}

@@ -47,4 +47,14 @@ static inline uint64_t tail_index_position(const struct tail_name *tail)
     return tail->object_bytes - OBJECT_TRAILER_BYTES - tail->index_bytes;
 }
 
+/* A tail's id has the time of its base: the checkpoint that its round builds on. So a copy of the
+ * bucket shows when it lacks checkpoints. The ids of earlier releases have no such time.
+ *
+ *   id = uint8 folder, which is the base's hour | uint8 lane, plus 128 | uint48 time | uint64
+ * number
+ */
+struct uuid tail_id_make(int64_t base_ms, uint32_t lane, uint64_t number);
+/* 0: the key is no tail's, or tells of no checkpoint. */
+int64_t tail_key_base_ms(const char *key);
+
 #endif

@@ -10,6 +10,7 @@ daemon_sources = files(
     'backup/cluster.c',
     'backup/command.c',
     'backup/files.c',
+    'backup/copy.c',
     'backup/forget.c',
     'backup/list.c',
     'backup/offline.c',

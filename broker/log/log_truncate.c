@@ -41,8 +41,9 @@ static enum error segment_cut(struct log *log, struct segment *segment, int64_t 
         error = transaction_index_truncate(&segment->aborted, &segment->place, offset);
     if (error == ERROR_NONE)
         error = segment_truncate(segment, position, text, offset);
-    if (error == ERROR_NONE)
-        error = storage_sync(segment->file); /* For the same reason. */
+    /* For the same reason. A failed sync may have lost pages, so it is never just a shortage. */
+    if (error == ERROR_NONE && storage_sync(segment->file) != ERROR_NONE)
+        error = ERROR_STORAGE;
     /* Its last entry may say that the segment was sealed, with a size that it may have again. */
     if (error == ERROR_NONE)
         error = sparse_index_sync(&segment->lines, &segment->place);

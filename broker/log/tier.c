@@ -337,8 +337,7 @@ static enum error log_begin_behind(struct log *log, struct beginning *beginning)
     return ERROR_NONE;
 }
 
-/* A full disk half way would leave the log failed until a restart. The present segments make room.
- */
+/* A full disk half way would cost the log its records for nothing. Its segments make room. */
 static enum error room_check(struct log *log, uint32_t count, struct slice last_payload)
 {
     enum { SMALL_FILES_BYTES = 64 << 10 };

@@ -109,6 +109,19 @@ enum error log_start_find(struct log *log, struct log_lookup *lookup)
 
 /* ---- batches ---- */
 
+/* librdkafka takes an answer without a record for one that did not fit, and fails after a dozen.
+ * So a consumer gets the records behind empty pieces, if there are any. */
+static int64_t behind_empty_pieces(const struct log *log, int64_t offset)
+{
+    const struct log_tier *tier = log->tier;
+    for (uint32_t i = index_of(log, offset);
+         i < tier->count && tier_piece_is_empty(&tier->pieces[i]) &&
+         tier->pieces[i].end_offset < log_stable_offset(log);
+         i++)
+        offset = tier->pieces[i].end_offset;
+    return offset;
+}
+
 enum error log_tier_read(struct log *log, int64_t offset, size_t max_bytes, bool at_least_one,
                          enum log_read_limit limit, struct log_lookup *lookup,
                          struct log_slice *ret_slice)
@@ -119,6 +132,10 @@ enum error log_tier_read(struct log *log, int64_t offset, size_t max_bytes, bool
     *ret_slice = (struct log_slice){0};
     if (max_bytes == 0 && !at_least_one)
         return ERROR_NONE;
+    if (limit != LOG_READ_END)
+        offset = behind_empty_pieces(log, offset);
+    if (offset >= log->start_offset)
+        return log_read(log, offset, max_bytes, at_least_one, limit, lookup, ret_slice);
     enum error error = piece_get(log, index_of(log, offset), true, lookup, &piece);
     if (error == ERROR_NONE)
         error = log_locate(piece, offset, lookup, &point, &header);
@@ -162,6 +179,10 @@ enum error log_tier_aborted(struct log *log, int64_t offset, int64_t end, struct
         struct log_aborted *aborted;
         uint32_t count;
         int64_t part_end = end;
+        if (i < tier->count && tier_piece_is_empty(&tier->pieces[i])) {
+            offset = tier->pieces[i].end_offset;
+            continue;
+        }
         if (i < tier->count) {
             struct piece_file *file;
             error = source_ask(log, i, 1, NULL, &file);

@@ -20,7 +20,7 @@ uint32_t log_tier_expire(struct log *log, int64_t wall_clock_ms)
     for (uint32_t i = 0; config->retention_ms >= 0 && i < tier->count; i++) {
         int64_t newest = tier->pieces[i].largest_timestamp;
         /* A last piece without records must not keep the segments behind it for ever. */
-        if (i + 1 == tier->count && tier->pieces[i].batch_bytes == BATCH_HEADER_BYTES)
+        if (i + 1 == tier->count && tier_piece_is_empty(&tier->pieces[i]))
             newest =
                 log->segments[0]->largest_timestamp_known ? log->segments[0]->largest_timestamp : 0;
         if (newest < 0) /* It has no age, and goes with a later one. */

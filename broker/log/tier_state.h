@@ -38,6 +38,11 @@ static inline struct tier_sums tier_sums_of(const struct log_piece *piece)
     return (struct tier_sums){piece->batch_bytes, piece->text_bytes, piece->aborted_text_bytes};
 }
 
+static inline bool tier_piece_is_empty(const struct log_piece *piece)
+{
+    return piece->batch_bytes == BATCH_HEADER_BYTES;
+}
+
 /* An offset, and the sizes of what comes before it. */
 struct tier_mark {
     int64_t offset;

@@ -15,6 +15,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "partition/cleaner.h"
 
 /* A leader whose disk failed, and who leads again, handed on to one no better off, or to one that
  * is gone. Two such would hand the partition to each other without end. */
@@ -173,6 +174,37 @@ static void yield(struct partition *partition)
 
 /* ---- beginning anew ---- */
 
+/* False: the log is still in use, and the partition is considered again later. */
+static bool log_let_go(struct partition *partition)
+{
+    if (partition->syncing || partition->journal.is_member || queue_is_busy(partition) ||
+        partition->inspecting || partition->advance.partition != NULL ||
+        partition_is_being_cleaned(partition)) {
+        isr_retry_later(partition);
+        return false;
+    }
+    if (partition->log != NULL) {
+        partition->text_start = log_text_start(partition->log);
+        partition->text_left_out =
+            partition->text_start - log_view_start(partition->log, LOG_VIEW_COMMITTED);
+    }
+    log_discard(partition->log);
+    partition->log = NULL;
+    return true;
+}
+
+/* The files are as after a crash in the truncation, which had made the journal's entries void. */
+static void reopen(struct partition *partition)
+{
+    if (!log_let_go(partition))
+        return;
+    pins_release(partition);
+    partition->cut_met_shortage = partition->sync_failed = false;
+    partition->leader_start = partition->advance_start = 0;
+    partition->epoch_start = -1;
+    (void)partition_open(partition); /* If that fails, the next use does it. */
+}
+
 static void begin_anew(struct partition *partition)
 {
     if (partition->leader == partition->table->options.node_id) {
@@ -182,20 +214,10 @@ static void begin_anew(struct partition *partition)
     /* After a failed sync no disk is to be trusted before a restart. */
     if (partition->sync_failed && !partition->cut_met_damage)
         return;
-    if (partition->syncing || partition->journal.is_member || queue_is_busy(partition) ||
-        partition->inspecting || partition->advance.partition != NULL) {
-        isr_retry_later(partition);
+    if (!log_let_go(partition))
         return;
-    }
-    if (partition->log != NULL) {
-        partition->text_start = log_text_start(partition->log);
-        partition->text_left_out =
-            partition->text_start - log_view_start(partition->log, LOG_VIEW_COMMITTED);
-    }
     if (partition->cut_met_damage)
         partition->cut_met_damage = partition->sync_failed = partition->disk_failed = false;
-    log_discard(partition->log);
-    partition->log = NULL;
     partition->high_watermark = 0;
     partition->damage = (struct log_damage){.offset = -1};
     partition->aside_due = true;
@@ -244,6 +266,11 @@ bool renewal_consider(struct partition *partition)
 {
     struct partition_quorum *quorum = partition->table->options.quorum;
     bool leads = partition->leader == partition->table->options.node_id;
+    if (partition->cut_met_shortage) {
+        reopen(partition);
+        isr_retry_later(partition);
+        return true;
+    }
     bool damaged = partition_is_damaged(partition);
     if (!damaged && !(partition_disk_fails(partition) && leads))
         return false;

@@ -117,12 +117,13 @@ struct partition {
     bool deleted;
     bool was_clean; /* How to open the log: trust it, or scan from the recovery point. */
 
-    bool sync_failed;    /* Reported once; final until the log is opened again. */
-    bool cut_met_damage; /* Why sync_failed is set: the disk is sound, a new log ends it. */
-    bool disk_failed;    /* It, or a refused write or opening: another should lead. */
-    bool nothing_stored; /* Looked: there is no log, not even an empty one. */
-    bool recovering;     /* To be ended by the leader's next ISR change. */
-    bool comparing;      /* These two as assigned. */
+    bool sync_failed;      /* Reported once; final until the log is opened again. */
+    bool cut_met_damage;   /* Why sync_failed is set: the disk is sound, a new log ends it. */
+    bool cut_met_shortage; /* The same, and opening the log again ends it. */
+    bool disk_failed;      /* It, or a refused write or opening: another should lead. */
+    bool nothing_stored;   /* Looked: there is no log, not even an empty one. */
+    bool recovering;       /* To be ended by the leader's next ISR change. */
+    bool comparing;        /* These two as assigned. */
     bool is_eligible;
     bool is_restoring;      /* See restoring.h. */
     bool awaits_pieces;     /* partition_awaits_pieces */

@@ -91,7 +91,7 @@ static void sync_finish(struct partition *partition)
                              "restart the node: until then this replica takes no writes\"",
                              error_text(error));
         partition->sync_failed = true;
-        partition->cut_met_damage = false;
+        partition->cut_met_damage = partition->cut_met_shortage = false;
         partition->disk_failed = true;
         isr_consider(partition);
         queue_revoke(partition, error); /* A log that failed takes no write, begun or not. */

@@ -87,14 +87,15 @@ void tiering_prepare(struct partition *partition)
 
 void tiering_opened(struct partition *partition)
 {
-    if (!has_pieces(partition->log))
+    if (!has_pieces(partition->log) && (!partition->topic->config.log.remote_enabled ||
+                                        partition_uploaded(partition).end_offset == 0))
         return;
     if (partition->table->tiers == NULL)
         partition_report(partition, REPORT_ERROR, "bucket_missing",
                          "local_start=%lld lost=nothing do=\"set topicfs.backup.url: the records "
                          "below this offset are only in the bucket\"",
                          (long long)log_local_start(partition->log));
-    else /* The list may be lost, or name pieces that were replaced or are to be dropped. */
+    else /* The list may be lost, and pieces may have been replaced, given up or switched off. */
         partition_retain_soon(partition);
 }
 

@@ -69,11 +69,18 @@ static void look_for_failure(struct partition *partition, enum error error)
     if (!log_has_failed(partition->log) || partition->sync_failed)
         return;
     partition->cut_met_damage = error == ERROR_CORRUPT_MESSAGE;
-    partition_report(partition, REPORT_ERROR, "truncation_failed",
-                     "error=\"%s\" lost=nothing do=\"check the disk, then restart the node: until "
-                     "then this replica takes no writes\"",
-                     error_text(error));
+    partition->cut_met_shortage = error_is_shortage(error);
+    partition_report(
+        partition, REPORT_ERROR, "truncation_failed", "error=\"%s\" lost=nothing do=\"%s\"",
+        error_text(error),
+        partition->cut_met_shortage
+            ? error_advice(error)
+            : "check the disk, then restart the node: until then this replica takes no writes");
     partition->sync_failed = true;
+    if (partition->cut_met_shortage) {
+        isr_retry_later(partition); /* The end of the loan still needs the log. */
+        return;
+    }
     partition->disk_failed = true;
     isr_consider(partition);
 }

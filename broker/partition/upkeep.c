@@ -8,7 +8,8 @@
 enum error partition_note_checkpoint(struct partition *partition)
 {
     struct log *log = partition->log;
-    if (log == NULL || partition->deleted)
+    /* A log that is half truncated has offsets that its files lack. */
+    if (log == NULL || partition->deleted || partition->cut_met_shortage)
         return ERROR_NONE;
     int64_t synced = partition->cuts_expected > 0 ? -1 : log_recovery_point(log);
     return log_directory_set(partition->table->options.directory, partition->topic->directory,

@@ -235,9 +235,14 @@ static enum error explain(struct job *job, int refused)
     const char *reason = strerror(refused);
     if (refused == EACCES || refused == EPERM) {
         error = ERROR_NOT_PERMITTED;
+        if (job->request.verb == BUCKET_PUT)
+            reason = "the bucket is read-only for this user (Permission denied)";
+    } else if (refused == ENOSPC || refused == EDQUOT) {
+        reason = refused == ENOSPC ? BUCKET_IS_FULL " (No space left on device)"
+                                   : BUCKET_IS_FULL " (Disk quota exceeded)";
     } else if (refused == EROFS) {
         error = ERROR_NOT_PERMITTED;
-        reason = "read-only for this node (see THE BUCKET in topicfs-backup(7))";
+        reason = "the bucket is read-only for this node (see THE BUCKET in topicfs-backup(7))";
     } else if (refused == ENOENT && reads) {
         reason = "no such object";
     } else if (refused == EFBIG && reads) {

@@ -76,6 +76,7 @@ static enum error not_permitted(const struct channel *channel, long status,
     const struct s3_settings *settings = channel->settings;
     const char *code = refusal->code;
     const enum error error = ERROR_NOT_PERMITTED;
+    bool is_put = channel->job->request.verb == BUCKET_PUT;
     long long skew_s = skew_of(channel);
     const char *region = channel_header(channel, "x-amz-bucket-region");
     if (region != NULL)
@@ -96,10 +97,15 @@ static enum error not_permitted(const struct channel *channel, long status,
         return failure_because(failure, error, "the bucket %s does not exist at %s",
                                settings->bucket, settings->server.host);
     if (strcmp(code, "AccessDenied") == 0 && gives_reason(refusal))
-        return refusal_quote(failure, error, "access denied", refusal);
+        return refusal_quote(failure, error,
+                             is_put && strstr(refusal->message, "kms:") == NULL
+                                 ? "the bucket is read-only: access denied"
+                                 : "access denied",
+                             refusal);
     if (strcmp(code, "AccessDenied") == 0)
-        return failure_because(failure, error, "access denied without a reason: check the right %s",
-                               rights[channel->job->request.verb]);
+        return failure_because(
+            failure, error, "%saccess denied without a reason: check the right %s",
+            is_put ? "the bucket is read-only: " : "", rights[channel->job->request.verb]);
     if (refusal->region[0] != '\0' && strcmp(refusal->region, settings->region) != 0)
         return failure_because(failure, error, "wrong region: the bucket is in %s, not in %s",
                                refusal->region, settings->region);
@@ -129,6 +135,9 @@ enum error refusal_explain(const struct channel *channel, const struct exchange 
         return failure_because(failure, ERROR_NOT_FOUND, "no such object");
     if (status == 416 && exchange->is_range)
         return failure_because(failure, ERROR_MALFORMED, "the object is shorter than expected");
+    if (verb == BUCKET_PUT &&
+        (status == 507 || is_one_of(code, "QuotaExceeded,XMinioAdminBucketQuotaExceeded")))
+        return refusal_quote(failure, ERROR_DISK_FULL, BUCKET_IS_FULL, &refusal);
     if ((status >= 500 && status != 501) || status == 408 || status == 429 ||
         is_one_of(code, "RequestTimeout,OperationAborted,ConditionalRequestConflict,IncompleteBody,"
                         "BadDigest,XAmzContentSHA256Mismatch,KMS.ThrottlingException")) {

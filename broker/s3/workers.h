@@ -49,4 +49,6 @@ struct buffer *body_new(size_t capacity);
 /* Adds an entry to the result of a LIST that has room for it. OUT_OF_MEMORY. */
 enum error job_add_entry(struct job *job, const char *key, int64_t size, int64_t modified_ms);
 
+#define BUCKET_IS_FULL "the bucket is full: see `topicfs backup prune`"
+
 #endif

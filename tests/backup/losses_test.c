@@ -238,6 +238,52 @@ static void test_a_rehearsal_with_tiers_does_not_begin_in_an_empty_prefix(void *
     scene_free(&scene);
 }
 
+static void remove_newest_checkpoint(struct simulated_store *store)
+{
+    assert_true(
+        remove_nth(store, "/checkpoints/", (int)simulated_store_count(store, "/checkpoints/") - 1));
+}
+
+static void test_a_restore_notices_a_copy_that_lacks_checkpoints(void **state)
+{
+    (void)state;
+    struct scene scene = scene_written();
+    size_t older = simulated_store_count(scene.store, "/checkpoints/");
+    /* The later tails lie in the folder before, which is once around the ring. */
+    simulated_executor_skew(scene.old->node.events, INT64_C(255) * 3600000);
+    for (int i = 0; i < 2; i++) {
+        (void)backup_node_produce(scene.old, "plain", 1, "later");
+        (void)backup_node_checkpoint(scene.old);
+    }
+    assert_int_equal(give(fresh_start(&scene), whole, restore_begin).doubt.code, ERROR_NONE);
+    remove_newest_checkpoint(scene.store); /* A crash in the last round leaves the same. */
+    assert_int_equal(give(fresh_start(&scene), whole, restore_begin).doubt.code, ERROR_NOT_FOUND);
+    while (simulated_store_count(scene.store, "/checkpoints/") > older)
+        remove_newest_checkpoint(scene.store);
+    assert_int_equal(give(fresh_start(&scene), whole, restore_begin).doubt.code,
+                     ERROR_CORRUPT_MESSAGE);
+    await(scene.fresh, RESTORE_DONE);
+    scene_free(&scene);
+}
+
+static void test_a_cluster_does_not_settle_in_a_bucket_that_was_swapped(void **state)
+{
+    (void)state;
+    char hex[OBJECT_HEX_BYTES];
+    struct scene scene = scene_written();
+    while (remove_nth(scene.store, "", 0))
+        continue;
+    scene.fresh = backup_node_new(scene.store, 2, NULL);
+    (void)backup_node_checkpoint(scene.fresh);
+    object_hex(&backup_node_enter(scene.fresh)->generation, hex);
+    uint64_t hash = simulated_store_hash(scene.store, hex);
+    (void)backup_node_produce(scene.old, "plain", 1, "stray");
+    assert_has(save_on(scene.old).failure.where, BACKUP_OF_STRANGER);
+    assert_int_equal(simulated_store_count(scene.store, "/format"), 1);
+    assert_int_equal(simulated_store_hash(scene.store, hex), hash);
+    scene_free(&scene);
+}
+
 static struct scene scene_robbed(void)
 {
     struct scene scene = scene_written();
@@ -344,6 +390,8 @@ int main(void)
         cmocka_unit_test(test_a_lost_piece_of_a_tiered_topic_is_named_until_it_is_back),
         cmocka_unit_test(test_a_restored_tiered_topic_stays_with_its_pieces),
         cmocka_unit_test(test_a_rehearsal_with_tiers_does_not_begin_in_an_empty_prefix),
+        cmocka_unit_test(test_a_restore_notices_a_copy_that_lacks_checkpoints),
+        cmocka_unit_test(test_a_cluster_does_not_settle_in_a_bucket_that_was_swapped),
         cmocka_unit_test(test_each_request_of_a_repair_may_fail),
         cmocka_unit_test(test_each_allocation_of_a_check_may_fail),
         cmocka_unit_test(test_the_age_goes_on_through_restarts),

@@ -14,6 +14,7 @@ GET /.proxy/COMMAND steers it:
     reset             closes without an answer       hang     does not answer
     cut               sends half of the answer       late     forwards, and holds the answer back for ms=N
     lose              forwards, and closes           chunked  answers without a length
+    full              answers 507, as MinIO does when its drives are full
     whole             drops the Range of an answer, and sends the object that was put last
     web               answers status=N with a page, as a web server does
     flaky             fails every second request for an object: with fail, reset, cut and lose in turn
@@ -172,6 +173,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         fault = STATE.fault_for(self.command, self.path)
         if fault == "fail":
             self.refuse(503, "SlowDown")
+        elif fault == "full":
+            self.refuse(507, "XMinioStorageFull")
         elif fault == "deny":
             self.refuse(403, "AccessDenied")
         elif fault == "endless":

@@ -485,6 +485,28 @@ static void a_leader_begins_behind_pieces(void **state)
     assert_true(backup_node_produce(f->node, "t", 1, "next") >= local_start(f));
 }
 
+static void a_disk_that_fills_during_an_adoption_needs_no_restart(void **state)
+{
+    struct fixture *f = *state;
+    partition_set_restoring(partition_of(f, 1), true);
+    long countdown = 0;
+    for (bool has_failed = true; has_failed; countdown++) {
+        struct simulated_fault fault = {SIMULATED_OPEN | SIMULATED_WRITE | SIMULATED_RENAME, "t-1/",
+                                        countdown, ERROR_DISK_FULL, true};
+        assert_int_equal(adopt(f, 0, false), ERROR_NONE);
+        simulated_storage_fail(f->node->node.disk, &fault);
+        has_failed = adopt(f, 0, false) != ERROR_NONE;
+        backup_node_run(f->node, SETTLE_MS);
+        simulated_storage_fail_end(f->node->node.disk);
+    }
+    assert_true(countdown > 5);
+    partition_set_restoring(partition_of(f, 1), false);
+    const char *records = backup_node_read(f->node, "t", 1, false);
+    assert_true(strlen(records) > strlen(f->all) / 2);
+    assert_memory_equal(records, f->all, strlen(records));
+    assert_true(backup_node_produce(f->node, "t", 1, "next") >= local_start(f));
+}
+
 /* ---- a leader that lacks something ---- */
 
 static void a_log_without_partition_metadata_keeps_its_pieces(void **state)
@@ -559,6 +581,7 @@ int main(void)
         WITH_PIECES(any_allocation_of_a_read_may_fail),
         WITH_PIECES(a_node_stops_in_the_middle_of_a_download),
         WITH_PIECES(a_leader_begins_behind_pieces),
+        WITH_PIECES(a_disk_that_fills_during_an_adoption_needs_no_restart),
         WITH_PIECES(a_log_without_partition_metadata_keeps_its_pieces),
         WITH_PIECES(a_short_leader_takes_its_pieces_before_it_serves),
     };

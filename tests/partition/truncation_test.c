@@ -234,9 +234,9 @@ static void a_truncation_for_another_epoch_is_fenced(void **state)
 
 /* A disk that refuses any one step of a truncation leaves a log that is right or refuses, and one
  * that is right once it was opened again. */
-static void a_truncation_survives_any_failing_call(void **state)
+static void truncate_with_each_fault(struct partition_fixture *f, struct simulated_fault fault,
+                                     bool resets)
 {
-    struct partition_fixture *f = *state;
     bool failed = true;
     for (long countdown = 0; failed; countdown++) {
         assert_true(countdown < 200);
@@ -252,23 +252,41 @@ static void a_truncation_survives_any_failing_call(void **state)
         b = pair_lead(f, 'b', 2);
         pair_append(f, b, 2);
         a = pair_follow(f, 'a', 2);
-        struct simulated_fault fault = {
-            .operations = SIMULATED_ANY, .error = ERROR_STORAGE, .countdown = countdown};
+        fault.countdown = countdown;
         simulated_storage_fail(f->disk, &fault);
-        struct partition_divergence divergence = {.epoch = 1, .end_offset = 3};
+        struct partition_divergence divergence = {.epoch = 1, .end_offset = resets ? 0 : 3};
 
         (void)pair_truncate(f, a, 2, divergence);
 
         failed = simulated_storage_faults_met(f->disk) > 0;
         simulated_storage_fail_end(f->disk);
-        fixture_close(f, false);
-        fixture_open(f);
-        a = pair_follow(f, 'a', 2);
-        b = pair_lead(f, 'b', 2);
-        settled_recover(f->table);
+        if (error_is_shortage(fault.error)) {
+            simulated_executor_run_for(f->events, 5000);
+        } else {
+            fixture_close(f, false);
+            fixture_open(f);
+            a = pair_follow(f, 'a', 2);
+            b = pair_lead(f, 'b', 2);
+            settled_recover(f->table);
+        }
         (void)pair_replicate(f, b, a);
         pair_expect_equal(a, b);
     }
+}
+
+static void a_truncation_survives_any_failing_call(void **state)
+{
+    struct simulated_fault fault = {.operations = SIMULATED_ANY, .error = ERROR_STORAGE};
+    truncate_with_each_fault(*state, fault, false);
+}
+
+static void a_shortage_during_a_truncation_needs_no_restart(void **state)
+{
+    struct simulated_fault fault = {.operations = SIMULATED_OPEN | SIMULATED_WRITE |
+                                                  SIMULATED_TRUNCATE | SIMULATED_RENAME,
+                                    .error = ERROR_DISK_FULL};
+    truncate_with_each_fault(*state, fault, false);
+    truncate_with_each_fault(*state, fault, true);
 }
 
 /* It is made leader all the same, and a client sends again what was cut: that is no repetition. */
@@ -315,6 +333,7 @@ static void after_a_failed_truncation_nothing_is_taken(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TRUNCATION_TEST(a_shortage_during_a_truncation_needs_no_restart),
         TRUNCATION_TEST(a_deposed_leaders_tail_goes),
         TRUNCATION_TEST(an_old_high_watermark_cuts_nothing),
         TRUNCATION_TEST(different_records_at_one_offset_are_told_by_their_epochs),

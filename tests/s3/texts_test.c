@@ -328,8 +328,9 @@ static void the_servers_own_reason_is_shown(void **state)
          "access denied without a reason: check the right s3:PutObject"},
         {403, "InvalidAccessKeyId", "Your account is disabled",
          "(InvalidAccessKeyId): Your account is disabled"},
-        {507, "XMinioStorageFull", "The drives are full",
-         "host answers HTTP 507 XMinioStorageFull: The drives are full"},
+        {507, "XMinioStorageFull", "The drives are full", BUCKET_IS_FULL ": The drives are full"},
+        {400, "XMinioAdminBucketQuotaExceeded", "", BUCKET_IS_FULL},
+        {503, "SlowDown", "Wait", "host answers HTTP 503 SlowDown: Wait"},
         {400, "KMS.DisabledException", USER " " USER " is disabled", USER " is disabled"},
     };
     const struct s3_settings settings = {.server.host = "host", .region = "region"};
@@ -347,7 +348,9 @@ static void the_servers_own_reason_is_shown(void **state)
             (char *)exchange.body->data, 1000,
             "<Error><Code>%s</Code><Message>%s</Message></Error>", cases[i].code, cases[i].message);
         assert_int_equal(refusal_explain(&channel, &exchange, &is_of_credentials, &failure),
-                         cases[i].status >= 500 ? ERROR_NETWORK : ERROR_NOT_PERMITTED);
+                         strstr(cases[i].expected, BUCKET_IS_FULL) != NULL ? ERROR_DISK_FULL
+                         : cases[i].status >= 500                          ? ERROR_NETWORK
+                                                                           : ERROR_NOT_PERMITTED);
         assert_has(failure.where, cases[i].expected);
         buffer_unref(exchange.body);
     }

@@ -322,12 +322,10 @@ static bool released_mark(struct sweep *sweep)
 {
     const struct backup *backup = sweep->collector->backup;
     struct collector_prune *prune = sweep->prune;
-    int64_t whole_ms = newest_whole_ms(sweep->own);
     uint32_t last = sweep->own->checkpoint_count - 1;
     prune->newest = sweep->newest.name;
     for (uint32_t i = 0; i < last; i++) {
         const struct checkpoint_name *name = &sweep->own->checkpoints[i];
-        sweep->kept[i] &= name->time_ms >= prune->before_ms || name->time_ms == whole_ms;
         if (!sweep->kept[i])
             sweep->read[prune->checkpoints++] = *name;
     }
@@ -342,20 +340,32 @@ static bool released_mark(struct sweep *sweep)
     return prune->checkpoints > 0;
 }
 
+static void kept_choose(struct sweep *sweep, const struct checkpoint *newest)
+{
+    const struct surveyed_generation *own = sweep->own;
+    int64_t before_ms = sweep->prune != NULL ? sweep->prune->before_ms : 0;
+    int64_t whole_ms = newest_whole_ms(own);
+    bool is_ahead = catalog_note_find(sweep->collector->backup->broker->catalog,
+                                      catalog_cluster_note(NOTE_AHEAD)) != NULL;
+    thinning_choose(sweep->thinning, own->checkpoints, own->checkpoint_count, sweep->kept);
+    for (uint32_t i = 0; i + 1 < own->checkpoint_count; i++)
+        sweep->kept[i] &=
+            own->checkpoints[i].time_ms >= before_ms || own->checkpoints[i].time_ms == whole_ms;
+    for (uint32_t i = 0; i < newest->gone_count; i++) {
+        const struct checkpoint_gone *gone = &newest->gone[i];
+        const struct checkpoint_name *last = bsearch(
+            &gone->last, own->checkpoints, own->checkpoint_count, sizeof *last, name_compare);
+        if (last != NULL &&
+            (last->time_ms >= before_ms || (is_ahead && checkpoint_gone_is_partition(gone))))
+            sweep->kept[last - own->checkpoints] = true;
+    }
+}
+
 static void newest_loaded(struct checkpoint_load *load)
 {
     struct sweep *sweep = container_of(load, struct sweep, newest);
-    const struct surveyed_generation *own = sweep->own;
-    if (goes_on(sweep, load->error, &load->failure)) {
-        thinning_choose(sweep->thinning, own->checkpoints, own->checkpoint_count, sweep->kept);
-        for (uint32_t i = 0; i < load->checkpoint->gone_count; i++) {
-            const struct checkpoint_name *last =
-                bsearch(&load->checkpoint->gone[i].last, own->checkpoints, own->checkpoint_count,
-                        sizeof *last, name_compare);
-            if (last != NULL)
-                sweep->kept[last - own->checkpoints] = true;
-        }
-    }
+    if (goes_on(sweep, load->error, &load->failure))
+        kept_choose(sweep, load->checkpoint);
     checkpoint_free(load->checkpoint);
     if (sweep->error != ERROR_NONE || sweep->prune == NULL || !released_mark(sweep))
         remove_all(sweep, next_checkpoint, objects_mark);

@@ -120,6 +120,8 @@ static bool job_join(struct ordering *ordering)
 void order_begin_job(struct ordering *ordering)
 {
     struct broker *broker = ordering->restorer->broker;
+    if (restore_job_refills(&ordering->job))
+        ordering->order->doubt = backup_survey_doubt(&ordering->survey, &ordering->job.checkpoint);
     if (job_join(ordering))
         return;
     /* After a recovery the refill comes first, and only while it finds all partitions closed. */
@@ -406,6 +408,7 @@ static void checkpoint_choose(struct ordering *ordering)
     }
     (void)backup_survey_choose(survey, ordering->generation, takes_own ? &own : NULL,
                                ordering->checkpoint, &ordering->job.checkpoint, &ordering->failure);
+    ordering->order->doubt = backup_survey_doubt(survey, &ordering->job.checkpoint);
 }
 
 static void surveyed(struct backup_survey *survey)

@@ -302,6 +302,7 @@ static void round_begin(struct rounds *rounds, const struct backup_round_request
     marking->count = 0;
     marking->round_id = body->round_id;
     marking->generation = body->generation;
+    marking->base_ms = body->current_ms;
     marking->behind = (struct failure){0};
 }
 

@@ -186,7 +186,9 @@ stranger_find(const struct rounds *rounds, const struct uuid *parent, struct uui
         const struct uuid *id = &found->generation.id;
         bool is_own = !found->is_damaged && uuid_equals(&found->generation.cluster_id, &cluster_id);
         bool is_noted = uuid_equals(id, &opening->noted);
-        is_at_home |= uuid_equals(id, parent) || is_noted;
+        /* A running cluster leaves a few objects in a bucket that was swapped under it. */
+        is_at_home |= uuid_equals(id, parent) ||
+                      (is_noted && (!found->is_damaged || found->checkpoint_count > 0));
         if (is_own && !is_noted && found->checkpoint_count == 0 &&
             uuid_equals(id, &opening->generation))
             *ret_unused = *id;

@@ -123,6 +123,7 @@ static struct backup_round_request *body_of(struct planning *planning, struct ro
                  : round->stage == ROUND_SAVE ? STEP_SAVE
                                               : STEP_MARK;
     body->round_id = round->id;
+    body->current_ms = planning->rounds->opening.last_ms;
     body->generation = planning->rounds->opening.generation;
     body->is_held = is_held;
     body->max_wait_ms = body->step == STEP_HOLD              ? HOLD_WAIT_MS

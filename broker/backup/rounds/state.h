@@ -77,7 +77,8 @@ struct marking {
     struct timer timer;
     struct failure behind; /* Why the first mark is not made, or not saved to its end. */
     struct tails *tails;   /* NULL: no upload is under way. */
-    struct uuid tail_id;   /* The last one used. */
+    uint64_t tail_number;  /* The last one used. */
+    int64_t base_ms;       /* The time of the checkpoint that the round builds on; 0: none. */
     int64_t sent_bytes, left_bytes;
 };
 

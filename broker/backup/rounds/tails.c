@@ -190,17 +190,15 @@ static void sealed(struct work *work)
     bucket_start(&tails->request);
 }
 
-/* Ids of one process differ only in a counter, so a checkpoint's list of tails compresses. */
+/* A process counts up from a random number, so a checkpoint's list of tails compresses. */
 static void upload(struct tails *tails)
 {
-    struct uuid *id = &tails->rounds->marking.tail_id;
-    if (uuid_is_zero(id))
-        *id = uuid_random(tails->rounds->executor);
-    uint64_t counter = load_be64(id->bytes + 8) + 1;
-    store_be64(id->bytes + 8, counter);
-    id->bytes[0] = (uint8_t)(counter >> 6); /* The folder. */
-    id->bytes[TAIL_LANE_AT] = (uint8_t)(tails->object->size <= LIGHT_BYTES ? 0 : tails->lane);
-    tails->names[tails->count].id = *id;
+    struct marking *marking = &tails->rounds->marking;
+    struct uuid *id = &tails->names[tails->count].id;
+    if (marking->tail_number == 0)
+        marking->tail_number = executor_random(tails->rounds->executor);
+    *id = tail_id_make(marking->base_ms, tails->object->size <= LIGHT_BYTES ? 0 : tails->lane,
+                       ++marking->tail_number);
     log_lookup_end(&tails->lookup);
     tails->work = (struct work){.run = seal, .done = sealed};
     executor_work(tails->rounds->executor, &tails->work);

@@ -23,9 +23,11 @@ struct followed {
     struct list link;          /* In loads_waiting, or alone. */
     struct manifest *manifest; /* NULL: none was read yet. */
     struct manifest_load load;
+    int64_t noted_end; /* Of the manifest, when a note last changed. */
     bool is_loading;
     bool is_fresh; /* Just read: it is offered even if the catalog has gone on meanwhile. */
     bool has_failed;
+    bool has_gap; /* The log has records that the manifest has given up. */
 };
 
 static struct partition *partition_of(const struct followed *followed)
@@ -134,6 +136,8 @@ static void upkeep(struct timer *timer)
             load_ask(followed);
         else if (partition == NULL || !partition_config(partition)->log.remote_enabled)
             followed_free(followed);
+        else if (followed->has_gap)
+            partition_retain_soon(partition);
     }
     if (tiers->followed != NULL)
         executor_timer_start(tiers->backup->broker->executor, timer, UPKEEP_MS);
@@ -189,13 +193,13 @@ static void prepare(struct partition_tiers *seam, struct partition *partition, s
         return;
     if (drops_pieces(tiers->backup, partition))
         partition_drop_pieces(partition, "remote.log.delete.on.disable");
-    /* A log that sheds no more must still follow, because the manifest's pieces may be replaced. */
-    bool follows =
-        partition_has_local_limit(partition) || (partition_config(partition)->log.remote_enabled &&
-                                                 log_local_start(log) > log_start_offset(log));
+    /* A log that sheds nothing must follow too: pieces may be replaced, or given up. */
+    bool follows = partition_config(partition)->log.remote_enabled;
     const struct manifest *manifest =
         follows || log_pieces_are_lost(log) ? manifest_current(tiers, partition) : NULL;
     bool has_gap = manifest != NULL && mending_fills_gap(tiers, partition, log, manifest);
+    if (manifest != NULL)
+        followed_get(tiers, partition)->has_gap = has_gap;
     if (manifest == NULL || has_gap ||
         log_pieces_offer(log, manifest->pieces, manifest->piece_count) != ERROR_NONE)
         (void)log_pieces_offer(log, NULL, 0); /* This needs no memory. */
@@ -216,6 +220,18 @@ static struct partition_uploaded uploaded(struct partition_tiers *seam,
     return (struct partition_uploaded){head.start_offset, head.end_offset, head.last_epoch};
 }
 
+/* Whether the log's own pieces may have been replaced. An upload makes the manifest longer. */
+static bool may_be_mended(struct tiers *tiers, const struct partition *partition)
+{
+    struct followed *followed =
+        partition_config(partition)->log.remote_enabled ? followed_get(tiers, partition) : NULL;
+    if (followed == NULL)
+        return false;
+    int64_t last_end = followed->noted_end;
+    followed->noted_end = head_of(tiers, partition).end_offset;
+    return last_end == 0 || followed->noted_end <= last_end;
+}
+
 /* New settings and new pieces take effect at once, and not with the next round of retention. */
 static void config_changed(struct catalog_watcher *watcher, enum catalog_resource resource,
                            struct slice name)
@@ -226,9 +242,8 @@ static void config_changed(struct catalog_watcher *watcher, enum catalog_resourc
         note.partition >= 0) {
         struct partition *partition =
             partition_table_find_id(broker->partitions, &note.topic_id, note.partition);
-        /* During a repair the log's own pieces are replaced too. */
-        if (partition != NULL && partition_config(partition)->log.remote_enabled &&
-            broker->backup->status.troubles[BACKUP_JOB_CHECK].code != ERROR_NONE)
+        if (partition != NULL &&
+            may_be_mended(container_of(watcher, struct tiers, watcher), partition))
             partition_retain_soon(partition);
         else if (partition != NULL)
             partition_shed_soon(partition);

@@ -392,8 +392,15 @@ int backup_restore_run(struct backup_command *command)
         tool_warn(session.tool, "%.*s", SLICE_PRINT(job->error_message));
     if (job->newer.size > 0)
         tool_warn(session.tool, "%.*s", SLICE_PRINT(job->newer));
+    const struct backup_response *order = job;
+    if (order->doubt.size > 0)
+        tool_warn(session.tool, "%.*s", SLICE_PRINT(order->doubt));
     job = job_follow(&session, job, command->cancels);
     int status = outcome_print(&session, job, command->cancels);
+    if (order->is_half_copied) {
+        tool_print("records are missing: %.*s\n", SLICE_PRINT(order->doubt));
+        status = EXIT_UNSOUND;
+    }
     admin_close(&session.admin);
     return status;
 }

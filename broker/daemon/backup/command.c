@@ -20,6 +20,7 @@ enum {
     KEY_CLIENT_FILE,
     KEY_TIMEOUT,
     KEY_OVERRIDE,
+    KEY_TO_OVERRIDE,
     KEY_CHECKPOINT,
     KEY_GENERATION,
     KEY_TOPIC,
@@ -73,6 +74,10 @@ static const struct argp_option list_rows[] = {
     CHOICE_ROWS, {"all", KEY_ALL, NULL, 0, "Name every checkpoint", 0}, BUCKET_ROWS, {0}};
 static const struct argp_option verify_rows[] = {
     CHOICE_ROWS, {"all", KEY_ALL, NULL, 0, "Verify every checkpoint", 0}, BUCKET_ROWS, {0}};
+static const struct argp_option copy_rows[] = {
+    {"to-override", KEY_TO_OVERRIDE, "KEY=VALUE", 0, "Set one key for the target only", 0},
+    BUCKET_ROWS,
+    {0}};
 static const struct argp_option forget_rows[] = {
     {"yes", KEY_YES, NULL, 0, "Do not ask for a confirmation", 0},
     {"force", KEY_FORCE, NULL, 0, "Also if it seems alive, or is the only one to restore from", 0},
@@ -105,6 +110,9 @@ static const struct verb {
     {"verify", backup_verify_run, verify_rows, "[URL]",
      "Reads a backup through and names what is missing or damaged, without a node.\vExit status "
      "3: the backup is damaged. Exit status 1: it could not be read."},
+    {"copy", backup_copy_run, copy_rows, "URL TARGET",
+     "Copies the objects that TARGET lacks, without a node.\vBoth are s3://BUCKET/PREFIX or a "
+     "directory. Exit status 3: damaged objects were left out."},
     {"forget", backup_forget_run, forget_rows, "GENERATION [URL]",
      "Removes an old generation for good, without a node."},
 };
@@ -147,8 +155,12 @@ static void word_take(const struct parsing *parsing, const char *word, struct ar
         command->generation = word;
     else if (command->url == NULL)
         command->url = word;
-    else
+    else if (parsing->verb->run != backup_copy_run)
         argp_error(state, "more than one URL");
+    else if (command->target == NULL)
+        command->target = word;
+    else
+        argp_error(state, "more than one target");
 }
 
 static void words_check(const struct parsing *parsing, struct argp_state *state)
@@ -157,6 +169,8 @@ static void words_check(const struct parsing *parsing, struct argp_state *state)
     bool chooses = command->checkpoint[0] != '\0';
     if (parsing->verb->run == backup_forget_run && command->generation[0] == '\0')
         argp_error(state, "the generation is missing: topicfs backup list shows the ids");
+    if (parsing->verb->run == backup_copy_run && command->target == NULL)
+        argp_error(state, "name the backup and the target");
     if (parsing->verb->run == backup_verify_run && command->all && chooses)
         argp_error(state, "both --all and --checkpoint");
     if (command->new_name[0] != '\0' && command->topic[0] == '\0')
@@ -221,6 +235,9 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
         return 0;
     case KEY_OVERRIDE:
         command->node.overrides[command->node.override_count++] = argument;
+        return 0;
+    case KEY_TO_OVERRIDE:
+        command->target_overrides[command->target_override_count++] = argument;
         return 0;
     case KEY_CHECKPOINT:
         command->checkpoint = backup_command_checkpoint(tool, argument);
@@ -291,6 +308,7 @@ int backup_command_run(int argc, char **argv)
     tool->name = argv[2] = tool_format(tool, "topicfs backup %s", verb->name);
     tool->arguments = tool_allocate(tool, (size_t)argc, sizeof *tool->arguments);
     command.node.overrides = tool_allocate(tool, (size_t)argc, sizeof(char *));
+    command.target_overrides = tool_allocate(tool, (size_t)argc, sizeof(char *));
     const struct argp parser = {verb->rows, option_parse, verb->words, verb->help,
                                 NULL,       NULL,         NULL};
     if (argp_parse(&parser, argc - 2, argv + 2, 0, NULL, &(struct parsing){&command, verb}) != 0)

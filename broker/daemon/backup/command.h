@@ -19,6 +19,9 @@ struct backup_command {
     const char *new_name;
     bool is_offline;
     int32_t partition;  /* -1: it is not given. */
+    const char *target; /* Of a copy. */
+    char **target_overrides;
+    size_t target_override_count;
     int64_t timeout_ms; /* 0: the client's default. */
     bool all, cancels, skips_damage, is_confirmed, is_forced;
 };
@@ -42,6 +45,7 @@ int backup_prune_run(struct backup_command *command);
 int backup_restore_run(struct backup_command *command);
 int backup_list_run(struct backup_command *command);
 int backup_verify_run(struct backup_command *command);
+int backup_copy_run(struct backup_command *command);
 int backup_forget_run(struct backup_command *command);
 
 #endif

@@ -140,6 +140,12 @@ int backup_verify_run(struct backup_command *command)
         tool_fail(&command->tool, "no verdict, because %s cannot be read: %s",
                   run.offline.bucket->url, verify->failure.where);
     int status = verdict_print(&run);
+    struct failure doubt = backup_survey_doubt(&run.offline.survey,
+                                               &verify->checkpoints[verify->checkpoint_count - 1]);
+    if (doubt.code == ERROR_CORRUPT_MESSAGE) {
+        tool_print("%s\n", doubt.where);
+        status = EXIT_UNSOUND;
+    }
     offline_close(&run.offline);
     return status;
 }
