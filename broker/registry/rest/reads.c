@@ -188,8 +188,9 @@ static bool aliases_take(struct listing *listing, struct slice subject, struct t
 {
     const struct alias *all = (void *)listing->aliases.bytes;
     bool is_wanted = false;
-    for (size_t i = listing->aliases.size / sizeof *all;
-         i-- > 0 && slice_equals(all[i].of, subject);) {
+    for (size_t i = listing->aliases.size / sizeof *all; i-- > 0;) {
+        if (!slice_equals(all[i].of, subject))
+            break;
         json_print_word(member, member->size == 0 ? ",\"aliases\":[" : ",");
         rest_print_text(member, all[i].name);
         is_wanted |= has_prefix(listing, all[i].name);
