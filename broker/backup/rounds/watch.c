@@ -291,7 +291,8 @@ static void inventory_ended(struct inventory *inventory)
     verdict_write(rounds, text, sizeof text);
     const char *noted = noted_text(rounds);
     watch->next_repair = 0;
-    watch->proposal = (struct proposal){.done = repair_next};
+    watch->proposal.done = repair_next;
+    watch->proposal.outcome.error = ERROR_NONE;
     if (noted == NULL ? watch->has_losses : !is_all_well(watch) && strcmp(text, noted) != 0)
         propose(rounds, catalog_cluster_note(NOTE_MISSING), text);
     else

@@ -566,8 +566,8 @@ bool mending_fills_gap(struct tiers *tiers, struct partition *partition, const s
                        const struct manifest *manifest)
 {
     for (uint32_t i = manifest->piece_count;
-         i-- > 0 && manifest->pieces[i].end_offset > log_local_start(log);) {
-        if (is_gap(&manifest->pieces[i]) && disk_has_end(log, &manifest->pieces[i])) {
+         i > 0 && manifest->pieces[i - 1].end_offset > log_local_start(log); i--) {
+        if (is_gap(&manifest->pieces[i - 1]) && disk_has_end(log, &manifest->pieces[i - 1])) {
             job_start(tiers, partition, &(struct loss){0});
             return true;
         }
