@@ -119,7 +119,7 @@ bool combined_create(struct combined *all, const struct combined_log *log)
 {
     struct create_topics_request *body =
         combined_open(all, API_CREATE_TOPICS, 7, controller_id(all));
-    __auto_type topic = COMBINED_ONE(all, body->topics);
+    struct create_topics_request_creatable_topic *topic = COMBINED_ONE(all, body->topics);
     create_topics_request_creatable_topic_init(topic);
     body->timeout_ms = CALL_MS;
     topic->name = slice_of(log->topic);
@@ -196,7 +196,8 @@ bool combined_write(struct combined *all, struct combined_log *log, bool is_tran
     const struct produce_response *response = combined_call(all);
     if (response == NULL)
         return false;
-    __auto_type result = response->responses->partition_responses;
+    const struct produce_response_partition_produce_response *result =
+        response->responses->partition_responses;
     cluster_say(all->cluster, "combined: %s-%d gets records %u to %u at %" PRId64 "%s: error %d",
                 log->topic, log->partition, first, all->record_count - 1, result->base_offset,
                 is_transactional ? " in a transaction" : "", result->error_code);

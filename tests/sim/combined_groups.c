@@ -210,10 +210,10 @@ static void share_acquire(struct member *member, const struct combined_log *log,
     const struct share_fetch_response *response = combined_call(all);
     if (response == NULL || response->responses_count == 0)
         return;
-    __auto_type data = response->responses->partitions;
+    const struct share_fetch_response_partition_data *data = response->responses->partitions;
     ASSERT(data->acquired_records_count <= RANGES_MAX);
     for (uint32_t i = 0; i < data->acquired_records_count; i++) {
-        __auto_type range = &data->acquired_records[i];
+        const struct share_fetch_response_acquired_records *range = &data->acquired_records[i];
         struct combined_sight sight = {.from_offset = range->first_offset,
                                        .to_offset = range->last_offset + 1,
                                        .groups = 1U << READER_SHARE};
