@@ -91,7 +91,8 @@ static void queue_configure(struct client_call *call, int32_t node_id)
                                           {"share.isolation.level", "read_committed"}};
     struct incremental_alter_configs_request *body =
         client_call_open(call, API_INCREMENTAL_ALTER_CONFIGS, 1, node_id, CALL_CONTROL, 3000);
-    __auto_type group = body->resources = client_call_take(call, sizeof *body->resources);
+    struct incremental_alter_configs_request_alter_configs_resource *group = body->resources =
+        client_call_take(call, sizeof *body->resources);
     body->resources_count = 1;
     group->resource_type = RESOURCE_GROUP;
     group->resource_name = slice_of(MOUNTS_QUEUE);
