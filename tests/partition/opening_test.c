@@ -126,7 +126,7 @@ static void dropping_the_pieces_does_not_pass_an_old_high_watermark(void **state
     struct partition_fixture *f = *state;
     struct log *log;
     struct partition *partition = tiered_follower(f, &log);
-    partition_drop_pieces(partition);
+    partition_drop_pieces(partition, "tiering is off");
     fixture_run(f);
     expect_start_committed(partition);
 }
