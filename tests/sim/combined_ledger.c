@@ -234,7 +234,7 @@ struct sequel {
     bool has_any; /* These were read. */
     bool has_key;
     bool has_transaction;
-    bool had_key;
+    bool had_key; /* Whoever held the record held such a successor too. */
 };
 
 static struct sequel sequel_of(const struct combined *all, const struct combined_record *record)
@@ -245,7 +245,7 @@ static struct sequel sequel_of(const struct combined *all, const struct combined
         if (later->log != record->log || (later->offset >= 0 && later->offset <= record->offset))
             continue;
         sequel.count++;
-        sequel.had_key |= later->key == record->key;
+        sequel.had_key |= later->key == record->key && (record->held & ~later->held) == 0;
         if (!later->is_read)
             continue;
         sequel.has_any = true;
@@ -259,7 +259,8 @@ static bool is_cleaned(const struct combined *all, const struct combined_record 
                        const struct sequel *sequel)
 {
     if (record->log == &all->logs[LOG_TABLE])
-        return sequel->has_key || (sequel->had_key && record->held == 0);
+        return sequel->has_key ||
+               (sequel->had_key && (record->held & ~(uint32_t)HELD_BY_CHECKPOINT) == 0);
     return record->log == &all->logs[LOG_EXPIRING] && record->offset < record->log->start_offset &&
            sequel->count >= COMBINED_RETAINED;
 }
