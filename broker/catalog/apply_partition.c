@@ -173,10 +173,31 @@ enum error apply_replica_yield(struct apply *apply)
     return change_one(apply, &election, entry, &present, &wanted);
 }
 
-/* The old leader has served nobody in its epoch. The new one compares with the others in turn. */
+/* See catalog_setback_command. */
+static enum error setback_declare(struct apply *apply)
+{
+    int32_t lost_epoch = apply->command->partition.leader_epoch;
+    struct topic_entry *entry;
+    struct catalog_partition present;
+    enum error error = find_partition(apply, &entry, &present);
+    if (error != ERROR_NONE || present.setback_epoch > lost_epoch)
+        return error;
+    struct election election = election_for(apply->image, entry, ELECTION_ANY);
+    if (!election.keeps_setbacks || lost_epoch >= INT32_MAX / 2)
+        return ERROR_INVALID_REQUEST;
+    struct catalog_partition wanted = present;
+    wanted.leader_epoch =
+        1 + (lost_epoch > present.leader_epoch ? lost_epoch : present.leader_epoch);
+    /* An election in the same command would begin only the next epoch. */
+    wanted.setback_epoch = present.leader_epoch + 1;
+    return change_one(apply, &election, entry, &present, &wanted);
+}
+
 enum error apply_epoch_raise(struct apply *apply)
 {
     const struct catalog_command *command = apply->command;
+    if (command->node_id == -1)
+        return setback_declare(apply);
     struct topic_entry *entry;
     struct catalog_partition present;
     enum error error = find_replica(apply, &entry, &present);
@@ -192,6 +213,7 @@ enum error apply_epoch_raise(struct apply *apply)
     return change_one(apply, &election, entry, &present, &wanted);
 }
 
+/* The old leader has served nobody in its epoch. The new one compares with the others in turn. */
 enum error apply_leader_claim(struct apply *apply)
 {
     const struct catalog_command *command = apply->command;

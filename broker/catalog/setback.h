@@ -32,6 +32,18 @@ static inline int64_t setback_common_end(struct setback_fork fork, int32_t epoch
     return is_other_branch && fork.offset < end.offset ? fork.offset : end.offset;
 }
 
+/* The command for a setback that no election has noticed: an EPOCH_RAISE without a node. It begins
+ * a leader epoch, unless the last setback is above `lost_epoch` already. Since
+ * CATALOG_LEVEL_SETBACKS. */
+static inline struct catalog_command catalog_setback_command(const struct uuid *topic_id,
+                                                             int32_t partition, int32_t lost_epoch)
+{
+    return (struct catalog_command){.kind = CATALOG_EPOCH_RAISE,
+                                    .node_id = -1,
+                                    .topic_id = *topic_id,
+                                    .partition = {.index = partition, .leader_epoch = lost_epoch}};
+}
+
 /* A node may be down during a setback. So a listener stores the topic id and the leader epoch that
  * its state relies on, and compares them with the catalog in `heard` and after loading. */
 struct setback_listener {

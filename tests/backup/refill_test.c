@@ -3,6 +3,7 @@
 #include "backup/restore_scene.h"
 
 #include "base/memory.h"
+#include "catalog/setback.h"
 #include "catalog/survivors.h"
 #include "page/backup_state.h"
 #include "replicate/engine/stored_metadata.h"
@@ -335,6 +336,35 @@ static void test_a_loss_without_an_order_keeps_its_checkpoint_and_is_named(void 
     }
 }
 
+/* A copy of a running node looks like a crash. That of a stopped one halts the backup. */
+static void test_an_old_disk_that_only_the_backup_notices_is_a_setback(void **state)
+{
+    (void)state;
+    for (int is_running = 0; is_running < 2; is_running++) {
+        struct grown grown = grown_begin("", NULL);
+        struct backup_node *node = grown.node;
+        (void)backup_node_topic(node, "_schemas", 1, "");
+        (void)backup_node_checkpoint(node);
+        struct simulated_storage *copy =
+            is_running ? simulated_disk_copy(node->node.disk, 9) : snapshot(node);
+        (void)backup_node_produce(node, "_schemas", 0, "k=v");
+        (void)backup_node_checkpoint(node);
+        go_back(node, copy);
+        backup_node_start(node);
+        backup_node_run(node, 5000);
+        assert_true(
+            health_has(node, is_running ? "backup ahead: _schemas/0" : "went back in time"));
+        const struct catalog *catalog = node->node.catalog;
+        assert_true(catalog_setback_epoch(
+                        catalog, catalog_topic_find(catalog, slice_of("_schemas")), 0) > 0);
+        assert_int_equal(
+            catalog_setback_epoch(catalog, catalog_topic_find(catalog, slice_of("orders")), 0), 0);
+        assert_int_equal(backup_node_produce(node, "_schemas", 0, "k=w"), 0);
+        simulated_storage_free(copy);
+        grown_free(&grown);
+    }
+}
+
 static void test_a_partition_with_a_leader_is_never_overwritten(void **state)
 {
     (void)state;
@@ -411,6 +441,7 @@ int main(void)
         cmocka_unit_test(test_newer_topics_settings_and_users_come_back),
         cmocka_unit_test(test_partitions_wait_for_the_bucket_until_the_records_are_given_up),
         cmocka_unit_test(test_a_loss_without_an_order_keeps_its_checkpoint_and_is_named),
+        cmocka_unit_test(test_an_old_disk_that_only_the_backup_notices_is_a_setback),
         cmocka_unit_test(test_a_partition_with_a_leader_is_never_overwritten),
         cmocka_unit_test(test_a_fault_at_any_step_loses_nothing_and_leaves_no_transaction_open),
     };

@@ -58,6 +58,9 @@ check 'all is saved' backup 1 now
 member_kill 3
 check 'two partitions are offline' wait_for 20 grep -q '^degraded: 2 partitions without' "$one/.health"
 check_error 'a node that may return is not given up' 'its nodes are down' backup 1 restore --offline
+"$TOPICFS" backup now --bootstrap-server "$(address_of 1)" > "$TEST_DIR/said" 2>&1 &
+check 'a save names the partition that it waits for' wait_for 20 grep -q 'single/[12] has no leader' "$TEST_DIR/said"
+kill $!
 rm -r "$TEST_DIR/3/data"
 member_start 3
 seq 101 200 >> "$one/single/0"

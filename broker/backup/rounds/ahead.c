@@ -8,11 +8,12 @@
 #include "backup/restore.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "catalog/setback.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { PROPOSAL_MS = 10000, NAME_BYTES = TOPIC_NAME_BYTES_MAX - 12 };
+enum { PROPOSAL_MS = 10000, PROPOSALS_MAX = 256, NAME_BYTES = TOPIC_NAME_BYTES_MAX - 12 };
 
 /* The topic of a row of the last checkpoint, if its partition has lost records. Else NULL. */
 static const struct catalog_topic *loser_of(const struct rounds *rounds,
@@ -41,10 +42,51 @@ static bool is_given_up(const struct rounds *rounds, const struct checkpoint *ba
            restore_gave_up(rounds->broker->catalog, base->name.time_ms - carried_ms);
 }
 
-static void was_noted(struct proposal *proposal)
+struct change {
+    struct proposal proposal;
+    struct rounds *rounds;
+};
+
+static void was_decided(struct proposal *proposal)
 {
-    /* After an error the next round proposes it again. */
-    container_of(proposal, struct rounds, ahead.proposal)->ahead.is_running = false;
+    struct change *change = container_of(proposal, struct change, proposal);
+    change->rounds->ahead_proposals--;
+    memory_free(change);
+}
+
+/* The next round finds what has failed or was left out, and proposes it again. */
+static void propose(struct rounds *rounds, const struct catalog_command *command)
+{
+    struct change *change =
+        rounds->ahead_proposals < PROPOSALS_MAX ? memory_allocate(sizeof *change) : NULL;
+    if (change == NULL)
+        return;
+    *change = (struct change){.proposal.done = was_decided, .rounds = rounds};
+    rounds->ahead_proposals++;
+    proposal_start(rounds->broker, command, PROPOSAL_MS, &change->proposal);
+}
+
+/* An old disk may have passed every election. False: the catalog knows of the loss. */
+static bool setback_declare(struct rounds *rounds, const struct catalog_topic *topic, int32_t index,
+                            int32_t lost_epoch)
+{
+    const struct catalog *catalog = rounds->broker->catalog;
+    if (catalog_level(catalog) < CATALOG_LEVEL_SETBACKS ||
+        (uint32_t)index >= topic->partition_count ||
+        catalog_setback_epoch(catalog, topic, index) > lost_epoch)
+        return false;
+    struct catalog_command command = catalog_setback_command(&topic->id, index, lost_epoch);
+    propose(rounds, &command);
+    return true;
+}
+
+void ahead_skip_schema_ids(struct rounds *rounds)
+{
+    const struct catalog *catalog = rounds->broker->catalog;
+    const struct catalog_topic *topic = catalog_topic_find(catalog, slice_of("_schemas"));
+    struct catalog_partition partition;
+    if (topic != NULL && catalog_partition_find(catalog, topic, 0, &partition))
+        (void)setback_declare(rounds, topic, 0, partition.leader_epoch);
 }
 
 static void loss_note(struct rounds *rounds, const struct checkpoint *base,
@@ -55,14 +97,10 @@ static void loss_note(struct rounds *rounds, const struct checkpoint *base,
                    "%s/%d has lost records below offset %lld, which are in checkpoint %s",
                    topic->name, row->partition, (long long)row->end_offset, base->name.text);
     round_note(&rounds->round, ERROR_REQUEST_TIMED_OUT, "%s", text);
-    if (rounds->ahead.is_running)
-        return;
     struct catalog_note note = catalog_cluster_note(NOTE_AHEAD);
     struct catalog_command command =
         catalog_note_command(note, -1, catalog_note_find(rounds->broker->catalog, note), text);
-    rounds->ahead.is_running = true;
-    rounds->ahead.proposal.done = was_noted;
-    proposal_start(rounds->broker, &command, PROPOSAL_MS, &rounds->ahead.proposal);
+    propose(rounds, &command);
 }
 
 static void loss_keep(const struct rounds *rounds, const struct checkpoint *base,
@@ -91,9 +129,13 @@ enum error ahead_fill(struct rounds *rounds, const struct checkpoint *base, stru
     const struct catalog_topic *named = NULL;
     const struct checkpoint_row *named_row = NULL;
     size_t count = 0;
+    bool waits = false;
     for (uint32_t i = 0; i < base->row_count; i++) {
         const struct catalog_topic *topic = loser_of(rounds, &base->rows[i]);
         count += topic != NULL;
+        if (topic != NULL)
+            waits |=
+                setback_declare(rounds, topic, base->rows[i].partition, base->rows[i].last_epoch);
         /* A user's topic says more than an internal one. */
         if (topic != NULL && !is_noted && (named == NULL || named->name[0] == '_') &&
             !is_given_up(rounds, base, topic, &base->rows[i])) {
@@ -101,10 +143,10 @@ enum error ahead_fill(struct rounds *rounds, const struct checkpoint *base, stru
             named_row = &base->rows[i];
         }
     }
-    if (named != NULL) {
+    if (named != NULL)
         loss_note(rounds, base, named, named_row);
+    if (named != NULL || waits)
         return ERROR_INTERRUPTED;
-    }
     if (count == 0)
         return ERROR_NONE;
     struct checkpoint_gone *gone =

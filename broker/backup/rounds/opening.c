@@ -312,8 +312,10 @@ static bool is_foreign(const struct catalog *catalog, const struct checkpoint *c
 static void halt_was_noted(struct proposal *proposal)
 {
     struct rounds *rounds = container_of(proposal, struct rounds, opening.proposal);
-    if (!proposal_has_failed(rounds))
-        refuse_halted(rounds);
+    if (proposal_has_failed(rounds))
+        return;
+    ahead_skip_schema_ids(rounds);
+    refuse_halted(rounds);
 }
 
 static void caught_up(struct proposal *proposal)

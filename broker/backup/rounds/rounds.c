@@ -265,8 +265,8 @@ static bool rounds_idle(const struct backup *backup)
            (rounds->last_chance_ms == 0 && !rounds->access.is_running &&
             !rounds->check.is_running && rounds->marking.request == NULL &&
             !rounds->opening.is_running && !rounds->round.is_running && !rounds->age.is_running &&
-            !rounds->ahead.is_running && !rounds->watch.is_running && !rounds->telling.is_running &&
-            !rounds->telling.question.is_running);
+            rounds->ahead_proposals == 0 && !rounds->watch.is_running &&
+            !rounds->telling.is_running && !rounds->telling.question.is_running);
 }
 
 static void rounds_free(struct backup *backup)

@@ -167,13 +167,6 @@ struct age_note {
     struct retry retry;
 };
 
-/* ---- ahead.c: on the controller ---- */
-
-struct ahead_note {
-    struct proposal proposal;
-    bool is_running;
-};
-
 /* ---- watch.c: on the controller ---- */
 
 struct watch {
@@ -210,7 +203,7 @@ struct rounds {
     struct round round;
     struct telling telling;
     struct age_note age;
-    struct ahead_note ahead;
+    uint32_t ahead_proposals; /* Under way. */
     struct watch watch;
     uint64_t rounds_begun;
     uint64_t complete_round; /* The last one that has saved everything. */
@@ -310,6 +303,8 @@ bool gone_has_expired(const struct rounds *rounds, const struct checkpoint *base
 
 /* ---- ahead.c ---- */
 
+/* The whole cluster may have gone back. Groups have gone with it, but clients keep schema ids. */
+void ahead_skip_schema_ids(struct rounds *rounds);
 /* Adds the partitions that have lost records of `base` to next->gone, and reports them.
  * OUT_OF_MEMORY; INTERRUPTED: the loss is being noted, and the next round goes on. */
 enum error ahead_fill(struct rounds *rounds, const struct checkpoint *base,

@@ -223,7 +223,15 @@ static const struct backup_response *work_follow(struct session *session,
         tool_fail(session->tool, "getrandom: %s", strerror(errno));
     const struct backup_response *work = ask(session, &request);
     nodes_learn(session);
+    int64_t tell_ms = tool_now_ms() + PATIENT_MS;
+    struct slice told = SLICE_EMPTY;
     for (; work->checkpoint.size == 0 && work->error_code == 0; work = ask(session, &request)) {
+        if (work->troubles_count > 0 && tool_now_ms() >= tell_ms &&
+            !slice_equals(work->troubles[0].reason, told)) {
+            told = work->troubles[0].reason;
+            progress_clear(&session->progress);
+            tool_warn(session->tool, "waiting: %.*s", SLICE_PRINT(told));
+        }
         progress_show(&session->progress, head, work->saved_bytes,
                       work->saved_bytes + work->left_bytes);
         session_pause(session);

@@ -62,7 +62,8 @@ static const struct argp_option restore_rows[] = {
     CLUSTER_ROWS,
     {0}};
 static const struct argp_option repair_rows[] = {
-    {"give-up", KEY_TOPIC, "TOPIC[/N]", 0, "Do without the records that .health names as lost", 0},
+    {"give-up", KEY_TOPIC, "TOPIC[/N]|CHECKPOINT", 0,
+     "Do without the records that .health names as lost", 0},
     CLUSTER_ROWS,
     {0}};
 static const struct argp_option prune_rows[] = {
