@@ -134,6 +134,22 @@ restart USR2
 check_error 'until a restart, which gives an error and no other bytes' 'Stale file handle' bash -c 'cat <&4'
 exec 3<&- 4<&-
 
+# ---- a writer that goes on after a wrong line ----
+for view in decoded json parsed; do
+    mkdir "$view"
+    seq 5000 | jq -c '{payload: tostring} + if . == 3 then {ts: true} else {} end' >> "$view/.$view/0" 2> /dev/null
+    check_equal "blocks leave no hole in .$view" 2 "$(wc -l < "$view/0")"
+    check 'and the last reason is true' grep -q '^line 3: ts ' <(reason)
+    for line in wrong '{"payload":"next"}'; do echo "$line"; done >> "$view/.$view/0" 2> /dev/null
+    check_equal 'single lines go on' 3 "$(wc -l < "$view/0")"
+done
+exec 3>> decoded/.decoded/0 4>> json/.json/0
+for file in 3 4; do cat <<< $'wrong\n{"payload":"lost"}' 1>&"$file" 2> /dev/null; done
+restart KILL
+check_error 'the refusal outlasts a restart' 'Bad message' bash -c 'echo "{\"payload\":null}" >&3'
+check 'a writer of whole lines goes on in .json' bash -c 'echo "{\"payload\":null}" >&4'
+exec 3>&- 4>&-
+
 # ---- a writer across restarts ----
 order > .schemas/big-value/new
 exec 3>> big/.decoded/0 4>> copy/.decoded/0

@@ -97,6 +97,19 @@ static bool write_reply(struct op *op)
     return reply_written(op->tree, op->fuse, container_of(op, struct append_op, op)->accepted);
 }
 
+/* The first reason is repeated, because many refusals push it out of .errors. A restart loses it.
+ */
+static enum error stopped_refuse(struct append_op *op)
+{
+    struct appender *appender = appender_of(op->file);
+    const char *reason = appender->input.reason;
+    (void)snprintf(op->reason, sizeof op->reason,
+                   "line %llu: %.400s; no later line is stored until the file is opened again",
+                   (unsigned long long)atomic_load(&appender->line_count) + 1,
+                   reason[0] != '\0' ? reason : "it was refused");
+    return ERROR_MALFORMED;
+}
+
 /* When a later piece of a write(2) fails, the kernel returns the count of the earlier ones, and the
  * writer repeats the rest. So that write gets the error. Under the `writing` lock. */
 static enum error write_build(struct append_op *op)
@@ -104,7 +117,7 @@ static enum error write_build(struct append_op *op)
     struct appender *appender = appender_of(op->file);
     enum error error = appender->hidden_error;
     if (error == ERROR_NONE)
-        return append_build(op);
+        return appender->is_stopped ? stopped_refuse(op) : append_build(op);
     appender->hidden_error = ERROR_NONE;
     (void)snprintf(op->reason, sizeof op->reason,
                    "the write before this one failed, and its records may be stored: read the "

@@ -248,6 +248,19 @@ static bool joined_rest_lacks_schema(const struct lines_cut *cut)
     return lacks;
 }
 
+/* Whether a writer that goes on after this write, whose first line is wrong, would leave a hole.
+ * One that writes whole lines may skip the wrong one, but `.decoded` stores nothing behind it. */
+static bool loses_lines(const struct append_op *op)
+{
+    const struct record_format *format = op->op.inode->class->format;
+    if (format == NULL || !has_lines(op->op.inode) || op->bytes.size == 0)
+        return false;
+    const uint8_t *end = op->bytes.data + op->bytes.size;
+    const uint8_t *newline = memchr(op->bytes.data, '\n', op->bytes.size);
+    return newline != NULL && typed_trim(slice_from(newline, (size_t)(end - newline))).size > 0 &&
+           (end[-1] != '\n' || format_is_decoded(format));
+}
+
 enum error append_build(struct append_op *op)
 {
     struct append_build build;
@@ -277,6 +290,7 @@ enum error append_build(struct append_op *op)
     if (error == ERROR_NONE && line_is_refused(ended) && cut.taken == 0) {
         line_refused(op, ended);
         lines_cut_refuse(&cut, ended);
+        build.appender->is_stopped = ended == ERROR_MALFORMED && loses_lines(op);
         error = ended;
     } else if (error == ERROR_PENDING || ended == ERROR_PENDING ||
                (ended == ERROR_NOT_FOUND && joined_rest_lacks_schema(&cut))) {

@@ -169,6 +169,8 @@ void appender_finish(struct tree *tree, struct open_file *file)
 
 /* ---- the hand-over ---- */
 
+enum { REFUSING_ALL = 2 }; /* In kept_write.is_refusing. Earlier releases take it as 1. */
+
 /* A line that has only grown is not written again: its new bytes are added. */
 static void line_put(struct kept *kept, struct open_file *file)
 {
@@ -205,7 +207,7 @@ void appender_save(struct tree *tree, struct open_file *file, uint64_t request, 
         .line_count = atomic_load(&appender->line_count),
         .restored_to = appender->restored_to,
         .blob_begin = appender->blob.begin,
-        .is_refusing = appender->lines.refusing != ERROR_NONE,
+        .is_refusing = appender->is_stopped ? REFUSING_ALL : appender->lines.refusing != ERROR_NONE,
         .failed_request = appender->failed_request,
         .failure = error_to_errno(appender->failure),
         .tail_failure = error_to_errno(appender->tail_error),
@@ -297,6 +299,7 @@ void appender_resume(struct tree *tree, struct open_file *file)
     if (was.is_refusing)
         lines->refusing = ERROR_MESSAGE_TOO_LARGE;
     appender->refused = (struct line_rest){was.refused_size, was.refused_checksum};
+    appender->is_stopped = was.is_refusing == REFUSING_ALL;
     appender->cut_writer = was.cut_writer;
     appender->follows_piece = append_may_be_cut(was.accepted);
     appender->restored_to = was.restored_to;

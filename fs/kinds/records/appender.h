@@ -46,6 +46,7 @@ struct appender {
     /* Set while the last write has failed. The line begun is then no record, and is kept only for a
      * writer that repeats these bytes. */
     struct line_rest refused;
+    bool is_stopped;             /* Lines were lost with a wrong one, so no later line is taken. */
     struct record_input input;   /* Files with a format: the line under way. */
     struct line_encoder encoder; /* For `.decoded`. */
     /* Stored batches keep their offsets, and the log ends here; -1: they get new ones. */
