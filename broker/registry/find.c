@@ -209,6 +209,24 @@ const struct registry_schema *registry_schema_for(const struct registry *registr
     return schema_find_id(registry, version != NULL ? version->schema->context : context, tag->id);
 }
 
+/* NULL unless exactly one named context has the id. */
+static const struct registry_schema *sole_id_find(const struct registry *registry, int32_t id)
+{
+    const struct registry_schema *found = NULL;
+    for (struct index_entry *at = NULL;
+         (at = index_next(&registry->context_ids, id_hash(id), at)) != NULL;) {
+        const struct registry_schema *schema =
+            &container_of(at, struct stored_schema, by_id)->shown;
+        if (schema->id != id)
+            continue;
+        if (found == NULL)
+            found = schema;
+        else if (!slice_equals(found->context, schema->context))
+            return NULL;
+    }
+    return found;
+}
+
 const struct registry_schema *registry_schema_of_topic(const struct registry *registry,
                                                        const struct schema_tag *tag,
                                                        struct slice topic, bool is_key)
@@ -218,7 +236,12 @@ const struct registry_schema *registry_schema_of_topic(const struct registry *re
         return registry_schema_find(registry, tag);
     (void)snprintf(subject, sizeof subject, "%.*s-%s", SLICE_PRINT(topic),
                    is_key ? "key" : "value");
-    return registry_schema_for(registry, tag, slice_of(subject));
+    const struct registry_schema *schema = registry_schema_for(registry, tag, slice_of(subject));
+    if (schema != NULL || !uuid_is_zero(&tag->guid) ||
+        context_of(alias_or_name(registry, slice_of(subject))).size > 0)
+        return schema;
+    /* A copy of a topic has no subject, nor has one whose subjects are named after its records. */
+    return sole_id_find(registry, tag->id);
 }
 
 bool schema_has_content(const struct stored_schema *schema, enum schema_format format,

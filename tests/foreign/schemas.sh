@@ -88,6 +88,32 @@ for mount in far "$MOUNT"; do
 done
 check_equal 'and shown' $'null\nhide' "$(jq -r '.ruleSet.domainRules[0].name' far/.schemas/:.old:moved-value/.contracts)"
 check_error 'the checks on write use that context too' 'Invalid argument' append_line "$MOUNT/moved/.json/0" '{"payload_b64":"AAAAAAEC"}'
+check_error 'they refuse an id of another subject' 'Invalid argument' append_line "$MOUNT/moved/.json/0" '{"payload_b64":"AAAAAAkA"}'
+check 'and name the context' says "$MOUNT" 'under the subject :.old:moved-value'
+for mount in far "$MOUNT"; do
+    subject=$mount/.schemas/:.old:moved-value
+    put "$subject/new" '{"ruleSet":{}}'
+    check 'a rule is dropped' append_line "$mount/moved/.decoded/0" '{"payload":"RED"}'
+    for owner in ann bob ann; do put "$subject/new" '{"metadata":{"properties":{"owner":"'$owner'"}}}'; done
+    contracts=$(cat "$subject/.contracts")
+    check_equal 'an earlier owner comes back' ann "$(jq -rs 'last.metadata.properties.owner' <<< "$contracts")"
+    check 'the version may be -1' put "$subject/new" '{"ruleSet":{},"version":-1}'
+    for body in '{"metadata":{"owner":"ann"}}' '{"ruleSet":{"rules":[1]}}' '{"ruleSet":{"domainRules":[{"name":"r","type":"CEL","exp":"true"}]}}'; do
+        check_error "$body is refused" 'Invalid argument' put "$subject/new" "$body"
+    done
+    check_error 'so is a misspelled part' 'Invalid argument' put "$mount/.schemas/typo/new" '{"schema":"\"int\"","ruleset":{"domainRules":[]}}'
+    check_equal 'none of these adds a version' "$contracts" "$(cat "$subject/.contracts")"
+done
+mkdir far/mirror
+for context in one two; do
+    put "far/.schemas/:.$context:/.mode" IMPORT
+    put "far/.schemas/:.$context:twin/new" '{"schema":"\"int\"","id":200}'
+done
+for mount in far "$MOUNT"; do
+    check 'a topic without a subject takes the id of a context' append_line "$mount/mirror/.decoded/0" "$(tail -n 1 "$MOUNT/moved/.decoded/0")"
+    check_equal 'and shows its record' RED "$(jq -rs last.payload "$mount/mirror/.decoded/0")"
+    check_error 'but no id of two contexts' 'Bad message' append_line "$mount/mirror/.decoded/0" '{"payload":1,"payload_schema_id":200}'
+done
 mkdir far/plain
 append_line far/plain/0 text
 append_line far/plain/.parsed/0 '{"payload":{"status": "paid"}}'

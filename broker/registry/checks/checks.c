@@ -56,6 +56,7 @@ struct write_job {
     bool has_waited;
     bool is_refreshed;
     bool is_cancelled;
+    char subjects[2][SUBJECT_BYTES]; /* The texts of scan.subjects. */
     char topic[];
 };
 
@@ -182,15 +183,20 @@ static struct check_table *table_take(struct schema_checks *checks,
 
 /* ---- entries ---- */
 
-static bool subject_lists(const struct registry *registry, const char *topic,
-                          const struct check_use *use, const struct registry_schema *schema)
+/* Only one context counts, or a subject in another would get round this one's compatibility. */
+static const struct registry_version *latest_of(const struct registry *registry, const char *topic,
+                                                const struct check_use *use)
 {
     char name[SUBJECT_BYTES];
     (void)snprintf(name, sizeof name, "%s-%s", topic, use->is_key ? "key" : "value");
     struct slice alias = registry_own_settings(registry, slice_of(name))->alias;
-    /* Only one context counts, or a subject in another would get round this one's compatibility. */
-    const struct registry_version *latest =
-        registry_version_anywhere(registry, alias.size > 0 ? alias : slice_of(name), -1, false);
+    return registry_version_anywhere(registry, alias.size > 0 ? alias : slice_of(name), -1, false);
+}
+
+static bool subject_lists(const struct registry *registry, const char *topic,
+                          const struct check_use *use, const struct registry_schema *schema)
+{
+    const struct registry_version *latest = latest_of(registry, topic, use);
     const struct registry_subject *subject =
         latest != NULL && slice_equals(latest->schema->context, schema->context) ? latest->subject
                                                                                  : NULL;
@@ -372,10 +378,27 @@ static void job_loaded(struct registry_load *load)
 
 static void job_decide(struct write_job *job);
 
+/* True: a subject is in a context, which the refusals of the next scan name. */
+static bool subjects_name(struct write_job *job)
+{
+    for (struct check_use use = {0}; use.is_key < 2; use.is_key++) {
+        const struct registry_version *latest =
+            latest_of(job->checks->broker->registry, job->topic, &use);
+        if (latest == NULL || latest->schema->context.size == 0 ||
+            rule_of(job, &use)->strategy != SUBJECT_BY_TOPIC)
+            continue;
+        (void)snprintf(job->subjects[use.is_key], SUBJECT_BYTES, "%.*s",
+                       SLICE_PRINT(latest->subject->name));
+        job->scan.subjects[use.is_key] = job->subjects[use.is_key];
+    }
+    return job->scan.subjects[0] != NULL || job->scan.subjects[1] != NULL;
+}
+
 /* Takes the missing schemas from the registry's memory. */
 static void job_look(struct write_job *job)
 {
     const struct check_findings *findings = &job->findings;
+    bool has_context = job->is_refreshed && subjects_name(job);
     job->has_looked = true;
     if (job->scan.table == NULL)
         job->generation = registry_generation(job->checks->broker->registry);
@@ -387,6 +410,9 @@ static void job_look(struct write_job *job)
         job_end(job, error);
     } else if (job->added_count > 0) {
         job_load_next(job);
+    } else if (has_context) {
+        added_free(job);
+        job_scan(job);
     } else {
         added_free(job);
         job_decide(job);

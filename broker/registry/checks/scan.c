@@ -108,9 +108,10 @@ static enum error refuse_missing(const struct check_scan *scan, const struct sch
                                  struct slice name, struct verdict *verdict)
 {
     char tag[TAG_TEXT_BYTES];
-    bool has_topic = rule->strategy != SUBJECT_BY_RECORD;
+    const char *subject = scan->subjects[verdict->use.is_key];
+    bool has_topic = rule->strategy != SUBJECT_BY_RECORD && subject == NULL;
     if (rule->strategy == SUBJECT_BY_TOPIC)
-        name = slice_of(side_name(verdict->use.is_key));
+        name = slice_of(subject != NULL ? subject : side_name(verdict->use.is_key));
     verdict->is_missing = true;
     if (slice_is_null(name))
         return schema_refuse(&verdict->problem, ERROR_INVALID_RECORD,

@@ -65,6 +65,7 @@ struct check_scan {
     struct check_table *table; /* May be NULL. */
     struct schema_rules rules;
     const char *topic;
+    const char *subjects[2]; /* For refusals, if they are in a context: of values, of keys. */
     bool is_on_pool;    /* Otherwise it may run on a thread of the network, with a small stack. */
     bool has_passed;    /* All records so far. */
     uint64_t passed[2]; /* The last id that passed without more checks: values, keys. */

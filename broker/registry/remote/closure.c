@@ -4,6 +4,10 @@
 #include "registry/parsed.h"
 #include "registry/remote/job.h"
 
+#include <errno.h>
+
+enum { CONTEXTS_MAX = 100, CONTEXT_BYTES = 260 }; /* Each context costs a request. */
+
 struct closure {
     struct talk *talk;
     struct registry state;
@@ -11,6 +15,66 @@ struct closure {
     uint32_t count;
     size_t bytes;
 };
+
+/* ---- an id that no subject of the topic has ---- */
+
+/* The named contexts, as ":.team:" with a NUL. NOT_FOUND: they cannot all be asked. */
+static enum error contexts_get(struct talk *talk, struct text *contexts)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    enum error error = talk_get(talk, "/contexts", SLICE_NULL, "%s", "");
+    if (error != ERROR_NONE)
+        return error;
+    if (!talk_succeeded(talk) || jvalue_length(talk->root) > CONTEXTS_MAX)
+        return ERROR_NOT_FOUND;
+    for (size_t i = 0; i < jvalue_length(talk->root); i++) {
+        const char *name = jvalue_text(jvalue_at(talk->root, i));
+        if (name == NULL || name[0] != '.' || strlen(name) > CONTEXT_BYTES ||
+            name[strspn(name, plain)] != '\0')
+            return ERROR_NOT_FOUND;
+        if (name[1] != '\0') {
+            text_add(contexts, ":%s:", name);
+            text_add_bytes(contexts, "", 1);
+        }
+    }
+    return contexts->failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+static enum error context_id_get(struct talk *talk, const char *context, int32_t id,
+                                 struct answer_version *ret_version)
+{
+    enum error error = talk_get(talk, "/schemas/ids", SLICE_NULL, "/%d?subject=%s", id, context);
+    if (error == ERROR_NONE)
+        error = talk_version_read(talk, ret_version);
+    if (error != ERROR_NONE)
+        return error;
+    ret_version->schema.context = arena_copy(&talk->arena, slice_of(context));
+    return slice_is_null(ret_version->schema.context) ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+/* NOT_FOUND unless exactly one named context has the id. */
+static enum error sole_id_get(struct talk *talk, int32_t id, struct answer_version *ret_version)
+{
+    struct text contexts = {0};
+    const char *found = NULL;
+    enum error error = contexts_get(talk, &contexts);
+    for (size_t at = 0; error == ERROR_NONE && at < contexts.size;
+         at += strlen(contexts.bytes + at) + 1) {
+        enum error answer = context_id_get(talk, contexts.bytes + at, id, ret_version);
+        if (answer == ERROR_NONE && found == NULL)
+            found = contexts.bytes + at;
+        else if (answer != ERROR_NOT_FOUND)
+            error = answer == ERROR_NONE ? ERROR_NOT_FOUND : answer;
+    }
+    if (error == ERROR_NONE) /* An answer holds only until the next request. */
+        error = found == NULL ? ERROR_NOT_FOUND : context_id_get(talk, found, id, ret_version);
+    text_done(&contexts);
+    /* A registry that hides its contexts, or has none, has said that the id is unknown. */
+    if (error != ERROR_UNKNOWN_SERVER && error_to_errno(error) != EACCES)
+        return error;
+    talk->reason[0] = '\0';
+    return ERROR_NOT_FOUND;
+}
 
 /* ---- one schema ---- */
 
@@ -28,6 +92,8 @@ static enum error id_get(struct talk *talk, const struct remote_wish *wish,
         error = talk_get(talk, "/schemas/ids", SLICE_NULL, "/%d", id);
     if (error == ERROR_NONE)
         error = talk_version_read(talk, ret_version);
+    if (error == ERROR_NOT_FOUND && has_topic)
+        error = sole_id_get(talk, id, ret_version);
     ret_version->schema.id = id;
     return error;
 }

@@ -4,6 +4,9 @@
 
 #include "fs/formats/outline.h"
 #include "registry/rest/body.h"
+#include "registry/schema_record.h"
+
+#include <strings.h>
 
 enum { DEPTH_MAX = 4 * SCHEMA_DEPTH_MAX };
 
@@ -130,11 +133,73 @@ static bool is_json_schema(const struct jvalue *schema, bool has_keyword)
 
 static bool is_body(const struct jvalue *root)
 {
+    const struct jvalue *version = jvalue_get(root, "version");
+    size_t parts =
+        (size_t)(jvalue_get(root, "metadata") != NULL) + (jvalue_get(root, "ruleSet") != NULL);
+    bool names_latest = version != NULL && small_number_of(version) == -1;
     return jvalue_get(root, "type") == NULL &&
            (jvalue_is(jvalue_get(root, "schema"), JVALUE_STRING) ||
-            (jvalue_member_count(root) > 0 &&
-             jvalue_member_count(root) == (size_t)(jvalue_get(root, "metadata") != NULL) +
-                                              (jvalue_get(root, "ruleSet") != NULL)));
+            (parts > 0 && jvalue_member_count(root) == parts + names_latest));
+}
+
+/* Other unknown members pass, because the answer of any registry may be written as it is. */
+static bool is_misplaced(struct slice name)
+{
+    static const char *const words[] = {
+        "metadata", "meta",     "properties", "tags",        "sensitive",     "ruleSet",
+        "ruleSets", "rule_set", "rules",      "domainRules", "encodingRules", "migrationRules"};
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+        if (name.size == strlen(words[i]) &&
+            strncasecmp((const char *)name.data, words[i], name.size) == 0)
+            return !slice_equals_text(name, "metadata") && !slice_equals_text(name, "ruleSet");
+    }
+    return false;
+}
+
+/* A writer sees no answer, so it would not notice that a member had no effect. */
+static enum error members_check(const struct jvalue *root, struct slice contract,
+                                struct schema_problem *problem)
+{
+    for (size_t i = 0; i < jvalue_member_count(root); i++) {
+        struct slice name = jvalue_member(root, i).name;
+        const struct jvalue *value = jvalue_member(root, i).value;
+        if (is_misplaced(name) && jvalue_length(value) + jvalue_member_count(value) > 0)
+            return schema_refuse(problem, ERROR_INVALID_RECORD,
+                                 "the member \"%.*s\" is unknown: use \"metadata\" or \"ruleSet\"",
+                                 SLICE_PRINT(name));
+    }
+    for (struct contract_entry entry; contract_unpack(&contract, &entry);) {
+        if (entry.section == SECTION_METADATA_UNKNOWN)
+            return schema_refuse(
+                problem, ERROR_INVALID_RECORD,
+                "\"metadata\" has no member \"%.*s\": use properties, tags or sensitive",
+                SLICE_PRINT(entry.name));
+        if (entry.section == SECTION_RULES_UNKNOWN)
+            return schema_refuse(problem, ERROR_INVALID_RECORD,
+                                 "\"ruleSet\" has no member \"%.*s\": use domainRules, "
+                                 "encodingRules, migrationRules or enableAt",
+                                 SLICE_PRINT(entry.name));
+        if (entry.unknown.size > 0)
+            return schema_refuse(problem, ERROR_INVALID_RECORD,
+                                 "the rule %.*s has an unknown member: %.*s",
+                                 SLICE_PRINT(entry.name), (int)entry.unknown.size - 1,
+                                 (const char *)entry.unknown.data + 1);
+    }
+    return ERROR_NONE;
+}
+
+static enum error body_read(const struct jvalue *root, struct arena *arena,
+                            struct registry_request *request, struct schema_problem *problem)
+{
+    enum rest_code code = rest_body_read(request->text, arena, request, problem);
+    if (code != 0)
+        return code == CODE_UNAVAILABLE ? ERROR_OUT_OF_MEMORY : ERROR_INVALID_RECORD;
+    if (request->id > 0) /* An import keeps what another registry has stored. */
+        return ERROR_NONE;
+    /* A change of the latest version counts also if an earlier version equals its result. */
+    if (request->text.size == 0 && request->version == 0)
+        request->version = -1;
+    return members_check(root, request->contract, problem);
 }
 
 static enum error start_refuse(struct slice text, size_t at, struct schema_problem *problem)
@@ -180,12 +245,8 @@ enum error written_read(struct slice text, struct arena *arena, struct registry_
         jvalue_parse(request->text, JVALUE_KEEP_LAST, DEPTH_MAX, arena, &root, problem);
     if (error != ERROR_NONE || !jvalue_is(root, JVALUE_OBJECT))
         return error == ERROR_MALFORMED ? ERROR_INVALID_RECORD : error;
-    if (is_body(root)) {
-        enum rest_code code = rest_body_read(request->text, arena, request, problem);
-        return code == 0                  ? ERROR_NONE
-               : code == CODE_UNAVAILABLE ? ERROR_OUT_OF_MEMORY
-                                          : ERROR_INVALID_RECORD;
-    }
+    if (is_body(root))
+        return body_read(root, arena, request, problem);
     if (is_json_schema(root, false))
         request->format = SCHEMA_JSON;
     if (request->format == SCHEMA_JSON && comment < text.size)
