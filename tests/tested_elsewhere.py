@@ -138,7 +138,7 @@ TESTED_ELSEWHERE = {
        for name in ("control", "copy", "download", "groups", "job", "order", "plan", "positions", "prepare", "restorer", "seal")},
     **{f"broker/backup/{name}.c": "with disks that go back: tests/backup/refill_test.c, tests/readme/disaster_backup.sh"
        for name in ("restore/order_newer", "restore/refill_catalog", "restore/refill_log", "restore/refill_order",
-                    "rounds/ahead")},
+                    "restore/order_pieces", "rounds/ahead")},
     "broker/share/share_partition.c": SHARE_LEADER,
     "broker/login/command.c": LOGINS,
     "broker/login/conversation.c": LOGINS,

@@ -8,8 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define NOTE_LOST "lost"
-
 enum {
     HEAD_NUMBERS = 3,
     NUMBERS_MAX = HEAD_NUMBERS + 2 * LOSS_RANGES_MAX + CATALOG_REPLICAS_MAX,

@@ -10,6 +10,8 @@
 #include "catalog/notes.h"
 #include "handle/proposal.h"
 
+#define NOTE_LOST "lost"
+
 enum { LOSS_RANGES_MAX = 32 };
 
 enum loss_flag {

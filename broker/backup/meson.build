@@ -26,6 +26,7 @@ backup_sources = files(
     'restore/job.c',
     'restore/order.c',
     'restore/order_newer.c',
+    'restore/order_pieces.c',
     'restore/plan.c',
     'restore/positions.c',
     'restore/prepare.c',

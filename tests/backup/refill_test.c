@@ -3,6 +3,7 @@
 #include "backup/restore_scene.h"
 
 #include "base/memory.h"
+#include "catalog/deletions.h"
 #include "catalog/setback.h"
 #include "catalog/survivors.h"
 #include "page/backup_state.h"
@@ -384,6 +385,53 @@ static void test_a_partition_with_a_leader_is_never_overwritten(void **state)
     grown_free(&grown);
 }
 
+static void test_an_empty_bucket_gives_nothing_up(void **state)
+{
+    (void)state;
+    struct grown grown = grown_begin("", NULL);
+    recover(grown.node, grown.copy, true);
+    for (const struct simulated_object *object;
+         (object = simulated_store_next(grown.scene.store, "", NULL)) != NULL;)
+        simulated_store_remove(grown.scene.store, object->key);
+    backup_node_run(grown.node, 5000);
+    assert_false(partition_leads(node_partition(&grown.node->node, "orders", 0)));
+    assert_true(health_has(grown.node, "the bucket lacks the cluster's generation"));
+    grown_free(&grown);
+}
+
+static void test_a_restore_names_a_missing_piece_that_it_does_not_download(void **state)
+{
+    (void)state;
+    struct grown grown = grown_begin("remote.storage.enable=true", NULL);
+    const struct simulated_object *first =
+        simulated_store_next(grown.scene.store, "/pieces/", NULL);
+    grow(&grown, 20);
+    simulated_store_remove(grown.scene.store, first->key);
+    struct restore_order order =
+        give(fresh_start(&grown.scene), (struct restore_order){0}, restore_begin);
+    assert_int_equal(order.doubt.code, ERROR_CORRUPT_MESSAGE);
+    assert_non_null(strstr(order.doubt.where, "of the tiered partition orders/0"));
+    await(grown.scene.fresh, RESTORE_DONE);
+    grown_free(&grown);
+}
+
+static void test_a_cancelled_restore_notes_that_it_deleted_the_schemas(void **state)
+{
+    (void)state;
+    struct scene scene = scene_new(NULL);
+    (void)backup_node_topic(scene.old, "_schemas", 1, "");
+    backup_node_fill(scene.old, "_schemas", 0, 10);
+    (void)backup_node_checkpoint(scene.old);
+    simulated_store_faults(scene.store)->held = "/pieces/";
+    begin(fresh_start(&scene), (struct restore_order){0});
+    backup_node_run(scene.fresh, 2000);
+    assert_int_equal(give(scene.fresh, (struct restore_order){0}, restore_cancel).error,
+                     ERROR_NONE);
+    await(scene.fresh, RESTORE_CANCELLED);
+    assert_true(deletion_time_ms(scene.fresh->node.catalog, "_schemas") > 0);
+    scene_free(&scene);
+}
+
 enum fault { FAULT_POWER, FAULT_REQUEST, FAULT_ALLOCATION };
 
 /* False: the refill was done before the fault. */
@@ -443,6 +491,9 @@ int main(void)
         cmocka_unit_test(test_a_loss_without_an_order_keeps_its_checkpoint_and_is_named),
         cmocka_unit_test(test_an_old_disk_that_only_the_backup_notices_is_a_setback),
         cmocka_unit_test(test_a_partition_with_a_leader_is_never_overwritten),
+        cmocka_unit_test(test_an_empty_bucket_gives_nothing_up),
+        cmocka_unit_test(test_a_restore_names_a_missing_piece_that_it_does_not_download),
+        cmocka_unit_test(test_a_cancelled_restore_notes_that_it_deleted_the_schemas),
         cmocka_unit_test(test_a_fault_at_any_step_loses_nothing_and_leaves_no_transaction_open),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

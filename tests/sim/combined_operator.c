@@ -289,6 +289,8 @@ static void backup_mend(struct combined *all, const char *health)
         cluster_say(all->cluster, "combined: the objects are put back");
         combined_seen(SEEN_PUT_BACK, true);
         combined_bucket_put_back(all, &all->versions);
+    } else if (strstr(health, "restore --cancel") != NULL) {
+        (void)combined_order(all, restore_cancel, &(struct restore_order){0});
     } else if (lost != NULL && !lacks_generation && all->lacks_versions) {
         for (struct combined_log *log = all->logs; log < all->logs + COMBINED_LOGS; log++)
             if (strstr(lost, log->topic) == strchr(lost, ' ') + 1)

@@ -7,6 +7,7 @@
 #include "backup/restore/state.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "catalog/deletions.h"
 
 enum { COMMANDS_MAX = 256, COMMANDS_RETRY_MS = 200 };
 
@@ -106,6 +107,14 @@ static bool remove_if_unfinished(void *context, const struct catalog_topic *topi
     struct catalog_command command = {.kind = CATALOG_TOPIC_DELETE, .topic_id = topic->id};
     if (!restore_has_topic(restorer->broker->catalog, topic))
         return true;
+    /* Finished topics may have records that name its schemas. */
+    struct catalog_command note;
+    char text[DELETION_NOTE_BYTES];
+    if (strcmp(topic->name, "_schemas") == 0 &&
+        deletion_note_command(restorer->broker->catalog, topic, restorer->job.started_ms, text,
+                              &note) &&
+        !slice_equals(note.note_expected, note.note.value))
+        return control_propose(restorer, &note);
     bool is_proposed = control_propose(restorer, &command);
     if (is_proposed)
         restorer_report(restorer, REPORT_NOTICE, "restore_deletes_topic", topic->name, -1,

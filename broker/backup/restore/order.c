@@ -349,6 +349,14 @@ static void newer_loaded(struct checkpoint_load *load)
         (restore_job_is_whole(&ordering->job) ? search_step : order_begin_job)(ordering);
 }
 
+static void pieces_listed(struct inventory *inventory)
+{
+    struct ordering *ordering = container_of(inventory, struct ordering, pieces);
+    order_pieces_end(ordering);
+    if (!order_is_over(ordering) && !order_newer_begin(ordering, newer_loaded))
+        (restore_job_is_whole(&ordering->job) ? search_step : order_begin_job)(ordering);
+}
+
 static void checkpoint_loaded(struct checkpoint_load *load)
 {
     struct ordering *ordering = container_of(load, struct ordering, load);
@@ -389,7 +397,8 @@ static void checkpoint_loaded(struct checkpoint_load *load)
         size_check(ordering);
     if (ordering->failure.code == ERROR_NONE && is_whole)
         access_check(ordering);
-    if (!order_is_over(ordering) && !order_newer_begin(ordering, newer_loaded))
+    if (!order_is_over(ordering) && !order_pieces_begin(ordering, pieces_listed) &&
+        !order_newer_begin(ordering, newer_loaded))
         (is_whole ? search_step : order_begin_job)(ordering);
 }
 
@@ -536,6 +545,7 @@ void orders_stop(struct restorer *restorer)
         backup_survey_cancel(&ordering->survey);
         checkpoint_load_cancel(&ordering->load);
         checkpoint_load_cancel(&ordering->newer);
+        inventory_cancel(&ordering->pieces);
         client_request_cancel(&ordering->request);
         if (ordering->awaited_index > 0)
             order_end(ordering);

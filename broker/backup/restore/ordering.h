@@ -3,6 +3,7 @@
 #ifndef BROKER_BACKUP_RESTORE_ORDERING_H
 #define BROKER_BACKUP_RESTORE_ORDERING_H
 
+#include "backup/inventory.h"
 #include "backup/restore/state.h"
 #include "backup/survey.h"
 #include "client/consumer.h"
@@ -23,6 +24,7 @@ struct ordering {
     int64_t gone_ms;              /* When a round first missed the deleted topic. */
     struct checkpoint_load newer; /* The last torn checkpoint behind the chosen one. */
     struct catalog *image;
+    struct inventory pieces;
     /* The search for records. */
     struct client_request request;
     char searched[TOPIC_NAME_BYTES_MAX + 1];
@@ -49,6 +51,12 @@ void order_begin_job(struct ordering *ordering);
  * nothing to read. */
 bool order_newer_begin(struct ordering *ordering, void (*done)(struct checkpoint_load *load));
 void order_newer_end(struct ordering *ordering);
+
+/* ---- order_pieces.c ---- */
+
+/* The same for restore_order.doubt, with ordering.pieces. */
+bool order_pieces_begin(struct ordering *ordering, void (*done)(struct inventory *inventory));
+void order_pieces_end(struct ordering *ordering);
 
 /* ---- refill_order.c ---- */
 

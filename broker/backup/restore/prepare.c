@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Compares the catalog with the checkpoint's, and proposes the missing topics and settings. */
 #include "backup/generation.h"
+#include "backup/losses.h"
 #include "backup/restore/state.h"
 #include "base/memory.h"
 #include "base/report.h"
@@ -123,6 +124,20 @@ static void deletion_end(struct restorer *restorer, const struct catalog_topic *
         (void)control_propose(restorer, &command); /* The next step proposes it otherwise. */
 }
 
+/* No listing shows a damaged piece, so this cluster's check must know where to read. */
+static void damage_carry(struct restorer *restorer, const struct catalog_topic *source,
+                         const struct catalog_topic *made)
+{
+    const struct catalog *image = restorer->plan.image;
+    struct loss loss;
+    for (int32_t i = 0; tiers_topic_is_tiered(source) && i < (int32_t)made->partition_count; i++) {
+        struct catalog_note from = {NOTE_LOST, source->id, i}, to = {NOTE_LOST, made->id, i};
+        if (losses_of(image, &source->id, i, &loss) && (loss.flags & LOSS_DAMAGED) != 0 &&
+            catalog_note_find(restorer->broker->catalog, to) == NULL)
+            (void)control_note(restorer, to, catalog_note_find(image, from));
+    }
+}
+
 bool prepare_topic(void *context, const struct catalog_topic *source)
 {
     struct restorer *restorer = context;
@@ -137,6 +152,8 @@ bool prepare_topic(void *context, const struct catalog_topic *source)
     if (made != NULL &&
         source->created_ms <= deletion_time_ms(restorer->broker->catalog, made->name))
         deletion_end(restorer, made);
+    if (made != NULL)
+        damage_carry(restorer, source, made);
     if (made != NULL)
         return made->partition_count >= source->partition_count ||
                partitions_propose(restorer, source, made, &command);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controller closes the partitions of a refill, gives them leaders, and opens those that the
  * leaders leave closed. */
+#include "backup/generation.h"
 #include "backup/restore/state.h"
 #include "catalog/lost_nodes.h"
 
@@ -40,6 +41,12 @@ bool refill_can_revive(const struct catalog *catalog, const struct catalog_parti
                                      lost_node_had_all_replicas(catalog, partition));
 }
 
+bool refill_is_unsaved(const struct catalog *catalog, const struct checkpoint_row *row)
+{
+    return row != NULL && row->is_behind && row->end_offset == 0 &&
+           generation_noted_parent_ms(catalog) != 0;
+}
+
 /* NULL: the cluster lacks the entry's partition. */
 static const struct catalog_topic *entry_find(const struct catalog *catalog,
                                               const struct restore_entry *entry,
@@ -60,7 +67,7 @@ static bool is_wanted(const struct restorer *restorer, const struct restore_entr
         return entry->row->end_offset > 0 ||
                manifest_head_of(catalog, &topic->id, entry->partition).end_offset > 0;
     return (job->partition < 0 || job->partition == entry->partition) && topic->deleted_ms == 0 &&
-           refill_can_revive(catalog, partition);
+           refill_can_revive(catalog, partition) && !refill_is_unsaved(catalog, entry->row);
 }
 
 void refill_close(struct restorer *restorer)

@@ -72,7 +72,19 @@ void refill_order_choose(struct ordering *ordering)
     struct uuid halted = generation_noted(catalog, NOTE_HALTED);
     const struct checkpoint_name *last = backup_survey_last(
         &ordering->survey, &own, name->text[0] == '\0' ? INT64_MAX : name->time_ms);
-    if (last == NULL) {
+    char hex[OBJECT_HEX_BYTES];
+    const struct surveyed_generation *found;
+    object_hex(&own, hex);
+    /* A share that is not mounted looks like an empty bucket. */
+    if (ordering->job.kind == RESTORE_OF_SURVIVORS &&
+        backup_survey_find(&ordering->survey, hex, &found, &(struct failure){0}) != ERROR_NONE) {
+        (void)failure_because(
+            &ordering->failure, ERROR_NOT_FOUND,
+            "the bucket lacks the cluster's generation %.8s: bring it back, or go "
+            "on without it: topicfs backup restore --cancel",
+            hex);
+        (void)order_is_over(ordering);
+    } else if (last == NULL) {
         nothing_found(ordering, "the bucket has no sound checkpoint of this cluster");
     } else if (uuid_equals(&own, &halted)) {
         nothing_found(ordering, foreign);
@@ -105,6 +117,10 @@ static bool offline_count(void *context, const struct catalog_topic *topic)
             continue;
         if (!is_saved || (uint32_t)i >= saved->partition_count)
             why = "the backup does not have it, so only an unclean election helps";
+        else if (refill_is_unsaved(
+                     catalog, checkpoint_row_find(count->ordering->load.checkpoint, &topic->id, i)))
+            why =
+                "it was not saved since the cluster's restore; restore its topic with --generation";
         else if (!refill_can_revive(catalog, &partition))
             why = "its nodes are down; start one, or drain them if they are lost";
         count->taken += why == NULL;

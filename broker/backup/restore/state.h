@@ -216,6 +216,9 @@ void prepare_partial(struct restorer *restorer);
 void refill_keep(struct restorer *restorer);
 /* Whether the partition is offline, and an unclean election can give it a leader. */
 bool refill_can_revive(const struct catalog *catalog, const struct catalog_partition *partition);
+/* Whether only the generation that the cluster was restored from can have the row's records.
+ * Accepts NULL. */
+bool refill_is_unsaved(const struct catalog *catalog, const struct checkpoint_row *row);
 /* Propose what is still missing: to close the job's partitions, to let their leaders work, and to
  * open every partition. */
 void refill_close(struct restorer *restorer);

@@ -70,7 +70,8 @@ attempt(struct session *session, const struct backup_request *request, const cha
 {
     struct admin *admin = &session->admin;
     int64_t timeout_ms = admin->timeout_ms, request_timeout_ms = admin->request_timeout_ms;
-    if (request->action == BACKUP_RESTORE && admin->bootstrap.is_open)
+    if ((request->action == BACKUP_RESTORE || request->action == BACKUP_REFILL) &&
+        admin->bootstrap.is_open)
         admin->timeout_ms = admin->request_timeout_ms = ORDER_MS;
     const struct backup_response *response =
         admin_try(admin, NULL, API_BACKUP, request, ret_problem);

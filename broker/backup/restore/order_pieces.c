@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A restore does not download the pieces of tiered topics, so it would not notice lost ones. The
+ * order looks for them in a listing. The topic is restored all the same. */
+#include "backup/restore/ordering.h"
+
+static bool tiered_find(void *context, const struct catalog_topic *topic)
+{
+    *(bool *)context = tiers_topic_is_tiered(topic);
+    return !*(bool *)context;
+}
+
+bool order_pieces_begin(struct ordering *ordering, void (*done)(struct inventory *inventory))
+{
+    static const struct id_set no_tails;
+    bool is_tiered = false;
+    restore_topic_each(ordering->image, &ordering->job, tiered_find, &is_tiered);
+    if (!is_tiered || (ordering->job.flags & RESTORE_BY_REFERENCE) != 0)
+        return false;
+    ordering->pieces = (struct inventory){.bucket = ordering->load.bucket,
+                                          .catalog = ordering->image,
+                                          .doubted_tails = &no_tails,
+                                          .done = done};
+    inventory_start(&ordering->pieces, ordering->load.checkpoint);
+    return true;
+}
+
+/* NULL: the job does not take that object by reference. */
+static const struct catalog_topic *borrower_of(const struct ordering *ordering,
+                                               const struct inventory_object *object)
+{
+    const struct catalog_topic *topic = catalog_held_find_id(ordering->image, &object->topic_id);
+    const struct checkpoint_row *row =
+        checkpoint_row_find(ordering->load.checkpoint, &object->topic_id, object->partition);
+    if (object->kind != OBJECT_PIECE || topic == NULL || row == NULL ||
+        !tiers_topic_is_tiered(topic) || object->to_offset <= row->start_offset ||
+        object->from_offset >= row->manifest.end_offset)
+        return NULL;
+    return restore_job_is_whole(&ordering->job) || uuid_equals(&ordering->job.source, &topic->id)
+               ? topic
+               : NULL;
+}
+
+void order_pieces_end(struct ordering *ordering)
+{
+    struct inventory *inventory = &ordering->pieces;
+    if (inventory->error != ERROR_NONE)
+        (void)failure_because(&ordering->failure, inventory->error, "%s", inventory->failure.where);
+    for (size_t i = 0; inventory->error == ERROR_NONE && i < inventory->count; i++) {
+        const struct inventory_object *object = &inventory->objects[i];
+        const struct catalog_topic *topic = borrower_of(ordering, object);
+        if (topic == NULL)
+            continue;
+        ordering->order->doubt = (struct failure){0};
+        (void)failure_because(&ordering->order->doubt, ERROR_CORRUPT_MESSAGE,
+                              "the bucket lacks offsets %lld to %lld of the tiered partition "
+                              "%.80s/%d: topicfs backup verify names all that it lacks",
+                              (long long)object->from_offset, (long long)object->to_offset - 1,
+                              topic->name, object->partition);
+        break;
+    }
+    inventory_done(inventory);
+}
