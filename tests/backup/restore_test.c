@@ -221,8 +221,8 @@ static void test_only_an_empty_cluster_is_restored(void **state)
     assert_refused(fresh, whole, "have had records: busy.");
     backup_node_delete_topic(fresh, "busy", false);
     (void)backup_node_topic(fresh, "other", 1, "");
-    simulated_store_faults(scene.store)->held = "/tails/";
     begin(fresh, whole);
+    simulated_store_faults(scene.store)->held = "/tails/";
     backup_node_run(fresh, 1000);
     assert_int_equal(progress_of(fresh).state, RESTORE_PREPARING);
     assert_false(partition_leads(node_partition(&fresh->node, "orders", 0)));

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { KEPT_PARTITIONS = 2, COMMIT_VERSION = 8, OFFSET_FETCH_VERSION = 7 };
+enum { KEPT_PARTITIONS = 2, COMMIT_VERSION = 8, OFFSET_FETCH_VERSION = 7, COUNTER_BYTES = 24 };
 
 struct committer {
     struct world *world;
@@ -97,9 +97,23 @@ static void commit(struct committer *committer)
     body->topics->partitions_count = 1;
     offset_commit_request_partition_init(body->topics->partitions);
     body->topics->partitions->partition_index = partition;
-    body->topics->partitions->committed_offset = ++committer->tried[partition];
-    body->topics->partitions->committed_metadata = client_call_text(call, "note");
+    /* The counter is the metadata, because a setback moves an offset beyond the log's end. */
+    char counter[COUNTER_BYTES];
+    (void)snprintf(counter, sizeof counter, "%04" PRId64, ++committer->tried[partition]);
+    body->topics->partitions->committed_offset = 0;
+    body->topics->partitions->committed_metadata = client_call_text(call, counter);
     client_call_send(call, commit_done);
+}
+
+/* -1: nothing is committed. */
+static int64_t counter_of(const struct offset_fetch_response_partition *got)
+{
+    char counter[COUNTER_BYTES];
+    if (got->committed_offset == -1)
+        return -1;
+    ASSERT(got->committed_offset == 0);
+    (void)snprintf(counter, sizeof counter, "%.*s", SLICE_PRINT(got->metadata));
+    return strtoll(counter, NULL, 10);
 }
 
 static void fetch_done(struct client_call *call)
@@ -114,14 +128,13 @@ static void fetch_done(struct client_call *call)
             int32_t k = got->partition_index;
             if (got->error_code != 0)
                 continue;
-            world_trace(world, 5, (uint64_t)k, (uint64_t)got->committed_offset);
-            if (got->committed_offset < committer->floor[k] ||
-                got->committed_offset > committer->tried[k])
+            int64_t counter = counter_of(got);
+            world_trace(world, 5, (uint64_t)k, (uint64_t)counter);
+            if (counter < committer->floor[k] || counter > committer->tried[k])
                 world_fail(world,
                            "%s: the offset of kept-%d is %" PRId64 ", acknowledged %" PRId64
                            ", tried %" PRId64,
-                           committer->group, k, got->committed_offset, committer->floor[k],
-                           committer->tried[k]);
+                           committer->group, k, counter, committer->floor[k], committer->tried[k]);
         }
     }
     request_done(&call->request);
