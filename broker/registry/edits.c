@@ -253,28 +253,6 @@ static void config_set(struct change *change, const struct stored_subject *subje
     }
 }
 
-/* Frees the ids and numbers of the softly deleted versions for an import. False: it is refused. */
-static bool import_prepare(struct change *change)
-{
-    if (scope_has_version(change, false)) {
-        change_refuse(
-            change, CODE_NOT_PERMITTED,
-            "Cannot import since found existing subjects: delete them, or set force=true");
-        return false;
-    }
-    if (change->request->keeps_deleted || !scope_has_version(change, true))
-        return true;
-    highest_id_add(change);
-    for (const struct stored_subject *at = NULL; (at = scope_next(change, at)) != NULL;) {
-        for (uint32_t i = 0; i < at->shown.version_count; i++) {
-            if (refuse_if_needed(change, at->shown.versions[i], &change->request->subject))
-                return false;
-            deletion_add(change, at->shown.versions[i]);
-        }
-    }
-    return true;
-}
-
 static void mode_set(struct change *change, const struct stored_subject *subject)
 {
     const struct registry_request *request = change->request;
@@ -287,8 +265,12 @@ static void mode_set(struct change *change, const struct stored_subject *subject
         change_refuse(change, CODE_BAD_MODE, "READWRITE, READONLY, READONLY_OVERRIDE or IMPORT");
     } else if (subject != NULL && subject->shown.settings.mode == mode) {
         change_finish(change);
-    } else if (mode != MODE_IMPORT || in_force == MODE_IMPORT || request->is_forced ||
-               import_prepare(change)) {
+    } else if (mode == MODE_IMPORT && in_force != MODE_IMPORT && !request->is_forced &&
+               scope_has_version(change, false)) {
+        change_refuse(
+            change, CODE_NOT_PERMITTED,
+            "Cannot import since found existing subjects: delete them, or set force=true");
+    } else {
         change_add(change, &record, subject == NULL ? NULL : subject->mode_heritage);
         change_write(change);
     }

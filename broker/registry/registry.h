@@ -216,7 +216,6 @@ struct registry_request {
     struct registry_settings settings;
     uint32_t cleared_rows; /* A bit for each row of settings.h that is to be unset. */
     bool normalize, with_deleted, is_permanent, is_forced, is_recursive;
-    bool keeps_deleted;     /* Setting the mode IMPORT leaves the softly deleted versions. */
     struct slice principal; /* For the audit. Null: not known, and nothing is audited. */
     struct slice host;
     void (*done)(struct registry_request *request);

@@ -141,12 +141,15 @@ jq -nc --argjson id "$point_id" --arg guid $guid '{subject: ":.team:line", versi
     payload: (. + {$id, $guid, schemaType: "PROTOBUF", schema: "syntax = \"proto3\"; message Line {}"}) | tojson}' >> "$MOUNT/_schemas/.json/0"
 check 'a GUID gives its own descriptor' grep -aq Line <(call GET "/schemas/guids/$guid?format=serialized" | jq -r .schema | base64 -d)
 
-# An import takes the id of a softly deleted version, and .decoded follows.
+# An import takes the id of a permanently deleted version, and .decoded follows.
 mkdir "$MOUNT/trial"
 trial_id=$(call POST /subjects/trial-value/versions '{"schema":"\"boolean\""}' | jq .id)
 echo '{"payload":false}' >> "$MOUNT/trial/.decoded/0"
 check_equal 'a record is decoded' false "$(jq .payload "$MOUNT/trial/.decoded/0")"
 answers '[1]' DELETE /subjects/trial-value
+answers '{"mode":"IMPORT"}' PUT /mode/trial-value '{"mode":"IMPORT"}'
+check_equal 'the mode alone removes nothing' false "$(jq .payload "$MOUNT/trial/.decoded/0")"
+answers '[1]' DELETE '/subjects/trial-value?permanent=true'
 answers '{"mode":"IMPORT"}' PUT /mode/trial-value '{"mode":"IMPORT"}'
 has .version 1 POST /subjects/trial-value/versions '{"schema":"\"int\"","id":'"$trial_id}"
 check_equal 'by the schema that has its id now' 0 "$(jq .payload "$MOUNT/trial/.decoded/0")"

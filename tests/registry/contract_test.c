@@ -222,7 +222,7 @@ static void a_gap_in_the_ids_covers_every_context(void **state)
     assert_true(add(f, "a", "\"long\"") > 600000);
 }
 
-static void settings_outlast_a_soft_deletion_and_an_import_ends_it(void **state)
+static void settings_outlast_a_soft_deletion_and_an_import_keeps_it(void **state)
 {
     struct broker_fixture *f = *state;
     GIVES(0, SET_CONFIG, "a", "'compatibility':'FULL','normalize':true");
@@ -233,6 +233,7 @@ static void settings_outlast_a_soft_deletion_and_an_import_ends_it(void **state)
     assert_int_equal(registry_own_settings(f->broker.registry, slice_of("a"))->compatibility.size,
                      4);
     GIVES(0, SET_MODE, NULL, "'mode':'IMPORT'");
+    assert_int_equal(CODE(DELETE_SUBJECT, "a", .is_permanent = true), 0);
     GIVES(1, REGISTER, "a", "'schema':'{\\'type\\':\\'long\\'}','id':1,'version':1");
     assert_true(slice_equals_text(latest_of(f, "a")->text, "{\"type\":\"long\"}"));
     assert_int_equal(latest_of(f, ":.c:a")->id, 2);
@@ -299,7 +300,7 @@ int main(void)
         WITH_REGISTRY(two_versions_of_one_identity_keep_their_ids),
         WITH_REGISTRY(a_context_has_its_own_ids_references_and_settings),
         WITH_REGISTRY(a_gap_in_the_ids_covers_every_context),
-        WITH_REGISTRY(settings_outlast_a_soft_deletion_and_an_import_ends_it),
+        WITH_REGISTRY(settings_outlast_a_soft_deletion_and_an_import_keeps_it),
         WITH_REGISTRY(an_idle_node_learns_that_an_id_has_another_schema),
         WITH_REGISTRY(a_normalized_schema_is_found_again),
         cmocka_unit_test_setup_teardown(older_nodes_hold_the_features_back, registry_setup_mixed,

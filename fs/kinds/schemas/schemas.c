@@ -244,7 +244,6 @@ static void mode_store(struct node_op *op)
     uint8_t letters[WORD_BYTES_MAX];
     const struct registry_request wanted = {
         .action = REGISTRY_SET_MODE,
-        .keeps_deleted = true,
         .subject = subject_name(op->op.inode->parent),
         .settings.mode = registry_mode_find(word_in_capitals(op->input, letters))};
     schemas_change(op, &wanted);
