@@ -254,8 +254,8 @@ static void test_a_trash_whose_time_is_over_does_not_hold_up_the_restore(void **
     struct backup_node *fresh = fresh_start(&scene);
     (void)backup_node_topic(fresh, "spent", 1, "");
     backup_node_delete_topic(fresh, "spent", true);
-    simulated_store_faults(scene.store)->held = "/tails/";
     begin(fresh, whole);
+    simulated_store_faults(scene.store)->held = "/tails/";
     backup_node_configure(fresh, NULL, "topicfs.trash.retention.ms=1");
     backup_node_run(fresh, 120000);
     assert_int_equal(catalog_trash_count(fresh->node.catalog), 1);
