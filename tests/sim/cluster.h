@@ -571,6 +571,8 @@ int32_t cluster_controller(struct cluster *cluster);
 /* Everything can be written without this node. */
 bool cluster_can_spare(const struct cluster_node *node);
 
+void cluster_groups_offset_moved(struct cluster *cluster, const char *topic, int32_t partition,
+                                 const char *detail);
 /* A node has reported group_offset_moved for "t". */
 void cluster_offset_moved(struct cluster *cluster, int32_t partition, const char *detail);
 

@@ -143,6 +143,8 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
         cluster_combined_reported(node->cluster->combined, event, topic, partition, detail);
     else if (strcmp(event, "share_delivery_limit") == 0)
         cluster_groups_limit_reported(node, topic, partition, detail);
+    else if (strcmp(event, "group_offset_moved") == 0)
+        cluster_groups_offset_moved(node->cluster, topic, partition, detail);
 }
 
 static void core_started(void *context, enum error error, const char *step)

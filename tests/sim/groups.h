@@ -199,9 +199,10 @@ struct client_groups {
     uint32_t fetched_anew;                  /* The units that it has fetched since. */
     int32_t coordinator, coordinator_epoch; /* For all groups, by the newest catalog. */
     struct uuid topic_ids[GROUPS_TOPICS];
-    uint32_t existing;       /* The units that some node has known of. */
-    uint32_t added;          /* Partitions that came after their topic. */
-    uint32_t queued;         /* The units that a share member was given. */
+    int64_t moved_ends[UNITS]; /* As those of struct cluster. */
+    uint32_t existing;         /* The units that some node has known of. */
+    uint32_t added;            /* Partitions that came after their topic. */
+    uint32_t queued;           /* The units that a share member was given. */
     uint32_t added_to_queue; /* Partitions that came after that in their topic: they start at 0. */
     /* Rises while a node knows no such topic. A deleted topic loses its locks. */
     uint32_t absences[CLUSTER_NODES][GROUPS_TOPICS];

@@ -12,6 +12,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { COMMIT_VERSION = 9, FETCH_VERSION = 9 };
@@ -233,6 +234,23 @@ static void commit_owned(struct groups_member *member)
     commit(member, &claim, ++member->group->units[claim.unit].tried);
 }
 
+static bool was_moved(const struct client_groups *all, int unit, int64_t offset)
+{
+    return all->moved_ends[unit] > 0 && offset >= all->moved_ends[unit] - 1;
+}
+
+void cluster_groups_offset_moved(struct cluster *cluster, const char *topic, int32_t partition,
+                                 const char *detail)
+{
+    const char *to = strstr(detail, " to=");
+    if (cluster->groups == NULL || to == NULL || partition >= TOPIC_UNITS)
+        return;
+    int unit = groups_topic_by_name(cluster->groups, slice_of(topic)) * TOPIC_UNITS + partition;
+    int64_t end = strtoll(to + strlen(" to="), NULL, 10);
+    if (!was_moved(cluster->groups, unit, end))
+        cluster->groups->moved_ends[unit] = end + 1;
+}
+
 static void offset_check(const struct groups_member *member, int unit, int64_t offset)
 {
     const struct unit_history *history = &member->group->units[unit];
@@ -241,7 +259,8 @@ static void offset_check(const struct groups_member *member, int unit, int64_t o
         return;
     if (offset < 0 && (member->floors[unit] == 0 || may_be_hidden))
         return;
-    if (offset < member->floors[unit] || offset > history->tried)
+    if ((offset < member->floors[unit] && !was_moved(member->group->all, unit, offset)) ||
+        offset > history->tried)
         cluster_fail(member->call.cluster,
                      "%s: %s-%d is at %" PRId64 "; acknowledged %" PRId64 ", tried %" PRId64,
                      member->group->name, groups_topic_names[unit / TOPIC_UNITS],
