@@ -31,7 +31,8 @@ static inline struct slice *setting_at(struct registry_settings *settings, size_
 
 static inline struct slice setting_of(const struct registry_settings *settings, size_t row)
 {
-    return *(const struct slice *)(const void *)((const char *)settings + setting_rows[row].offset);
+    const void *member = (const char *)settings + setting_rows[row].offset;
+    return *(const struct slice *)member;
 }
 
 /* Whether a member of the config is set. The mode is none. */
