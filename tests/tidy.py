@@ -34,6 +34,7 @@ MAY_INCLUDE = {
     "wire": {"base"},
     "log": {"base", "record"},
     "partition": {"base", "record", "log"},
+    "config": {"base"},
     "catalog": {"base"},
     # Coordinators keep their state in Kafka's own record schemas, which wire generates.
     "group": {"base", "record", "wire", "partition", "catalog"},
@@ -45,30 +46,39 @@ MAY_INCLUDE = {
     "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "share", "handle"},
     # The client's back end for a cluster that the process is no node of.
     "foreign": {"base", "record", "wire", "partition", "catalog", "handle", "client"},
-    "login": {"base", "wire", "catalog", "secure", "s3"},
+    "login": {"base", "wire", "catalog", "secure", "http"},
     "backup": {"base", "record", "wire", "log", "partition", "catalog", "transaction", "handle",
                "group", "client"},
     # The buckets of the real world.
-    "s3": {"base", "catalog"},
+    "s3": {"base", "catalog", "http"},
     # Each loop owns the codec contexts its connections decompress with.
     "net": {"base", "record", "wire", "secure", "handle"},
     "http": {"base"},
-    "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http",
-                 "s3"},
+    "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle"},
+    "health": {"base", "catalog", "share", "handle"},
     # Looks at everything below it and changes nothing. Leaders elsewhere are asked in wire's structs.
-    "page": {"base", "wire", "partition", "catalog", "group", "share", "handle", "client", "http"},
+    "page": {"base", "wire", "partition", "catalog", "group", "share", "handle", "client", "http",
+             "health"},
     # A file operation is the handler call a request would be, with the request's own structs; reads of
     # committed bytes go to the log without a loop.
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
-           "page", "schema", "registry"},
+           "health", "page", "schema", "registry"},
     # A client of any Kafka cluster: a program of its own, and the connection of `topicfs backup`.
     "tools": {"base", "wire", "catalog", "secure", "login"},
+    # What the keys mean for one node, in the structs of the rooms that it starts.
+    "config/node": {"base", "catalog", "secure", "handle", "net", "replicate", "fs"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page",
-               "schema", "registry", "backup", "s3", "tools", "foreign", "login"},
+               "schema", "registry", "backup", "s3", "login", "health", "config/node"},
 }
+# The catalog stores settings, so its users know the keys.
+for rooms_below in MAY_INCLUDE.values():
+    if "catalog" in rooms_below:
+        rooms_below.add("config")
+MAY_INCLUDE["catalog"].add("config")
+MAY_INCLUDE["commands"] = set(MAY_INCLUDE)
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.
 FS_LAYERS = ["kernel", "kinds", "kinds/groups", "kinds/schemas", "kinds/transactions",
@@ -77,10 +87,10 @@ FS_LAYERS = ["kernel", "kinds", "kinds/groups", "kinds/schemas", "kinds/transact
 FS_TABLE_OF_KINDS = "fs/kinds/kinds.h"
 
 # Rooms that run in the simulator: no thread, lock, clock, socket or file but through the seams.
-SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "share", "catalog",
+SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "share", "config", "catalog",
              "handle", "client", "foreign", "backup", "replicate/core", "replicate/recovery"}
 OUTSIDE_WORLD = re.compile(
-    r"#include <(pthread|threads|time|unistd|fcntl|dirent|poll|uv|raft|semaphore|signal"
+    r"#include \"base/clock\.h|#include <(pthread|threads|time|unistd|fcntl|dirent|poll|uv|raft|semaphore|signal"
     r"|sys/(socket|stat|time|mman|uio|epoll|random|eventfd|file)|netinet/\w+|arpa/\w+)(\.h|/.*)>")
 
 
@@ -94,7 +104,7 @@ MUTABLE_GLOBALS = {
     "broker/base/shortage.c": "descriptors and memory are the whole process's",
     "broker/base/report.c": "anyone may report, before anything else is set up",
     "broker/base/report_output.c": "a process has one standard error",
-    "broker/s3/shunned.c": "an address that does not answer fails every thread and every libcurl handle alike",
+    "broker/http/client/shunned.c": "an address that does not answer fails every thread and every libcurl handle alike",
     "fs/tree/op.c": "libfuse gives no room for a request's number: the thread that carries it out has it",
 }
 
@@ -156,11 +166,16 @@ def is_c(path):
     return path.suffix in (".c", ".h", ".inc", ".cc", ".hh")
 
 
+def room_of_include(name: str) -> str:
+    folder = name.rpartition("/")[0]
+    return folder if folder in MAY_INCLUDE else name.split("/")[0]
+
+
 def room_of(path):
     """The room a product file is in, None for tests and examples."""
     parts = path.parts
     if parts[0] == "broker" and len(parts) > 2:
-        return parts[1]
+        return room_of_include("/".join(parts[1:]))
     return parts[0] if parts[0] in ("fs", "replicate") else None
 
 
@@ -185,7 +200,7 @@ def check_tree(tidy):
         if room is not None and room not in MAY_INCLUDE:
             tidy.say(path, 0, f"'{room}' is not a room")
     for room in built_rooms():
-        if not (ROOT / room_folder(room) / "README.md").exists() and \
+        if not (ROOT / room_folder(room.split("/")[0]) / "README.md").exists() and \
                 f"{room_folder(room)}/" not in TESTS_LANDING:
             tidy.say(room_folder(room), 0, "a room has a README.md with its rules")
 
@@ -264,7 +279,7 @@ def check_includes(tidy, path, lines):
         if ".." in name.split("/"):
             tidy.say(path, number, f"{name}: an include is written from its room")
         elif room is not None:
-            target = name.split("/")[0] if "/" in name else None
+            target = room_of_include(name) if "/" in name else None
             if target is None:
                 tidy.say(path, number, f"{name}: an include is written with its room")
             elif target not in MAY_INCLUDE:
@@ -383,7 +398,7 @@ def check_room_table(tidy):
 def config_rows(tidy):
     """(path, line, scope, text) of each row of the table of configuration keys."""
     for path, text in tidy.texts.items():
-        if path.parts[:2] != ("broker", "catalog") or path.suffix != ".inc":
+        if path.parts[:2] != ("broker", "config") or path.suffix != ".inc":
             continue
         for row in re.finditer(r"^(NODE|TOPIC)_\w+\((.*?)\),$(?=\n\w|\n/\*|\Z)", text,
                                re.DOTALL | re.MULTILINE):
@@ -399,15 +414,15 @@ def check_config_keys(tidy):
             named.update(re.findall(r'"([a-z][a-z0-9.]+)"', text))
     # A group's key is read with its node key and its bounds.
     for key, bounds in re.findall(r'^GROUP_NUMBER\("([a-z.]+)"(.*?)\),$', tidy.texts[
-            pathlib.Path("broker/catalog/config_rows_group_types.inc")], re.DOTALL | re.MULTILINE):
+            pathlib.Path("broker/config/config_rows_group_types.inc")], re.DOTALL | re.MULTILINE):
         if key in named:
             named.update(["group." + key, *re.findall(r'"(group\.[a-z.]+)"', bounds)])
     # Keys that stand in for another: read with that.
     stands_for = {key: other for other, key in re.findall(
-        r'\{"([a-z.]+)", "([a-z.]+)", \d+\}', tidy.texts[pathlib.Path("broker/catalog/config_set.c")])}
+        r'\{"([a-z.]+)", "([a-z.]+)", \d+\}', tidy.texts[pathlib.Path("broker/config/config_set.c")])}
     rows = list(config_rows(tidy))
     if len(rows) < 150:
-        tidy.say("broker/catalog/config_rows.c", 0, f"{len(rows)} rows found: tests/tidy.py cannot read them")
+        tidy.say("broker/config/config_rows.c", 0, f"{len(rows)} rows found: tests/tidy.py cannot read them")
     for path, line, scope, text in rows:
         strings = re.findall(r'"([^"]*)"', text)
         key, flagged = strings[0], re.search(r"\b(NO_EFFECT|ACCEPTED|NOT_YET)\b", text) is not None

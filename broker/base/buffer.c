@@ -5,6 +5,8 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 
+#include <sys/mman.h>
+
 struct buffer *buffer_new(size_t capacity)
 {
     struct buffer *buffer = NULL;
@@ -33,4 +35,17 @@ void buffer_unref(struct buffer *buffer)
     ASSERT(before > 0);
     if (before == 1)
         memory_free(buffer);
+}
+
+/* Faults of small pages cost three times as much as the download itself. */
+struct buffer *buffer_new_to_fill(size_t capacity)
+{
+    enum { HUGE_BYTES = 2 << 20 };
+    struct buffer *body = buffer_new(capacity);
+    if (body != NULL && capacity >= (size_t)2 * HUGE_BYTES) {
+        size_t skipped = -(uintptr_t)body->data % HUGE_BYTES;
+        (void)madvise(body->data + skipped, (capacity - skipped) / HUGE_BYTES * HUGE_BYTES,
+                      MADV_HUGEPAGE);
+    }
+    return body;
 }

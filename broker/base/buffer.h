@@ -18,6 +18,8 @@ struct buffer {
 
 /* One reference, size 0, contents not initialised. NULL when out of memory. */
 struct buffer *buffer_new(size_t capacity);
+/* As buffer_new, for a body that is about to be filled whole. */
+struct buffer *buffer_new_to_fill(size_t capacity);
 
 struct buffer *buffer_ref(struct buffer *buffer);
 

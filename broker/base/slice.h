@@ -59,4 +59,10 @@ static inline int slice_compare(struct slice a, struct slice b)
 #define SLICE_PRINT(slice)                                                                         \
     (int)(slice).size, (const char *)((slice).data ? (slice).data : (const uint8_t *)"")
 
+static inline bool slice_ends_with(struct slice text, const char *end)
+{
+    return text.size >= strlen(end) &&
+           memcmp(text.data + text.size - strlen(end), end, strlen(end)) == 0;
+}
+
 #endif

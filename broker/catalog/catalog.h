@@ -12,11 +12,11 @@
 #define BROKER_CATALOG_CATALOG_H
 
 #include "base/executor.h"
+#include "base/topic_name.h"
 #include "base/uuid.h"
-#include "catalog/config.h"
+#include "config/config.h"
 
 enum {
-    TOPIC_NAME_BYTES_MAX = 249,
     CATALOG_REPLICAS_MAX = 32,
     CATALOG_LISTENERS_MAX = 16,
     CATALOG_COMMAND_PARTITIONS_MAX =
@@ -226,12 +226,6 @@ int32_t catalog_applied_term(const struct catalog *catalog);
  * the same have the same, however they came about. */
 uint64_t catalog_hash(const struct catalog *catalog);
 
-/* Topic names as Kafka's Topic.validate: [a-zA-Z0-9._-]{1,249}, not "." or "..". */
-bool topic_name_valid(struct slice name);
-/* Kafka's Topic.hasCollision: equal once '.' is '_'. */
-bool topic_name_collides(struct slice a, struct slice b);
-/* Kafka's own topics (Topic.isInternal): __consumer_offsets and the like. */
-bool topic_name_internal(struct slice name);
 /* The topic whose name collides with `name`, which itself need not exist; NULL: none. */
 const struct catalog_topic *catalog_topic_colliding(const struct catalog *catalog,
                                                     struct slice name);

@@ -9,15 +9,6 @@ catalog_sources = files(
     'bytes.c',
     'catalog.c',
     'command.c',
-    'config.c',
-    'config_check.c',
-    'config_foreign.c',
-    'config_group.c',
-    'config_human.c',
-    'config_listener.c',
-    'config_properties.c',
-    'config_rows.c',
-    'config_set.c',
     'deletions.c',
     'election.c',
     'fields.c',
@@ -37,7 +28,6 @@ catalog_sources = files(
     'snapshot.c',
     'setback.c',
     'survivors.c',
-    'topic_name.c',
 )
-catalog_library = static_library('catalog', catalog_sources, dependencies: base_dep)
-catalog_dep = declare_dependency(link_with: catalog_library, dependencies: base_dep)
+catalog_library = static_library('catalog', catalog_sources, dependencies: config_dep)
+catalog_dep = declare_dependency(link_with: catalog_library, dependencies: config_dep)

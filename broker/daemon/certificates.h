@@ -4,7 +4,7 @@
 #ifndef BROKER_DAEMON_CERTIFICATES_H
 #define BROKER_DAEMON_CERTIFICATES_H
 
-#include "daemon/settings.h"
+#include "config/node/settings.h"
 #include "secure/tls_context.h"
 
 #include <uv.h>

@@ -3,8 +3,8 @@
 #include "daemon/confinement.h"
 
 #include "base/report.h"
+#include "config/node/settings.h"
 #include "daemon/call_filter.h"
-#include "daemon/settings.h"
 #include "fs/process/capabilities.h"
 #include "s3/open.h"
 

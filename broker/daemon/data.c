@@ -3,7 +3,7 @@
 #include "daemon/data.h"
 
 #include "base/tree_move.h"
-#include "daemon/data_origin.h"
+#include "config/node/data_origin.h"
 #include "daemon/reserve.h"
 
 #include <errno.h>

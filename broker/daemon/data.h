@@ -7,8 +7,8 @@
 #ifndef BROKER_DAEMON_DATA_H
 #define BROKER_DAEMON_DATA_H
 
+#include "config/node/settings.h"
 #include "daemon/adoption.h"
-#include "daemon/settings.h"
 #include "log/directory.h"
 
 struct data {

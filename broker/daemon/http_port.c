@@ -3,8 +3,8 @@
 #include "daemon/http_port.h"
 
 #include "base/report.h"
-#include "catalog/config.h"
-#include "daemon/settings.h"
+#include "config/config.h"
+#include "config/node/settings.h"
 #include "handle/broker.h"
 #include "http/server.h"
 #include "net/address.h"

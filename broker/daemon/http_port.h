@@ -5,7 +5,7 @@
 #define BROKER_DAEMON_HTTP_PORT_H
 
 #include "base/error.h"
-#include "daemon/endpoint.h"
+#include "config/node/endpoint.h"
 #include "daemon/probes.h"
 
 struct broker;

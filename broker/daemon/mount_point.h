@@ -3,7 +3,7 @@
 #ifndef BROKER_DAEMON_MOUNT_POINT_H
 #define BROKER_DAEMON_MOUNT_POINT_H
 
-#include "daemon/settings.h"
+#include "config/node/settings.h"
 
 /* INVALID_CONFIG: it is missing, no directory, or the data would be inside it; for a new node also
  * when it is not empty. A node that ran before serves its port in any case, and mounts once the

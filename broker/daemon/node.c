@@ -5,10 +5,10 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "base/report_output.h"
+#include "config/node/settings_file.h"
 #include "daemon/confinement.h"
 #include "daemon/notify.h"
 #include "daemon/process.h"
-#include "daemon/settings_file.h"
 #include "fs/process/inspector.h"
 
 #include <stdio.h>

@@ -16,6 +16,7 @@
 #ifndef BROKER_DAEMON_NODE_H
 #define BROKER_DAEMON_NODE_H
 
+#include "config/node/settings.h"
 #include "daemon/background.h"
 #include "daemon/certificates.h"
 #include "daemon/control.h"
@@ -26,7 +27,6 @@
 #include "daemon/node_cluster.h"
 #include "daemon/registry_port.h"
 #include "daemon/service_status.h"
-#include "daemon/settings.h"
 #include "daemon/token_keys.h"
 #include "fs/kernel/mount.h"
 #include "fs/kernel/mounter.h"

@@ -8,8 +8,7 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "base/report_output.h"
-#include "daemon/access_settings.h"
-#include "daemon/backup/files.h"
+#include "config/node/access_settings.h"
 #include "daemon/notify.h"
 #include "daemon/reserve.h"
 #include "handle/security/access.h"
@@ -448,7 +447,7 @@ static void core_started_run(struct control_call *call)
     if (node->core_error != ERROR_NONE)
         node_start_failed(node, node->core_error, node->core_step);
     else if (node->settings->backup_files != NULL)
-        backup_files_restore(node, serve);
+        node->settings->backup_files_restore(node, serve);
     else
         serve(node);
 }

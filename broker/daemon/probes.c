@@ -1,29 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The verdict behind a mutex, and the two routes that show it. */
 #include "daemon/probes.h"
+#include "base/clock.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
 
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 void probes_init(struct probes *probes)
 {
     *probes = (struct probes){
-        .mutex = PTHREAD_MUTEX_INITIALIZER, .reason = "starting", .beat_ms = now_ms()};
+        .mutex = PTHREAD_MUTEX_INITIALIZER, .reason = "starting", .beat_ms = clock_now_ms()};
 }
 
 void probes_beat(struct probes *probes, bool serves)
 {
     (void)pthread_mutex_lock(&probes->mutex);
     probes->serves = serves;
-    probes->beat_ms = now_ms();
+    probes->beat_ms = clock_now_ms();
     (void)pthread_mutex_unlock(&probes->mutex);
 }
 
@@ -45,7 +39,7 @@ void probes_set_ready(struct probes *probes)
 static void answer(struct probes *probes, bool asks_readiness, struct http_response *response)
 {
     (void)pthread_mutex_lock(&probes->mutex);
-    int64_t silent_ms = now_ms() - probes->beat_ms;
+    int64_t silent_ms = clock_now_ms() - probes->beat_ms;
     if (silent_ms > (probes->serves ? PROBES_STUCK_MS : PROBES_STUCK_OUTSIDE_SERVICE_MS)) {
         response->status = 503;
         text_add(&response->body, "stuck: the node has done nothing for %lld s\n",

@@ -3,7 +3,7 @@
 #include "daemon/quorum_description.h"
 
 #include "base/memory.h"
-#include "daemon/cluster_settings.h"
+#include "config/node/cluster_settings.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 #include "replicate/core/sightings.h"

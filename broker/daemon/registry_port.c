@@ -6,7 +6,7 @@
 #include "daemon/registry_port.h"
 
 #include "base/report.h"
-#include "daemon/data_origin.h"
+#include "config/node/data_origin.h"
 #include "daemon/node.h"
 #include "net/address.h"
 #include "registry/rest/rest.h"

@@ -5,7 +5,7 @@
 #define BROKER_DAEMON_REGISTRY_PORT_H
 
 #include "base/error.h"
-#include "daemon/endpoint.h"
+#include "config/node/endpoint.h"
 
 struct node;
 struct rest;

@@ -3,7 +3,7 @@
 #ifndef BROKER_DAEMON_TOKEN_KEYS_H
 #define BROKER_DAEMON_TOKEN_KEYS_H
 
-#include "daemon/settings.h"
+#include "config/node/settings.h"
 
 struct oauth;
 

@@ -11,7 +11,7 @@ import re
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
-PAGE = HERE / "topicfs-kafka.7.md"
+PAGE = HERE.parents[1] / "examples/manual/topicfs-kafka.7.md"
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(HERE.parent / "wire"))

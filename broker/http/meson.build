@@ -3,3 +3,12 @@ http_library = static_library('http', files('connection.c', 'route.c', 'server.c
     include_directories: root_include, dependencies: http_libraries)
 http_dep = declare_dependency(link_with: http_library, include_directories: root_include,
     dependencies: http_libraries)
+
+http_client_needs = [base_dep, threads]
+# Only their headers: libraries.c loads them.
+foreach name : ['libcurl', 'expat']
+    http_client_needs += dependency(name, include_type: 'system').partial_dependency(compile_args: true, includes: true)
+endforeach
+http_client_library = static_library('http_client', files('client/address.c', 'client/exchange.c', 'client/libraries.c', 'client/shunned.c'),
+    dependencies: http_client_needs)
+http_client_dep = declare_dependency(link_with: http_client_library, dependencies: http_client_needs)

@@ -2,6 +2,7 @@
 /* Waits for the shell's end and not for that of its output, which a daemon may inherit. */
 #include "login/command.h"
 
+#include "base/clock.h"
 #include "base/typed_text.h"
 #include "login/sasl.h"
 
@@ -110,8 +111,7 @@ static enum error child_wait(struct child *child, const char *key,
     int status = 0;
     pid_t ended = 0;
     while (ended == 0 && child->text->size <= COMMAND_OUTPUT_BYTES_MAX &&
-           conversation_now_ms() < conversation->deadline_ms &&
-           !conversation_is_over(conversation)) {
+           clock_now_ms() < conversation->deadline_ms && !conversation_is_over(conversation)) {
         struct pollfd watched[] = {{.fd = child->output[0], .events = POLLIN},
                                    {.fd = child->errors[0], .events = POLLIN}};
         (void)poll(watched, 2, STEP_MS);

@@ -3,6 +3,7 @@
 #include "login/conversation.h"
 
 #include "base/byteorder.h"
+#include "base/clock.h"
 #include "base/memory.h"
 #include "secure/credential.h"
 #include "secure/tls_session.h"
@@ -15,18 +16,11 @@
 
 enum { SIZE_BYTES = 4, LOCK_STEP_MS = 50 };
 
-int64_t conversation_now_ms(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 enum error conversation_wait(struct conversation *conversation, short events)
 {
     for (;;) {
         struct pollfd watched = {.fd = conversation->descriptor, .events = events};
-        int64_t ms = conversation->deadline_ms - conversation_now_ms();
+        int64_t ms = conversation->deadline_ms - clock_now_ms();
         if (ms <= 0)
             return failure_because(conversation->failure, ERROR_REQUEST_TIMED_OUT,
                                    "it does not answer");
@@ -48,8 +42,7 @@ bool conversation_is_over(const struct conversation *conversation)
 enum error conversation_lock(struct conversation *conversation, pthread_mutex_t *mutex,
                              const char *holder)
 {
-    while (conversation_now_ms() < conversation->deadline_ms &&
-           !conversation_is_over(conversation)) {
+    while (clock_now_ms() < conversation->deadline_ms && !conversation_is_over(conversation)) {
         struct timespec until;
         (void)clock_gettime(CLOCK_REALTIME, &until);
         until.tv_nsec += LOCK_STEP_MS * 1000000L;

@@ -19,7 +19,7 @@ struct conversation {
     int descriptor;
     struct tls_session *tls; /* NULL: the bytes are clear. */
     const char *client_id;
-    int64_t deadline_ms; /* By conversation_now_ms. */
+    int64_t deadline_ms; /* By clock_now_ms. */
     uint32_t answer_bytes_max;
     struct arena *arena; /* For the answers. */
     struct failure *failure;
@@ -27,8 +27,6 @@ struct conversation {
 
     int32_t correlation_id;
 };
-
-int64_t conversation_now_ms(void);
 
 /* Waits until poll(2) reports one of the events. */
 enum error conversation_wait(struct conversation *conversation, short events);

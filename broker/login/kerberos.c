@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* GSSAPI (RFC 4752) through MIT's library, which is loaded only for this mechanism. Its types are
  * those of RFC 2744, declared here so that a build needs no headers of Kerberos. */
+#include "base/clock.h"
 #include "base/memory.h"
 #include "login/command.h"
 #include "login/sasl.h"
@@ -260,11 +261,11 @@ static enum error tickets_get(struct attempt *attempt)
     struct conversation run = *attempt->sasl->conversation;
     struct failure problem = {0};
     run.failure = &problem;
-    if (kerberos->kinit.size > 0 && conversation_now_ms() >= kerberos->kinit_ms) {
+    if (kerberos->kinit.size > 0 && clock_now_ms() >= kerberos->kinit_ms) {
         struct text output = {0};
-        run.deadline_ms -= (run.deadline_ms - conversation_now_ms()) / 2;
+        run.deadline_ms -= (run.deadline_ms - clock_now_ms()) / 2;
         if (command_run(login, KINIT_KEY, kerberos->kinit.bytes, &run, &output) == ERROR_NONE)
-            kerberos->kinit_ms = conversation_now_ms() + kerberos->relogin_ms;
+            kerberos->kinit_ms = clock_now_ms() + kerberos->relogin_ms;
         secret_text_done(&output);
     }
     enum error error = credential_acquire(attempt);

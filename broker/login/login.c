@@ -2,6 +2,7 @@
 /* Checks the properties together, and greets a broker:
  *
  *   TLS handshake -> ApiVersions -> SaslHandshake -> SaslAuthenticate ... */
+#include "base/clock.h"
 #include "base/memory.h"
 #include "login/sasl.h"
 #include "login/tls_client.h"
@@ -215,7 +216,7 @@ enum error login_greet(struct login *login, struct greeting *greeting)
     struct conversation conversation = {
         .descriptor = greeting->descriptor,
         .client_id = client_id == NULL ? "topicfs-mount" : client_id,
-        .deadline_ms = conversation_now_ms() + greeting->timeout_ms,
+        .deadline_ms = clock_now_ms() + greeting->timeout_ms,
         .answer_bytes_max = ANSWER_BYTES_MAX,
         .arena = &arena,
         .failure = &greeting->failure,

@@ -1,4 +1,4 @@
-login_needs = [secure_dep, wire_dep, s3_dep, pcre2]
+login_needs = [secure_dep, wire_dep, http_client_dep, jansson, pcre2]
 login_library = static_library('login', files(
     'command.c',
     'conversation.c',

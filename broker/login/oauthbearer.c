@@ -3,9 +3,10 @@
  * quarter of a token's life fetches the next one. Meanwhile, and if that fails, the old one serves.
  */
 #include "base/assertion.h"
+#include "base/clock.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
-#include "catalog/config.h"
+#include "config/config.h"
 #include "login/command.h"
 #include "login/sasl.h"
 #include "login/token.h"
@@ -31,7 +32,7 @@ struct oauthbearer {
     pthread_mutex_t mutex;    /* Guards the rest. */
     struct token token;
     int64_t renew_ms;       /* Since 1970: that clock goes on while a laptop sleeps. */
-    int64_t retry_ms;       /* By conversation_now_ms: no attempt begins before. */
+    int64_t retry_ms;       /* By clock_now_ms: no attempt begins before. */
     struct failure problem; /* Why the last attempt has failed. */
 };
 
@@ -220,7 +221,7 @@ static bool is_good(const struct oauthbearer *oauth)
 static bool is_due(const struct oauthbearer *oauth)
 {
     return oauth->file != NULL ||
-           (wall_clock_ms() >= oauth->renew_ms && conversation_now_ms() >= oauth->retry_ms);
+           (wall_clock_ms() >= oauth->renew_ms && clock_now_ms() >= oauth->retry_ms);
 }
 
 /* Under `fetching`. */
@@ -235,7 +236,7 @@ static void token_renew(const struct login *login, const struct conversation *co
     bool is_wanted = is_due(oauth);
     /* A source that hangs must leave time to log in with the old token, or else to be named before
      * the caller gives up. */
-    fetch.deadline_ms -= (fetch.deadline_ms - conversation_now_ms()) / (is_good(oauth) ? 2 : 5);
+    fetch.deadline_ms -= (fetch.deadline_ms - clock_now_ms()) / (is_good(oauth) ? 2 : 5);
     (void)pthread_mutex_unlock(&oauth->mutex);
     if (!is_wanted)
         return;
@@ -244,7 +245,7 @@ static void token_renew(const struct login *login, const struct conversation *co
     (void)pthread_mutex_lock(&oauth->mutex);
     oauth->problem = problem;
     /* The end of this one connection is no reason to make the others wait. */
-    oauth->retry_ms = conversation_is_over(conversation) ? 0 : conversation_now_ms() + RETRY_MS;
+    oauth->retry_ms = conversation_is_over(conversation) ? 0 : clock_now_ms() + RETRY_MS;
     if (error == ERROR_NONE) {
         secret_text_done(&oauth->token.text);
         oauth->token = token;

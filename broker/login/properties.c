@@ -2,7 +2,7 @@
 /* Keeps the properties, and reads them from files of both kinds. */
 #include "base/memory.h"
 #include "base/typed_text.h"
-#include "catalog/config.h"
+#include "config/config.h"
 #include "login/keys.h"
 #include "login/state.h"
 

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Asks an identity provider for a token: the client's own, or with Strimzi's options a user's. */
 #include "base/base64.h"
+#include "base/clock.h"
 #include "base/json_document.h"
 #include "base/memory.h"
+#include "http/client/exchange.h"
 #include "login/sasl.h"
 #include "login/token.h"
-#include "s3/exchange.h"
 #include "secure/tls_store.h"
 
 #include <ctype.h>
@@ -24,7 +25,7 @@ struct token_endpoint {
     const struct login *login;
     struct libraries libraries;
     struct arena arena;
-    struct s3_address address;
+    struct http_address address;
     struct text authorization, form;
 };
 
@@ -136,7 +137,7 @@ static enum error endpoint_prepare(struct token_endpoint *endpoint, struct failu
                                        "sasl.oauthbearer.client.secret; for a client assertion "
                                        "use sasl.oauthbearer.token.command");
     enum error error =
-        s3_address_parse(login_value(login, URL_KEY), &endpoint->arena, &endpoint->address);
+        http_address_parse(login_value(login, URL_KEY), &endpoint->arena, &endpoint->address);
     if (error == ERROR_INVALID_CONFIG)
         return failure_because(failure, error, URL_KEY " must be https://HOST[:PORT]/PATH");
     if (error != ERROR_NONE || !request_make(endpoint, id, secret))
@@ -215,7 +216,7 @@ static enum error status_refuse(const struct exchange *exchange, struct failure 
 static enum error post(const struct token_endpoint *endpoint, struct channel *channel,
                        struct conversation *conversation, struct text *ret_answer)
 {
-    int64_t ms = conversation->deadline_ms - conversation_now_ms();
+    int64_t ms = conversation->deadline_ms - clock_now_ms();
     struct exchange exchange = {
         .method = "POST",
         .address = &endpoint->address,
@@ -260,22 +261,16 @@ enum error token_endpoint_ask(struct token_endpoint *endpoint, struct conversati
         .password = login_value(login, "https.ca.password"),
         .certificates = login_value(login, "https.ca.pem"),
     };
-    const struct s3_settings directory = {.ca_directory = store.location};
     struct channel_tls tls = {.hint = "https.ca.location"};
     struct channel channel = {.libraries = &endpoint->libraries, .tls = &tls};
     struct stat status;
     enum error error = ERROR_NONE;
     if (store.location != NULL && stat(store.location, &status) == 0 && S_ISDIR(status.st_mode))
-        channel = (struct channel){.libraries = &endpoint->libraries, .settings = &directory};
+        tls.ca_directory = store.location;
     else if (tls_store_is_set(&store))
         error = authorities_read(&store, &tls.authorities, conversation->failure);
     if (error == ERROR_NONE)
         error = post(endpoint, &channel, conversation, ret_answer);
     text_done(&tls.authorities);
-    if (error != ERROR_NOT_PERMITTED || channel.tls != NULL)
-        return error;
-    *conversation->failure = (struct failure){0}; /* The words name a key of the backup. */
-    return failure_because(conversation->failure, error,
-                           "no authority in https.ca.location vouches for %s",
-                           endpoint->address.host);
+    return error;
 }

@@ -1,19 +1,15 @@
 page_library = static_library('page', files(
-    'backup_state.c',
     'copies.c',
-    'health.c',
     'history.c',
     'lag.c',
     'metrics.c',
     'names.c',
     'picture.c',
     'process.c',
-    'rack_loss.c',
     'readings.c',
     'remote.c',
     'routes.c',
     'sampler.c',
-    'series.c',
     'shares.c',
     'status/frame.c',
     'status/groups.c',
@@ -25,9 +21,8 @@ page_library = static_library('page', files(
     'status/progress.c',
     'status/topics.c',
     'status/view.c',
-    'token_change.c',
     'trends.c',
 ),
-    include_directories: root_include, dependencies: [client_dep, http_dep, threads])
+    include_directories: root_include, dependencies: [client_dep, health_dep, http_dep, threads])
 page_dep = declare_dependency(link_with: page_library, include_directories: root_include,
-    dependencies: [client_dep, http_dep, threads])
+    dependencies: [client_dep, health_dep, http_dep, threads])

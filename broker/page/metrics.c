@@ -3,10 +3,10 @@
 #include "page/metrics.h"
 
 #include "base/memory.h"
+#include "base/series.h"
 #include "handle/broker.h"
 #include "page/names.h"
 #include "page/process.h"
-#include "page/series.h"
 
 #define NO_SAMPLE INT64_MIN
 

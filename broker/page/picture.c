@@ -11,7 +11,7 @@
 #include "handle/broker.h"
 #include "handle/cluster/quorum_describe.h"
 #include "handle/groups/offset_names.h"
-#include "page/health.h"
+#include "health/health.h"
 #include "page/history.h"
 #include "page/lag.h"
 #include "page/remote.h"

@@ -12,10 +12,10 @@
 #include "base/error.h"
 #include "base/text.h"
 #include "base/uuid.h"
-#include "catalog/config.h"
+#include "config/config.h"
 #include "group/types.h"
 #include "handle/cluster/cluster_view.h"
-#include "page/backup_state.h"
+#include "health/backup_state.h"
 #include "share/leader.h"
 
 struct broker;

@@ -2,7 +2,7 @@
 /* Reads what Linux says of this process in /proc/self. */
 #include "page/process.h"
 
-#include "page/series.h"
+#include "base/series.h"
 
 #include <dirent.h>
 #include <stdio.h>

@@ -3,6 +3,7 @@
  * old ones meanwhile. Only the S3 server decides that they have expired: our clock may be wrong. */
 #include "s3/credentials.h"
 
+#include "base/clock.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
 
@@ -77,7 +78,7 @@ static bool is_role(const struct s3_settings *settings)
 }
 
 /* With the mutex, which it releases meanwhile. */
-static void renew(struct credentials_cache *cache, const struct channel *channel)
+static void renew(struct credentials_cache *cache, const struct s3_channel *channel)
 {
     const struct s3_settings *settings = channel->settings;
     struct credentials fresh = {0};
@@ -99,7 +100,7 @@ static void renew(struct credentials_cache *cache, const struct channel *channel
     int64_t half_ms = expiry_s == 0 ? RENEW_MS_MAX : (expiry_s - time(NULL)) * 500;
     /* These two say nothing about the endpoint, so the next request asks again. */
     bool is_own = error == ERROR_INTERRUPTED || error == ERROR_OUT_OF_MEMORY;
-    cache->asked_ms = job_now_ms() - (is_own ? ASK_PAUSE_MS : 0);
+    cache->asked_ms = clock_now_ms() - (is_own ? ASK_PAUSE_MS : 0);
     cache->renew_ms = cache->asked_ms + (error != ERROR_NONE      ? FAILED_PAUSE_MS
                                          : half_ms < RENEW_MS_MAX ? half_ms
                                                                   : RENEW_MS_MAX);
@@ -111,7 +112,7 @@ static bool are_usable(const struct credentials_cache *cache, const struct crede
            (refused == NULL || !credentials_equal(&cache->current, refused));
 }
 
-enum error credentials_get(struct credentials_cache *cache, const struct channel *channel,
+enum error credentials_get(struct credentials_cache *cache, const struct s3_channel *channel,
                            const struct credentials *refused, struct credentials *ret_credentials,
                            struct failure *failure)
 {
@@ -127,8 +128,8 @@ enum error credentials_get(struct credentials_cache *cache, const struct channel
     }
     bool is_due = !are_usable(cache, refused);
     if (is_role(settings))
-        is_due = (is_due || job_now_ms() >= cache->renew_ms) &&
-                 (cache->asked_ms == 0 || job_now_ms() - cache->asked_ms >= ASK_PAUSE_MS);
+        is_due = (is_due || clock_now_ms() >= cache->renew_ms) &&
+                 (cache->asked_ms == 0 || clock_now_ms() - cache->asked_ms >= ASK_PAUSE_MS);
     else
         is_due = is_due || !file_state_equals(&file, &cache->file);
     if (is_due && !cache->is_renewing) {

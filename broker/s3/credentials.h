@@ -4,7 +4,7 @@
 #define BROKER_S3_CREDENTIALS_H
 
 #include "base/watched_file.h"
-#include "s3/exchange.h"
+#include "s3/channel.h"
 #include "s3/xml.h"
 
 #include <pthread.h>
@@ -23,14 +23,14 @@ struct credentials_cache {
     struct credentials current;
     bool is_renewing;
     struct file_state file;
-    int64_t asked_ms, renew_ms; /* Of a role, by job_now_ms. */
+    int64_t asked_ms, renew_ms; /* Of a role, by clock_now_ms. */
     struct failure failure;     /* Of the last renewal. */
 };
 
 /* Renews them if that is due, or if they still equal `refused`, which may be NULL. Older ones stay
  * in use while a renewal fails, unless they were refused. NOT_PERMITTED; NETWORK and
  * REQUEST_TIMED_OUT from a role's endpoint; INTERRUPTED, OUT_OF_MEMORY. */
-enum error credentials_get(struct credentials_cache *cache, const struct channel *channel,
+enum error credentials_get(struct credentials_cache *cache, const struct s3_channel *channel,
                            const struct credentials *refused, struct credentials *ret_credentials,
                            struct failure *failure);
 
@@ -46,7 +46,7 @@ enum error credentials_parse(struct slice text, const char *profile,
                              struct credentials *ret_credentials, struct failure *failure);
 
 /* role.c: asks the endpoint of the settings. `ret_expiry_s` is in seconds since 1970, or 0. */
-enum error role_fetch(const struct channel *channel, struct credentials *ret_credentials,
+enum error role_fetch(const struct s3_channel *channel, struct credentials *ret_credentials,
                       int64_t *ret_expiry_s, struct failure *failure);
 
 #endif

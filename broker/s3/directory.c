@@ -6,6 +6,7 @@
  * followed. The functions here return 0 or an errno. */
 #include "s3/directory.h"
 
+#include "base/clock.h"
 #include "base/memory.h"
 
 #include <dirent.h>
@@ -133,8 +134,8 @@ static int put(struct directory *directory, int root, struct job *job)
     int refused = file < 0 ? errno : 0;
     if (file >= 0) {
         struct stat status;
-        if (job_now_ms() >= directory->next_cleaning_ms && fstat(file, &status) == 0) {
-            directory->next_cleaning_ms = job_now_ms() + (int64_t)LEFT_OVER_S * 1000;
+        if (clock_now_ms() >= directory->next_cleaning_ms && fstat(file, &status) == 0) {
+            directory->next_cleaning_ms = clock_now_ms() + (int64_t)LEFT_OVER_S * 1000;
             left_overs_remove(temporary, status.st_mtime);
         }
         refused = file_write(file, job);
@@ -166,7 +167,8 @@ static int file_read(int file, struct job *job)
         return EFBIG;
     if (request->is_range && (position > whole || request->size > whole - position))
         return ERANGE;
-    struct buffer *body = request->body = body_new(request->is_range ? request->size : whole);
+    struct buffer *body = request->body =
+        buffer_new_to_fill(request->is_range ? request->size : whole);
     if (body == NULL)
         return ENOMEM;
     while (body->size < body->capacity) {

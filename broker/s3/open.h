@@ -5,7 +5,7 @@
 
 #include "base/bucket.h"
 #include "base/monitor.h"
-#include "catalog/config.h"
+#include "config/config.h"
 
 /* Checks the keys of config_rows_bucket.inc and the AWS_* variables, and contacts nothing.
  * INVALID_CONFIG: the failure names the mistake. */

@@ -50,10 +50,10 @@ static bool is_one_of(const char *code, const char *list)
 }
 
 /* By how many seconds this machine's clock is ahead; 0 if the answer does not tell. */
-static long long skew_of(const struct channel *channel)
+static long long skew_of(const struct s3_channel *channel)
 {
-    const char *date = channel_header(channel, "date");
-    time_t theirs = date == NULL ? -1 : channel->libraries->getdate(date, NULL);
+    const char *date = channel_header(&channel->http, "date");
+    time_t theirs = date == NULL ? -1 : channel->http.libraries->getdate(date, NULL);
     return theirs < 0 ? 0 : (long long)(time(NULL) - theirs);
 }
 
@@ -68,7 +68,7 @@ static const char *credentials_problem(const char *code)
     return is_one_of(code, "InvalidToken,InvalidTokenId") ? "the session token is wrong" : NULL;
 }
 
-static enum error not_permitted(const struct channel *channel, long status,
+static enum error not_permitted(const struct s3_channel *channel, long status,
                                 struct xml_refusal *refusal, struct failure *failure)
 {
     static const char *const rights[] = {"s3:PutObject", "s3:GetObject (and s3:ListBucket)",
@@ -78,7 +78,7 @@ static enum error not_permitted(const struct channel *channel, long status,
     const enum error error = ERROR_NOT_PERMITTED;
     bool is_put = channel->job->request.verb == BUCKET_PUT;
     long long skew_s = skew_of(channel);
-    const char *region = channel_header(channel, "x-amz-bucket-region");
+    const char *region = channel_header(&channel->http, "x-amz-bucket-region");
     if (region != NULL)
         printable_copy(refusal->region, sizeof refusal->region, region);
     if (strcmp(code, "RequestTimeTooSkewed") == 0 || (status == 403 && llabs(skew_s) > SKEW_S_MAX))
@@ -121,10 +121,10 @@ static enum error not_permitted(const struct channel *channel, long status,
     return refusal_quote(failure, error, code, refusal);
 }
 
-enum error refusal_explain(const struct channel *channel, const struct exchange *exchange,
+enum error refusal_explain(const struct s3_channel *channel, const struct exchange *exchange,
                            bool *ret_is_of_credentials, struct failure *failure)
 {
-    struct xml_refusal refusal = xml_refusal_of(channel->libraries, exchange_body(exchange));
+    struct xml_refusal refusal = xml_refusal_of(channel->http.libraries, exchange_body(exchange));
     const char *code = refusal.code;
     long status = exchange->status;
     enum bucket_verb verb = channel->job->request.verb;

@@ -12,7 +12,7 @@
 enum { ANSWER_BYTES_MAX = 64 << 10, TOKEN_BYTES = 20001, STALL_MS = 5000 };
 
 struct fetching {
-    const struct channel *channel;
+    const struct s3_channel *channel;
     struct credentials *credentials;
     int64_t *expiry_s;
     struct failure *failure;
@@ -34,7 +34,7 @@ static enum error malformed(const struct fetching *fetching, const char *what)
 static enum error ask(struct fetching *fetching, const char *method, const char *path,
                       struct header header, struct slice upload)
 {
-    const struct channel *channel = fetching->channel;
+    const struct s3_channel *channel = fetching->channel;
     struct exchange exchange = {.method = method,
                                 .address = &channel->settings->role_server,
                                 .upload = upload,
@@ -45,8 +45,8 @@ static enum error ask(struct fetching *fetching, const char *method, const char 
     exchange.target = target.size == 0 ? "/" : target.bytes;
     if (header.name != NULL)
         exchange_add_header(&exchange, header.name, header.value);
-    enum error error =
-        target.failed ? ERROR_OUT_OF_MEMORY : exchange_run(channel, &exchange, fetching->failure);
+    enum error error = target.failed ? ERROR_OUT_OF_MEMORY
+                                     : exchange_run(&channel->http, &exchange, fetching->failure);
     text_done(&target);
     buffer_unref(fetching->answer);
     fetching->answer = exchange.body;
@@ -56,7 +56,7 @@ static enum error ask(struct fetching *fetching, const char *method, const char 
     }
     if (error != ERROR_NONE || exchange.status == 200)
         return error;
-    struct xml_refusal refusal = xml_refusal_of(channel->libraries, answer_of(fetching));
+    struct xml_refusal refusal = xml_refusal_of(channel->http.libraries, answer_of(fetching));
     bool may_pass = exchange.status >= 500 || exchange.status == 429 ||
                     strcmp(refusal.code, "Throttling") == 0 ||
                     strcmp(refusal.code, "IDPCommunicationError") == 0;
@@ -144,9 +144,9 @@ static enum error web_identity_fetch(struct fetching *fetching)
         error = form.failed ? ERROR_OUT_OF_MEMORY
                             : ask(fetching, "POST", "/", type, slice_from(form.bytes, form.size));
     text_done(&form);
-    return error != ERROR_NONE
-               ? error
-               : xml_read(fetching->channel->libraries, answer_of(fetching), xml_take, fetching);
+    return error != ERROR_NONE ? error
+                               : xml_read(fetching->channel->http.libraries, answer_of(fetching),
+                                          xml_take, fetching);
 }
 
 static enum error container_fetch(struct fetching *fetching)
@@ -178,7 +178,7 @@ static enum error instance_fetch(struct fetching *fetching)
     return error == ERROR_NONE ? json_take(fetching) : error;
 }
 
-enum error role_fetch(const struct channel *channel, struct credentials *ret_credentials,
+enum error role_fetch(const struct s3_channel *channel, struct credentials *ret_credentials,
                       int64_t *ret_expiry_s, struct failure *failure)
 {
     const struct s3_settings *settings = channel->settings;

@@ -3,6 +3,7 @@
 #include "s3/server.h"
 
 #include "base/base64.h"
+#include "base/clock.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
 #include "s3/credentials.h"
@@ -35,7 +36,7 @@ struct server {
 /* One job, over all its attempts. */
 struct call {
     struct server *server;
-    struct channel channel;
+    struct s3_channel channel;
     struct bucket_request *request;
     struct text path, query;
     char body_hash[SHA256_HEX_BYTES];
@@ -165,7 +166,7 @@ static enum error send_signed(struct call *call, struct exchange *exchange)
     exchange->target = target.bytes;
     enum error error = authorization.failed || target.failed || call->query.failed
                            ? ERROR_OUT_OF_MEMORY
-                           : exchange_run(&call->channel, exchange, &call->failure);
+                           : exchange_run(&call->channel.http, exchange, &call->failure);
     text_done(&authorization);
     text_done(&target);
     return error;
@@ -184,7 +185,7 @@ static enum error object_take(struct call *call, struct exchange *exchange)
     struct bucket_request *request = call->request;
     char start[40];
     (void)snprintf(start, sizeof start, "bytes %llu-", (unsigned long long)exchange->position);
-    const char *range = channel_header(&call->channel, "content-range");
+    const char *range = channel_header(&call->channel.http, "content-range");
     if (exchange->status != 200 && (exchange->status != 206 || !exchange->is_range ||
                                     range == NULL || strncmp(range, start, strlen(start)) != 0))
         return not_s3(call, ERROR_NOT_PERMITTED, "not the bytes that were asked for");
@@ -228,7 +229,7 @@ static enum error answer_take(struct call *call, struct exchange *exchange)
     if (request->verb == BUCKET_GET)
         return object_take(call, exchange);
     /* Many web servers answer 200 to anything, and store nothing. */
-    if (request->verb == BUCKET_PUT && channel_header(&call->channel, "etag") == NULL)
+    if (request->verb == BUCKET_PUT && channel_header(&call->channel.http, "etag") == NULL)
         return not_s3(call, ERROR_NOT_PERMITTED, "no ETag");
     return ERROR_NONE;
 }
@@ -279,7 +280,7 @@ static enum error attempt_until_deadline(struct call *call)
             stall_ms *= 2;
         job->random = job->random * 6364136223846793005U + 1442695040888963407U;
         int64_t delay_ms = pause_ms / 2 + (int64_t)(job->random >> 33) % (pause_ms / 2);
-        if (job_now_ms() + delay_ms >= job->deadline_ms || !job_wait(job, delay_ms))
+        if (clock_now_ms() + delay_ms >= job->deadline_ms || !job_wait(job, delay_ms))
             return error;
         pause_ms = 2 * pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
     }
@@ -289,18 +290,18 @@ static enum error list(struct call *call)
 {
     const struct bucket_request *request = call->request;
     /* Foreign keys and delete markers give empty pages, but not without end. */
-    int64_t end_ms = job_now_ms() + LIST_TIMEOUTS_MAX * request->timeout_ms;
+    int64_t end_ms = clock_now_ms() + LIST_TIMEOUTS_MAX * request->timeout_ms;
     for (;;) {
         query_write(call);
         enum error error = attempt_until_deadline(call);
         if (error != ERROR_NONE || !request->is_truncated || request->entry_count > 0)
             return error;
-        if (job_now_ms() >= end_ms) {
+        if (clock_now_ms() >= end_ms) {
             call->failure = (struct failure){0};
             return failure_because(&call->failure, ERROR_REQUEST_TIMED_OUT,
                                    "the server sends only empty pages");
         }
-        call->channel.job->deadline_ms = job_now_ms() + request->timeout_ms;
+        call->channel.job->deadline_ms = clock_now_ms() + request->timeout_ms;
     }
 }
 
@@ -325,6 +326,14 @@ static enum error call_run(struct call *call)
     return request->verb == BUCKET_LIST ? list(call) : attempt_until_deadline(call);
 }
 
+static bool job_goes_on(const struct channel *channel, bool bytes_moved)
+{
+    struct job *job = container_of(channel, const struct s3_channel, http)->job;
+    if (bytes_moved)
+        job_progress(job);
+    return !job_is_abandoned(job);
+}
+
 /* ---- the store ---- */
 
 static enum error server_perform(struct store *store, void **session, struct job *job)
@@ -334,10 +343,15 @@ static enum error server_perform(struct store *store, void **session, struct job
         *session = server->libraries.easy_init();
     if (*session == NULL)
         return ERROR_OUT_OF_MEMORY;
+    const struct channel_tls tls = {.ca_file = server->settings.ca_file,
+                                    .ca_directory = server->settings.ca_directory,
+                                    .hint = "topicfs.backup.s3.ca.file"};
     struct call call = {.server = server,
-                        .channel = {.libraries = &server->libraries,
+                        .channel = {.http.tls = &tls,
+                                    .http.goes_on = job_goes_on,
+                                    .http.libraries = &server->libraries,
                                     .settings = &server->settings,
-                                    .handle = *session,
+                                    .http.handle = *session,
                                     .job = job},
                         .request = &job->request};
     enum error error = call_run(&call);

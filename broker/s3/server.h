@@ -3,7 +3,7 @@
 #ifndef BROKER_S3_SERVER_H
 #define BROKER_S3_SERVER_H
 
-#include "catalog/config.h"
+#include "config/config.h"
 #include "s3/workers.h"
 
 /* Contacts nothing. INVALID_CONFIG, OUT_OF_MEMORY. */

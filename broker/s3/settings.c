@@ -5,7 +5,6 @@
 
 #include <stdarg.h>
 
-#define ALPHANUMERIC "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 #define LOWER_HOST "0123456789abcdefghijklmnopqrstuvwxyz-."
 
 enum { ARENA_BYTES_MAX = 1 << 20, NAME_BYTES_MAX = 255, PREFIX_BYTES_MAX = 512 };
@@ -63,12 +62,6 @@ static bool has_only(const char *text, const char *characters)
     return text[strspn(text, characters)] == '\0';
 }
 
-static bool ends_with(struct slice text, const char *end)
-{
-    return text.size >= strlen(end) &&
-           memcmp(text.data + text.size - strlen(end), end, strlen(end)) == 0;
-}
-
 /* Such a path needs no escapes, and no server or proxy rewrites it. */
 static bool is_plain_path(struct reading *reading, const char *path)
 {
@@ -80,54 +73,15 @@ static bool is_plain_path(struct reading *reading, const char *path)
 
 static const char *without_last_slash(struct reading *reading, const char *path)
 {
-    return FORMAT(reading, "%.*s", (int)strlen(path) - ends_with(slice_of(path), "/"), path);
+    return FORMAT(reading, "%.*s", (int)strlen(path) - slice_ends_with(slice_of(path), "/"), path);
 }
 
 /* ---- addresses ---- */
 
-static bool is_loopback(struct slice host)
+static struct http_address address_of(struct reading *reading, const char *name, const char *url)
 {
-    return slice_equals_text(host, "localhost") || ends_with(host, ".localhost") ||
-           slice_equals_text(host, "[::1]") ||
-           (strncmp((const char *)host.data, "127.", 4) == 0 &&
-            strspn((const char *)host.data, "0123456789.") == host.size);
-}
-
-enum error s3_address_parse(const char *url, struct arena *arena, struct s3_address *ret_address)
-{
-    struct s3_address address = {
-        .is_tls = strncmp(url, "https://", 8) == 0, .host = "", .path = ""};
-    bool is_valid = address.is_tls || strncmp(url, "http://", 7) == 0;
-    const char *host = is_valid ? strchr(url, '/') + 2 : "";
-    size_t size = host[0] == '[' ? 1 + strspn(host + 1, "0123456789abcdefABCDEF:.")
-                                 : strspn(host, ALPHANUMERIC "-._");
-    if (host[0] == '[')
-        size = host[size] == ']' && size > 2 ? size + 1 : 0;
-    const char *path = host + size;
-    long port = address.is_tls ? 443 : 80, own_port = port;
-    if (path[0] == ':') {
-        size_t digits = strspn(path + 1, "0123456789");
-        port = digits == 0 || digits > 5 ? 0 : strtol(path + 1, NULL, 10);
-        path += 1 + digits;
-    }
-    if (size == 0 || size > NAME_BYTES_MAX || port < 1 || port > UINT16_MAX ||
-        (path[0] != '\0' && path[0] != '/') || !has_only(path, ALPHANUMERIC "-._~/?&=%+:"))
-        return ERROR_INVALID_CONFIG;
-    struct slice name = port == own_port ? arena_format(arena, "%.*s", (int)size, host)
-                                         : arena_format(arena, "%.*s:%ld", (int)size, host, port);
-    if (slice_is_null(name))
-        return ERROR_OUT_OF_MEMORY;
-    address.is_direct = is_loopback(slice_from(host, size));
-    address.host = (const char *)name.data;
-    address.path = path;
-    *ret_address = address;
-    return ERROR_NONE;
-}
-
-static struct s3_address address_of(struct reading *reading, const char *name, const char *url)
-{
-    struct s3_address address = {.host = "", .path = ""};
-    enum error error = s3_address_parse(url, &reading->settings->arena, &address);
+    struct http_address address = {.host = "", .path = ""};
+    enum error error = http_address_parse(url, &reading->settings->arena, &address);
     if (error == ERROR_OUT_OF_MEMORY)
         (void)keep(reading, SLICE_NULL);
     else if (error != ERROR_NONE)
@@ -157,7 +111,7 @@ static void url_read(struct reading *reading)
 static void server_read(struct reading *reading)
 {
     struct s3_settings *settings = reading->settings;
-    struct s3_address *server = &settings->server;
+    struct http_address *server = &settings->server;
     const char *region =
         find(reading, "topicfs.backup.s3.region", "AWS_REGION", "AWS_DEFAULT_REGION", NULL);
     if (region != NULL && (!has_only(region, ALPHANUMERIC "-_") || strlen(region) > 63))
@@ -174,7 +128,7 @@ static void server_read(struct reading *reading)
         if (region == NULL)
             refuse(reading, "an s3:// URL",
                    "needs topicfs.backup.s3.endpoint or topicfs.backup.s3.region");
-        *server = (struct s3_address){.is_tls = true, .path = ""};
+        *server = (struct http_address){.is_tls = true, .path = ""};
         server->host = FORMAT(reading, "s3.%s.amazonaws.com%s", settings->region,
                               strncmp(settings->region, "cn-", 3) == 0 ? ".cn" : "");
     }
@@ -224,7 +178,7 @@ static bool role_choose(struct reading *reading, const char *name, enum credenti
     const char *url = find(reading, name, NULL);
     if (url == NULL)
         return false;
-    struct s3_address *server = &settings->role_server;
+    struct http_address *server = &settings->role_server;
     settings->source = source;
     *server = address_of(reading, name, url);
     server->is_direct = server->is_direct || source != CREDENTIALS_WEB_IDENTITY;

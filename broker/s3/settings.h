@@ -4,17 +4,8 @@
 #define BROKER_S3_SETTINGS_H
 
 #include "base/arena.h"
-#include "catalog/config.h"
-
-struct s3_address {
-    bool is_tls;
-    bool is_direct;   /* No proxy is used, whatever https_proxy and http_proxy say. */
-    const char *host; /* With the port, unless that is the scheme's own. */
-    const char *path; /* Empty, or begins with '/'. */
-};
-
-/* The path points into `url`, as it is. INVALID_CONFIG, OUT_OF_MEMORY. */
-enum error s3_address_parse(const char *url, struct arena *arena, struct s3_address *ret_address);
+#include "config/config.h"
+#include "http/client/address.h"
 
 enum credentials_source {
     CREDENTIALS_FILE,
@@ -29,7 +20,7 @@ enum s3_encryption { ENCRYPTION_NONE, ENCRYPTION_S3, ENCRYPTION_KMS, ENCRYPTION_
 /* A text that is not set is NULL. */
 struct s3_settings {
     struct arena arena;
-    struct s3_address server; /* Of the bucket: its name is in the host or in the path. */
+    struct http_address server; /* Of the bucket: its name is in the host or in the path. */
     const char *bucket;
     const char *prefix; /* Empty, or ends with '/'. */
     const char *region;
@@ -40,7 +31,7 @@ struct s3_settings {
     bool is_default_file; /* Nothing names a source. */
     const char *profile;
     const char *key_id, *secret, *token; /* The token is the container's for that source. */
-    struct s3_address role_server;
+    struct http_address role_server;
     const char *role, *role_session;
 
     enum s3_encryption encryption;

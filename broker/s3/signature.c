@@ -24,16 +24,6 @@ bool sha256_hex(struct slice bytes, char ret_hex[SHA256_HEX_BYTES])
     return true;
 }
 
-void query_escape(struct text *text, const char *value)
-{
-    for (const unsigned char *at = (const unsigned char *)value; *at != '\0'; at++) {
-        if ((*at < 0x80 && isalnum(*at)) || strchr("-._~", *at) != NULL)
-            text_add_bytes(text, at, 1);
-        else
-            text_add(text, "%%%02X", *at);
-    }
-}
-
 static void names_add(struct text *text, const struct signed_request *request)
 {
     for (size_t i = 0; i < request->header_count; i++) {

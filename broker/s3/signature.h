@@ -4,19 +4,15 @@
 #define BROKER_S3_SIGNATURE_H
 
 #include "base/text.h"
+#include "http/client/exchange.h"
 
-enum { SHA256_HEX_BYTES = 65, HEADERS_MAX = 12, SECRET_BYTES = 256 };
-
-struct header {
-    const char *name; /* In lower case. */
-    const char *value;
-};
+enum { SHA256_HEX_BYTES = 65, SECRET_BYTES = 256 };
 
 struct signed_request {
     const char *method;
     const char *path;             /* Escaped. */
     const char *query;            /* Escaped, and sorted by name. */
-    const struct header *headers; /* Sorted by name. */
+    const struct header *headers; /* Sorted by name, which is in lower case. */
     size_t header_count;
     const char *body_hash; /* The value of x-amz-content-sha256. */
     const char *time;      /* The value of x-amz-date: 20130524T000000Z. */
@@ -28,8 +24,5 @@ void signature_add(struct text *text, const struct signed_request *request);
 
 /* False: OpenSSL has no memory. */
 bool sha256_hex(struct slice bytes, char ret_hex[SHA256_HEX_BYTES]);
-
-/* Adds a value of a query or a form, with %XX for all but letters, digits and "-._~". */
-void query_escape(struct text *text, const char *value);
 
 #endif

@@ -9,11 +9,11 @@
 #include "s3/workers.h"
 
 #include "base/assertion.h"
+#include "base/clock.h"
 #include "base/memory.h"
 #include "base/thread.h"
 
 #include <pthread.h>
-#include <sys/mman.h>
 
 enum {
     SMALL_BYTES_MAX = 256 << 10,
@@ -76,14 +76,6 @@ static void unlock(struct workers *workers)
 
 /* ---- for stores ---- */
 
-int64_t job_now_ms(void)
-{
-    struct timespec now;
-    int refused = clock_gettime(CLOCK_MONOTONIC, &now);
-    ASSERT(refused == 0);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 bool job_is_abandoned(const struct job *job)
 {
     return container_of(job, const struct queued_job, job)->state == JOB_ABANDONED;
@@ -92,7 +84,7 @@ bool job_is_abandoned(const struct job *job)
 void job_progress(struct job *job)
 {
     struct queued_job *queued = container_of(job, struct queued_job, job);
-    int64_t now_ms = job_now_ms();
+    int64_t now_ms = clock_now_ms();
     queued->progress_ms = now_ms;
     queued->lane->progress_ms = now_ms;
 }
@@ -100,7 +92,7 @@ void job_progress(struct job *job)
 bool job_wait(struct job *job, int64_t delay_ms)
 {
     struct workers *workers = container_of(job, struct queued_job, job)->lane->workers;
-    int64_t end_ms = job_now_ms() + delay_ms;
+    int64_t end_ms = clock_now_ms() + delay_ms;
     struct timespec end = {.tv_sec = end_ms / 1000, .tv_nsec = end_ms % 1000 * 1000000};
     lock(workers);
     while (!job_is_abandoned(job) &&
@@ -124,19 +116,6 @@ static enum error describe(struct bucket_request *request, enum error error, con
 enum error job_fail(struct job *job, enum error error, const char *reason)
 {
     return describe(&job->request, error, reason);
-}
-
-/* Faults of small pages cost three times as much as the download itself. */
-struct buffer *body_new(size_t capacity)
-{
-    enum { HUGE_BYTES = 2 << 20 };
-    struct buffer *body = buffer_new(capacity);
-    if (body != NULL && capacity >= (size_t)2 * HUGE_BYTES) {
-        size_t skipped = -(uintptr_t)body->data % HUGE_BYTES;
-        (void)madvise(body->data + skipped, (capacity - skipped) / HUGE_BYTES * HUGE_BYTES,
-                      MADV_HUGEPAGE);
-    }
-    return body;
 }
 
 enum error job_add_entry(struct job *job, const char *key, int64_t size, int64_t modified_ms)
@@ -283,7 +262,7 @@ static void timer_fired(struct timer *timer)
 {
     struct queued_job *queued = container_of(timer, struct queued_job, timer);
     struct bucket_request *request = queued->origin;
-    int64_t left_ms = deadline_of(queued) + TIMER_LATE_MS - job_now_ms();
+    int64_t left_ms = deadline_of(queued) + TIMER_LATE_MS - clock_now_ms();
     if (left_ms > 0)
         executor_timer_start(request->bucket->executor, timer, left_ms);
     else if (abandon(queued))
@@ -328,7 +307,7 @@ static void workers_start(struct bucket *bucket, struct bucket_request *request)
     queued->job.random = executor_random(bucket->executor);
     queued->lane = lane;
     queued->origin = request;
-    queued->progress_ms = job_now_ms();
+    queued->progress_ms = clock_now_ms();
     queued->timer.fire = timer_fired;
     request->implementation = queued;
     list_push(&lane->queue, &queued->link);

@@ -12,7 +12,7 @@ struct workers;
 struct job {
     /* A copy. The store reads the question from it, and fills body, entries and failure. */
     struct bucket_request request;
-    int64_t deadline_ms; /* By job_now_ms. No further attempt begins after it. */
+    int64_t deadline_ms; /* By clock_now_ms. No further attempt begins after it. */
     uint64_t random;
 };
 
@@ -29,8 +29,6 @@ enum error workers_new(struct store *store, struct monitor *monitor, const char 
                        struct bucket **ret_bucket);
 void workers_free(struct bucket *bucket);
 
-int64_t job_now_ms(void);
-
 /* The request has ended, so the store may stop. */
 bool job_is_abandoned(const struct job *job);
 
@@ -42,9 +40,6 @@ bool job_wait(struct job *job, int64_t delay_ms);
 
 /* Writes the request's failure from the reason, the verb and the key. Returns `error`. */
 enum error job_fail(struct job *job, enum error error, const char *reason);
-
-/* As buffer_new, for a body that is about to be filled whole. */
-struct buffer *body_new(size_t capacity);
 
 /* Adds an entry to the result of a LIST that has room for it. OUT_OF_MEMORY. */
 enum error job_add_entry(struct job *job, const char *key, int64_t size, int64_t modified_ms);

@@ -4,7 +4,7 @@
 #define BROKER_S3_XML_H
 
 #include "base/slice.h"
-#include "s3/libraries.h"
+#include "http/client/libraries.h"
 
 enum { XML_TEXT_BYTES = 8192 };
 

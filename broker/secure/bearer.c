@@ -3,7 +3,7 @@
 #include "secure/bearer.h"
 
 #include "base/json_document.h"
-#include "catalog/config.h"
+#include "config/config.h"
 #include "secure/scram.h"
 
 #include <ctype.h>

@@ -2,6 +2,7 @@
 /* Keeping a provider's keys, and asking them. */
 #include "secure/oauth.h"
 
+#include "base/clock.h"
 #include "base/memory.h"
 #include "base/watched_file.h"
 #include "secure/https.h"
@@ -54,13 +55,6 @@ struct oauth {
     struct jwks *keys;   /* NULL: none yet. */
     char why[WHY_BYTES]; /* The last attempt to refresh them failed; "": it did not. */
 };
-
-static int64_t clock_ms(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 /* ---- fetching keys ---- */
 
@@ -124,13 +118,13 @@ static enum error refresh(struct oauth *oauth, struct failure *failure)
 static bool wait_until_due(struct oauth *oauth)
 {
     (void)pthread_mutex_lock(&oauth->mutex);
-    while (!oauth->stopping && clock_ms() < oauth->due_ms) {
+    while (!oauth->stopping && clock_now_ms() < oauth->due_ms) {
         struct timespec due = {.tv_sec = oauth->due_ms / 1000,
                                .tv_nsec = oauth->due_ms % 1000 * 1000000};
         (void)pthread_cond_timedwait(&oauth->wake, &oauth->mutex, &due);
     }
     bool goes_on = !oauth->stopping;
-    oauth->fetched_ms = clock_ms();
+    oauth->fetched_ms = clock_now_ms();
     oauth->due_ms = INT64_MAX;
     (void)pthread_mutex_unlock(&oauth->mutex);
     return goes_on;
@@ -140,7 +134,7 @@ static bool wait_until_due(struct oauth *oauth)
 static void wait_again(struct oauth *oauth, int64_t wait_ms)
 {
     (void)pthread_mutex_lock(&oauth->mutex);
-    int64_t due_ms = clock_ms() + wait_ms;
+    int64_t due_ms = clock_now_ms() + wait_ms;
     if (due_ms < oauth->due_ms)
         oauth->due_ms = due_ms;
     (void)pthread_mutex_unlock(&oauth->mutex);
@@ -327,7 +321,7 @@ enum error oauth_open(const struct config_set *config, const char *listener, oau
     enum error error = settings_read(oauth, config, failure);
     if (error == ERROR_NONE && oauth->path != NULL) {
         error = file_fetch(oauth, &oauth->keys, failure);
-        oauth->due_ms = clock_ms() + oauth->refresh_ms;
+        oauth->due_ms = clock_now_ms() + oauth->refresh_ms;
         oauth->is_tried = true;
     }
     if (error == ERROR_NONE)

@@ -11,7 +11,7 @@
 #ifndef BROKER_SECURE_OAUTH_H
 #define BROKER_SECURE_OAUTH_H
 
-#include "catalog/config.h"
+#include "config/config.h"
 #include "secure/bearer.h"
 
 struct oauth;

@@ -5,7 +5,7 @@
 #define BROKER_SECURE_TLS_SETTINGS_H
 
 #include "base/error.h"
-#include "catalog/config.h"
+#include "config/config.h"
 
 enum tls_client_auth { TLS_CLIENTS_UNKNOWN, TLS_CLIENTS_REQUESTED, TLS_CLIENTS_REQUIRED };
 

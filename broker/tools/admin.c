@@ -2,6 +2,7 @@
 /* Keeps two connections: one to a bootstrap broker, and one to the broker that was named last. */
 #include "tools/admin.h"
 
+#include "base/clock.h"
 #include "wire/api_list_offsets.h"
 
 #include <poll.h>
@@ -45,8 +46,8 @@ void *admin_try(struct admin *admin, const char *address, enum api_key key, cons
         connection->address =
             address != NULL ? address : admin->brokers[admin->attempt++ % admin->broker_count];
     connection->deadline_ms =
-        tool_now_ms() + (admin->request_timeout_ms < admin->timeout_ms ? admin->request_timeout_ms
-                                                                       : admin->timeout_ms);
+        clock_now_ms() + (admin->request_timeout_ms < admin->timeout_ms ? admin->request_timeout_ms
+                                                                        : admin->timeout_ms);
     void *response = connection->is_open || connection_connect(connection)
                          ? connection_call(connection, key, request)
                          : NULL;
@@ -57,13 +58,13 @@ void *admin_try(struct admin *admin, const char *address, enum api_key key, cons
 
 void *admin_call(struct admin *admin, const char *address, enum api_key key, const void *request)
 {
-    int64_t deadline_ms = tool_now_ms() + admin->timeout_ms;
+    int64_t deadline_ms = clock_now_ms() + admin->timeout_ms;
     for (bool has_warned = false;; has_warned = true) {
         const char *problem = NULL;
         void *response = admin_try(admin, address, key, request, &problem);
         if (response != NULL)
             return response;
-        if (tool_now_ms() >= deadline_ms)
+        if (clock_now_ms() >= deadline_ms)
             tool_fail(admin->tool, "Timed out waiting for a node assignment. %s", problem);
         if (!has_warned)
             tool_warn(admin->tool, "waiting for %s", problem);
@@ -75,9 +76,9 @@ bool admin_retries(struct admin *admin, int16_t code)
 {
     enum error error = error_from_kafka(code);
     if (admin->retry_deadline_ms == 0)
-        admin->retry_deadline_ms = tool_now_ms() + admin->timeout_ms;
+        admin->retry_deadline_ms = clock_now_ms() + admin->timeout_ms;
     if ((error_is_retriable(error) || error == ERROR_THROTTLING_QUOTA_EXCEEDED) &&
-        tool_now_ms() < admin->retry_deadline_ms) {
+        clock_now_ms() < admin->retry_deadline_ms) {
         admin_pause();
         return true;
     }
@@ -101,8 +102,8 @@ struct metadata_response *admin_metadata(struct admin *admin, bool with_topics)
 {
     const struct metadata_request request = {.topics = with_topics ? NULL : WIRE_EMPTY};
     struct metadata_response *metadata = admin_call(admin, NULL, API_METADATA, &request);
-    for (int64_t deadline_ms = tool_now_ms() + admin->timeout_ms; metadata->brokers_count == 0;) {
-        if (tool_now_ms() >= deadline_ms)
+    for (int64_t deadline_ms = clock_now_ms() + admin->timeout_ms; metadata->brokers_count == 0;) {
+        if (clock_now_ms() >= deadline_ms)
             tool_fail(admin->tool, "Timed out waiting for a node assignment. No broker is up.");
         admin_pause();
         metadata = admin_call(admin, NULL, API_METADATA, &request);

@@ -2,6 +2,7 @@
 /* Connects the socket. broker/login greets the broker and carries the requests. */
 #include "tools/connection.h"
 
+#include "base/clock.h"
 #include "secure/tls_session.h"
 
 #include <errno.h>
@@ -37,7 +38,7 @@ static struct conversation *conversation_begin(struct connection *connection,
 {
     struct conversation *conversation = &connection->conversation;
     conversation->client_id = connection->client_id;
-    conversation->deadline_ms = conversation_now_ms() + connection->deadline_ms - tool_now_ms();
+    conversation->deadline_ms = clock_now_ms() + connection->deadline_ms - clock_now_ms();
     conversation->answer_bytes_max = RESPONSE_BYTES_MAX;
     conversation->arena = &connection->tool->arena;
     conversation->failure = failure;
@@ -50,7 +51,7 @@ static enum error address_connect(struct conversation *conversation, const struc
     const int on = 1;
     int descriptor = conversation->descriptor, cause = 0;
     socklen_t size = sizeof cause;
-    int64_t latest_ms = conversation_now_ms() + CONNECT_MS_MAX;
+    int64_t latest_ms = clock_now_ms() + CONNECT_MS_MAX;
     if (conversation->deadline_ms > latest_ms)
         conversation->deadline_ms = latest_ms;
     if (descriptor < 0 || setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on) != 0 ||
@@ -74,7 +75,7 @@ static bool address_open(struct connection *connection, const char *host,
         return lost(connection, &failure);
     struct greeting greeting = {.descriptor = conversation->descriptor,
                                 .host = host[0] == '\0' ? "localhost" : host,
-                                .timeout_ms = connection->deadline_ms - tool_now_ms(),
+                                .timeout_ms = connection->deadline_ms - clock_now_ms(),
                                 .has_next_address = address->ai_next != NULL};
     struct api_versions_response *versions = tool_allocate(connection->tool, 1, sizeof *versions);
     if (login_greet(connection->login, &greeting) != ERROR_NONE)

@@ -12,7 +12,7 @@ struct connection {
     struct login *login;
     const char *client_id;
     const char *address; /* HOST:PORT. */
-    int64_t deadline_ms; /* For every wait, by tool_now_ms. */
+    int64_t deadline_ms; /* For every wait, by clock_now_ms. */
 
     bool is_open;
     struct conversation conversation;

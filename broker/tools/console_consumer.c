@@ -3,6 +3,7 @@
 #include "secure/credential.h"
 #include "tools/commands.h"
 
+#include "base/clock.h"
 #include "tools/console.h"
 
 #include <errno.h>
@@ -213,7 +214,7 @@ static int records_print(const struct formatter *formatter, rd_kafka_t *client,
 {
     const struct tool *tool = formatter->tool;
     const struct timespec no_wait = {0};
-    int64_t count = 0, last_ms = tool_now_ms();
+    int64_t count = 0, last_ms = clock_now_ms();
     int64_t count_max = tool_number(tool, "max-messages", INT64_MAX, INT64_MAX);
     int64_t timeout_ms = tool_number(tool, "timeout-ms", INT64_MAX, INT64_MAX);
     int caught = 0;
@@ -223,10 +224,10 @@ static int records_print(const struct formatter *formatter, rd_kafka_t *client,
         if (message != NULL && message->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
             goes_on = record_take(formatter, message);
             count += goes_on;
-            last_ms = tool_now_ms();
+            last_ms = clock_now_ms();
         } else if (message != NULL) {
             problem_take(tool, message);
-        } else if (tool_now_ms() - last_ms >= timeout_ms) {
+        } else if (clock_now_ms() - last_ms >= timeout_ms) {
             tool_warn(tool, "TimeoutException: no record came within --timeout-ms");
             goes_on = false;
         }

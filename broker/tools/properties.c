@@ -3,7 +3,7 @@
 #include "tools/properties.h"
 
 #include "base/typed_text.h"
-#include "catalog/config.h"
+#include "config/config.h"
 
 #include <errno.h>
 #include <strings.h>

@@ -71,13 +71,6 @@ char *tool_format(struct tool *tool, const char *format, ...)
     return text;
 }
 
-int64_t tool_now_ms(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* ---- errors of a broker ---- */
 
 static const struct exception {

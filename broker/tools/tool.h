@@ -70,6 +70,4 @@ void tool_check(struct tool *tool, int16_t code, struct slice message);
 /* An error code as Java prints it, since scripts search for the exception's name. */
 const char *tool_exception(struct tool *tool, int16_t code, struct slice message);
 
-int64_t tool_now_ms(void);
-
 #endif

@@ -75,7 +75,7 @@ for program in curl "$@"; do copy_system_file "/usr/bin/$program" bin; done
 for library in libgcc_s.so.1 libnss_compat.so.2 libpthread.so.0 libdl.so.2 librt.so.1 libresolv.so.2 libutil.so.1; do
     copy_system_file "/usr/lib/$triplet/$library" lib
 done
-# broker/s3/libraries.c loads these by name.
+# broker/http/client/libraries.c loads these by name.
 for library in libcurl.so.4 libexpat.so.1; do copy_system_file "/usr/lib/$triplet/$library" lib; done
 copy_libraries_of "$directory"/{bin,lib}/*
 # Debian's own list: the machine that builds may trust more.

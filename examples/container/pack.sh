@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Writes the archive of a meson build directory on this Debian system to standard output: pack.sh BUILD > FILE.tar.gz
-# broker/daemon/launcher.c explains the layout.
+# broker/commands/launcher.c explains the layout.
 set -euo pipefail
 umask 022
 here=$(cd "$(dirname "$0")" && pwd)

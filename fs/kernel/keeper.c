@@ -2,6 +2,7 @@
 /* One question and one answer for each connection. */
 #include "fs/kernel/keeper.h"
 
+#include "base/clock.h"
 #include "base/memory.h"
 #include "fs/kernel/device.h"
 #include "fs/kernel/mount_point.h"
@@ -155,13 +156,6 @@ struct waiting {
     struct ledger *ledger; /* Only read. NULL until a close needs it. */
 };
 
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* Appends a request for the next node: its size, then its bytes. -1: no room, and nothing stays. */
 static off_t request_store(struct keeper *keeper, struct slice request)
 {
@@ -221,7 +215,7 @@ static bool waiting_stop(struct waiting *waiting, const struct keeper *keeper, s
     static const uint32_t nothing = 0;
     if (!caller_is_stopped(&held->mark)) {
         if (waiting->look_ms == INT64_MAX)
-            waiting->look_ms = now_ms() + SIGNALS_LOOK_MS;
+            waiting->look_ms = clock_now_ms() + SIGNALS_LOOK_MS;
         return false;
     }
     if (held->place >= 0)
@@ -263,8 +257,8 @@ static void waiting_end(const struct waiting *waiting, int device, uint8_t *buff
     struct pollfd asked = {.fd = device, .events = POLLIN};
     for (size_t i = 0; i < waiting->count; i++)
         device_answer_error(device, waiting->each[i].mark.answer_to, waiting->each[i].error);
-    int64_t end_ms = now_ms() + LAST_ANSWERS_MAX_MS;
-    while (now_ms() < end_ms && poll(&asked, 1, LAST_ANSWERS_MS) == 1) {
+    int64_t end_ms = clock_now_ms() + LAST_ANSWERS_MAX_MS;
+    while (clock_now_ms() < end_ms && poll(&asked, 1, LAST_ANSWERS_MS) == 1) {
         ssize_t got = read(device, buffer, DEVICE_REQUEST_BYTES_MAX);
         if (got <= 0)
             return; /* Unmounted. */
@@ -379,13 +373,13 @@ void keeper_wait(struct keeper *keeper)
     /* First come those that the node was asked and has not read. */
     struct waiting waiting = {.error = ECONNABORTED, .look_ms = INT64_MAX};
     uint8_t *buffer = memory_allocate_raw(DEVICE_REQUEST_BYTES_MAX);
-    int64_t deadline_ms = now_ms() + keeper->keep_ms, left_ms;
+    int64_t deadline_ms = clock_now_ms() + keeper->keep_ms, left_ms;
     let_output_go();
     /* The callers of requests that the node has read can only be stopped if those are read here. */
     if (keeper->asks_again)
         device_ask_again(keeper->device);
-    while ((left_ms = deadline_ms - now_ms()) > 0) {
-        if (now_ms() >= waiting.look_ms)
+    while ((left_ms = deadline_ms - clock_now_ms()) > 0) {
+        if (clock_now_ms() >= waiting.look_ms)
             waiting_look(&waiting, keeper);
         struct pollfd files[2] = {{.fd = keeper->listener, .events = POLLIN},
                                   {.fd = keeper->device, .events = buffer == NULL ? 0 : POLLIN}};

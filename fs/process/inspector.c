@@ -3,6 +3,7 @@
 #include "fs/process/inspector.h"
 
 #include "base/assertion.h"
+#include "base/clock.h"
 #include "base/report.h"
 #include "fs/process/capabilities.h"
 #include "fs/process/companion.h"
@@ -97,22 +98,15 @@ static void inspector_fail(enum inspector_state state, const char *reason)
            reason);
 }
 
-static int64_t now_ms(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 /* Signals do not prolong the wait: a worker gets one every few milliseconds when the node stops. */
 static bool byte_wait(int64_t most_ms)
 {
     struct pollfd answer = {.fd = inspector.process.socket, .events = POLLIN};
-    int64_t deadline_ms = now_ms() + most_ms;
+    int64_t deadline_ms = clock_now_ms() + most_ms;
     do {
         if (poll(&answer, 1, (int)most_ms) == 1)
             return true;
-        most_ms = deadline_ms - now_ms();
+        most_ms = deadline_ms - clock_now_ms();
     } while (most_ms > 0);
     return false;
 }

@@ -2,8 +2,8 @@
 /* The bucket is away for an hour, under load: nothing is lost, .health warns, and it catches up. */
 #include "backup/fixture.h"
 #include "backup/restore.h"
+#include "health/backup_state.h"
 #include "log/tier.h"
-#include "page/backup_state.h"
 
 #include <cmocka.h>
 #include <stdio.h>

@@ -6,7 +6,7 @@
 #include "catalog/deletions.h"
 #include "catalog/setback.h"
 #include "catalog/survivors.h"
-#include "page/backup_state.h"
+#include "health/backup_state.h"
 #include "replicate/engine/stored_metadata.h"
 #include "sim/simulated_disk.h"
 

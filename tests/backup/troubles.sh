@@ -12,7 +12,7 @@ disk=$TEST_DIR/disk bucket=$TEST_DIR/disk/bucket lines=$TEST_DIR/lines
 # Runs the manual's command that matches $1, with further options. Sets $said and $status.
 manual() {
     local words
-    read -ra words < <(sed -n '/^# A BUCKET IN TROUBLE/,/^# [^A]/s/^    topicfs //p' "$source_root/broker/backup/topicfs-backup.7.md" |
+    read -ra words < <(sed -n '/^# A BUCKET IN TROUBLE/,/^# [^A]/s/^    topicfs //p' "$source_root/examples/manual/topicfs-backup.7.md" |
         grep -m 1 -e "$1" | sed "s|/srv/backup|$bucket|; s|my-bucket|$S3_BUCKET|")
     [ ${#words[@]} -gt 1 ] || { fail "the manual has $1"; finish; }
     [ "${words[1]}" = copy ] || words+=(--bootstrap-server "$(address_of 2)")

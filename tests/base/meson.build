@@ -14,6 +14,7 @@ foreach name : [
     'rate_limit_test',
     'report_output_test',
     'report_test',
+    'series_test',
     'shortage_test',
     'storage_directory_test',
     'storage_test',

@@ -1,14 +1,6 @@
 catalog_fixture = static_library('catalog_fixture', 'catalog_fixture.c', dependencies: [catalog_dep, simulation_dep])
 foreach name : [
     'bytes_test',
-    'config_check_test',
-    'config_foreign_test',
-    'config_human_test',
-    'config_listener_test',
-    'config_properties_test',
-    'config_rows_test',
-    'config_set_test',
-    'config_test',
 ]
     test(name, executable(name, name + '.c', dependencies: [catalog_dep, cmocka]), suite: 'unit')
 endforeach

@@ -57,7 +57,7 @@ secrets=$TEST_DIR/secrets
 mkdir "$secrets"
 openssl req -x509 -newkey rsa:2048 -nodes -keyout - -subj /CN=localhost -days 30 > "$secrets/node.pem" 2> /dev/null
 echo of-admin > "$secrets/passwords"
-sed -n '/These variables secure/,/^#/s/^    \(KAFKA_.*\)/\1\r/p' "$source_root/broker/daemon/topicfs.1.md" |
+sed -n '/These variables secure/,/^#/s/^    \(KAFKA_.*\)/\1\r/p' "$source_root/examples/manual/topicfs.1.md" |
     sed s/kafka.example.com/localhost/ > "$TEST_DIR/variables"
 start_container secured -p 9092:9092 --env-file "$TEST_DIR/variables" -v "$secrets:/etc/kafka/secrets:ro" "$IMAGE"
 check 'the secured node starts' wait_for 10 log_has secured event=container_ready

@@ -2,7 +2,7 @@
 /* Properties files from anywhere: parsed, every pair offered to the node's and to a topic's
  * configuration, and whatever was accepted read in every way. The first byte chooses the scope. */
 #include "base/assertion.h"
-#include "catalog/config_group.h"
+#include "config/config_group.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
  * the first empty line the text of every file. It is translated, or refused with a reason. */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "daemon/environment.h"
+#include "config/node/environment.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
  * a reason. */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "daemon/cluster_settings.h"
+#include "config/node/cluster_settings.h"
 
 #include <string.h>
 

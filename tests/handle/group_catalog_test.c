@@ -2,7 +2,7 @@
 /* The settings of groups, from IncrementalAlterConfigs to the coordinator, and their topics. */
 #include "handle/groups/group_catalog.h"
 
-#include "catalog/config_group.h"
+#include "config/config_group.h"
 #include "handle/broker_fixture.h"
 #include "handle/topics/config_edit.h"
 #include "wire/api_describe_configs.h"

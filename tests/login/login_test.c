@@ -2,6 +2,7 @@
 /* Greetings over a socket pair, against brokers that no node can play: old ones, lying ones and
  * silent ones. tests/foreign/logins.sh has the usual ones. */
 #include "base/base64.h"
+#include "base/clock.h"
 #include "base/memory.h"
 #include "login/conversation.h"
 #include "login/login.h"
@@ -197,7 +198,7 @@ static struct peer greet(struct login *login, struct peer peer, enum error expec
     pthread_t thread;
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     peer.conversation = (struct conversation){.descriptor = ends[1],
-                                              .deadline_ms = conversation_now_ms() + PATIENT_MS,
+                                              .deadline_ms = clock_now_ms() + PATIENT_MS,
                                               .answer_bytes_max = 1 << 16,
                                               .close_advice = ""};
     peer.greeting =
@@ -329,7 +330,7 @@ static void script_write(const char *text)
 /* Greets until the command has run again, which it does a second after its last run at most. */
 static void wait_for_run(struct login *login, const char *expected)
 {
-    int64_t deadline_ms = conversation_now_ms() + PATIENT_MS;
+    int64_t deadline_ms = clock_now_ms() + PATIENT_MS;
     (void)unlink("ran");
     for (;;) {
         struct peer peer = admitted(login, (struct peer){0});
@@ -337,7 +338,7 @@ static void wait_for_run(struct login *login, const char *expected)
             assert_string_equal(peer.heard, expected);
             return;
         }
-        assert_true(conversation_now_ms() < deadline_ms);
+        assert_true(clock_now_ms() < deadline_ms);
         (void)poll(NULL, 0, 50);
     }
 }

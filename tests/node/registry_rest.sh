@@ -122,7 +122,7 @@ refused 42211 DELETE /contexts/.shop
     --override "${settings[0]}" --override "${settings[1]}" > second.log 2>&1 &
 second_pid=$! old=$REGISTRY
 NODE_LOG=second.log find_registry
-sed -n '/^old=/,/^```/p' "$source_root/broker/registry/topicfs-schemas.7.md" | sed '1d; $d' > migrate.sh
+sed -n '/^old=/,/^```/p' "$source_root/examples/manual/topicfs-schemas.7.md" | sed '1d; $d' > migrate.sh
 check 'the migration runs' env "old=$old" "new=$REGISTRY" no_proxy='*' bash -e -o pipefail -c '. ./migrate.sh > migrate.out'
 check_equal 'and keeps ids, versions and references' "$(REGISTRY=$old call GET /schemas | jq 'del(.[].ts)')" "$(call GET /schemas | jq 'del(.[].ts)')"
 kill $second_pid

@@ -1,4 +1,4 @@
-foreach name : ['backup_state_test', 'copies_test', 'health_test', 'history_test', 'names_test', 'rack_loss_test', 'series_test', 'token_change_test']
+foreach name : ['copies_test', 'history_test', 'names_test']
     test(name, executable(name, name + '.c', dependencies: [page_dep, handle_fixture_dep]), suite: 'unit')
 endforeach
 foreach name : ['metrics_test', 'picture_test', 'routes_test', 'sampler_test']

@@ -7,8 +7,8 @@ limit_seconds=240
 needs unshare ip kcat getfattr curl jq
 [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for machines of its own"
 unshare --mount --net true 2> /dev/null || skip_all "$TEST_NAME: no namespaces here"
-files_page=$source_root/fs/topicfs-files.7.md
-cluster_page=$source_root/broker/daemon/topicfs-cluster.7.md
+files_page=$source_root/examples/manual/topicfs-files.7.md
+cluster_page=$source_root/examples/manual/topicfs-cluster.7.md
 
 # A machine where the names a, b, c and d lead to addresses of its own, so that `topicfs` starts the nodes of the page.
 cat > "$TEST_DIR/machine.sh" <<'INSIDE'
@@ -118,7 +118,7 @@ done < <(sed -n '/^# AFTER A DISASTER$/,/^# [A-Z ]*$/p' "$cluster_page" |
 # The examples of topicfs(1) are those of the other pages and of the README.
 while IFS= read -r command; do
     check "topicfs(1): $command" grep -qF -- "$command" "$TEST_DIR/files/commands" "$source_root/README.md"
-done < <(sed -n '/^# EXAMPLES/,/^# SEE/s/^    //p' "$source_root/broker/daemon/topicfs.1.md")
+done < <(sed -n '/^# EXAMPLES/,/^# SEE/s/^    //p' "$source_root/examples/manual/topicfs.1.md")
 
 # What a node warns of is in the page: its operator looks it up there.
 cat > "$TEST_DIR/events.py" <<'PYTHON'

@@ -36,7 +36,7 @@ with kafka.Connection(int(sys.argv[1])) as connection:
 PYTHON
 # Prints the key and the versions of each API. Produce is advertised from version 0, as the page says.
 listed_apis() {
-    sed -n '/^# APIS$/,/^# /s/^| \([0-9]*\) | [A-Za-z]* | \([0-9-]*\) |$/\1 \2/p' "$source_root/broker/handle/topicfs-kafka.7.md" |
+    sed -n '/^# APIS$/,/^# /s/^| \([0-9]*\) | [A-Za-z]* | \([0-9-]*\) |$/\1 \2/p' "$source_root/examples/manual/topicfs-kafka.7.md" |
         sed 's/^0 3-/0 0-/'
 }
 mount=no

@@ -48,14 +48,14 @@ check_equal 'and the sanitizers, the lint and the last release' '' "$(chosen ci 
 check_equal 'but no other release' "cluster/upgrade@$release" "$(tests/run.sh --list ci 2> /dev/null | grep -o 'cluster/upgrade@.*')"
 
 check_equal 'a change of fs/ runs the scripts of the mount' '' "$(touched_by fs/kinds/acls.c | lacking "$all" '^(mount|programs)/')"
-touched_by broker/s3/exchange.c > "$TEST_DIR/touched"
+touched_by broker/http/client/exchange.c > "$TEST_DIR/touched"
 check_equal 'a change of broker/s3 runs those of the backup' '' "$(lacking "$all" '^backup/' < "$TEST_DIR/touched")"
 check 'and leaves most others out' test "$(wc -l < "$TEST_DIR/touched")" -lt $(($(wc -l < "$all") / 3))
-check_not 'the image is not built for a change of the daemon' grep -x container/build <(touched_by broker/daemon/main.c)
+check_not 'the image is not built for a change of the daemon' grep -x container/build <(touched_by broker/commands/main.c)
 check 'but for one of its recipe' grep -qx container/build <(touched_by examples/container/Containerfile)
 check 'a changed script runs' grep -qx cluster/voters <(touched_by tests/cluster/voters.sh)
 check_equal 'a change to the files of a suite runs that suite' '' "$(touched_by tests/hostile/suite.py | lacking "$all" '^hostile/')"
-check_equal 'a changed page runs the tests of the pages' '' "$(touched_by fs/topicfs-files.7.md | lacking "$all" '^readme/')"
+check_equal 'a changed page runs the tests of the pages' '' "$(touched_by examples/manual/topicfs-files.7.md | lacking "$all" '^readme/')"
 check 'a change of a module runs the bugs that are planted in it' grep -qx sim/planted@groups <(touched_by broker/share/window.c)
 unnamed=
 for module in broker/*/ fs/ replicate/; do grep -qE " ${module%/}( |$)" tests/plan.txt || unnamed+=" $module"; done

@@ -104,7 +104,7 @@ static void assert_settings(const char *words, const char *expected)
     char found[512];
     if (s3_settings_read(config, &settings, &failure) != ERROR_NONE)
         fail_msg("%s: %s", words, failure.where);
-    const struct s3_address *role = &settings.role_server;
+    const struct http_address *role = &settings.role_server;
     (void)snprintf(found, sizeof found, "%s %s%s [%s] %s %s %s:%s%s",
                    settings.server.is_tls ? "https" : "http", settings.server.host,
                    settings.server.path, settings.prefix, settings.region,
@@ -335,10 +335,10 @@ static void the_servers_own_reason_is_shown(void **state)
     };
     const struct s3_settings settings = {.server.host = "host", .region = "region"};
     struct job job = {.request.verb = BUCKET_PUT};
-    const struct channel channel = {.libraries = &libraries,
-                                    .settings = &settings,
-                                    .handle = libraries.easy_init(),
-                                    .job = &job};
+    const struct s3_channel channel = {.http.libraries = &libraries,
+                                       .settings = &settings,
+                                       .http.handle = libraries.easy_init(),
+                                       .job = &job};
     (void)state;
     for (size_t i = 0; i < COUNT(cases); i++) {
         struct exchange exchange = {.status = cases[i].status, .body = buffer_new(1000)};
@@ -354,7 +354,7 @@ static void the_servers_own_reason_is_shown(void **state)
         assert_has(failure.where, cases[i].expected);
         buffer_unref(exchange.body);
     }
-    libraries.easy_cleanup(channel.handle);
+    libraries.easy_cleanup(channel.http.handle);
     struct xml_refusal of_sts =
         xml_refusal_of(&libraries, slice_of("<ErrorResponse><Error><Message>Incorrect token "
                                             "audience</Message></Error></ErrorResponse>"));

@@ -5,7 +5,7 @@
  *   FINDING its cluster -> JOINING the quorum -> STARTING its core -> SERVING */
 #include "sim/cluster.h"
 
-#include "daemon/cluster_settings.h"
+#include "config/node/cluster_settings.h"
 
 #include "base/assertion.h"
 #include "catalog/survivors.h"

@@ -10,8 +10,8 @@
 
 #include "base/assertion.h"
 #include "base/text.h"
+#include "health/health.h"
 #include "log/set_aside.h"
-#include "page/health.h"
 #include "record/batch.h"
 #include "sim/process_memory.h"
 #include "sim/settled.h"

@@ -3,7 +3,7 @@
 #include "handle/groups/group_catalog.h"
 
 #include "base/assertion.h"
-#include "catalog/config_group.h"
+#include "config/config_group.h"
 #include "handle/broker.h"
 
 #include <strings.h>

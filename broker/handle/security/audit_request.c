@@ -4,7 +4,7 @@
 
 #include "base/memory.h"
 #include "base/text.h"
-#include "catalog/config.h"
+#include "config/config.h"
 
 #include <stdio.h>
 

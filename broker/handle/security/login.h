@@ -13,7 +13,7 @@
 #define BROKER_HANDLE_LOGIN_H
 
 #include "base/list.h"
-#include "catalog/config.h"
+#include "config/config.h"
 #include "secure/scram.h"
 
 #include <stdatomic.h>

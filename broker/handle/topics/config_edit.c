@@ -4,7 +4,7 @@
 #include "handle/topics/config_edit.h"
 
 #include "base/assertion.h"
-#include "catalog/config_group.h"
+#include "config/config_group.h"
 #include "handle/records/write_checks.h"
 #include "handle/security/audit_request.h"
 #include "handle/topics/tier_keys.h"

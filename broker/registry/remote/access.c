@@ -145,7 +145,7 @@ static void url_read(struct reading *reading, const char *name, struct slice tex
     if (at != NULL)
         in_url = percents_decode(reading, slice_from(host, (size_t)(at - host)));
     url->shown = FORMAT("%.*s%s", (int)(host - whole), whole, at == NULL ? host : at + 1);
-    enum error error = s3_address_parse(url->shown, &access->arena, &url->address);
+    enum error error = http_address_parse(url->shown, &access->arena, &url->address);
     if (error == ERROR_OUT_OF_MEMORY)
         lack_memory(reading);
     else if (error != ERROR_NONE || strchr(url->address.path, '?') != NULL)

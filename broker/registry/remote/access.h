@@ -3,15 +3,15 @@
 #ifndef BROKER_REGISTRY_REMOTE_ACCESS_H
 #define BROKER_REGISTRY_REMOTE_ACCESS_H
 
-#include "s3/exchange.h"
+#include "http/client/exchange.h"
 
 enum { REGISTRY_URLS_MAX = 16 };
 
 struct registry_url {
-    struct s3_address address; /* The path does not end with '/'. */
-    const char *shown;         /* Without the login. */
-    const char *authorization; /* The header's value. NULL: no login. */
-    const char *secret;        /* The password or token in it. */
+    struct http_address address; /* The path does not end with '/'. */
+    const char *shown;           /* Without the login. */
+    const char *authorization;   /* The header's value. NULL: no login. */
+    const char *secret;          /* The password or token in it. */
 };
 
 struct registry_access {

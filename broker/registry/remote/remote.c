@@ -4,6 +4,7 @@
  *
  * Jobs are taken in order and have the same time. So a job gets a thread before its deadline. */
 #include "base/assertion.h"
+#include "base/clock.h"
 #include "base/thread.h"
 #include "registry/remote/job.h"
 
@@ -80,7 +81,7 @@ void remote_job_start(struct remote *remote, struct remote_job *job)
 {
     job->remote = remote;
     job->task.run = job_deliver;
-    job->deadline_ms = job_now_ms() + remote->options.timeout_ms - MARGIN_MS;
+    job->deadline_ms = clock_now_ms() + remote->options.timeout_ms - MARGIN_MS;
     if (++remote->job_count > remote->thread_count && remote->thread_count < REMOTE_THREADS_MAX)
         thread_add(remote);
     if (remote->thread_count == 0) {

@@ -2,6 +2,7 @@
 /* Attempts, and the words for their failures. No redirect is followed, so the login reaches only
  * the hosts that the user has named. */
 #include "registry/remote/talk.h"
+#include "base/clock.h"
 
 #include <ctype.h>
 #include <poll.h>
@@ -150,7 +151,7 @@ static enum error round_run(struct talk *talk, struct slice body, int64_t patien
     uint32_t count = talk->access->url_count, first = *talk->preferred;
     enum error error = ERROR_REQUEST_TIMED_OUT;
     for (uint32_t i = 0; i < count; i++) {
-        int64_t left_ms = talk->deadline_ms - job_now_ms(), share_ms = left_ms / (count - i);
+        int64_t left_ms = talk->deadline_ms - clock_now_ms(), share_ms = left_ms / (count - i);
         if (left_ms <= 0)
             break;
         talk->url = &talk->access->urls[(first + i) % count];
@@ -174,7 +175,7 @@ static enum error rounds_run(struct talk *talk, struct slice body)
             *talk->channel.is_stopped ? ERROR_CLOSING : round_run(talk, body, patience_ms);
         /* A last attempt without time would replace the true reason by a timeout. */
         if (!error_is_retriable(error) ||
-            talk->deadline_ms - job_now_ms() < pause_ms + PAUSE_MOST_MS)
+            talk->deadline_ms - clock_now_ms() < pause_ms + PAUSE_MOST_MS)
             return error;
         (void)poll(NULL, 0, (int)pause_ms);
         pause_ms = 2 * pause_ms < PAUSE_MOST_MS ? 2 * pause_ms : PAUSE_MOST_MS;

@@ -15,7 +15,7 @@ struct talk {
     const struct registry_access *access;
     struct channel channel;
     atomic_uint *preferred; /* The URL to begin with. */
-    int64_t deadline_ms;    /* By job_now_ms. */
+    int64_t deadline_ms;    /* By clock_now_ms. */
     char *reason;           /* SCHEMA_REASON_BYTES. */
 
     /* The last request, and its answer. */

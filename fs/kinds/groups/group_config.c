@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .groups/GROUP/.config/KEY: the value in force. Writing sets it, and `default` resets it. */
-#include "catalog/config_group.h"
+#include "config/config_group.h"
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/status/status.h"
 

@@ -6,9 +6,9 @@
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/feature_table.h"
 #include "handle/cluster/quorum_describe.h"
-#include "page/backup_state.h"
-#include "page/rack_loss.h"
-#include "page/token_change.h"
+#include "health/backup_state.h"
+#include "health/rack_loss.h"
+#include "health/token_change.h"
 #include "wire/api_describe_quorum.h"
 
 enum { DESCRIBE_QUORUM_VERSION = 2, QUORUM_WAIT_MS = 2000 };

@@ -2,7 +2,7 @@
 /* Configuration as files: topic/.config/KEY (read, write; `default` puts the default back) and the
  * node's .config. */
 #include "base/memory.h"
-#include "catalog/config.h"
+#include "config/config.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/status/status.h"
 #include "fs/tree/refresh.h"

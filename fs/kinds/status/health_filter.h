@@ -5,7 +5,7 @@
  *   DETAILS begin with TOPIC/N          shown if the user may see that topic
  *   any other line                      only its kind is shown
  *
- * So a kind that is added to page/health.c reveals nothing until it is listed here. Pure. */
+ * So a kind that is added to health/health.c reveals nothing until it is listed here. Pure. */
 #ifndef FS_STATUS_HEALTH_FILTER_H
 #define FS_STATUS_HEALTH_FILTER_H
 

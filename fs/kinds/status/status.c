@@ -9,7 +9,7 @@
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/proposal.h"
-#include "page/health.h"
+#include "health/health.h"
 
 #include <stdio.h>
 #include <unistd.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The listeners of a new node with the settings in the fields, a KEY=VALUE each. */
-#include "daemon/settings.h"
+#include "config/node/settings.h"
 #include "kafka/answers.h"
 
 #include "base/assertion.h"

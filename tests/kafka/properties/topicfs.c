@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The keys and values of a server.properties, in the order of the file. */
-#include "catalog/config.h"
+#include "config/config.h"
 #include "kafka/answers.h"
 
 static enum error add_pair(void *context, const char *key, const char *value)

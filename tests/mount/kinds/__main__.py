@@ -32,8 +32,8 @@ from .results import Stuck, check, failures
 from .samples import Sample, Writer
 from .waits import test_waits_for_leader, test_waits_for_link, test_waits_for_program
 
-MANUAL = pathlib.Path(__file__).resolve().parents[3] / "fs/topicfs-files.7.md"
-FAR_MANUAL = MANUAL.parents[1] / "broker/foreign/topicfs-mount.1.md"
+MANUAL = pathlib.Path(__file__).resolve().parents[3] / "examples/manual/topicfs-files.7.md"
+FAR_MANUAL = MANUAL.parent / "topicfs-mount.1.md"
 RESTARTS = int(os.environ.get("RESTARTS", "4"))
 
 # The operations of struct file_ops that a step reaches, besides the one of its own name.

@@ -8,7 +8,7 @@ from .node import Node
 from .samples import (Reader, Sample, Steps, Writer, are_queues, counts, counts_in_queue, holds, holds_in_any_order,
                       logs_in, matches, shows_last)
 
-# ---- the exceptions, in the words of fs/topicfs-files.7.md ----
+# ---- the exceptions, in the words of examples/manual/topicfs-files.7.md ----
 
 APPENDERS = "Open files do not wait for each other, except for writers of one partition file"
 FOLLOWER = "Any signal ends the wait"

@@ -33,7 +33,7 @@ scene_open() {
     awk -v title="## $1" -v directory="$TEST_DIR/blocks" '
         /^```/ { inside = $0 == "```sh"; count += inside && ours; next }
         !inside && /^##? / { ours = $0 == title }
-        inside && ours { print > (directory "/" count) }' "$source_root/broker/daemon/topicfs-cluster.7.md"
+        inside && ours { print > (directory "/" count) }' "$source_root/examples/manual/topicfs-cluster.7.md"
     scene_blocks=$(find "$TEST_DIR/blocks" -type f | wc -l)
     check "the manual has commands under \"$1\"" [ "$scene_blocks" -gt 0 ]
     cluster_open "$2"

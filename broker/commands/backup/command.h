@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `topicfs backup VERB`. As in broker/tools, an error prints one line and ends the process. */
+#ifndef BROKER_COMMANDS_BACKUP_COMMAND_H
+#define BROKER_COMMANDS_BACKUP_COMMAND_H
+
+#include "config/node/options.h"
+#include "tools/tool.h"
+
+/* The command did its work, and found the backup damaged, failing or only partly restored. */
+enum { EXIT_UNSOUND = 3 };
+
+struct backup_command {
+    struct tool tool; /* It has --bootstrap-server and --command-config. */
+    struct options node;
+    const char *url;        /* NULL: the node's. */
+    const char *checkpoint; /* These four are "" if they are not given. */
+    const char *generation;
+    const char *topic;
+    const char *new_name;
+    bool is_offline;
+    int32_t partition;  /* -1: it is not given. */
+    const char *target; /* Of a copy. */
+    char **target_overrides;
+    size_t target_override_count;
+    int64_t timeout_ms; /* 0: the client's default. */
+    bool all, cancels, skips_damage, is_confirmed, is_forced;
+};
+
+/* Without a verb, `topicfs backup` is a node at the mount point "backup". */
+bool backup_command_is_meant(int argc, char **argv);
+/* The exit status. */
+int backup_command_run(int argc, char **argv);
+
+/* A checkpoint's name or a time, as backup_survey_choose takes it: the times of the mount's file
+ * names, such as -2h, become RFC 3339. */
+const char *backup_command_checkpoint(struct tool *tool, const char *typed);
+/* An s3:// address as it is, and a directory as an absolute path. */
+const char *backup_command_url(struct tool *tool, const char *typed);
+
+/* The verbs. Each returns the exit status. */
+int backup_status_run(struct backup_command *command);
+int backup_now_run(struct backup_command *command);
+int backup_repair_run(struct backup_command *command);
+int backup_prune_run(struct backup_command *command);
+int backup_restore_run(struct backup_command *command);
+int backup_list_run(struct backup_command *command);
+int backup_verify_run(struct backup_command *command);
+int backup_copy_run(struct backup_command *command);
+int backup_forget_run(struct backup_command *command);
+
+#endif

@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* topicfs backup forget. The checkpoints go first, so no checkpoint ever names a removed object.
+ * The format object goes last, so a run that was interrupted can be repeated. */
+#include "backup/listing.h"
+#include "backup/verify.h"
+#include "base/text.h"
+#include "base/typed_text.h"
+#include "commands/backup/offline.h"
+#include "commands/backup/progress.h"
+#include "config/config.h"
+
+enum { LANES = 16, QUIET_ROUNDS = 60, SHORT_ID_BYTES = 8 };
+
+struct forgetting {
+    struct offline offline;
+    struct backup_command *command;
+    const struct surveyed_generation *doomed;
+    char hex[OBJECT_HEX_BYTES], format[BUCKET_KEY_BYTES];
+    struct progress progress;
+    struct backup_verify verify;
+    struct bucket_listing listing;
+    struct text keys; /* Each with its NUL. */
+    size_t next_key;
+    struct bucket_request lanes[LANES];
+    uint32_t running;
+    int64_t removed, bytes;
+    struct failure failure;
+};
+
+/* ---- refusals ---- */
+
+/* An idle cluster writes nothing, so silence proves nothing: the user confirms too. */
+static void life_check(const struct forgetting *forgetting)
+{
+    const struct backup_survey *survey = &forgetting->offline.survey;
+    const struct surveyed_generation *doomed = forgetting->doomed;
+    uint32_t count = doomed->checkpoint_count;
+    int64_t age_ms = wall_clock_ms() - (count > 0 ? doomed->checkpoints[count - 1].time_ms
+                                                  : doomed->generation.created_ms);
+    int64_t quiet_ms =
+        QUIET_ROUNDS * config_node_number(forgetting->offline.config, "topicfs.backup.interval.ms");
+    char age[AMOUNT_BYTES], quiet[AMOUNT_BYTES];
+    if (age_ms < quiet_ms)
+        tool_fail(forgetting->offline.tool,
+                  "generation %.8s seems alive: it wrote %s ago; stop its cluster, then wait until "
+                  "it has been quiet for %s or give --force",
+                  forgetting->hex, duration_text(age_ms, age), duration_text(quiet_ms, quiet));
+    bool is_last = count > 0;
+    for (uint32_t i = 0; i < survey->generation_count; i++) {
+        const struct surveyed_generation *other = &survey->generations[i];
+        is_last = is_last && (other == doomed || !backup_survey_is_current(survey, other));
+        if (other->checkpoint_count == 0 &&
+            uuid_equals(&other->generation.parent, &doomed->generation.id))
+            tool_fail(forgetting->offline.tool,
+                      "a cluster that was restored from %.8s has no checkpoint of its own yet; "
+                      "wait for it, or give --force",
+                      forgetting->hex);
+    }
+    if (is_last)
+        tool_fail(forgetting->offline.tool,
+                  "generation %.8s is the one that a restore would take, and an idle cluster may "
+                  "still use it; --force removes it all the same",
+                  forgetting->hex);
+}
+
+static void need_found(struct backup_verify *verify, const struct checkpoint_name *checkpoint,
+                       const struct uuid *generation)
+{
+    struct forgetting *forgetting = container_of(verify, struct forgetting, verify);
+    char hex[OBJECT_HEX_BYTES];
+    if (forgetting->failure.code != ERROR_NONE ||
+        !uuid_equals(generation, &forgetting->doomed->generation.id))
+        return;
+    object_hex(&checkpoint->generation, hex);
+    (void)failure_because(&forgetting->failure, ERROR_NOT_EMPTY,
+                          "checkpoint %s of generation %.8s uses pieces of %.8s", checkpoint->text,
+                          hex, forgetting->hex);
+    backup_verify_cancel(verify);
+}
+
+static void fault_found(struct backup_verify *verify, const struct verify_fault *fault)
+{
+    struct forgetting *forgetting = container_of(verify, struct forgetting, verify);
+    bool is_thinned_out = fault->topic == NULL && fault->failure.code == ERROR_NOT_FOUND;
+    if (is_thinned_out || forgetting->command->is_forced || forgetting->failure.code != ERROR_NONE)
+        return;
+    (void)failure_because(&forgetting->failure, ERROR_CORRUPT_MESSAGE,
+                          "without --force it stays, as another generation might use it: %s",
+                          fault->failure.where);
+    backup_verify_cancel(verify);
+}
+
+static void needs_known(struct backup_verify *verify)
+{
+    offline_done(&container_of(verify, struct forgetting, verify)->offline);
+}
+
+static void use_check(struct forgetting *forgetting)
+{
+    struct offline *offline = &forgetting->offline;
+    struct backup_verify *verify = &forgetting->verify;
+    for (uint32_t i = 0; i < offline->survey.generation_count; i++) {
+        const struct surveyed_generation *other = &offline->survey.generations[i];
+        if (other == forgetting->doomed)
+            continue;
+        *verify = (struct backup_verify){.bucket = offline->bucket,
+                                         .checkpoints = other->checkpoints,
+                                         .checkpoint_count = other->checkpoint_count,
+                                         .fault = fault_found,
+                                         .needs = need_found,
+                                         .done = needs_known};
+        backup_verify_start(verify);
+        while (offline_waits(offline)) {
+            char head[PROGRESS_BYTES];
+            (void)snprintf(head, sizeof head, "looking for uses in checkpoint %u of %u",
+                           verify->checkpoints_done + 1, verify->checkpoint_count);
+            progress_show(&forgetting->progress, head, 0, 0);
+        }
+        progress_clear(&forgetting->progress);
+        if (forgetting->failure.code != ERROR_NONE)
+            tool_fail(offline->tool, "%s", forgetting->failure.where);
+        if (verify->error != ERROR_NONE)
+            tool_fail(offline->tool, "nothing is removed: %s", verify->failure.where);
+    }
+}
+
+static void confirmation_ask(const struct forgetting *forgetting)
+{
+    const struct surveyed_generation *doomed = forgetting->doomed;
+    uint32_t count = doomed->checkpoint_count;
+    char time[TIME_TEXT_BYTES], line[2 * OBJECT_HEX_BYTES];
+    (void)fprintf(stderr, "Generation %s has %u checkpoint%s%s%s.\n", forgetting->hex, count,
+                  plural(count), count > 0 ? ", until " : "",
+                  count > 0 ? text_time(doomed->checkpoints[count - 1].time_ms, time) : "");
+    (void)fprintf(stderr,
+                  "No cluster may use it any more; an idle one cannot be seen from here.\n"
+                  "To remove it for good, type %.*s: ",
+                  SHORT_ID_BYTES, forgetting->hex);
+    if (fgets(line, sizeof line, stdin) == NULL ||
+        !slice_equals(typed_trim(slice_of(line)), slice_from(forgetting->hex, SHORT_ID_BYTES)))
+        tool_fail(forgetting->offline.tool, "not confirmed, so nothing is removed");
+}
+
+/* ---- removing ---- */
+
+static void removal_start(struct forgetting *forgetting, struct bucket_request *request);
+
+static void removed(struct bucket_request *request)
+{
+    struct forgetting *forgetting = request->context;
+    if (request->error != ERROR_NONE && forgetting->failure.code == ERROR_NONE)
+        forgetting->failure = request->failure;
+    forgetting->removed++;
+    forgetting->running--;
+    bucket_request_done(request);
+    removal_start(forgetting, request);
+    if (forgetting->running == 0)
+        offline_done(&forgetting->offline);
+}
+
+static void removal_start(struct forgetting *forgetting, struct bucket_request *request)
+{
+    if (forgetting->next_key == forgetting->keys.size || forgetting->failure.code != ERROR_NONE)
+        return;
+    const char *key = forgetting->keys.bytes + forgetting->next_key;
+    forgetting->next_key += strlen(key) + 1;
+    forgetting->running++;
+    bucket_request_init(request, forgetting->offline.bucket, BUCKET_REMOVE, key);
+    request->done = removed;
+    request->context = forgetting;
+    bucket_start(request);
+}
+
+static void keys_remove(struct forgetting *forgetting)
+{
+    if (forgetting->keys.failed)
+        tool_fail(forgetting->offline.tool, "out of memory");
+    forgetting->next_key = 0;
+    for (size_t i = 0; i < LANES; i++)
+        removal_start(forgetting, &forgetting->lanes[i]);
+    while (forgetting->keys.size > 0 && offline_waits(&forgetting->offline)) {
+        char head[PROGRESS_BYTES];
+        (void)snprintf(head, sizeof head, "%lld objects removed", (long long)forgetting->removed);
+        progress_show(&forgetting->progress, head, 0, 0);
+    }
+    progress_clear(&forgetting->progress);
+    if (forgetting->failure.code != ERROR_NONE)
+        tool_fail(forgetting->offline.tool, "%s; run the command again to go on",
+                  forgetting->failure.where);
+    text_done(&forgetting->keys);
+}
+
+static enum error key_found(struct bucket_listing *listing, const struct bucket_entry *entry)
+{
+    struct forgetting *forgetting = container_of(listing, struct forgetting, listing);
+    forgetting->bytes += entry->size;
+    if (strcmp(entry->key, forgetting->format) != 0)
+        text_add_bytes(&forgetting->keys, entry->key, strlen(entry->key) + 1);
+    return forgetting->keys.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+static void listed(struct bucket_listing *listing)
+{
+    offline_done(&container_of(listing, struct forgetting, listing)->offline);
+}
+
+static void folder_remove(struct forgetting *forgetting, const char *name)
+{
+    struct bucket_listing *listing = &forgetting->listing;
+    *listing = (struct bucket_listing){
+        .bucket = forgetting->offline.bucket, .each = key_found, .done = listed};
+    (void)snprintf(listing->folder, sizeof listing->folder, "%s", name);
+    bucket_listing_start(listing);
+    while (offline_waits(&forgetting->offline))
+        continue;
+    if (listing->error != ERROR_NONE)
+        tool_fail(forgetting->offline.tool, "%s; run the command again to go on",
+                  listing->failure.where);
+    keys_remove(forgetting);
+}
+
+static void doomed_check(struct forgetting *forgetting)
+{
+    struct backup_command *command = forgetting->command;
+    offline_open(&forgetting->offline, command, true);
+    if (forgetting->offline.bucket->is_read_only)
+        tool_fail(&command->tool, "topicfs.backup.read.only is set, so nothing is removed");
+    if (backup_survey_find(&forgetting->offline.survey, command->generation, &forgetting->doomed,
+                           &forgetting->failure) != ERROR_NONE)
+        tool_fail(&command->tool, "%s", forgetting->failure.where);
+    object_hex(&forgetting->doomed->generation.id, forgetting->hex);
+    if (!command->is_forced)
+        life_check(forgetting);
+    use_check(forgetting);
+}
+
+int backup_forget_run(struct backup_command *command)
+{
+    struct forgetting forgetting = {.command = command};
+    char checkpoints[BUCKET_KEY_BYTES], size[AMOUNT_BYTES];
+    doomed_check(&forgetting);
+    if (!command->is_confirmed)
+        confirmation_ask(&forgetting);
+    object_folder(OBJECT_FORMAT, &forgetting.doomed->generation.id, forgetting.format);
+    object_folder(OBJECT_CHECKPOINT, &forgetting.doomed->generation.id, checkpoints);
+    folder_remove(&forgetting, checkpoints);
+    folder_remove(&forgetting, tool_format(&command->tool, "%s/", forgetting.hex));
+    text_add_bytes(&forgetting.keys, forgetting.format, strlen(forgetting.format) + 1);
+    keys_remove(&forgetting);
+    tool_print("removed generation %s: %lld object%s, %s\n", forgetting.hex,
+               (long long)forgetting.removed, plural(forgetting.removed),
+               size_text(forgetting.bytes, size));
+    offline_close(&forgetting.offline);
+    return EXIT_SUCCESS;
+}

@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* topicfs backup list. */
+#include "backup/backup.h"
+#include "base/text.h"
+#include "commands/backup/offline.h"
+#include "commands/backup/progress.h"
+
+enum { NEWEST_SHOWN = 5, DAY_MS = 86400000 };
+
+struct listing {
+    struct offline offline;
+    struct checkpoint_load load;
+    int name_width;
+};
+
+static void name_print(const struct checkpoint_name *name)
+{
+    char time[TIME_TEXT_BYTES];
+    tool_print("  %s  %s\n", text_time(name->time_ms, time), name->text);
+}
+
+/* A day has up to 8,640 checkpoints, so older ones get one line a day. */
+static void checkpoints_print(const struct surveyed_generation *found, bool all)
+{
+    const struct checkpoint_name *names = found->checkpoints;
+    uint32_t count = found->checkpoint_count;
+    uint32_t older = all || count <= NEWEST_SHOWN ? 0 : count - NEWEST_SHOWN;
+    char from[TIME_TEXT_BYTES], to[TIME_TEXT_BYTES];
+    if (count == 0)
+        tool_print("  no checkpoint\n");
+    for (uint32_t first = 0, end = 0; first < older; first = end) {
+        uint32_t torn = 0;
+        for (; end < older && names[end].time_ms / DAY_MS == names[first].time_ms / DAY_MS; end++)
+            torn += !names[end].is_whole;
+        if (end - first == 1) {
+            name_print(&names[first]);
+            continue;
+        }
+        tool_print("  %s  %u checkpoints until %s", text_time(names[first].time_ms, from),
+                   end - first, text_time(names[end - 1].time_ms, to));
+        if (torn > 0)
+            tool_print(", %u of them torn", torn);
+        tool_print("\n");
+    }
+    for (uint32_t i = older; i < count; i++)
+        name_print(&names[i]);
+}
+
+static void generation_print(const struct backup_survey *survey,
+                             const struct surveyed_generation *found)
+{
+    const struct generation *generation = &found->generation;
+    char hex[OBJECT_HEX_BYTES], time[TIME_TEXT_BYTES];
+    object_hex(&generation->id, hex);
+    tool_print("generation %s: ", hex);
+    if (found->is_damaged) {
+        tool_print("its format object is missing or damaged\n");
+        return;
+    }
+    struct cluster_name name =
+        cluster_name_shown(&generation->cluster_name, &generation->cluster_id);
+    tool_print("cluster %s, begun %s", name.text, text_time(generation->created_ms, time));
+    object_hex(&generation->parent, hex);
+    if (!uuid_is_zero(&generation->parent))
+        tool_print(", restored from %.8s%s", hex, generation->is_partial ? " in part" : "");
+    bool is_replaced = found->checkpoint_count > 0 && !backup_survey_is_current(survey, found);
+    tool_print("%s\n", is_replaced ? ", replaced by a restore" : "");
+}
+
+static void width_note(struct listing *listing, const char *name)
+{
+    if ((int)strlen(name) > listing->name_width)
+        listing->name_width = (int)strlen(name);
+}
+
+static bool topic_measure(void *context, const struct catalog_topic *topic)
+{
+    width_note(context, topic->name);
+    return true;
+}
+
+static bool topic_print(void *context, const struct catalog_topic *topic)
+{
+    const struct listing *listing = context;
+    unsigned long long offsets = 0;
+    if (!backup_saves(topic))
+        return true;
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+        const struct checkpoint_row *row =
+            checkpoint_row_find(listing->load.checkpoint, &topic->id, i);
+        offsets += row == NULL ? 0 : (unsigned long long)(row->end_offset - row->start_offset);
+    }
+    tool_print("  %-*s  %10u  %12llu%s\n", listing->name_width, topic->name, topic->partition_count,
+               offsets, topic->deleted_ms != 0 ? "  in the trash" : "");
+    return true;
+}
+
+static void loaded(struct checkpoint_load *load)
+{
+    offline_done(&container_of(load, struct listing, load)->offline);
+}
+
+static void gone_print(const struct listing *listing, const struct checkpoint *checkpoint,
+                       bool partitions, const char *title)
+{
+    char time[TIME_TEXT_BYTES];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < checkpoint->gone_count; i++) {
+        const struct checkpoint_gone *gone = &checkpoint->gone[i];
+        if (checkpoint_gone_is_partition(gone) != partitions)
+            continue;
+        if (count++ == 0)
+            tool_print("\n%s:\n", title);
+        tool_print("  %-*s  %s  %s\n", listing->name_width, gone->name,
+                   text_time(gone->last.time_ms, time), gone->last.text);
+    }
+}
+
+static void topics_print(struct listing *listing, const struct checkpoint_name *name)
+{
+    struct offline *offline = &listing->offline;
+    struct catalog *catalog = NULL;
+    listing->load =
+        (struct checkpoint_load){.bucket = offline->bucket, .name = *name, .done = loaded};
+    checkpoint_load_start(&listing->load);
+    while (offline_waits(offline))
+        continue;
+    if (listing->load.error == ERROR_CORRUPT_MESSAGE)
+        backup_survey_suggest(&offline->survey, name, &listing->load.failure);
+    if (listing->load.error != ERROR_NONE)
+        tool_fail(offline->tool, "%s", listing->load.failure.where);
+    struct checkpoint *checkpoint = listing->load.checkpoint;
+    enum error error = catalog_new(offline->bucket->executor, &catalog);
+    if (error == ERROR_NONE)
+        error = catalog_restore(catalog, checkpoint->image.data, checkpoint->image.size);
+    if (error != ERROR_NONE)
+        tool_fail(offline->tool, "read the catalog of %s: %s", name->text, error_text(error));
+    width_note(listing, "TOPIC");
+    catalog_held_each(catalog, topic_measure, listing);
+    for (uint32_t i = 0; i < checkpoint->gone_count; i++)
+        width_note(listing, checkpoint->gone[i].name);
+    tool_print("topics of checkpoint %s:\n  %-*s  PARTITIONS       OFFSETS\n", name->text,
+               listing->name_width, "TOPIC");
+    catalog_held_each(catalog, topic_print, listing);
+    gone_print(listing, checkpoint, false, "deleted topics, and the last checkpoint that has each");
+    gone_print(listing, checkpoint, true,
+               "partitions that have lost records, and the last checkpoint that has those");
+    catalog_free(catalog);
+    checkpoint_free(checkpoint);
+}
+
+int backup_list_run(struct backup_command *command)
+{
+    struct listing listing = {0};
+    const struct backup_survey *survey = &listing.offline.survey;
+    const struct surveyed_generation *only = NULL;
+    struct checkpoint_name name;
+    struct failure failure = {0};
+    offline_open(&listing.offline, command, false);
+    if (command->generation[0] != '\0' &&
+        backup_survey_find(survey, command->generation, &only, &failure) != ERROR_NONE)
+        tool_fail(&command->tool, "%s", failure.where);
+    for (uint32_t i = 0; i < survey->generation_count; i++) {
+        if (only != NULL && only != &survey->generations[i])
+            continue;
+        generation_print(survey, &survey->generations[i]);
+        checkpoints_print(&survey->generations[i], command->all);
+        tool_print("\n");
+    }
+    if (backup_survey_choose(survey, command->generation, NULL, command->checkpoint, &name,
+                             &failure) == ERROR_NONE)
+        topics_print(&listing, &name);
+    else if (command->checkpoint[0] != '\0')
+        tool_fail(&command->tool, "%s", failure.where);
+    else
+        tool_print("no topics are shown: %s\n", failure.where);
+    offline_close(&listing.offline);
+    return EXIT_SUCCESS;
+}

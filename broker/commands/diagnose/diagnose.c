@@ -1,0 +1,329 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Collecting: from the configuration, the report file, /proc and the mount. No records, and no
+ * values that protect something. */
+#include "commands/diagnose/diagnose.h"
+
+#include "base/clock.h"
+#include "base/text.h"
+#include "commands/diagnose/archive.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/utsname.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { FILE_WAIT_MS = 5000, FILE_BYTES_MAX = 2 << 20, PATH_BYTES = 4200 };
+
+struct diagnosis {
+    const struct settings *settings;
+    FILE *file;
+    int64_t now_s;
+    pid_t node; /* 0: it does not run. */
+};
+
+static void keep(struct diagnosis *diagnosis, const char *name, struct text *text)
+{
+    archive_add(diagnosis->file, name, text, diagnosis->now_s);
+    printf("  %-24s %zu bytes\n", name, text->size);
+    text_done(text);
+}
+
+/* ---- files that may hang ---- */
+
+/* In a process of its own: the end of the file, to standard output. */
+static void file_send(const char *path, int out)
+{
+    char block[16384];
+    struct stat status;
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+    if (file < 0) {
+        (void)dprintf(out, "%s\n", strerror(errno));
+        return;
+    }
+    if (fstat(file, &status) == 0 && status.st_size > FILE_BYTES_MAX)
+        (void)lseek(file, -FILE_BYTES_MAX, SEEK_END);
+    for (ssize_t got; (got = read(file, block, sizeof block)) > 0;) {
+        if (write(out, block, (size_t)got) != got)
+            return;
+    }
+}
+
+/* In a process of its own: the last lines of the unit's journal. */
+static void journal_send(const char *unit, int out)
+{
+    if (dup2(out, STDOUT_FILENO) >= 0 && dup2(out, STDERR_FILENO) >= 0)
+        (void)execlp("journalctl", "journalctl", "--no-pager", "--lines=5000", "--output=short-iso",
+                     "--unit", unit, (char *)NULL);
+    (void)dprintf(out, "journalctl: %s\n", strerror(errno));
+}
+
+/* A node that is stuck answers nothing on its mount: its reader is given up after a while. False:
+ * it was. */
+static bool add_output(struct text *text, void (*send)(const char *source, int out),
+                       const char *source)
+{
+    char block[16384];
+    int ends[2];
+    int64_t until_ms = clock_now_ms() + FILE_WAIT_MS;
+    (void)fflush(stdout);
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        text_add(text, "%s\n", strerror(errno));
+        return true;
+    }
+    pid_t reader = fork();
+    if (reader == 0) {
+        send(source, ends[1]);
+        _exit(0);
+    }
+    (void)close(ends[1]);
+    bool answers = true;
+    struct pollfd readable = {.fd = ends[0], .events = POLLIN};
+    while (reader > 0 && text->size < 2 * FILE_BYTES_MAX) {
+        int64_t left_ms = until_ms - clock_now_ms();
+        if (left_ms <= 0 || poll(&readable, 1, (int)left_ms) == 0) {
+            text_add(text, "\n%s: no answer within %d ms\n", source, FILE_WAIT_MS);
+            answers = false;
+            break;
+        }
+        ssize_t got = read(ends[0], block, sizeof block);
+        if (got <= 0)
+            break;
+        text_add_bytes(text, block, (size_t)got);
+    }
+    (void)close(ends[0]);
+    if (reader > 0) {
+        (void)kill(reader, SIGKILL);
+        (void)waitpid(reader, NULL, WNOHANG); /* Perhaps it never ends. */
+    }
+    return answers;
+}
+
+static bool add_file(struct text *text, const char *path)
+{
+    return add_output(text, file_send, path);
+}
+
+static bool keep_file(struct diagnosis *diagnosis, const char *name, const char *path)
+{
+    struct text text = {0};
+    bool answers = add_file(&text, path);
+    keep(diagnosis, name, &text);
+    return answers;
+}
+
+/* ---- the node's process ---- */
+
+/* As the pid file says, if that is still a topicfs. */
+static pid_t node_find(const struct settings *settings)
+{
+    char path[64], name[32] = "";
+    long pid = 0;
+    FILE *file = fopen(settings->pid_file, "re");
+    if (file != NULL) {
+        if (fscanf(file, "%ld", &pid) != 1)
+            pid = 0;
+        (void)fclose(file);
+    }
+    (void)snprintf(path, sizeof path, "/proc/%ld/comm", pid);
+    file = pid > 0 ? fopen(path, "re") : NULL;
+    if (file != NULL) {
+        if (fgets(name, sizeof name, file) == NULL)
+            name[0] = '\0';
+        (void)fclose(file);
+    }
+    return strncmp(name, "topicfs", 7) == 0 ? (pid_t)pid : 0;
+}
+
+/* Where each thread is in the kernel: one that is stuck shows the disk or the lock it waits for.
+ * Only root sees the stack. The node is not stopped for it. */
+static void keep_threads(struct diagnosis *diagnosis)
+{
+    static const char *const parts[] = {"comm", "wchan", "syscall", "stack"};
+    char path[PATH_BYTES];
+    struct text text = {0};
+    (void)snprintf(path, sizeof path, "/proc/%d/task", diagnosis->node);
+    DIR *threads = opendir(path);
+    for (struct dirent *thread; threads != NULL && (thread = readdir(threads)) != NULL;) {
+        if (thread->d_name[0] == '.')
+            continue;
+        text_add(&text, "thread %s\n", thread->d_name);
+        for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+            (void)snprintf(path, sizeof path, "/proc/%d/task/%s/%s", diagnosis->node,
+                           thread->d_name, parts[i]);
+            (void)add_file(&text, path);
+            if (text.size > 0 && text.bytes[text.size - 1] != '\n')
+                text_add(&text, "\n");
+        }
+    }
+    if (threads != NULL)
+        (void)closedir(threads);
+    keep(diagnosis, "threads", &text);
+}
+
+static void keep_process(struct diagnosis *diagnosis)
+{
+    static const char *const parts[] = {"status", "limits", "io"};
+    char path[PATH_BYTES];
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        (void)snprintf(path, sizeof path, "/proc/%d/%s", diagnosis->node, parts[i]);
+        (void)keep_file(diagnosis, parts[i], path);
+    }
+    keep_threads(diagnosis);
+}
+
+/* ---- the mount ---- */
+
+/* The one named, or the last word of the node's command line, when a topicfs is mounted there. */
+static bool mount_find(const struct diagnosis *diagnosis, char *ret_path, size_t size)
+{
+    char path[64], words[PATH_BYTES], line[PATH_BYTES], wanted[PATH_BYTES + 32];
+    const char *last = diagnosis->settings->mount_point;
+    (void)snprintf(path, sizeof path, "/proc/%d/cmdline", diagnosis->node);
+    FILE *file = last == NULL && diagnosis->node > 0 ? fopen(path, "re") : NULL;
+    if (file != NULL) {
+        size_t got = fread(words, 1, sizeof words - 1, file);
+        (void)fclose(file);
+        words[got] = '\0';
+        while (got > 0 && words[got - 1] == '\0')
+            got--;
+        while (got > 0 && words[got - 1] != '\0')
+            got--;
+        last = words + got;
+    }
+    file = last == NULL ? NULL : fopen("/proc/self/mounts", "re");
+    if (file == NULL)
+        return false;
+    bool found = false;
+    (void)snprintf(wanted, sizeof wanted, "topicfs %s fuse.topicfs ", last);
+    while (!found && fgets(line, sizeof line, file) != NULL)
+        found = strncmp(line, wanted, strlen(wanted)) == 0;
+    (void)fclose(file);
+    (void)snprintf(ret_path, size, "%s", last);
+    return found;
+}
+
+static void keep_mount(struct diagnosis *diagnosis)
+{
+    static const struct {
+        const char *name, *path;
+    } files[] = {{"health", ".health"},
+                 {"errors", ".errors"},
+                 {"events", ".cluster/events"},
+                 {"quorum", ".cluster/quorum"},
+                 {"features", ".cluster/features"},
+                 {"metrics", ".metrics"}};
+    char mount[PATH_BYTES], path[PATH_BYTES + 32];
+    if (!mount_find(diagnosis, mount, sizeof mount)) {
+        printf(
+            "  no mount of this node was found: name it to have its health, events and metrics\n");
+        return;
+    }
+    bool answers = true;
+    for (size_t i = 0; i < sizeof files / sizeof *files && answers; i++) {
+        (void)snprintf(path, sizeof path, "%s/%s", mount, files[i].path);
+        answers = keep_file(diagnosis, files[i].name, path);
+    }
+}
+
+/* ---- versions and configuration ---- */
+
+static void keep_versions(struct diagnosis *diagnosis)
+{
+    struct text text = {0};
+    struct utsname system;
+    text_add(&text, "topicfs %s\ndata %s\nprocess %d\n", TOPICFS_VERSION,
+             diagnosis->settings->data_directory, diagnosis->node);
+    if (uname(&system) == 0)
+        text_add(&text, "%s %s %s\n", system.sysname, system.release, system.machine);
+    (void)add_file(&text, "/etc/os-release");
+    keep(diagnosis, "versions", &text);
+}
+
+/* What differs from the defaults. */
+static void keep_configuration(struct diagnosis *diagnosis)
+{
+    struct text text = {0};
+    for (uint32_t i = 0; i < config_row_count; i++) {
+        const struct config_row *row = &config_rows[i];
+        enum config_source source;
+        if (!(row->scope & CONFIG_NODE))
+            continue;
+        const char *value = config_node_value(diagnosis->settings->config, row->key, &source);
+        if (value == NULL || source == CONFIG_SOURCE_DEFAULT)
+            continue;
+        /* No node starts with a password in the backup's addresses, but somebody may have tried. */
+        bool is_hidden = row->sensitive || (strstr(row->key, "topicfs.backup.") == row->key &&
+                                            strpbrk(value, "@?") != NULL);
+        text_add(&text, "%s=%s\n", row->key, is_hidden ? "[hidden]" : value);
+    }
+    keep(diagnosis, "configuration", &text);
+}
+
+/* ---- the service ---- */
+
+#define SERVICE_DIRECTORY "/etc/topicfs/"
+
+void diagnose_choose_file(struct options *options)
+{
+    static const char file[] = SERVICE_DIRECTORY "server.properties";
+    if (options->config_file == NULL && options->override_count == 0 && !options->container &&
+        geteuid() == 0 && access(file, R_OK) == 0)
+        options->config_file = file;
+}
+
+/* The unit topicfs reads server.properties, and topicfs@NAME reads NAME.properties. They report to
+ * the journal. The file names the unit also when the node does not run. */
+static void keep_journal(struct diagnosis *diagnosis, const char *config_file)
+{
+    char name[256], unit[sizeof name + 32];
+    struct text text = {0};
+    if (config_file == NULL ||
+        strncmp(config_file, SERVICE_DIRECTORY, strlen(SERVICE_DIRECTORY)) != 0)
+        return;
+    (void)snprintf(name, sizeof name, "%s", config_file + strlen(SERVICE_DIRECTORY));
+    char *ending = strstr(name, ".properties");
+    if (ending == NULL)
+        return;
+    *ending = '\0';
+    bool is_instance = strcmp(name, "server") != 0;
+    (void)snprintf(unit, sizeof unit, "topicfs%s%s.service", is_instance ? "@" : "",
+                   is_instance ? name : "");
+    (void)add_output(&text, journal_send, unit);
+    keep(diagnosis, "journal", &text);
+}
+
+enum error diagnose(const struct options *options, const struct settings *settings,
+                    struct failure *failure)
+{
+    const char *file = options->diagnosis_file;
+    struct diagnosis diagnosis = {
+        .settings = settings, .now_s = time(NULL), .node = node_find(settings)};
+    int descriptor = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    diagnosis.file = descriptor < 0 ? NULL : fdopen(descriptor, "w");
+    if (diagnosis.file == NULL)
+        return failure_because(failure, ERROR_STORAGE, "%s: %s", file, strerror(errno));
+    printf("%s: read it before you send it; it has names of topics and hosts, no records\n", file);
+    keep_versions(&diagnosis);
+    keep_configuration(&diagnosis);
+    (void)keep_file(&diagnosis, "report", settings->report_file);
+    keep_journal(&diagnosis, options->config_file);
+    if (diagnosis.node > 0)
+        keep_process(&diagnosis);
+    else
+        printf("  the node of %s does not run%s\n", settings->data_directory,
+               geteuid() == 0 ? "" : "; for the service, run this as root");
+    keep_mount(&diagnosis);
+    archive_finish(diagnosis.file);
+    bool failed = ferror(diagnosis.file) != 0;
+    if (fclose(diagnosis.file) != 0 || failed)
+        return failure_because(failure, ERROR_STORAGE, "%s: it could not be written whole", file);
+    return ERROR_NONE;
+}

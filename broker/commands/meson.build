@@ -1,0 +1,22 @@
+# broker/daemon/meson.build links the programs, because scripts expect them in that folder of the build.
+commands_sources = files(
+    'backup/cluster.c',
+    'backup/command.c',
+    'backup/copy.c',
+    'backup/files.c',
+    'backup/forget.c',
+    'backup/list.c',
+    'backup/offline.c',
+    'backup/progress.c',
+    'backup/verify.c',
+    'diagnose/archive.c',
+    'diagnose/diagnose.c',
+    'mount/brokers.c',
+    'mount/command.c',
+    'mount/life.c',
+    'mount/properties.c',
+    'mount/run.c',
+    'recover/recover_backup.c',
+    'recover/recover_command.c',
+    'reaper.c',
+)

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command line of topicfs-mount. */
+#ifndef BROKER_COMMANDS_MOUNT_COMMAND_H
+#define BROKER_COMMANDS_MOUNT_COMMAND_H
+
+#include "fs/kernel/mounter.h"
+#include "fs/tree/options.h"
+
+enum { COMMAND_PROPERTIES_MAX = 64 };
+
+/* The strings point into argv. */
+struct command {
+    const char *brokers; /* Empty: bootstrap.servers names them. */
+    const char *directory;
+    const char *properties_file; /* These two may be NULL. */
+    char *registry;
+    char *properties[COMMAND_PROPERTIES_MAX];
+    size_t property_count;
+    struct mount_options options;
+    char fuse_options[MOUNT_FUSE_OPTIONS_BYTES]; /* See struct mount_settings. */
+    bool names_isolation;                        /* Then isolation.level does not apply. */
+    bool compat;
+    bool waits_for_cluster; /* -o bg. */
+    bool foreground;
+    bool is_from_fstab;
+};
+
+/* Exits after --help, and after a command line that makes no sense. */
+void command_parse(int argc, char **argv, struct command *ret_command);
+
+/* Overwrites the values of -X and the registry's password, which other users can read in /proc. */
+void command_hide_secrets(const struct command *command);
+
+#endif

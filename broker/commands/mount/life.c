@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Other threads only raise events. The main thread waits for them and takes the steps. */
+#include "commands/mount/life.h"
+
+#include "base/report.h"
+#include "base/report_output.h"
+#include "daemon/confinement.h"
+#include "daemon/control.h"
+#include "fs/kernel/mount.h"
+#include "fs/process/inspector.h"
+#include "handle/broker.h"
+#include "registry/remote/remote.h"
+#include "replicate/peer/peer.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { WORK_THREADS_MAX = 8, LOOK_MS = 2 };
+enum { EVENT_STARTED = 1, EVENT_STOP = 2, EVENT_PEERS_CLOSED = 4 };
+
+#define NO_LIMIT_MS (INT64_C(1) << 42) /* More than a century. */
+
+struct life {
+    const struct command *command;
+    const struct remote_properties *properties;
+    struct background *background;
+    char path[PATH_MAX];
+    bool ignores_hangup;
+    struct mounter *mounter;
+    struct control control;
+    struct control_call control_end;
+    struct peers *peers;
+    struct foreign_cluster *cluster;
+    struct registry *registry;
+    struct mount *mount;
+    pthread_mutex_t lock; /* Around the events. Nothing else is locked under it. */
+    pthread_cond_t raised;
+    unsigned events;
+    struct failure start_failure; /* Set before EVENT_STARTED. */
+};
+
+/* ---- events ---- */
+
+static void event_raise(struct life *life, unsigned event)
+{
+    (void)pthread_mutex_lock(&life->lock);
+    life->events |= event;
+    (void)pthread_cond_signal(&life->raised);
+    (void)pthread_mutex_unlock(&life->lock);
+}
+
+/* Returns the wanted events that were raised; 0 after the timeout. */
+static unsigned event_wait(struct life *life, unsigned wanted, int64_t timeout_ms)
+{
+    struct timespec until;
+    (void)clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += timeout_ms / 1000;
+    (void)pthread_mutex_lock(&life->lock);
+    while (!(life->events & wanted) &&
+           pthread_cond_clockwait(&life->raised, &life->lock, CLOCK_MONOTONIC, &until) == 0)
+        continue;
+    unsigned events = life->events & wanted;
+    (void)pthread_mutex_unlock(&life->lock);
+    return events;
+}
+
+static void stop_asked(void *context)
+{
+    event_raise(context, EVENT_STOP);
+}
+
+static void hung_up(void *context)
+{
+    if (!((struct life *)context)->ignores_hangup)
+        stop_asked(context);
+}
+
+static void peers_closed(void *context)
+{
+    event_raise(context, EVENT_PEERS_CLOSED);
+}
+
+static void cluster_started(void *context, enum error error, const char *reason)
+{
+    struct life *life = context;
+    if (error != ERROR_NONE)
+        (void)failure_because(&life->start_failure, error, "%s",
+                              reason != NULL ? reason : error_text(error));
+    event_raise(life, EVENT_STARTED);
+}
+
+/* ---- between the link, the login and the cluster ---- */
+
+static bool address_find(void *context, int32_t node_id, char ret_host[PEER_HOST_BYTES],
+                         uint16_t *ret_port)
+{
+    _Static_assert((int)PEER_HOST_BYTES == (int)FOREIGN_HOST_BYTES, "a host is copied");
+    struct foreign_address address;
+    if (!foreign_address_find(((struct life *)context)->cluster, node_id, &address))
+        return false;
+    memcpy(ret_host, address.host, sizeof address.host);
+    *ret_port = address.port;
+    return true;
+}
+
+static enum error greet(void *context, struct greeting *greeting)
+{
+    const struct life *life = context;
+    /* A token's command gets the user's time, and is named before the start gives up. */
+    greeting->timeout_ms = life->command->options.answer_timeout_ms;
+    return login_greet(life->properties->login, greeting);
+}
+
+static void link_reported(void *context, int32_t node_id, const char *host, uint16_t port,
+                          const char *reason)
+{
+    foreign_link_report(((struct life *)context)->cluster, node_id, host, port, reason);
+}
+
+static bool hides_topic(void *context, struct slice name)
+{
+    return remote_properties_hide_topic(((struct life *)context)->properties, name);
+}
+
+/* A warning reaches `.errors` too. */
+static void cluster_warned(void *context, struct slice topic, enum error error, const char *line)
+{
+    char name[TOPIC_NAME_BYTES_MAX + 1], subject[sizeof name + 64], said[REPORT_LINE_BYTES];
+    (void)context;
+    (void)snprintf(subject, sizeof subject, "error=%s%s%s", error_name(error),
+                   topic.size > 0 ? " topic=" : "",
+                   report_escape(topic.data, topic.size, name, sizeof name));
+    report(REPORT_WARNING, "cluster_warning", subject, "reason=\"%s\"",
+           report_escape(line, strlen(line), said, sizeof said));
+}
+
+/* ---- the start ---- */
+
+/* The companions leave the working directory. */
+static enum error path_complete(struct life *life, struct failure *failure)
+{
+    char here[PATH_MAX] = "";
+    const char *directory = life->command->directory;
+    if (directory[0] != '/' && getcwd(here, sizeof here) == NULL)
+        return failure_because(failure, ERROR_NOT_FOUND, "%s: %s", directory, strerror(errno));
+    if (directory[0] == '\0')
+        return failure_because(failure, ERROR_NOT_FOUND, "the mount point is empty");
+    if ((size_t)snprintf(life->path, sizeof life->path, "%s%s%s", here, here[0] == '\0' ? "" : "/",
+                         directory) >= sizeof life->path)
+        return failure_at(failure, ERROR_NAME_TOO_LONG, "mount point");
+    return ERROR_NONE;
+}
+
+/* kinit and a command for tokens may need anything: the keyring, sudo, the namespaces of a snap. */
+static enum error companions_start(struct life *life, struct failure *failure)
+{
+    /* It looks at writers, and at readers that may be misled by a size of 0. */
+    enum error error = inspector_start(
+        !life->command->options.read_only || !life->command->options.counts_sizes, failure);
+    if (error == ERROR_NONE)
+        error = mounter_new(&life->mounter, failure);
+    if (error == ERROR_NONE && !remote_properties_run_programs(life->properties))
+        error = confine_rights(failure);
+    return error;
+}
+
+static enum error cluster_open(struct life *life, struct failure *failure)
+{
+    const struct remote_properties *properties = life->properties;
+    const struct command *command = life->command;
+    const char *client_id = login_value(properties->login, "client.id");
+    const struct peers_options link = {
+        .monitor = life->control.monitor,
+        .address = address_find,
+        .context = life,
+        .client = {.greet = greet,
+                   .reported = link_reported,
+                   .id = client_id != NULL ? client_id : "topicfs-mount",
+                   .address_family = properties->address_family}};
+    enum error error = peers_open(&link, &life->peers, failure);
+    if (error != ERROR_NONE)
+        return error;
+    const struct foreign_options options = {
+        .executor = monitor_executor(life->control.monitor),
+        .link = peers_caller(life->peers),
+        .bootstrap = properties->brokers.each,
+        .bootstrap_count = properties->brokers.count,
+        .transactional_id = login_value(properties->login, "transactional.id"),
+        .hides_topic = hides_topic,
+        .ignores_text = command->compat,
+        .lacks_api_versions = login_lacks_api_versions(properties->login),
+        .warn = cluster_warned,
+        .start_timeout_ms =
+            command->waits_for_cluster ? NO_LIMIT_MS : command->options.answer_timeout_ms,
+        .started = cluster_started,
+        .context = life};
+    monitor_enter(life->control.monitor);
+    error = foreign_open(&options, &life->cluster);
+    monitor_leave(life->control.monitor);
+    return error;
+}
+
+static enum error registry_open(struct life *life)
+{
+    const struct remote_registry_options options = {
+        .access = life->properties->registry,
+        .monitor = life->control.monitor,
+        .broker = foreign_broker(life->cluster),
+        .timeout_ms = life->command->options.answer_timeout_ms,
+        .is_read_only = life->command->options.read_only};
+    enum error error =
+        options.access == NULL ? ERROR_NONE : remote_registry_new(&options, &life->registry);
+    options.broker->registry = life->registry;
+    return error;
+}
+
+static enum error start_outcome(const struct life *life, struct failure *failure)
+{
+    const struct failure *outcome = &life->start_failure;
+    if (outcome->code == ERROR_NONE)
+        return ERROR_NONE;
+    return failure_because(failure, outcome->code, "%s", outcome->where);
+}
+
+static enum error mount_begin(struct life *life, struct failure *failure)
+{
+    const struct mount_settings settings = {.path = life->path,
+                                            .mounter = life->mounter,
+                                            .options = life->command->options,
+                                            .source = life->properties->source,
+                                            .fuse_options = life->command->fuse_options,
+                                            .threads = MOUNT_THREADS_DEFAULT,
+                                            .monitor = life->control.monitor,
+                                            .broker = foreign_broker(life->cluster),
+                                            .ended = stop_asked,
+                                            .context = life};
+    /* The command that waits for the mount was interrupted. */
+    if (poll(&(struct pollfd){.fd = life->background->descriptor}, 1, 0) > 0)
+        return failure_at(failure, ERROR_INTERRUPTED, "mount");
+    return mount_open(&settings, &life->mount, failure);
+}
+
+/* With -o bg the cluster's start may end after the mount has begun. */
+static enum error serve(struct life *life, struct failure *failure)
+{
+    const struct command *command = life->command;
+    int64_t wait_ms = command->waits_for_cluster ? command->options.answer_timeout_ms : NO_LIMIT_MS;
+    unsigned events = event_wait(life, EVENT_STARTED | EVENT_STOP, wait_ms);
+    if (events & EVENT_STOP)
+        return failure_because(failure, ERROR_INTERRUPTED, "stopped before the cluster answered");
+    enum error error = events == 0 ? ERROR_NONE : start_outcome(life, failure);
+    if (error == ERROR_NONE)
+        error = mount_begin(life, failure);
+    if (error != ERROR_NONE)
+        return error;
+    if (events == 0)
+        background_note(life->background, "no broker answers yet: mounted anyway, see .health");
+    report(REPORT_INFO, "mounted", "", "path=%s brokers=%s access=%s", life->path,
+           life->properties->source, command->options.read_only ? "read-only" : "write");
+    background_ready(life->background);
+    (void)!chdir("/");
+    report_output_start();
+    if (event_wait(life, EVENT_STARTED | EVENT_STOP, NO_LIMIT_MS) & EVENT_STARTED)
+        error = start_outcome(life, failure);
+    if (error == ERROR_NONE)
+        (void)event_wait(life, EVENT_STOP, NO_LIMIT_MS);
+    return error;
+}
+
+/* ---- the stop ---- */
+
+static void pause_briefly(void)
+{
+    (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
+}
+
+/* Members leave their groups, and transactions are aborted. */
+static void farewells_wait(const struct life *life)
+{
+    struct executor *executor = monitor_executor(life->control.monitor);
+    int64_t until_ms = executor_monotonic_ms(executor) + life->command->options.answer_timeout_ms;
+    while (!mount_is_idle(life->mount) && executor_monotonic_ms(executor) < until_ms)
+        pause_briefly();
+}
+
+static bool cluster_is_idle(const struct life *life)
+{
+    monitor_enter(life->control.monitor);
+    bool is_idle = foreign_is_idle(life->cluster) && remote_registry_is_idle(life->registry);
+    monitor_leave(life->control.monitor);
+    return is_idle;
+}
+
+/* Every part may be missing. */
+static void parts_stop(struct life *life)
+{
+    struct monitor *monitor = life->control.monitor;
+    mount_close(life->mount);
+    remote_registry_stop(life->registry);
+    farewells_wait(life);
+    monitor_enter(monitor);
+    foreign_stop(life->cluster);
+    monitor_leave(monitor);
+    if (life->peers != NULL) {
+        peers_close(life->peers, peers_closed, life);
+        (void)event_wait(life, EVENT_PEERS_CLOSED, NO_LIMIT_MS);
+    }
+    mount_free(life->mount);
+    while (!cluster_is_idle(life))
+        pause_briefly();
+    remote_registry_free(life->registry);
+    monitor_enter(monitor);
+    foreign_free(life->cluster);
+    monitor_leave(monitor);
+    peers_free(life->peers);
+}
+
+/* ---- the control thread ---- */
+
+static void *control_serve(void *context)
+{
+    control_run(context);
+    return NULL;
+}
+
+static void control_end(struct control_call *call)
+{
+    control_close(&container_of(call, struct life, control_end)->control);
+}
+
+static enum error run_with_control(struct life *life, struct failure *failure)
+{
+    const struct control_signals on = {stop_asked, stop_asked, hung_up, life};
+    pthread_t thread;
+    life->ignores_hangup = signal(SIGHUP, SIG_IGN) == SIG_IGN; /* nohup(1). */
+    enum error error = control_open(&life->control, WORK_THREADS_MAX, &on, failure);
+    if (error != ERROR_NONE)
+        return error;
+    if (pthread_create(&thread, NULL, control_serve, &life->control) != 0) {
+        control_done(&life->control);
+        return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the control thread");
+    }
+    error = cluster_open(life, failure);
+    if (error == ERROR_NONE)
+        error = registry_open(life);
+    if (error == ERROR_NONE)
+        error = serve(life, failure);
+    parts_stop(life);
+    life->control_end.run = control_end;
+    control_post(&life->control, &life->control_end);
+    (void)pthread_join(thread, NULL);
+    control_done(&life->control);
+    return error;
+}
+
+enum error life_run(const struct command *command, const struct remote_properties *properties,
+                    struct background *background, struct failure *failure)
+{
+    struct life life = {.command = command,
+                        .properties = properties,
+                        .background = background,
+                        .lock = PTHREAD_MUTEX_INITIALIZER,
+                        .raised = PTHREAD_COND_INITIALIZER};
+    enum error error = path_complete(&life, failure);
+    if (error == ERROR_NONE)
+        error = companions_start(&life, failure);
+    if (error == ERROR_NONE)
+        error = run_with_control(&life, failure);
+    inspector_stop();
+    mounter_free(life.mounter, false);
+    return error;
+}

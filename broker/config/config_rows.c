@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The table of configuration keys, put together from one file of rows a subject.
+ *
+ * Defaults, types and bounds are Apache Kafka 4.3's (LogConfig, ReplicationConfigs,
+ * SocketServerConfigs, GroupCoordinatorConfig, TransactionLogConfig, KRaftConfigs) unless the help
+ * says otherwise. Keys of features that are not here are in config_rows_kafka.inc; those of
+ * older releases and of plugins have no rows, and config_foreign.c judges them. */
+#include "config/config.h"
+
+/* Number rows: type, key, default, least, most. Text rows: type, key, default, choices. Topic rows
+ * then name the node key that gives the default, node rows say whether a change needs a restart. */
+#define TOPIC_NUMBER(type_, key_, default_, minimum_, maximum_, synonym_, help_)                   \
+    {                                                                                              \
+        .scope = CONFIG_TOPIC, .type = CONFIG_##type_, .key = key_, .default_text = default_,      \
+        .minimum = minimum_, .maximum = maximum_, .synonym = synonym_, .help = help_               \
+    }
+#define TOPIC_TEXT(type_, key_, default_, choices_, synonym_, help_)                               \
+    {                                                                                              \
+        .scope = CONFIG_TOPIC, .type = CONFIG_##type_, .key = key_, .default_text = default_,      \
+        .choices = choices_, .synonym = synonym_, .help = help_                                    \
+    }
+#define NODE_NUMBER(type_, key_, default_, minimum_, maximum_, change_, help_)                     \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_##type_, .key = key_, .default_text = default_,       \
+        .minimum = minimum_, .maximum = maximum_, .read_only = (change_) == FIXED, .help = help_   \
+    }
+#define NODE_TEXT(type_, key_, default_, choices_, change_, help_)                                 \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_##type_, .key = key_, .default_text = default_,       \
+        .choices = choices_, .read_only = (change_) == FIXED, .help = help_                        \
+    }
+
+#define NODE_WORD(key_, default_, choices_, help_)                                                 \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_STRING, .key = key_, .default_text = default_,        \
+        .choices = choices_, .any_case = true, .read_only = true, .help = help_                    \
+    }
+
+/* A group's number has its default from the node's key "group.KEY". `least_` and `most_` name the
+ * node keys that bound it, or are NULL. */
+#define GROUP_NUMBER(key_, default_, minimum_, least_, most_, help_)                               \
+    {                                                                                              \
+        .scope = CONFIG_GROUP, .type = CONFIG_INT, .key = key_, .default_text = default_,          \
+        .minimum = minimum_, .maximum = INT32_MAX, .synonym = "group." key_, .least_key = least_,  \
+        .most_key = most_, .help = help_                                                           \
+    }
+#define GROUP_TEXT(type_, key_, default_, choices_, help_)                                         \
+    {                                                                                              \
+        .scope = CONFIG_GROUP, .type = CONFIG_##type_, .key = key_, .default_text = default_,      \
+        .choices = choices_, .help = help_                                                         \
+    }
+
+/* Rows that may also be set for one listener. */
+#define LISTENER_NUMBER(type_, key_, default_, minimum_, maximum_, help_)                          \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_##type_, .key = key_, .default_text = default_,       \
+        .minimum = minimum_, .maximum = maximum_, .read_only = true, .per_listener = true,         \
+        .help = help_                                                                              \
+    }
+#define LISTENER_TEXT(type_, key_, default_, choices_, help_)                                      \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_##type_, .key = key_, .default_text = default_,       \
+        .choices = choices_, .read_only = true, .per_listener = true, .help = help_                \
+    }
+#define LISTENER_SECRET(key_, help_)                                                               \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_PASSWORD, .key = key_, .read_only = true,             \
+        .sensitive = true, .per_listener = true, .help = help_                                     \
+    }
+
+/* Rows of Apache Kafka's keys whose feature is not here. */
+#define KAFKA_UNUSED(key_, change_, why_)                                                          \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_STRING, .key = key_, .read_only = (change_) == FIXED, \
+        .foreign = CONFIG_FOREIGN_UNUSED, .help = ACCEPTED(why_)                                   \
+    }
+#define KAFKA_SECRET(key_, why_)                                                                   \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_PASSWORD, .key = key_, .read_only = true,             \
+        .sensitive = true, .foreign = CONFIG_FOREIGN_UNUSED, .help = ACCEPTED(why_)                \
+    }
+#define KAFKA_GUARDED(key_, verdict_, harmless_, why_)                                             \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_STRING, .key = key_,                                  \
+        .foreign = CONFIG_FOREIGN_##verdict_, .why = why_, .harmless = harmless_,                  \
+        .read_only = true, .no_effect = true,                                                      \
+        .help = "A value that asks for more than Kafka's default is refused: " why_ "."            \
+    }
+
+/* FIXED needs a restart; LIVE may be altered while the node runs. */
+enum { LIVE, FIXED };
+
+#define BOOLEANS "true,false"
+#define STRATEGIES CONFIG_STRATEGY_TOPIC "," CONFIG_STRATEGY_RECORD "," CONFIG_STRATEGY_TOPIC_RECORD
+#define LONG_MAX_TEXT "9223372036854775807"
+#define INT_MAX_TEXT "2147483647"
+#define COMPRESSION_TYPES "uncompressed,zstd,lz4,snappy,gzip,producer"
+#define SASL_PASSWORDS "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN"
+#define GZIP_LEVELS "-1,1,2,3,4,5,6,7,8,9"
+/* Of rows accepted so that a server.properties written for Kafka works as it is. */
+#define NO_EFFECT ACCEPTED("it tunes Apache Kafka's own machinery: no effect here.")
+#define ACCEPTED(why_) "Accepted for compatibility; " why_, .no_effect = true
+/* Of rows whose feature is not here yet: what it will do, and why it does not. Setting one is
+ * reported when the node starts. */
+#define NOT_YET(help_, why_) help_ " No effect yet: " why_ ".", .no_effect = true
+#define NO_FLUSHING "the system writes back what topicfs.durability does not sync"
+
+const struct config_row config_rows[] = {
+/* First, because every heartbeat of a group's member looks these up. */
+#include "config/config_rows_group_types.inc"
+/* The order of these does not matter. */
+#include "config/config_rows_backup.inc"
+#include "config/config_rows_bucket.inc"
+#include "config/config_rows_cluster.inc"
+#include "config/config_rows_group.inc"
+#include "config/config_rows_log.inc"
+#include "config/config_rows_node.inc"
+#include "config/config_rows_security.inc"
+#include "config/config_rows_tls.inc"
+#include "config/config_rows_topic.inc"
+/* Last, because keys are searched in this order. */
+#include "config/config_rows_kafka.inc"
+};
+
+const uint32_t config_row_count = sizeof config_rows / sizeof config_rows[0];

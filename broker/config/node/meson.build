@@ -1,0 +1,19 @@
+settings_needs = [net_dep, fs_dep, replication_dep]
+settings_library = static_library('settings', files(
+    'access_settings.c',
+    'budgets.c',
+    'cluster_settings.c',
+    'data_origin.c',
+    'endpoint.c',
+    'environment.c',
+    'environment_security.c',
+    'environment_steps.c',
+    'options.c',
+    'resources.c',
+    'settings.c',
+    'settings_checks.c',
+    'settings_file.c',
+    'settings_listeners.c',
+    'settings_quorum.c',
+), dependencies: settings_needs)
+settings_dep = declare_dependency(link_with: settings_library, dependencies: settings_needs)

@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the process's cgroups and reads their limits: cgroups(7), proc(5). */
+#include "config/node/resources.h"
+
+#include <limits.h>
+#include <sched.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Cgroup v1 shows "no limit" as a number just below INT64_MAX. */
+static const int64_t limit_max = INT64_C(1) << 60;
+
+static FILE *file_open(const char *directory, const char *name)
+{
+    char path[PATH_MAX];
+    int size = snprintf(path, sizeof path, "%s/%s", directory, name);
+    return size < 0 || (size_t)size >= sizeof path ? NULL : fopen(path, "re");
+}
+
+/* The word at `index` of the first line that begins with `start`, as a limit. "max", -1 and a
+ * missing file are RESOURCES_UNLIMITED. */
+static int64_t limit_read(const char *directory, const char *name, const char *start, int index)
+{
+    char line[128];
+    bool found = false;
+    FILE *file = file_open(directory, name);
+    if (file == NULL)
+        return RESOURCES_UNLIMITED;
+    while (!found && fgets(line, sizeof line, file) != NULL)
+        found = strncmp(line, start, strlen(start)) == 0;
+    (void)fclose(file);
+    const char *word = !found ? NULL : index == 0 ? line : strchr(line, ' ');
+    int64_t value = word == NULL ? 0 : strtoll(word, NULL, 10);
+    return value > 0 && value < limit_max ? value : RESOURCES_UNLIMITED;
+}
+
+static void lower(int64_t *limit, int64_t other)
+{
+    if (other < *limit)
+        *limit = other;
+}
+
+static int64_t cores_of(int64_t quota, int64_t period)
+{
+    if (quota == RESOURCES_UNLIMITED || period == RESOURCES_UNLIMITED)
+        return RESOURCES_UNLIMITED;
+    return (quota + period - 1) / period;
+}
+
+/* The two versions have different file names, so all are tried. */
+static void group_read(const char *group, struct resources *resources)
+{
+    int64_t *memory = &resources->memory_bytes;
+    lower(memory, limit_read(group, "memory.max", "", 0));
+    lower(memory, limit_read(group, "memory.high", "", 0));
+    lower(memory, limit_read(group, "memory.limit_in_bytes", "", 0));
+    /* This one includes ancestors that a container cannot see. */
+    lower(memory, limit_read(group, "memory.stat", "hierarchical_memory_limit ", 1));
+    lower(&resources->cores,
+          cores_of(limit_read(group, "cpu.max", "", 0), limit_read(group, "cpu.max", "", 1)));
+    lower(&resources->cores, cores_of(limit_read(group, "cpu.cfs_quota_us", "", 0),
+                                      limit_read(group, "cpu.cfs_period_us", "", 0)));
+}
+
+static bool list_has(const char *list, const char *word)
+{
+    size_t size = strlen(word);
+    for (const char *at = list; (at = strstr(at, word)) != NULL; at++) {
+        if ((at == list || at[-1] == ',') && (at[size] == ',' || at[size] == '\0'))
+            return true;
+    }
+    return false;
+}
+
+/* Mountinfo writes a blank or a backslash as \ooo. Names of systemd's units have backslashes. */
+static char *unescape(char *text)
+{
+    char *to = text;
+    for (const char *from = text; *from != '\0'; to++) {
+        bool is_escape = from[0] == '\\' && strspn(from + 1, "01234567") >= 3;
+        *to = *from;
+        if (is_escape)
+            *to = (char)((from[1] - '0') * 64 + (from[2] - '0') * 8 + (from[3] - '0'));
+        from += is_escape ? 4 : 1;
+    }
+    *to = '\0';
+    return text;
+}
+
+/* Reads the group `path` and its ancestors, as far as the mount of `root` at `point` shows them. */
+static void ancestors_read(const char *point, const char *root, const char *path,
+                           struct resources *resources)
+{
+    char group[PATH_MAX];
+    size_t hidden = strcmp(root, "/") == 0 ? 0 : strlen(root);
+    if (strncmp(path, root, hidden) != 0 || (path[hidden] != '/' && path[hidden] != '\0'))
+        return;
+    int size = snprintf(group, sizeof group, "%s%s", point, path + hidden);
+    if (size < 0 || (size_t)size >= sizeof group)
+        return;
+    for (;;) {
+        group_read(group, resources);
+        char *slash = strrchr(group + strlen(point), '/');
+        if (slash == NULL)
+            return;
+        *slash = '\0';
+    }
+}
+
+/* Looks through the mounts of one hierarchy. `controller` is NULL for that of cgroup v2. */
+static void hierarchy_read(const char *proc, const char *controller, const char *path,
+                           struct resources *resources)
+{
+    char *line = NULL;
+    size_t room = 0;
+    FILE *file = file_open(proc, "mountinfo");
+    if (file == NULL)
+        return;
+    while (getline(&line, &room, file) >= 0) {
+        /* id parent device ROOT POINT options [tags] - TYPE source OPTIONS */
+        char root[1024], point[1024], type[16], options[256];
+        const char *tags_end = strstr(line, " - ");
+        if (tags_end == NULL || sscanf(line, "%*s %*s %*s %1023s %1023s", root, point) != 2 ||
+            sscanf(tags_end, " - %15s %*s %255s", type, options) != 2)
+            continue;
+        if (controller == NULL ? strcmp(type, "cgroup2") == 0
+                               : strcmp(type, "cgroup") == 0 && list_has(options, controller))
+            ancestors_read(unescape(point), unescape(root), path, resources);
+    }
+    free(line); /* getline's own. */
+    (void)fclose(file);
+}
+
+struct resources resources_of_cgroups(const char *proc)
+{
+    struct resources resources = {RESOURCES_UNLIMITED, RESOURCES_UNLIMITED};
+    char line[PATH_MAX];
+    FILE *file = file_open(proc, "cgroup");
+    if (file == NULL)
+        return resources;
+    while (fgets(line, sizeof line, file) != NULL) {
+        /* id:CONTROLLERS:PATH */
+        char *controllers = strchr(line, ':');
+        char *path = controllers == NULL ? NULL : strchr(++controllers, ':');
+        if (path == NULL)
+            continue;
+        *path++ = '\0';
+        path[strcspn(path, "\n")] = '\0';
+        if (controllers[0] == '\0')
+            hierarchy_read(proc, NULL, path, &resources);
+        if (list_has(controllers, "memory"))
+            hierarchy_read(proc, "memory", path, &resources);
+        if (list_has(controllers, "cpu"))
+            hierarchy_read(proc, "cpu", path, &resources);
+    }
+    (void)fclose(file);
+    return resources;
+}
+
+struct resources resources_of_process(void)
+{
+    struct resources resources = resources_of_cgroups("/proc/self");
+    cpu_set_t allowed;
+    /* The call fails on a machine with more cores than the set holds. */
+    long cores = sched_getaffinity(0, sizeof allowed, &allowed) == 0
+                     ? CPU_COUNT(&allowed)
+                     : sysconf(_SC_NPROCESSORS_ONLN);
+    lower(&resources.cores, cores < 1 ? 1 : cores);
+    return resources;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The cores and the memory that this process may use: its CPU affinity, which includes its cpuset,
+ * and the lowest limits of its cgroup and of that group's ancestors, in cgroup v1 and v2. */
+#ifndef BROKER_CONFIG_NODE_RESOURCES_H
+#define BROKER_CONFIG_NODE_RESOURCES_H
+
+#include <stdint.h>
+
+#define RESOURCES_UNLIMITED INT64_MAX
+
+struct resources {
+    int64_t cores; /* A part of a core counts as one. */
+    int64_t memory_bytes;
+};
+
+/* A limit that cannot be read counts as none. */
+struct resources resources_of_process(void);
+
+/* Only the cgroups' limits. `proc` is a directory with the files cgroup and mountinfo. */
+struct resources resources_of_cgroups(const char *proc);
+
+#endif

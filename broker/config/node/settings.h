@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the command line and server.properties together mean. Read once, in the process that was
+ * started, so that relative paths and refusals are the user's own. */
+#ifndef BROKER_CONFIG_NODE_SETTINGS_H
+#define BROKER_CONFIG_NODE_SETTINGS_H
+
+#include "config/config.h"
+#include "config/node/budgets.h"
+#include "config/node/cluster_settings.h"
+#include "config/node/endpoint.h"
+#include "config/node/options.h"
+#include "fs/tree/options.h"
+#include "net/listener.h"
+
+enum { SETTINGS_TOLERATED_MAX = 8, SETTINGS_REASON_BYTES = 240 };
+
+struct node;
+
+struct settings {
+    struct config_set *config;
+    struct cluster_settings cluster;
+    int32_t node_id;      /* In a cluster -1 until it is agreed, unless it is set. */
+    char *data_directory; /* Absolute. */
+    bool earlier_data;    /* An earlier release made the data directory: data_origin.h. */
+    char *mount_point;    /* Absolute; NULL: none. */
+    struct mount_options mount_options;
+    uint32_t mount_threads;
+    char *pid_file;    /* Absolute. */
+    char *report_file; /* Absolute: where a daemon's standard error goes. */
+    struct endpoint *listeners;
+    struct endpoint *advertised; /* As many as listeners, in their order. */
+    uint32_t listener_count;
+    uint32_t node_listener; /* inter.broker.listener.name: where other nodes reach this one. */
+    bool container;         /* --container: the node runs in the image. */
+    struct backup_files *backup_files; /* commands/backup/files.h; NULL: an ordinary node. */
+    /* With backup_files, once the core has started: restores, and then calls `serve` or
+     * node_start_failed. On the control loop. */
+    void (*backup_files_restore)(struct node *node, void (*serve)(struct node *node));
+    bool insecure;
+    bool kept_to_machine;  /* A listener without a host is on loopback only. */
+    bool tells_neighbours; /* See net_listener_options. */
+    struct budgets budgets;
+    struct net_limits limits;
+    char tolerated[SETTINGS_TOLERATED_MAX][SETTINGS_REASON_BYTES]; /* settings_tolerate. */
+    uint32_t tolerated_count;
+};
+
+/* INVALID_CONFIG: the failure is one line that says which key or path and why. */
+enum error settings_load(const struct options *options, struct settings *ret_settings,
+                         struct failure *failure);
+void settings_done(struct settings *settings);
+
+/* Only the keys, for commands that start no node. The caller frees them. */
+enum error settings_load_keys(const struct options *options, struct config_set **ret_config,
+                              struct failure *failure);
+
+/* Checks one key as a line of server.properties is checked, and sets it. */
+enum error settings_put_key(struct config_set *config, const char *key, const char *value,
+                            struct failure *failure);
+
+/* Overwrites the secret values of --override in the command line, which every user of the machine
+ * can read. Call it after settings_load. */
+void settings_hide_secrets(const struct options *options);
+
+/* The part of settings_load that takes the cluster from Kafka's keys, waits for host names and
+ * calls settings_choose_listeners. CLOSING: a signal has ended the wait. */
+enum error settings_choose_network(const struct options *options, struct settings *settings,
+                                   struct failure *failure);
+
+/* Whether process.roles has this role, and whether controller.listener.names has this listener. */
+bool settings_has_role(const struct settings *settings, const char *role);
+bool settings_is_controllers(const struct settings *settings, const char *listener);
+
+/* The part of settings_load that fills listeners, advertised and node_listener; paths and cluster
+ * are chosen before. */
+enum error settings_choose_listeners(struct settings *settings, struct failure *failure);
+
+/* The last part of settings_load: refuses what release 0.1 accepted by mistake. */
+enum error settings_check(struct settings *settings, struct failure *failure);
+
+/* Keeps the reason why a setting is wrong, for the warning of settings_report_tolerated. */
+void settings_tolerate(struct settings *settings, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* INVALID_CONFIG with this reason. With a data directory of an earlier release it tolerates the
+ * setting instead, and returns ERROR_NONE. */
+enum error settings_refuse_new(struct settings *settings, struct failure *failure,
+                               const char *format, ...) __attribute__((format(printf, 3, 4)));
+void settings_report_tolerated(const struct settings *settings);
+
+/* Whether clients have to prove who they are on this listener: then it may be off loopback. */
+bool settings_know_clients(const struct settings *settings, const struct endpoint *listener);
+
+/* The keys that are set, to something else than their default, and have no effect: "a, b". Cut
+ * short with "and N more" when it is too long. `out` is empty when there is none. */
+void settings_without_effect(const struct settings *settings, char *out, size_t size);
+
+/* Every node key with type, default and help: --help=config. */
+void settings_print_help(void);
+
+#endif

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The age of the backup is the time since it last had everything. An idle cluster's is not old. */
+#include "health/backup_state.h"
+
+#include "base/series.h"
+#include "catalog/restoring.h"
+#include "handle/broker.h"
+#include "handle/cluster/backup_service.h"
+#include "handle/topics/tier_keys.h"
+
+enum { INTERVALS_LEAST = 3, DAMAGES_SHOWN = 10 };
+
+static int64_t age_of(const struct broker *broker, int64_t then_ms)
+{
+    int64_t since_ms = then_ms > 0 ? then_ms : broker->backup->status.started_ms;
+    int64_t age_ms = executor_wall_clock_ms(broker->executor) - since_ms;
+    return age_ms > 0 ? age_ms : 0;
+}
+
+struct backup_figures backup_figures_take(const struct broker *broker)
+{
+    if (broker->backup == NULL)
+        return (struct backup_figures){.has_bucket = false};
+    const struct backup_status *status = &broker->backup->status;
+    int64_t max_ms = config_node_number(broker->config, "topicfs.backup.age.max.ms");
+    int64_t least_ms =
+        INTERVALS_LEAST * config_node_number(broker->config, "topicfs.backup.interval.ms");
+    return (struct backup_figures){.has_bucket = true,
+                                   .is_written = !status->bucket->is_read_only,
+                                   .has_checkpoint = status->current_ms > 0,
+                                   .age_ms = age_of(broker, status->current_ms),
+                                   .whole_age_ms = age_of(broker, status->whole_ms),
+                                   .age_max_ms = max_ms > least_ms ? max_ms : least_ms,
+                                   .requests = status->bucket->requests,
+                                   .failed_requests = status->bucket->failed_requests,
+                                   .bytes_sent = status->bucket->bytes_sent,
+                                   .bytes_received = status->bucket->bytes_received,
+                                   .backlog_bytes = status->backlog_bytes,
+                                   .cache_bytes = status->cache_bytes};
+}
+
+/* The text may come from the bucket's server, and must stay on its line. */
+static void add_cause(struct text *text, const struct failure *failure)
+{
+    for (const char *at = failure->where; *at != '\0'; at++)
+        text_add_bytes(text, (unsigned char)*at < ' ' || *at == 0x7f ? " " : at, 1);
+}
+
+static void add_age(struct text *text, const struct broker *broker)
+{
+    const struct backup_status *status = &broker->backup->status;
+    struct backup_figures figures = backup_figures_take(broker);
+    char when[TIME_TEXT_BYTES];
+    if (!figures.is_written || figures.whole_age_ms <= figures.age_max_ms)
+        return;
+    if (!figures.has_checkpoint)
+        text_add(text, "backup behind: it has not been complete for %lld s or longer",
+                 (long long)(figures.age_ms / 1000));
+    else if (figures.age_ms > figures.age_max_ms)
+        text_add(text, "backup behind: by %lld s, since %s", (long long)(figures.age_ms / 1000),
+                 text_time(status->current_ms, when));
+    else
+        text_add(text, "backup behind: no checkpoint has had whole transactions for %lld s",
+                 (long long)(figures.whole_age_ms / 1000));
+    if (status->round.code != ERROR_NONE) {
+        text_add(text, ": ");
+        add_cause(text, &status->round);
+    }
+    text_add(text, "; it catches up by itself, see MONITORING in topicfs-backup(7)\n");
+}
+
+static void add_damages(struct text *text, const struct broker *broker)
+{
+    uint32_t count = 0;
+    for (const struct backup_damage *damage = broker->backup->status.damages; damage != NULL;
+         damage = damage->next) {
+        const struct catalog_topic *topic =
+            catalog_topic_find_id(broker->catalog, &damage->topic_id);
+        if (topic == NULL || ++count > DAMAGES_SHOWN)
+            continue;
+        text_add(text, "backup fails: reads, on node %d: %s/%d: ", broker->node_id, topic->name,
+                 damage->partition);
+        add_cause(text, &damage->failure);
+        text_add(text, "; put the object back, and read its records again\n");
+    }
+    if (count > DAMAGES_SHOWN)
+        text_add(text,
+                 "backup fails: reads, on node %d: %u more pieces; run topicfs backup verify\n",
+                 broker->node_id, count - DAMAGES_SHOWN);
+}
+
+struct bucket_need {
+    struct text *text;
+    const struct broker *broker;
+};
+
+/* Other topics need no bucket: the backup may have been switched off on purpose. */
+static bool add_bucket_need(void *context, const struct catalog_topic *topic)
+{
+    const struct bucket_need *need = context;
+    if (!tier_keys_enabled(topic->config))
+        return true;
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+        struct catalog_note note = {NOTE_MANIFEST, topic->id, i};
+        if (catalog_note_find(need->broker->catalog, note) == NULL)
+            continue;
+        text_add(need->text,
+                 "backup fails: reads, on node %d: it was started without topicfs.backup.url, and "
+                 "cannot read the old records of tiered topics such as %s; set it and restart the "
+                 "node\n",
+                 need->broker->node_id, topic->name);
+        return false;
+    }
+    return true;
+}
+
+static bool user_topic_find(void *context, const struct catalog_topic *topic)
+{
+    bool *is_found = context;
+    *is_found = topic->name[0] != '_';
+    return !*is_found;
+}
+
+/* An empty cluster beside another cluster's backup is how a restore begins. With topics of its own
+ * the same state is a fault, because nothing saves them. */
+static bool awaits_restore(const struct broker *broker, const struct failure *trouble)
+{
+    bool has_topics = false;
+    if (strncmp(trouble->where, BACKUP_OF_STRANGER, strlen(BACKUP_OF_STRANGER)) != 0)
+        return false;
+    catalog_topic_each(broker->catalog, user_topic_find, &has_topics);
+    return !has_topics;
+}
+
+struct closed_count {
+    const struct catalog *catalog;
+    uint32_t count;
+};
+
+static bool closed_count(void *context, const struct catalog_topic *topic)
+{
+    struct closed_count *closed = context;
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
+        closed->count += catalog_is_restoring(closed->catalog, &topic->id, i);
+    return true;
+}
+
+static void add_closed(struct text *text, const struct broker *broker)
+{
+    struct closed_count closed = {.catalog = broker->catalog};
+    const char *advice = broker->backup == NULL ? "set topicfs.backup.url and restart this node"
+                                                : "see topicfs backup status";
+    if (catalog_awaits_refill(broker->catalog)) {
+        text_add(text,
+                 "restoring: all partitions are closed until the recovered cluster has read "
+                 "its backup; %s\n",
+                 advice);
+        return;
+    }
+    if (catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_RESTORE)) != NULL)
+        catalog_topic_each(broker->catalog, closed_count, &closed);
+    if (closed.count > 0)
+        text_add(text,
+                 "restoring: %u partition%s closed until the backup's records are copied; %s\n",
+                 closed.count, closed.count == 1 ? " is" : "s are", advice);
+}
+
+static void add_ahead(struct text *text, const struct broker *broker)
+{
+    const char *ahead = catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_AHEAD));
+    if (ahead != NULL)
+        text_add(text,
+                 "backup ahead: %s; topicfs backup list names all such partitions. Restore "
+                 "them or give them up: see AFTER A DISASTER in topicfs-cluster(7)\n",
+                 ahead);
+}
+
+void backup_write_health(struct text *text, const struct broker *broker)
+{
+    add_closed(text, broker);
+    if (broker->backup == NULL) {
+        catalog_topic_each(broker->catalog, add_bucket_need, &(struct bucket_need){text, broker});
+        return;
+    }
+    bool waits = false;
+    for (enum backup_job job = 0; job < BACKUP_JOBS; job++) {
+        const struct failure *trouble = &broker->backup->status.troubles[job];
+        if (trouble->code == ERROR_NONE)
+            continue;
+        if (awaits_restore(broker, trouble)) {
+            waits = true;
+            text_add(text, "backup waits: this cluster is empty, and ");
+        } else {
+            text_add(text, "backup fails: %s, on node %d: ", backup_job_name(job), broker->node_id);
+        }
+        add_cause(text, trouble);
+        text_add(text, "\n");
+    }
+    if (broker->backup->status.troubles[BACKUP_JOB_CHECK].code != ERROR_NONE)
+        broker->backup->write_losses(broker->backup, text);
+    add_damages(text, broker);
+    add_ahead(text, broker);
+    if (!waits)
+        add_age(text, broker);
+}
+
+void backup_write_file(struct text *text, const struct broker *broker)
+{
+    if (broker->backup == NULL) {
+        text_add(text, "url none\n");
+        return;
+    }
+    const struct backup_status *status = &broker->backup->status;
+    struct backup_figures figures = backup_figures_take(broker);
+    text_add(text, "url %s\nmode %s\ncheckpoint %s\n", status->bucket->url,
+             figures.is_written ? "write" : "read-only",
+             status->checkpoint[0] == '\0' ? "-" : status->checkpoint);
+    if (figures.is_written && figures.has_checkpoint)
+        text_add(text, "age_seconds %lld\n", (long long)(figures.age_ms / 1000));
+    else
+        text_add(text, "age_seconds -\n");
+}
+
+void backup_write_metrics(struct text *text, const struct backup_figures *figures)
+{
+    if (!figures->has_bucket)
+        return;
+    if (figures->is_written) {
+        series_one(text, "topicfs_backup_age_seconds", "gauge",
+                   "Since the backup last had everything.", figures->age_ms / 1000);
+        series_one(text, "topicfs_backup_whole_age_seconds", "gauge",
+                   "The same, for checkpoints with whole transactions.",
+                   figures->whole_age_ms / 1000);
+        series_one(text, "topicfs_backup_age_max_seconds", "gauge",
+                   "Above this age .health says that the backup is behind.",
+                   figures->age_max_ms / 1000);
+        series_one(text, "topicfs_backup_backlog_bytes", "gauge",
+                   "Records of this node's leaders that are in no piece yet.",
+                   figures->backlog_bytes);
+    }
+    series_one(text, "topicfs_backup_requests_total", "counter",
+               "Requests of this node to the bucket, without their retries.",
+               (int64_t)figures->requests);
+    series_one(text, "topicfs_backup_failed_requests_total", "counter",
+               "Requests to the bucket that failed after their retries.",
+               (int64_t)figures->failed_requests);
+    series_one(text, "topicfs_backup_sent_bytes_total", "counter", "Bytes stored in the bucket.",
+               (int64_t)figures->bytes_sent);
+    series_one(text, "topicfs_backup_received_bytes_total", "counter",
+               "Bytes read from the bucket.", (int64_t)figures->bytes_received);
+    series_one(text, "topicfs_backup_cache_bytes", "gauge",
+               "Pieces of tiered topics that this node has in its cache.", figures->cache_bytes);
+}

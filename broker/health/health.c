@@ -1,0 +1,560 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* "ok", or what is wrong, a line each: the cause first (a node, a disk), then what it does to
+ * partitions. Each line names the node, since when, and what to do. */
+#include "health/health.h"
+
+#include "catalog/deletions.h"
+#include "catalog/ids.h"
+#include "catalog/lost_nodes.h"
+#include "catalog/placement.h"
+#include "catalog/survivors.h"
+#include "handle/broker.h"
+#include "handle/cluster/cluster_cause.h"
+#include "handle/cluster/cluster_view.h"
+#include "handle/cluster/quorum_describe.h"
+#include "health/backup_state.h"
+#include "health/rack_loss.h"
+#include "health/token_change.h"
+#include "share/leader.h"
+
+/* ---- this node ---- */
+
+enum { HANGING_PRODUCERS_MAX = 20, HELD_UP_PARTITIONS_MAX = 20 };
+
+/* Of producers that were silent for longer than any transaction may take: nobody ends them any more
+ * (Kafka: kafka-transactions.sh find-hanging). */
+struct hanging {
+    struct text *text;
+    int64_t before_ms;
+    int64_t producers[HANGING_PRODUCERS_MAX];
+    uint32_t count;
+    int64_t told;        /* Whose partitions are being listed; */
+    uint32_t partitions; /* so many so far. */
+};
+
+static void find_hanging(void *context, struct partition *partition)
+{
+    struct hanging *hanging = context;
+    struct log_producer producer;
+    if (!partition_oldest_transaction(partition, &producer) ||
+        producer.last_timestamp >= hanging->before_ms)
+        return;
+    for (uint32_t i = 0; i < hanging->count; i++) {
+        if (hanging->producers[i] == producer.producer_id)
+            return;
+    }
+    if (hanging->count < HANGING_PRODUCERS_MAX)
+        hanging->producers[hanging->count++] = producer.producer_id;
+}
+
+struct replica_health {
+    struct text *text;
+    uint32_t partitions_max;
+    uint32_t offline, damaged;
+};
+
+static void add_replica_health(void *context, struct partition *partition)
+{
+    struct replica_health *health = context;
+    int64_t offset = partition_damage(partition);
+    if (offset >= 0 && health->damaged++ < health->partitions_max)
+        text_add(health->text,
+                 "damaged: %s/%d on this node, from offset %lld on: it is copied from another "
+                 "replica when one is up; otherwise restore it from a copy\n",
+                 partition_topic(partition), partition_index(partition), (long long)offset);
+    else if (offset < 0 && partition_role(partition) == PARTITION_OFFLINE)
+        health->offline++;
+}
+
+static void add_disk(struct text *text, struct broker *broker, int32_t node_id,
+                     struct disk_dated disk, uint64_t total, uint64_t free)
+{
+    enum disk_level level = disk.level;
+    char node[CLUSTER_NODE_NAME_BYTES] = "this node";
+    char when[TIME_TEXT_BYTES];
+    char free_text[16];
+    char total_text[16];
+    if (level == DISK_HAS_ROOM)
+        return;
+    if (node_id != broker->node_id)
+        (void)cluster_node_name(broker->catalog, node_id, node);
+
+    text_add(text, "%s: %s has %s of %s free, since %s: %s\n",
+             level == DISK_FULL ? "disk full" : "disk almost full", node,
+             cluster_bytes_text(free, free_text), cluster_bytes_text(total, total_text),
+             text_time(disk.since_ms, when),
+             level == DISK_FULL ? "free space; writes resume automatically"
+                                : "delete topics, also in .trash, lower retention.ms or "
+                                  "retention.bytes, or enlarge the disk before it is full");
+}
+
+static void add_stall(struct text *text, const struct broker *broker)
+{
+    enum { STALL_MS = 2000 };
+    char when[TIME_TEXT_BYTES];
+    int64_t since_ms = partition_table_stalled_since(broker->partitions);
+    int64_t stall_ms = executor_write_stall_ms(broker->executor);
+    if (since_ms < 0 && stall_ms >= STALL_MS)
+        since_ms = executor_wall_clock_ms(broker->executor) - stall_ms;
+    if (since_ms >= 0)
+        text_add(text,
+                 "disk hangs: node %d since %s: check its disk (dmesg, iostat); writing goes on by "
+                 "itself when the disk answers\n",
+                 broker->node_id, text_time(since_ms, when));
+}
+
+static void add_shortages(struct text *text, struct broker *broker)
+{
+    char when[TIME_TEXT_BYTES];
+    /* A node alone looks only every few seconds by itself. */
+    shortage_look(broker->shortages, executor_monotonic_ms(broker->executor),
+                  executor_wall_clock_ms(broker->executor));
+    for (enum shortage_kind kind = 0; kind < SHORTAGE_KINDS; kind++) {
+        if (broker->shortages[kind].lasts)
+            text_add(text, "out of %s: node %d since %s: %s\n", shortage_name(kind),
+                     broker->node_id, text_time(broker->shortages[kind].since_ms, when),
+                     shortage_remedy(kind));
+    }
+}
+
+/* Clients trust nobody whose certificate has ended. */
+static void add_certificate(struct text *text, const struct broker *broker)
+{
+    enum { WARN_MS = 14 * 24 * 3600 * 1000 };
+    int64_t left_ms = broker->certificate_ends_ms - executor_wall_clock_ms(broker->executor);
+    char when[TIME_TEXT_BYTES];
+    if (broker->certificate_listener == NULL || left_ms > WARN_MS)
+        return;
+    text_add(text,
+             "certificate %s: that of listener %s, %s: put a new one into its keystore; it is read "
+             "without a restart\n",
+             left_ms > 0 ? "expires" : "expired", broker->certificate_listener,
+             text_time(broker->certificate_ends_ms, when));
+}
+
+static void add_set_aside(struct text *text, const struct broker *broker, int32_t node_id)
+{
+    char node[CLUSTER_NODE_NAME_BYTES];
+    text_add(text,
+             "set aside: %s had records or metadata that the cluster has lost, or a damaged "
+             "journal. They are in the "
+             "directory set-aside of its log.dirs: put them back or remove them, see AFTER A "
+             "DISASTER in topicfs-cluster(7)\n",
+             cluster_node_name(broker->catalog, node_id, node));
+}
+
+struct own_partitions {
+    struct replica_health replicas;
+    struct hanging *hanging;
+};
+
+/* Both in one pass: with 10,000 partitions the monitor is held for most of a millisecond by one. */
+static void look_at_partition(void *context, struct partition *partition)
+{
+    struct own_partitions *own = context;
+    add_replica_health(&own->replicas, partition);
+    find_hanging(own->hanging, partition);
+}
+
+static void add_dead_letters(struct text *text, const struct broker *broker)
+{
+    int64_t count = share_leader_figures(broker->share_leader).letters_stuck;
+    if (count > 0)
+        text_add(text,
+                 "dead letters: %lld record%s of share groups cannot be copied: .errors says why\n",
+                 (long long)count, count == 1 ? "" : "s");
+}
+
+static void add_own_health(struct text *text, struct broker *broker, uint32_t partitions_max,
+                           struct hanging *hanging)
+{
+    struct own_partitions own = {.replicas = {.text = text, .partitions_max = partitions_max},
+                                 .hanging = hanging};
+    struct storage_space space;
+    if (broker->stopping)
+        text_add(text, "stopping\n");
+    if (broker->only_reads)
+        text_add(text,
+                 "writes refused: this node started without a majority, and only serves reads; "
+                 "start the other nodes, or, if they are gone for good, run topicfs recover "
+                 "(man topicfs-cluster)\n");
+    if (broker->no_mount != NULL && broker->no_mount_is_fault)
+        text_add(text, "%s\n", broker->no_mount);
+    add_stall(text, broker);
+    add_shortages(text, broker);
+    partition_table_each(broker->partitions, look_at_partition, &own);
+    if (own.replicas.offline > 0)
+        text_add(text, "degraded: %u partition%s on this node cannot be opened: .errors says why\n",
+                 own.replicas.offline, own.replicas.offline == 1 ? "" : "s");
+    add_certificate(text, broker);
+    add_dead_letters(text, broker);
+    if (broker->has_set_aside)
+        add_set_aside(text, broker, broker->node_id);
+    token_change_health(text, broker);
+    if (storage_space(broker->storage, &space) != ERROR_NONE)
+        return;
+    disk_date(&broker->own_disk, space.total_bytes, space.free_bytes,
+              executor_wall_clock_ms(broker->executor));
+    add_disk(text, broker, broker->node_id, broker->own_disk, space.total_bytes, space.free_bytes);
+}
+
+/* ---- transactions that hang ---- */
+
+static void add_held_up(void *context, struct partition *partition)
+{
+    struct hanging *hanging = context;
+    struct log_producer producer;
+    char when[TIME_TEXT_BYTES];
+    if (!partition_oldest_transaction(partition, &producer) ||
+        producer.producer_id != hanging->told || producer.last_timestamp >= hanging->before_ms)
+        return;
+    if (hanging->partitions == 0)
+        text_add(hanging->text,
+                 "transaction hangs: producer %lld since %s: end it with kafka-transactions.sh "
+                 "abort; readers of committed records wait in",
+                 (long long)producer.producer_id, text_time(producer.last_timestamp, when));
+    if (hanging->partitions++ < HELD_UP_PARTITIONS_MAX)
+        text_add(hanging->text, " %s/%d", partition_topic(partition), partition_index(partition));
+}
+
+static void add_hanging(struct broker *broker, struct hanging *hanging)
+{
+    for (uint32_t i = 0; i < hanging->count; i++) {
+        hanging->told = hanging->producers[i];
+        hanging->partitions = 0;
+        partition_table_each(broker->partitions, add_held_up, hanging);
+        if (hanging->partitions > HELD_UP_PARTITIONS_MAX)
+            text_add(hanging->text, " and %u more", hanging->partitions - HELD_UP_PARTITIONS_MAX);
+        text_add(hanging->text, "\n");
+    }
+}
+
+/* ---- other nodes ---- */
+
+struct health {
+    struct text *text;
+    struct broker *broker;
+    uint32_t left;
+    uint32_t offline, under_replicated; /* A partition is told of once. */
+    uint32_t too_few;                   /* Partitions below min.insync.replicas. */
+    uint32_t comparing;                 /* Partitions whose leader does not serve yet. */
+    uint32_t lost;                      /* Partitions whose last current copy is gone. */
+};
+
+static void add_node_health(void *context, const struct catalog_node *node)
+{
+    struct health *health = context;
+    struct broker *broker = health->broker;
+    struct cluster_node_view view;
+    char name[CLUSTER_NODE_NAME_BYTES];
+    char when[TIME_TEXT_BYTES];
+    if (node->id == broker->node_id || broker->cluster_view == NULL ||
+        !cluster_view_node(broker->cluster_view, node->id, &view))
+        return;
+    (void)cluster_node_name(broker->catalog, node->id, name);
+    if (view.report.has_set_aside)
+        add_set_aside(health->text, broker, node->id);
+    int32_t successor = lost_node_successor(broker->catalog, node->id);
+    if (successor >= 0)
+        text_add(health->text,
+                 "node down: %s since %s: its disk is gone, and node %d runs at its address. It is "
+                 "removed by itself when other nodes have its replicas\n",
+                 name, text_time(view.fenced_since_ms, when), successor);
+    else if (node->fenced)
+        text_add(
+            health->text,
+            "node down: %s since %s: start it, or check its machine and network; if it is gone "
+            "for good: echo drain > .brokers/%d/.ctl, then echo remove\n",
+            name, text_time(view.fenced_since_ms, when), node->id);
+    else
+        add_disk(health->text, broker, node->id, (struct disk_dated){view.disk, view.disk_since_ms},
+                 (uint64_t)view.report.disk_total_bytes, (uint64_t)view.report.disk_free_bytes);
+}
+
+/* ---- leaders that cannot write ---- */
+
+static const char *obstacle_text(enum write_obstacle obstacle)
+{
+    switch (obstacle) {
+    case OBSTACLE_NOT_COMMITTED:
+        return "their records are not committed; check the disks of the replicas and the network "
+               "between them";
+    case OBSTACLE_NO_LEASE:
+        return "it has no lease; check the network between it and the controller";
+    case OBSTACLE_DISK_FULL:
+        return "its disk is full; free space there";
+    case OBSTACLE_STORAGE:
+        return "it cannot open, write or sync their logs; its report says why";
+    case OBSTACLE_NOT_FENCED:
+        return "it does not answer, and no other node can take over because the metadata log takes "
+               "no commands; start it, and check the disks of the voters";
+    default:
+        return "its own .health says why";
+    }
+}
+
+static void add_obstacle(void *context, const struct catalog_node *node)
+{
+    const struct health *health = context;
+    const struct broker *broker = health->broker;
+    enum write_obstacle obstacle = OBSTACLE_NONE;
+    char name[CLUSTER_NODE_NAME_BYTES];
+    if (node->id == broker->node_id)
+        obstacle = cluster_own_obstacle(broker);
+    else if (broker->cluster_view != NULL)
+        obstacle = cluster_view_obstacle(broker->cluster_view, node->id);
+    if (obstacle != OBSTACLE_NONE)
+        text_add(health->text, "writes refused: by partitions that %s leads: %s\n",
+                 cluster_node_name(broker->catalog, node->id, name), obstacle_text(obstacle));
+}
+
+/* ---- partitions ---- */
+
+/* As its leader decides it for acks=all. */
+static bool has_too_few_in_sync(const struct broker *broker, const struct catalog_topic *topic,
+                                const struct catalog_partition *partition)
+{
+    uint32_t counted = partition->replica_count - catalog_partition_arriving(partition);
+    return partition->leader >= 0 && partition->isr_count < counted &&
+           (int64_t)partition->isr_count < broker_min_insync_replicas(broker, topic->config);
+}
+
+static bool count_topic_health(void *context, const struct catalog_topic *topic)
+{
+    struct health *health = context;
+    for (uint32_t i = 0; i < topic->partition_count; i++) {
+        struct catalog_partition partition;
+        if (!catalog_partition_find(health->broker->catalog, topic, (int32_t)i, &partition))
+            continue;
+        health->offline += partition.leader < 0;
+        health->lost += lost_node_had_last_copy(health->broker->catalog, &partition);
+        health->comparing += partition.comparing;
+        health->under_replicated +=
+            partition.leader >= 0 && cluster_partition_under_replicated(&partition);
+        health->too_few += has_too_few_in_sync(health->broker, topic, &partition);
+    }
+    return true;
+}
+
+struct awaited {
+    const struct catalog *catalog;
+    int32_t node_id;
+    uint32_t partitions;
+};
+
+static bool count_awaited(void *context, const struct catalog_topic *topic)
+{
+    struct awaited *awaited = context;
+    struct catalog_partition partition;
+    for (int32_t i = 0; catalog_partition_find(awaited->catalog, topic, i, &partition); i++)
+        for (uint32_t k = 0; partition.leader < 0 && k < partition.elr_count; k++)
+            awaited->partitions += partition.elr[k] == awaited->node_id;
+    return true;
+}
+
+static void add_awaited(void *context, const struct catalog_node *node)
+{
+    const struct health *health = context;
+    struct awaited awaited = {.catalog = health->broker->catalog, .node_id = node->id};
+    char name[CLUSTER_NODE_NAME_BYTES];
+    if (node->fenced && !lost_node_is_gone(awaited.catalog, node->id))
+        catalog_topic_each(awaited.catalog, count_awaited, &awaited);
+    if (awaited.partitions > 0)
+        text_add(health->text,
+                 "waiting: for %s, which has all acknowledged records of %u partition%s without a "
+                 "leader: start it; if it is gone, see AFTER A DISASTER in topicfs-cluster(7)\n",
+                 cluster_node_name(awaited.catalog, node->id, name), awaited.partitions,
+                 awaited.partitions == 1 ? "" : "s");
+}
+
+static void add_since(const struct health *health, const struct catalog_topic *topic, int32_t index)
+{
+    char when[TIME_TEXT_BYTES];
+    int64_t since_ms =
+        health->broker->cluster_view == NULL
+            ? -1
+            : cluster_view_unwell_since(health->broker->cluster_view, &topic->id, index);
+    if (since_ms >= 0)
+        text_add(health->text, " since %s", text_time(since_ms, when));
+    text_add(health->text, "\n");
+}
+
+/* "offline: orders/0 has no leader since 2026-08-23T10:00:00Z", "under-replicated: orders/0 has 2
+ * of 3 replicas in sync: 1,3 since ...". */
+static bool add_partition_health(const struct health *health, const struct catalog_topic *topic,
+                                 const struct catalog_partition *partition)
+{
+    struct text *text = health->text;
+    uint32_t wanted = partition->replica_count - partition->adding_count;
+    if (partition->leader < 0) {
+        text_add(text, "offline: %s/%d has no leader", topic->name, partition->index);
+    } else if (cluster_partition_under_replicated(partition)) {
+        /* Replicas that a reassignment adds count in neither number. */
+        uint32_t added = 0;
+        for (uint32_t i = 0; i < partition->isr_count; i++)
+            added += ids_contain(partition->adding, partition->adding_count, partition->isr[i]);
+        text_add(text, "under-replicated: %s/%d has %u of %u replicas in sync", topic->name,
+                 partition->index, partition->isr_count - added, wanted);
+        if (added > 0)
+            text_add(text, ", and %u being added", added);
+        for (uint32_t i = 0; i < partition->isr_count; i++)
+            text_add(text, "%s%d", i > 0 ? "," : ": ", partition->isr[i]);
+    } else {
+        return false;
+    }
+    add_since(health, topic, partition->index);
+    return true;
+}
+
+static bool add_topic_health(void *context, const struct catalog_topic *topic)
+{
+    struct health *health = context;
+    for (uint32_t i = 0; i < topic->partition_count && health->left > 0; i++) {
+        struct catalog_partition partition;
+        if (catalog_partition_find(health->broker->catalog, topic, (int32_t)i, &partition))
+            health->left -= add_partition_health(health, topic, &partition);
+    }
+    return health->left > 0;
+}
+
+static void add_partitions(struct health *health)
+{
+    struct broker *broker = health->broker;
+    uint32_t offline = 0, under_replicated = 0;
+    if (broker->cluster_view == NULL)
+        return;
+    cluster_view_partitions(broker->cluster_view, &offline, &under_replicated);
+    if (offline == 0 && under_replicated == 0 && !cluster_view_has_eligible(broker->cluster_view))
+        return;
+    catalog_topic_each(broker->catalog, count_topic_health, health);
+    if (health->too_few > 0)
+        text_add(health->text,
+                 "writes refused: by %u partition%s with fewer replicas in sync than "
+                 "min.insync.replicas; start the nodes that have the other replicas\n",
+                 health->too_few, health->too_few == 1 ? "" : "s");
+    if (health->comparing > 0)
+        text_add(health->text,
+                 "writes refused: by %u partition%s whose new leader compares its log with the "
+                 "other replicas; this ends within ten seconds\n",
+                 health->comparing, health->comparing == 1 ? "" : "s");
+    if (health->offline > 0)
+        catalog_node_each(broker->catalog, add_awaited, health);
+    if (health->lost > 0)
+        text_add(
+            health->text,
+            "disk lost: the last current copy of %u offline partition%s was on a node that was "
+            "replaced or removed. Run topicfs backup restore --offline, or give the lost records "
+            "up: "
+            "echo true > TOPIC/.config/unclean.leader.election.enable\n",
+            health->lost, health->lost == 1 ? "" : "s");
+    if (health->offline == 0 && health->under_replicated == 0)
+        return;
+    text_add(health->text, "degraded: %u partition%s without a leader, %u under-replicated\n",
+             health->offline, health->offline == 1 ? "" : "s", health->under_replicated);
+    catalog_topic_each(broker->catalog, add_topic_health, health);
+}
+
+/* ---- after a recovery ---- */
+
+enum { SHORT_TOPICS_MAX = 10 };
+
+struct short_topics {
+    struct text *text;
+    const struct catalog *catalog;
+    uint32_t count;
+};
+
+static bool add_short_topic(void *context, const struct catalog_topic *topic)
+{
+    struct short_topics *topics = context;
+    struct catalog_partition partition;
+    uint32_t wanted = survivors_replicas_owed(topics->catalog, topic);
+    if (wanted == 0)
+        return true;
+    /* As in any small cluster, an internal topic has no more replicas than there are nodes. */
+    uint32_t nodes = catalog_placeable_count(topics->catalog);
+    if (topic->internal && wanted > nodes)
+        wanted = nodes;
+    uint32_t least = wanted;
+    for (int32_t i = 0; catalog_partition_find(topics->catalog, topic, i, &partition); i++)
+        if (partition.replica_count - partition.adding_count < least)
+            least = partition.replica_count - partition.adding_count;
+    if (least < wanted && topics->count++ < SHORT_TOPICS_MAX)
+        text_add(topics->text, "%s %s has %u of %u", topics->count == 1 ? "replicas missing:" : ",",
+                 topic->name, least, wanted);
+    return true;
+}
+
+static void add_missing_replicas(struct text *text, const struct catalog *catalog)
+{
+    struct short_topics topics = {.text = text, .catalog = catalog};
+    catalog_topic_each(catalog, add_short_topic, &topics);
+    if (topics.count > SHORT_TOPICS_MAX)
+        text_add(text, ", and %u more topics lack some", topics.count - SHORT_TOPICS_MAX);
+    if (topics.count > 0)
+        text_add(text, " since a recovery. They are copied as soon as there are enough nodes: add "
+                       "nodes, or write a lower number to TOPIC/.config/replication.factor\n");
+}
+
+static void add_apart(struct text *text, const struct broker *broker)
+{
+    struct quorum_describe *quorum = broker->quorum_describe;
+    const char *host;
+    int32_t port;
+    if (quorum != NULL && quorum->ops->apart != NULL && quorum->ops->apart(quorum, &host, &port))
+        text_add(text,
+                 "recovered apart: this node and the node at %s:%d were recovered separately. They "
+                 "are two clusters, and both take writes. Keep one; stop the nodes of the other, "
+                 "and start them with an empty log.dirs\n",
+                 host, (int)port);
+}
+
+/* ---- the cluster's own topics ---- */
+
+static void add_deletions(struct text *text, const struct broker *broker)
+{
+    char when[TIME_TEXT_BYTES];
+    for (const struct state_topic *each = state_topics; each->name != NULL; each++) {
+        int64_t time_ms = deletion_time_ms(broker->catalog, each->name);
+        if (deletion_is_open(broker->catalog, broker->config, each->name))
+            text_add(text,
+                     "topic deleted: %s at %s: %s. To accept the loss: kafka-configs "
+                     "--bootstrap-server HOST:PORT --alter --entity-type brokers --entity-default "
+                     "--add-config " DELETIONS_ACCEPTED_KEY "=%lld\n",
+                     each->name, text_time(time_ms, when), each->loss, (long long)time_ms);
+    }
+}
+
+/* ---- all of it ---- */
+
+void health_write(struct text *text, struct broker *broker, uint32_t partitions_max)
+{
+    struct health health = {.text = text, .broker = broker, .left = partitions_max};
+    struct hanging hanging = {.text = text,
+                              .before_ms =
+                                  executor_wall_clock_ms(broker->executor) -
+                                  config_node_number(broker->config, "transaction.max.timeout.ms")};
+    char cause[CLUSTER_CAUSE_BYTES];
+    size_t size_before = text->size;
+    add_own_health(text, broker, partitions_max, &hanging);
+    add_apart(text, broker);
+    add_hanging(broker, &hanging);
+    if (cluster_cause_no_controller(broker, cause))
+        text_add(text,
+                 "%s. Until then writes wait, and this node serves the committed records that it "
+                 "has. If a majority is gone for good, run topicfs recover (man topicfs-cluster)\n",
+                 cause);
+    else if (cluster_cause_no_lease(broker, cause))
+        text_add(text, "%s\n", cause);
+    if (broker_controller_id(broker) >= 0) { /* Else the state of other nodes is unknown. */
+        catalog_node_each(broker->catalog, add_node_health, &health);
+        catalog_node_each(broker->catalog, add_obstacle, &health);
+    }
+    add_partitions(&health);
+    add_missing_replicas(text, broker->catalog);
+    add_deletions(text, broker);
+    rack_loss_write_health(text, broker);
+    backup_write_health(text, broker);
+    if (text->size == size_before)
+        text_add(text, "ok\n");
+}

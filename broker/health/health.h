@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What is wrong with this node and its cluster, in lines for its operator: the file `.health`, and
+ * the first thing on the status page. */
+#ifndef BROKER_HEALTH_HEALTH_H
+#define BROKER_HEALTH_HEALTH_H
+
+#include "base/text.h"
+
+struct broker;
+
+/* More than a person reads; the sums are in the line before them. */
+enum { HEALTH_PARTITIONS_MAX = 1000 };
+
+/* "ok\n", or a line for each thing that is wrong, with at most `partitions_max` partitions one by
+ * one. A line is "KIND: DETAILS", and KIND names no topic: fs/kinds/status/health_filter.h depends
+ * on that. Inside the monitor. */
+void health_write(struct text *text, struct broker *broker, uint32_t partitions_max);
+
+#endif

@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Compares the tokens of all nodes with those of one node that has two. */
+#include "health/token_change.h"
+
+#include "handle/broker.h"
+#include "handle/cluster/cluster_view.h"
+
+enum { UNFINISHED_AFTER_MS = 24 * 3600 * 1000 };
+
+enum stage {
+    STAGE_UNKNOWN,
+    STAGE_CURRENT,
+    STAGE_OLD,
+    STAGE_BOTH,
+    STAGE_NEW,
+    STAGE_DIFFERENT,
+    STAGES
+};
+
+struct survey {
+    const struct broker *broker;
+    struct text *text;
+    struct token_ids model; /* Of a node with two tokens; zero: no change is under way. */
+    int32_t model_node_id;
+    int32_t node_at[STAGES]; /* A node at each stage; -1: none. */
+};
+
+/* The last report of a fenced node may be out of date. */
+static struct token_ids tokens_of(const struct broker *broker, const struct catalog_node *node)
+{
+    struct cluster_node_report report;
+    if (node->id == broker->node_id)
+        return broker->tokens;
+    if (node->fenced || broker->cluster_view == NULL ||
+        !cluster_view_reported(broker->cluster_view, node->id, &report))
+        return (struct token_ids){0};
+    return report.tokens;
+}
+
+static enum stage stage_of(const struct survey *survey, const struct catalog_node *node)
+{
+    struct token_ids tokens = tokens_of(survey->broker, node);
+    const struct token_ids *model = &survey->model;
+    if (tokens.current == 0)
+        return STAGE_UNKNOWN;
+    if (model->retiring == 0)
+        return STAGE_CURRENT;
+    if (tokens.retiring == 0 && tokens.current == model->retiring)
+        return STAGE_OLD;
+    if (tokens.current != model->current)
+        return STAGE_DIFFERENT;
+    if (tokens.retiring == 0)
+        return STAGE_NEW;
+    return tokens.retiring == model->retiring ? STAGE_BOTH : STAGE_DIFFERENT;
+}
+
+static void choose_model(void *context, const struct catalog_node *node)
+{
+    struct survey *survey = context;
+    struct token_ids tokens = tokens_of(survey->broker, node);
+    if (survey->model.retiring != 0 || tokens.retiring == 0)
+        return;
+    survey->model = tokens;
+    survey->model_node_id = node->id;
+}
+
+static void note_stage(void *context, const struct catalog_node *node)
+{
+    struct survey *survey = context;
+    survey->node_at[stage_of(survey, node)] = node->id;
+}
+
+static struct survey survey_make(struct text *text, const struct broker *broker)
+{
+    struct survey survey = {.broker = broker, .text = text};
+    for (int stage = 0; stage < STAGES; stage++)
+        survey.node_at[stage] = -1;
+    catalog_node_each(broker->catalog, choose_model, &survey);
+    catalog_node_each(broker->catalog, note_stage, &survey);
+    return survey;
+}
+
+static bool all_have_new_token(const struct survey *survey)
+{
+    return survey->node_at[STAGE_UNKNOWN] < 0 && survey->node_at[STAGE_OLD] < 0 &&
+           survey->node_at[STAGE_DIFFERENT] < 0;
+}
+
+static void add_row(void *context, const struct catalog_node *node)
+{
+    static const char *const columns[STAGES] = {
+        [STAGE_UNKNOWN] = "unknown\tstart, upgrade or remove it",
+        [STAGE_CURRENT] = "current\t-",
+        [STAGE_OLD] = "old\tgive it the new token and restart it",
+        [STAGE_BOTH] = "both\tretire the old token and restart it",
+        [STAGE_NEW] = "new\t-",
+        [STAGE_DIFFERENT] = "different\tgive all nodes the same token files",
+    };
+    struct survey *survey = context;
+    enum stage stage = stage_of(survey, node);
+    bool waits = stage == STAGE_BOTH && !all_have_new_token(survey);
+    text_add(survey->text, "%d\t%s\n", node->id,
+             waits ? "both\twait for the other nodes" : columns[stage]);
+}
+
+void token_change_write(struct text *text, const struct broker *broker)
+{
+    text_add(text, "node\ttoken\tnext\n");
+    if (broker->tokens.current == 0)
+        return;
+    struct survey survey = survey_make(text, broker);
+    catalog_node_each(broker->catalog, add_row, &survey);
+}
+
+void token_change_health(struct text *text, const struct broker *broker)
+{
+    char when[TIME_TEXT_BYTES];
+    struct survey survey = survey_make(text, broker);
+    if (survey.node_at[STAGE_DIFFERENT] >= 0)
+        text_add(text,
+                 "token change: nodes %d and %d have different tokens: give all nodes the same "
+                 "token files, and restart those that get other files\n",
+                 survey.model_node_id, survey.node_at[STAGE_DIFFERENT]);
+    if (survey.node_at[STAGE_NEW] >= 0 && survey.node_at[STAGE_OLD] >= 0)
+        text_add(text,
+                 "token change: node %d retired the old token too early, and node %d cannot reach "
+                 "it: give node %d the new token and restart it\n",
+                 survey.node_at[STAGE_NEW], survey.node_at[STAGE_OLD], survey.node_at[STAGE_OLD]);
+    if (broker->tokens.retiring != 0 &&
+        executor_wall_clock_ms(broker->executor) - broker->retiring_since_ms >= UNFINISHED_AFTER_MS)
+        text_add(text,
+                 "token change: node %d accepts the retiring token since %s: finish the change; "
+                 ".cluster/token has the next step\n",
+                 broker->node_id, text_time(broker->retiring_since_ms, when));
+}

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lists of brokers on the command line of topicfs mount. */
+#include "commands/mount/brokers.h"
+
+#include "base/text.h"
+
+#include <cmocka.h>
+
+static struct brokers brokers;
+
+static void the_forms_of_librdkafka_are_read(void **state)
+{
+    static const char *const cases[][2] = {
+        {"kafka", "kafka 9092;"},
+        {"a:1,b:65535", "a 1;b 65535;"},
+        {" a:1 , b,,", "a 1;b 9092;"},
+        {":9093", "localhost 9093;"},
+        {"SASL_SSL://a:1,sasl_ssl://b/", "a 1;b 9092;"},
+        {"[::1]:1,[fe80::1%eth0],::1", "::1 1;fe80::1%eth0 9092;::1 9092;"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct text found = {0};
+        assert_int_equal(brokers_parse(cases[i][0], "sasl_ssl", &brokers, NULL), ERROR_NONE);
+        for (uint32_t k = 0; k < brokers.count; k++)
+            text_add(&found, "%s %u;", brokers.each[k].host, brokers.each[k].port);
+        assert_string_equal(found.bytes, cases[i][1]);
+        text_done(&found);
+    }
+}
+
+static void assert_refused(const char *list, const char *words)
+{
+    struct failure failure = {0};
+    assert_int_equal(brokers_parse(list, "plaintext", &brokers, &failure), ERROR_INVALID_CONFIG);
+    assert_non_null(strstr(failure.where, words));
+}
+
+static void a_wrong_entry_is_named(void **state)
+{
+    static const char *const wrong[] = {"a:", "a:0", "a:65536", "a:-1", "a:1x", "[::1", "[::1]1"};
+    (void)state;
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+        assert_refused(wrong[i], wrong[i]);
+    assert_refused("a,SSL://b", "SSL://b: the scheme is not that of security.protocol");
+    assert_refused(" ,", "no broker is named");
+}
+
+static void lists_and_names_are_bounded(void **state)
+{
+    struct text list = {0}, name = {0};
+    (void)state;
+    for (int i = 0; i < BROKERS_MAX; i++)
+        text_add(&list, "a,");
+    assert_int_equal(brokers_parse(list.bytes, "plaintext", &brokers, NULL), ERROR_NONE);
+    text_add(&list, "a");
+    assert_refused(list.bytes, "more than 256");
+    for (int size = 1; size < 2 * FOREIGN_HOST_BYTES; size++) {
+        text_add(&name, "a");
+        assert_int_equal(brokers_parse(name.bytes, "plaintext", &brokers, NULL),
+                         size < FOREIGN_HOST_BYTES ? ERROR_NONE : ERROR_INVALID_CONFIG);
+    }
+    text_done(&list);
+    text_done(&name);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_forms_of_librdkafka_are_read),
+        cmocka_unit_test(a_wrong_entry_is_named),
+        cmocka_unit_test(lists_and_names_are_bounded),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,6 @@
+foreach name : [
+    'brokers_test',
+    'progress_test',
+]
+    test(name, executable(name, name + '.c', dependencies: [commands_dep, simulation_dep, cmocka]), suite: 'unit')
+endforeach

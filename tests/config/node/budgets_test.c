@@ -1,0 +1,118 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Threads and budgets for given cores, memory and settings. */
+#include "config/node/budgets.h"
+
+#include "base/memory.h"
+
+#include <cmocka.h>
+#include <string.h>
+
+#define MIB (INT64_C(1) << 20)
+
+static struct config_set *config_with(const char *key, const char *value)
+{
+    struct config_set *config;
+    char reason[CONFIG_REASON_BYTES];
+    assert_int_equal(config_set_new(&config), ERROR_NONE);
+    if (key != NULL)
+        assert_int_equal(config_set_put(config, CONFIG_NODE, key, value, reason), ERROR_NONE);
+    return config;
+}
+
+static struct budgets fit(int64_t cores, int64_t memory_bytes, struct config_set *config)
+{
+    struct budgets budgets;
+    assert_int_equal(budgets_fit((struct resources){cores, memory_bytes}, config, &budgets),
+                     ERROR_NONE);
+    return budgets;
+}
+
+static int threads(const char *wanted, int64_t cores, int64_t memory_bytes)
+{
+    struct config_set *config = config_with("topicfs.io.threads", wanted);
+    int count = fit(cores, memory_bytes, config).io_threads;
+    config_set_free(config);
+    return count;
+}
+
+static int64_t total(const struct config_set *config)
+{
+    return config_node_number(config, "topicfs.clients.bytes.max") +
+           config_node_number(config, "topicfs.write.queue.bytes.max") +
+           config_node_number(config, "topicfs.batch.decompressed.bytes.max") +
+           config_node_number(config, "log.cleaner.dedupe.buffer.size") +
+           config_node_number(config, "replica.fetch.response.max.bytes");
+}
+
+static void io_threads_are_half_the_cores_unless_set(void **state)
+{
+    (void)state;
+    assert_int_equal(threads("0", 1, RESOURCES_UNLIMITED), 1);
+    assert_int_equal(threads("0", 8, RESOURCES_UNLIMITED), 4);
+    assert_int_equal(threads("0", 1024, RESOURCES_UNLIMITED), 64);
+    assert_int_equal(threads("0", 64, 128 * MIB), 2);
+    assert_int_equal(threads("3", 1, 32 * MIB), 3);
+    assert_int_equal(threads("1000", 2, RESOURCES_UNLIMITED), 64);
+}
+
+static void defaults_fit_every_limit_and_stay_under_a_large_one(void **state)
+{
+    (void)state;
+    for (int64_t limit = 32 * MIB; limit <= 16384 * MIB; limit *= 2) {
+        struct config_set *config = config_with(NULL, NULL);
+        struct budgets budgets = fit(2, limit, config);
+        assert_string_equal(budgets.shortfall, "");
+        assert_true(total(config) + 16 * MIB < limit);
+        assert_in_range(config_node_number(config, "socket.request.max.bytes"), 2 * MIB,
+                        config_node_number(config, "topicfs.clients.bytes.max") / 2);
+        assert_int_equal(budgets.are_lowered, limit < 4096 * MIB);
+        assert_int_equal(config_set_get(config, "socket.receive.buffer.bytes") != NULL,
+                         limit < 512 * MIB);
+        config_set_free(config);
+    }
+}
+
+static void a_large_message_size_takes_room_from_the_others(void **state)
+{
+    (void)state;
+    struct config_set *config = config_with("message.max.bytes", "41943040");
+    assert_string_equal(fit(2, 128 * MIB, config).shortfall, "");
+    assert_true(config_node_number(config, "socket.request.max.bytes") > 40 * MIB);
+    assert_true(total(config) + 16 * MIB < 128 * MIB);
+    config_set_free(config);
+}
+
+static void a_shortfall_names_the_figures_and_keeps_the_setting(void **state)
+{
+    (void)state;
+    struct config_set *config = config_with("socket.request.max.bytes", "104857600");
+    struct budgets budgets = fit(2, 128 * MIB, config);
+    assert_true(budgets.blames_setting);
+    assert_string_equal(budgets.shortfall,
+                        "the memory limit is 128 MiB and the settings need 221 MiB: raise the "
+                        "limit, or lower or remove socket.request.max.bytes=104857600, which takes "
+                        "200 MiB");
+    assert_int_equal(config_node_number(config, "socket.request.max.bytes"), 100 * MIB);
+    config_set_free(config);
+
+    config = config_with("topicfs.clients.bytes.max", "9223372036854775807");
+    assert_non_null(strstr(fit(2, 128 * MIB, config).shortfall, "topicfs.clients.bytes.max="));
+    config_set_free(config);
+
+    config = config_with("message.max.bytes", "1000");
+    budgets = fit(2, 12 * MIB, config);
+    assert_false(budgets.blames_setting);
+    assert_non_null(strstr(budgets.shortfall, "is 12 MiB and the settings need 25 MiB"));
+    config_set_free(config);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(io_threads_are_half_the_cores_unless_set),
+        cmocka_unit_test(defaults_fit_every_limit_and_stay_under_a_large_one),
+        cmocka_unit_test(a_large_message_size_takes_room_from_the_others),
+        cmocka_unit_test(a_shortfall_names_the_figures_and_keeps_the_setting),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

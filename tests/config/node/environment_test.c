@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The variables of Kafka's images as keys. Real containers: tests/container/. */
+#include "config/node/environment.h"
+
+#include "base/memory.h"
+#include "secure/credential.h"
+#include "secure/jaas.h"
+
+#include <cmocka.h>
+
+#define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define TLS "KAFKA_LISTENERS=SSL://:9093"
+#define SASL "KAFKA_LISTENERS=SASL_PLAINTEXT://:9093"
+#define JAAS "KAFKA_OPTS=-Xmx1g -Djava.security.auth.login.config=/j.conf -Dother=1"
+
+static const char *files[8]; /* "PATH=TEXT"; a directory among them is a volume. */
+static struct config_set *config;
+static struct failure refusal;
+
+static void set_files(const char *const *list)
+{
+    for (size_t i = 0; (files[i] = list[i]) != NULL;)
+        i++;
+}
+
+static const char *file_text(const char *path)
+{
+    size_t size = strlen(path);
+    for (const char *const *at = files; *at != NULL; at++) {
+        if (strncmp(*at, path, size) == 0 && (*at)[size] == '=')
+            return *at + size + 1;
+    }
+    return NULL;
+}
+
+static bool file_exists(const char *path)
+{
+    return file_text(path) != NULL;
+}
+
+static enum error file_read(const char *path, size_t bytes_max, char **ret_bytes, size_t *ret_size,
+                            struct failure *failure)
+{
+    const char *text = file_text(path);
+    if (text == NULL || strlen(text) > bytes_max)
+        return failure_because(failure, ERROR_INVALID_CONFIG, "%s: no such file", path);
+    *ret_size = strlen(text);
+    *ret_bytes = memory_copy_text(text, *ret_size);
+    return *ret_bytes == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+static enum error translate(const char *const *variables)
+{
+    const struct environment environment = {variables, file_read, file_exists, file_exists};
+    config_set_free(config);
+    config = NULL;
+    refusal = (struct failure){0};
+    enum error error = config_set_new(&config);
+    if (error == ERROR_NONE)
+        error = environment_apply(&environment, config, &refusal);
+    return error == ERROR_NONE ? environment_complete(&environment, config, &refusal) : error;
+}
+
+static int forget(void **state)
+{
+    (void)state;
+    config_set_free(config);
+    config = NULL;
+    files[0] = NULL;
+    return 0;
+}
+
+static void accept_all(const char *const *variables)
+{
+    if (translate(variables) != ERROR_NONE)
+        fail_msg("%s", refusal.where);
+}
+
+static void refuse(const char *const *variables, const char *line)
+{
+    assert_int_equal(translate(variables), ERROR_INVALID_CONFIG);
+    assert_string_equal(refusal.where, line);
+}
+
+static void expect(const char *key, const char *value)
+{
+    const char *got = config_set_get(config, key);
+    assert_string_equal(got == NULL ? "(not set)" : got, value == NULL ? "(not set)" : value);
+}
+
+static void expect_password(const char *key, const char *option, const char *password)
+{
+    char got[64];
+    assert_non_null(config_set_get(config, key));
+    assert_int_equal(jaas_check(config_set_get(config, key), NULL), JAAS_VALID);
+    assert_int_equal(jaas_option(config_set_get(config, key), option, got, sizeof got), ERROR_NONE);
+    assert_string_equal(got, password);
+}
+
+static void no_variable_gives_the_defaults_of_the_image(void **state)
+{
+    (void)state;
+    accept_all(LIST("PATH=/bin"));
+    expect("listeners", NULL);
+    expect("log.dirs", "/var/lib/kafka/data");
+    expect("topicfs.insecure", "true");
+    set_files(LIST("/bitnami="));
+    accept_all(LIST("PATH=/bin"));
+    expect("log.dirs", "/bitnami/kafka/data");
+    accept_all(LIST("KAFKA_LOG_DIR=/tmp/logs", "ALLOW_PLAINTEXT_LISTENER=no"));
+    assert_string_equal(config_node_value(config, "log.dirs", NULL), "/tmp/logs");
+    expect("topicfs.insecure", "false");
+}
+
+static void names_become_keys(void **state)
+{
+    (void)state;
+    accept_all(LIST("KAFKA_CFG_NUM_PARTITIONS=5", "KAFKA_NUM_PARTITIONS=3", "KAFKA_BROKER_ID=7\r",
+                    "KAFKA_CONFLUENT_A__B___C=1", "CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk",
+                    "KAFKA_TOPICFS_PID_FILE=/tmp/pid",
+                    "KAFKA_LOG_RETENTION_MS=", "KAFKA_AUTHORIZER_CLASS_NAME=",
+                    "KAFKA_ADVERTISED_LISTENERS=A://kafka:29092, B://[::1]:9092"));
+    expect("num.partitions", "5");
+    assert_int_equal(config_node_number(config, "node.id"), 7);
+    expect("confluent.a_b-c", "");
+    expect("cluster.id", "MkU3OEVBNTcwNTJENDM2Qk");
+    expect("topicfs.pid.file", "/tmp/pid");
+    expect("log.retention.ms", NULL);
+    expect("authorizer.class.name", "");
+    expect("listeners", "A://:29092,B://:9092");
+    accept_all(LIST("KAFKA_KRAFT_CLUSTER_ID=abcdefghijklmnopqrstuv", "KAFKA_KRAFT_MODE=true",
+                    "KAFKA_GROUP_COORDINATOR_REBALANCE_PROTOCOLS=classic,consumer,share"));
+    expect("group.coordinator.rebalance.protocols", "classic,consumer,share");
+    expect("cluster.id", "abcdefghijklmnopqrstuv");
+}
+
+static void the_jvm_and_kubernetes_are_passed_over(void **state)
+{
+    (void)state;
+    accept_all(LIST("PATH=/bin"));
+    uint32_t defaults = config_set_count(config);
+    accept_all(LIST("KAFKA_HEAP_OPTS=-Xmx1g", "KAFKA_OPTS=-Da=b", "KAFKA_JMX_PORT=9101",
+                    "KAFKA_LOG4J_LOGGERS=a=b", "KAFKA_PORT=tcp://127.0.0.1:9092",
+                    "KAFKA_PORT_9092_TCP_ADDR=10.0.0.1", "KAFKA_SERVICE_HOST=10.0.0.1",
+                    "KAFKA_SERVICE_PORT_CLIENT=9092", "KAFKA_UI_SERVICE_PORT=80",
+                    "KAFKA_UI_PORT=tcp://127.0.0.1:80", "KAFKA_ENABLE_KRAFT=yes", "KAFKAS=1"));
+    assert_int_equal(config_set_count(config), defaults);
+}
+
+static void mistakes_are_refused_by_name(void **state)
+{
+    (void)state;
+    refuse(LIST("KAFKA_NUM_PARTITONS=2"), "KAFKA_NUM_PARTITONS: unknown key num.partitons; the "
+                                          "nearest known one is num.partitions");
+    refuse(LIST("KAFKA_CFG_SSL_CLIENT_AUHT=required"),
+           "KAFKA_CFG_SSL_CLIENT_AUHT: unknown key ssl.client.auht; the nearest known one is "
+           "ssl.client.auth");
+    refuse(LIST("KAFKA_CONTROLLER_QUORUM_VOTER=1@a:1,2@b:1"),
+           "KAFKA_CONTROLLER_QUORUM_VOTER: unknown key controller.quorum.voter; the nearest known "
+           "one is controller.quorum.voters");
+    refuse(LIST("KAFKA_NODE_ID=x"), "KAFKA_NODE_ID: node.id=x must be a whole number");
+    refuse(LIST("KAFKA_NODE_ID_COMMAND=echo 1"),
+           "KAFKA_NODE_ID_COMMAND: no command is run here: give the value itself");
+    refuse(LIST("KAFKA_LISTENER_NAME_OUTSIDE_SSL_CLIENT_AUTH=required"),
+           "KAFKA_LISTENER_NAME_OUTSIDE_SSL_CLIENT_AUTH: it names no listener of this node");
+    refuse(LIST("KAFKA_NODE_ID_FILE=/id"), "KAFKA_NODE_ID_FILE: /id: no such file");
+    refuse(LIST(TLS, "KAFKA_SSL_KEY_CREDENTIALS=hunter2"),
+           "KAFKA_SSL_KEY_CREDENTIALS: it must name a file in /etc/kafka/secrets that holds the "
+           "password");
+    refuse(LIST(SASL, "KAFKA_CLIENT_USERS=ann,bob", "KAFKA_CLIENT_PASSWORDS=one"),
+           "KAFKA_CLIENT_USERS: KAFKA_CLIENT_PASSWORDS must have one password for each user");
+}
+
+static void keys_of_one_listener_find_its_name(void **state)
+{
+    (void)state;
+    const char *users = "KAFKA_LISTENER_NAME_MY___HOST_PLAIN_SASL_JAAS_CONFIG=M required \\\r\n"
+                        "  user_ann=\"a\\\\\\\\b\"\n  user_bob=\"c\";\n";
+    accept_all(LIST("KAFKA_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH=required",
+                    "KAFKA_LISTENER_NAME_SASL_SSL_CLIENT_AUTH=none",
+                    "KAFKA_TLS_MY_HOST_CLIENT_AUTH=requested", users,
+                    "KAFKA_CFG_LISTENERS=SASL://:1,SASL_SSL://:2,MY-HOST://:3"));
+    expect("listener.name.sasl_ssl.ssl.client.auth", "required");
+    expect("listener.name.sasl.ssl.client.auth", "none");
+    expect("listener.name.my-host.ssl.client.auth", "requested");
+    expect_password("listener.name.my-host.plain.sasl.jaas.config", "user_ann", "a\\b");
+    expect_password("listener.name.my-host.plain.sasl.jaas.config", "user_bob", "c");
+}
+
+static void stores_come_from_the_secrets_directory(void **state)
+{
+    (void)state;
+    set_files(LIST("/etc/kafka/secrets/creds=\xef\xbb\xbfs3\\cret\r\n", "/run/trust=o\\ther\n"));
+    accept_all(LIST(TLS, "KAFKA_SSL_KEYSTORE_FILENAME=k.jks", "KAFKA_SSL_KEY_CREDENTIALS=creds",
+                    "KAFKA_SSL_TRUSTSTORE_PASSWORD_FILE=/run/trust",
+                    "KAFKA_SSL_TRUSTSTORE_PASSWORD=x"));
+    expect("ssl.keystore.location", "/etc/kafka/secrets/k.jks");
+    expect("ssl.key.password", "s3\\cret");
+    expect("ssl.truststore.password", "o\\ther");
+    expect("ssl.client.auth", NULL);
+}
+
+static void stores_come_from_bitnamis_directory(void **state)
+{
+    (void)state;
+    set_files(LIST("/opt/bitnami/kafka/config/certs/kafka.keystore.jks=",
+                   "/bitnami/kafka/config/certs/kafka.keystore.pem=",
+                   "/bitnami/kafka/config/certs/kafka.keystore.key=", "/run/p=secret\n"));
+    accept_all(LIST(TLS, "KAFKA_CERTIFICATE_PASSWORD_FILE=/run/p", "KAFKA_TLS_TRUSTSTORE_FILE=/t"));
+    expect("ssl.keystore.location", "/opt/bitnami/kafka/config/certs/kafka.keystore.jks");
+    expect("ssl.truststore.location", "/t");
+    expect("ssl.keystore.password", "secret");
+    expect("ssl.client.auth", "required");
+    accept_all(LIST(TLS, "KAFKA_TLS_TYPE=PEM", "KAFKA_TLS_CLIENT_AUTH=none"));
+    expect("ssl.keystore.key", "/bitnami/kafka/config/certs/kafka.keystore.key");
+    expect("ssl.keystore.location", NULL);
+    expect("ssl.client.auth", "none");
+}
+
+static void users_come_from_a_jaas_file(void **state)
+{
+    (void)state;
+    set_files(LIST(
+        "/j.conf=// {\r\nKafkaClient { a.PlainLoginModule required user_eve=\"1\"; };\r\n"
+        "KafkaServer{a.ScramLoginModule required;\r\n a.PlainLoginModule required\r\n"
+        "/* ; } */ user_ann=\"};\";};ssl.KafkaServer {a.PlainLoginModule required user_bob=b;};"));
+    accept_all(LIST(SASL, JAAS));
+    expect_password("plain.sasl.jaas.config", "user_ann", "};");
+    expect_password("listener.name.ssl.plain.sasl.jaas.config", "user_bob", "b");
+    set_files(LIST("/j.conf=KafkaServer {\n a.PlainLoginModule required user_ann=\"secret\"\n};"));
+    refuse(LIST(SASL, JAAS), "KAFKA_OPTS: /j.conf line 3: a JAAS file has the form NAME { MODULE "
+                             "required OPTION=\"VALUE\"; };");
+    set_files(LIST("/j.conf=KafkaServer { a.Krb5LoginModule required; };"));
+    refuse(LIST(SASL, JAAS), "KAFKA_OPTS: the JAAS file has a login module other than those of "
+                             "PLAIN, SCRAM and OAUTHBEARER; no Java class is loaded here");
+}
+
+static void users_come_from_bitnamis_lists(void **state)
+{
+    (void)state;
+    accept_all(LIST(SASL, "KAFKA_CLIENT_USERS=ann;bob", "KAFKA_CLIENT_PASSWORDS=a\"\\,b"));
+    const char *list = config_set_get(config, "topicfs.scram.credentials");
+    struct credential found;
+    assert_true(credential_list_find(list, SASL_SCRAM_SHA_256, slice_of("ann"), &found));
+    assert_int_equal(credential_check(&found, slice_of("a\"\\")), ERROR_NONE);
+    assert_true(credential_list_find(list, SASL_SCRAM_SHA_512, slice_of("bob"), &found));
+    assert_int_equal(credential_check(&found, slice_of("b")), ERROR_NONE);
+    assert_false(credential_list_find(list, SASL_SCRAM_SHA_512, slice_of("bo"), &found));
+    accept_all(LIST(SASL));
+    expect("topicfs.scram.credentials", NULL);
+}
+
+/* The warning settings_without_effect names every key that has no row. */
+static void security_without_a_listener_for_it_is_named(void **state)
+{
+    (void)state;
+    accept_all(LIST(JAAS, "KAFKA_CLIENT_USERS=ann", "KAFKA_SSL_KEYSTORE_FILENAME=k.jks",
+                    "KAFKA_TLS_CLIENT_AUTH=required", "KAFKA_SECURITY_PROTOCOL=SSL",
+                    "KAFKA_INTER_BROKER_PASSWORD=secret"));
+    const char *const *names =
+        LIST("KAFKA_OPTS", "KAFKA_CLIENT_USERS", "KAFKA_SSL_KEYSTORE_FILENAME",
+             "KAFKA_TLS_CLIENT_AUTH", "KAFKA_SECURITY_PROTOCOL", "KAFKA_INTER_BROKER_PASSWORD");
+    for (; *names != NULL; names++)
+        expect(*names, "");
+}
+
+static void every_refused_allocation_is_reported(void **state)
+{
+    (void)state;
+    set_files(LIST("/etc/kafka/secrets/c=secret",
+                   "/j.conf=ssl.KafkaServer { a.PlainLoginModule required; };"));
+    const char *const *variables =
+        LIST("KAFKA_ADVERTISED_LISTENERS=SASL_SSL://a:1", JAAS, "KAFKA_SSL_KEY_CREDENTIALS=c",
+             "KAFKA_CLIENT_USERS=ann", "KAFKA_CLIENT_PASSWORDS=a", "KAFKA_PORT=1");
+    bool fired = true;
+    for (long refused = 0; fired; refused++) {
+        memory_fault_arm(refused);
+        enum error error = translate(variables);
+        fired = memory_fault_fired() != 0;
+        memory_fault_arm(-1);
+        assert_int_equal(error, fired ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(no_variable_gives_the_defaults_of_the_image, forget),
+        cmocka_unit_test_teardown(names_become_keys, forget),
+        cmocka_unit_test_teardown(the_jvm_and_kubernetes_are_passed_over, forget),
+        cmocka_unit_test_teardown(mistakes_are_refused_by_name, forget),
+        cmocka_unit_test_teardown(keys_of_one_listener_find_its_name, forget),
+        cmocka_unit_test_teardown(stores_come_from_the_secrets_directory, forget),
+        cmocka_unit_test_teardown(stores_come_from_bitnamis_directory, forget),
+        cmocka_unit_test_teardown(users_come_from_a_jaas_file, forget),
+        cmocka_unit_test_teardown(users_come_from_bitnamis_lists, forget),
+        cmocka_unit_test_teardown(security_without_a_listener_for_it_is_named, forget),
+        cmocka_unit_test_teardown(every_refused_allocation_is_reported, forget),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,12 @@
+foreach name : [
+    'budgets_test',
+    'cluster_settings_test',
+    'data_origin_test',
+    'endpoint_test',
+    'environment_test',
+    'resources_test',
+    'settings_quorum_test',
+    'settings_test',
+]
+    test(name, executable(name, name + '.c', dependencies: [settings_dep, simulation_dep, cmocka]), suite: 'unit')
+endforeach

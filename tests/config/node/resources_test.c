@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Limits from trees of files as the kernel shows them. Real ones: tests/container/limits.sh. */
+#include "config/node/resources.h"
+
+#include "base/memory.h"
+
+#include <cmocka.h>
+#include <ftw.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static int directory_enter(void **state)
+{
+    *state = strdup("/tmp/topicfs-resources.XXXXXX");
+    return *state != NULL && mkdtemp(*state) != NULL ? chdir(*state) : -1;
+}
+
+static int entry_remove(const char *path, const struct stat *status, int kind, struct FTW *place)
+{
+    (void)status;
+    (void)kind;
+    (void)place;
+    return remove(path);
+}
+
+static int directory_remove(void **state)
+{
+    int status = nftw(*state, entry_remove, 8, FTW_DEPTH | FTW_PHYS);
+    free(*state);
+    return status;
+}
+
+/* Makes the directories of the path too. */
+static void put(const char *path, const char *text)
+{
+    char parent[200];
+    for (const char *slash = path; (slash = strchr(slash + 1, '/')) != NULL;) {
+        (void)snprintf(parent, sizeof parent, "%.*s", (int)(slash - path), path);
+        (void)mkdir(parent, 0700);
+    }
+    FILE *file = fopen(path, "we");
+    assert_non_null(file);
+    assert_true(fputs(text, file) >= 0);
+    assert_int_equal(fclose(file), 0);
+}
+
+static void expect(int64_t cores, int64_t memory_bytes)
+{
+    struct resources resources = resources_of_cgroups(".");
+    assert_int_equal(resources.cores, cores);
+    assert_int_equal(resources.memory_bytes, memory_bytes);
+}
+
+static void a_service_has_the_lowest_limits_of_its_slices(void **state)
+{
+    (void)state;
+    put("cgroup", "0::/system.slice/topicfs.service\n");
+    put("mountinfo", "22 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw\n"
+                     "35 24 0:30 / v2 rw,nosuid shared:9 - cgroup2 cgroup2 rw,nsdelegate\n");
+    put("v2/system.slice/topicfs.service/memory.max", "max\n");
+    put("v2/system.slice/topicfs.service/cpu.max", "max 100000\n");
+    put("v2/system.slice/other.service/memory.max", "4096\n");
+    expect(RESOURCES_UNLIMITED, RESOURCES_UNLIMITED);
+    put("v2/system.slice/topicfs.service/memory.max", "300000000\n");
+    put("v2/system.slice/topicfs.service/cpu.max", "250000 100000\n");
+    expect(3, 300000000);
+    put("v2/system.slice/memory.high", "200000000\n");
+    put("v2/cpu.max", "50000 100000\n");
+    expect(1, 200000000);
+}
+
+static void a_container_with_a_cgroup_namespace_reads_its_root(void **state)
+{
+    (void)state;
+    put("cgroup", "0::/\n");
+    put("mountinfo", "35 24 0:30 / v2 ro - cgroup2 cgroup rw\n");
+    put("v2/memory.max", "67108864\n");
+    put("memory.max", "4096\n");
+    expect(RESOURCES_UNLIMITED, 64 << 20);
+}
+
+static void version_1_is_read_below_the_root_of_each_mount(void **state)
+{
+    (void)state;
+    put("cgroup", "5:cpuset:/other\n4:memory:/a\\x2db/c\n2:cpuacct,cpu:/pods/c\n0::/\n");
+    put("mountinfo", "40 36 0:36 /a\\134x2db/c the\\040memory ro - cgroup cgroup rw,memory\n"
+                     "41 36 0:37 /pods cpu ro master:3 - cgroup cgroup rw,cpuacct,cpu\n"
+                     "42 36 0:37 /pod wrong ro - cgroup cgroup rw,cpuacct,cpu\n"
+                     "43 36 0:38 /pods wrong ro - cgroup cgroup rw,cpuset\n");
+    put("the memory/memory.limit_in_bytes", "9223372036854771712\n");
+    put("cpu/c/cpu.cfs_quota_us", "-1\n");
+    put("cpu/c/cpu.cfs_period_us", "100000\n");
+    put("wrong/cpu.cfs_quota_us", "1000\n");
+    put("wrong/cpu.cfs_period_us", "1000\n");
+    expect(RESOURCES_UNLIMITED, RESOURCES_UNLIMITED);
+    put("the memory/memory.stat", "cache 5\nhierarchical_memory_limit 134217728\ntotal_rss 7\n");
+    put("cpu/cpu.cfs_quota_us", "200000\n");
+    put("cpu/cpu.cfs_period_us", "50000\n");
+    expect(4, 128 << 20);
+}
+
+static void missing_or_strange_files_set_no_limit(void **state)
+{
+    (void)state;
+    expect(RESOURCES_UNLIMITED, RESOURCES_UNLIMITED);
+    put("cgroup", "\nnothing\n0::\n0::/x");
+    put("mountinfo", " - \n1 2 - cgroup2\n35 24 0:30 / v2 ro - cgroup2 cgroup rw");
+    put("v2/x/cpu.max", "5000");
+    put("v2/cpu.max", "5000 0");
+    put("v2/memory.max", "99999999999999999999999\n");
+    expect(RESOURCES_UNLIMITED, RESOURCES_UNLIMITED);
+}
+
+static void the_affinity_limits_the_cores(void **state)
+{
+    (void)state;
+    cpu_set_t one;
+    CPU_ZERO(&one);
+    CPU_SET((size_t)sched_getcpu(), &one);
+    assert_int_equal(sched_setaffinity(0, sizeof one, &one), 0);
+    assert_int_equal(resources_of_process().cores, 1);
+}
+
+#define IN_DIRECTORY(test) cmocka_unit_test_setup_teardown(test, directory_enter, directory_remove)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        IN_DIRECTORY(a_service_has_the_lowest_limits_of_its_slices),
+        IN_DIRECTORY(a_container_with_a_cgroup_namespace_reads_its_root),
+        IN_DIRECTORY(version_1_is_read_below_the_root_of_each_mount),
+        IN_DIRECTORY(missing_or_strange_files_set_no_limit),
+        cmocka_unit_test(the_affinity_limits_the_cores),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,334 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What options and properties together mean. Refusals one by one: tests/node/command_line.sh. */
+#include "config/node/settings.h"
+
+#include "base/memory.h"
+
+#include <cmocka.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static enum error load(struct settings *ret_settings, const char *file, char **overrides,
+                       size_t count)
+{
+    struct options options = {
+        .no_mount = true, .config_file = file, .overrides = overrides, .override_count = count};
+    return settings_load(&options, ret_settings, NULL);
+}
+
+/* With nothing set: Kafka's defaults and ours, sockets as the system has them. */
+static void nothing_set_gives_the_defaults(void **state)
+{
+    (void)state;
+    struct settings settings;
+    assert_int_equal(load(&settings, NULL, NULL, 0), ERROR_NONE);
+    assert_int_equal(settings.node_id, 1);
+    assert_int_equal(settings.listener_count, 1);
+    assert_string_equal(settings.listeners[0].host, "127.0.0.1");
+    assert_int_equal(settings.listeners[0].port, 9092);
+    assert_string_equal(settings.advertised[0].host, "127.0.0.1");
+    assert_int_equal(settings.limits.send_buffer_bytes, -1);
+    assert_int_equal(settings.limits.request_bytes_max, 100 << 20);
+    assert_true(settings.limits.io_threads >= 1);
+    assert_int_equal(settings.limits.idle_ms, 600000);
+    assert_false(settings.insecure);
+    assert_null(settings.mount_point);
+    settings_done(&settings);
+}
+
+/* An override wins over the file, the file over the default; a set socket buffer counts even when
+ * it is Kafka's default. */
+static void overrides_win_over_the_file(void **state)
+{
+    (void)state;
+    char path[] = "/tmp/topicfs-settings-XXXXXX";
+    int file = mkstemp(path);
+    assert_true(file >= 0);
+    static const char text[] = "# a comment\nnode.id=7\nsocket.send.buffer.bytes=102400\n"
+                               "listeners=PLAINTEXT://localhost:1234\nmax.connections=10\n";
+    assert_int_equal(write(file, text, sizeof text - 1), sizeof text - 1);
+    char one[] = "max.connections=20";
+    char two[] = "advertised.listeners=PLAINTEXT://example.org:99";
+    char *overrides[] = {one, two};
+    struct settings settings;
+    assert_int_equal(load(&settings, path, overrides, 2), ERROR_NONE);
+    assert_int_equal(settings.node_id, 7);
+    assert_int_equal(settings.limits.connections_max, 20);
+    assert_int_equal(settings.limits.send_buffer_bytes, 102400);
+    assert_string_equal(settings.listeners[0].host, "localhost");
+    assert_string_equal(settings.advertised[0].host, "example.org");
+    assert_int_equal(settings.advertised[0].port, 99);
+    settings_done(&settings);
+    (void)close(file);
+    (void)unlink(path);
+}
+
+/* What the operator set in vain is named, once, in the order of keys; a default is not. */
+static void keys_without_effect_are_named(void **state)
+{
+    (void)state;
+    char threads[] = "num.io.threads=16";
+    char same[] = "num.network.threads=3";
+    char buffer[] = "transaction.state.log.load.buffer.size=5000";
+    char real[] = "num.partitions=4";
+    char *overrides[] = {threads, same, buffer, real};
+    char named[100];
+    struct settings settings;
+    assert_int_equal(load(&settings, NULL, overrides, 4), ERROR_NONE);
+    settings_without_effect(&settings, named, sizeof named);
+    assert_string_equal(named, "num.io.threads, transaction.state.log.load.buffer.size");
+    settings_without_effect(&settings, named, 42);
+    assert_string_equal(named, "num.io.threads and 1 more");
+    settings_done(&settings);
+    assert_int_equal(load(&settings, NULL, overrides + 3, 1), ERROR_NONE);
+    settings_without_effect(&settings, named, sizeof named);
+    assert_string_equal(named, "");
+    settings_done(&settings);
+}
+
+/* Release 0.1 checked these keys, although it ignored others with the same beginning. */
+static bool had_a_row(const char *key)
+{
+    static const char *const prefixes[] = {
+        "ssl.", "sasl.", "connection", "transaction.", "controller.", "controlled.shutdown.enable"};
+    for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
+        if (strncmp(key, prefixes[i], strlen(prefixes[i])) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Release 0.1 started with any value of the keys that match a pattern of config_foreign.c. A key's
+ * row hides the pattern, so a suffix is added to ask for it. */
+static void an_invalid_value_of_a_key_that_was_ignored_gives_the_default(void **state)
+{
+    (void)state;
+    static const char *const values[] = {"a,a", "-99999999999", "\"5\""};
+    uint32_t tolerated = 0;
+    for (uint32_t i = 0; i < config_row_count * 3; i++) {
+        const struct config_row *row = &config_rows[i / 3];
+        char text[200], reason[CONFIG_REASON_BYTES], *overrides[] = {text};
+        const char *why, *value = values[i % 3];
+        (void)snprintf(text, sizeof text, "%s.other", row->key);
+        if (row->scope != CONFIG_NODE || row->foreign != CONFIG_FOREIGN_NONE ||
+            config_foreign_check(text, "", &why) != CONFIG_FOREIGN_UNUSED || had_a_row(row->key) ||
+            (value[0] != '"' && config_check(row, value, reason) == ERROR_NONE))
+            continue;
+        struct settings settings;
+        (void)snprintf(text, sizeof text, "%s=%s", row->key, value);
+        if (load(&settings, NULL, overrides, 1) != ERROR_NONE)
+            fail_msg("%s stops the start", text);
+        assert_null(config_set_get(settings.config, row->key));
+        assert_int_equal(settings.tolerated_count, 1);
+        assert_non_null(strstr(settings.tolerated[0], text));
+        settings_done(&settings);
+        tolerated++;
+    }
+    assert_true(tolerated > 150);
+}
+
+static void only_keys_that_were_ignored_are_tolerated_and_not_in_a_container(void **state)
+{
+    (void)state;
+    char good[] = "group.share.max.size=5", bad[] = "group.share.max.size=5000";
+    char classic[] = "group.max.size=0";
+    char *overrides[] = {good, bad, classic};
+    struct settings settings;
+    assert_int_equal(load(&settings, NULL, overrides, 1), ERROR_NONE);
+    assert_int_equal(config_node_number(settings.config, "group.share.max.size"), 5);
+    assert_int_equal(settings.tolerated_count, 0);
+    settings_done(&settings);
+    assert_int_equal(load(&settings, NULL, overrides, 2), ERROR_NONE);
+    assert_int_equal(config_node_number(settings.config, "group.share.max.size"), 200);
+    settings_done(&settings);
+    assert_int_equal(load(&settings, NULL, overrides, 3), ERROR_INVALID_CONFIG);
+    struct options options = {
+        .no_mount = true, .container = true, .overrides = overrides, .override_count = 2};
+    struct failure failure = {0};
+    assert_int_equal(settings_load(&options, &settings, &failure), ERROR_INVALID_CONFIG);
+    assert_non_null(strstr(failure.where, "group.share.max.size=5000 must be at most 1000"));
+}
+
+/* A server.properties for Kafka: the port of its controllers is left out, and is not advertised. */
+static void listeners_of_controllers_are_left_out(void **state)
+{
+    (void)state;
+    char listeners[] = "listeners=CONTROLLER://localhost:9093,PLAINTEXT://localhost:9092";
+    char names[] = "controller.listener.names=CONTROLLER";
+    char *overrides[] = {listeners, names};
+    struct settings settings;
+    assert_int_equal(load(&settings, NULL, overrides, 2), ERROR_NONE);
+    assert_int_equal(settings.listener_count, 1);
+    assert_string_equal(settings.listeners[0].name, "PLAINTEXT");
+    assert_int_equal(settings.advertised[0].port, 9092);
+    settings_done(&settings);
+    char only[] = "listeners=CONTROLLER://localhost:9093"; /* Of a controller alone: it serves. */
+    char *nothing_else[] = {only, names};
+    assert_int_equal(load(&settings, NULL, nothing_else, 2), ERROR_NONE);
+    assert_int_equal(settings.listener_count, 1);
+    assert_int_equal(settings.listeners[0].port, 9093);
+    settings_done(&settings);
+}
+
+/* A listener without a host is on every address only where strangers may come in. */
+static void a_listener_without_a_host_keeps_to_the_machine(void **state)
+{
+    (void)state;
+    char listeners[] = "listeners=PLAINTEXT://:9092";
+    char insecure[] = "topicfs.insecure=true";
+    char *overrides[] = {listeners, insecure};
+    struct settings settings;
+    assert_int_equal(load(&settings, NULL, overrides, 1), ERROR_NONE);
+    assert_string_equal(settings.listeners[0].host, "127.0.0.1");
+    assert_true(settings.kept_to_machine);
+    settings_done(&settings);
+    assert_int_equal(load(&settings, NULL, overrides, 2), ERROR_NONE);
+    assert_string_equal(settings.listeners[0].host, "");
+    assert_false(settings.kept_to_machine);
+    settings_done(&settings);
+}
+
+/* Values as people type them, in files and overrides; what has no use here is named. */
+static void values_and_keys_are_read_as_people_write_them(void **state)
+{
+    (void)state;
+    char age[] = "log.retention.ms=7d";
+    char size[] = "log.segment.bytes= 512MB ";
+    char store[] = "ssl.keystore.location=/etc/keystore";
+    char *overrides[] = {age, size, store};
+    struct settings settings;
+    char named[100];
+    assert_int_equal(load(&settings, NULL, overrides, 3), ERROR_NONE);
+    assert_int_equal(config_node_number(settings.config, "log.retention.ms"), 604800000);
+    assert_int_equal(config_node_number(settings.config, "log.segment.bytes"), 512 << 20);
+    settings_without_effect(&settings, named, sizeof named);
+    assert_string_equal(named, "ssl.keystore.location");
+    settings_done(&settings);
+}
+
+/* Where nodes reach each other: as it is set, else PLAINTEXT as in Kafka, else the first. */
+static void nodes_have_a_listener(void **state)
+{
+    (void)state;
+    char two[] = "listeners=EXTERNAL://localhost:1,PLAINTEXT://localhost:2";
+    char none[] = "listeners=EXTERNAL://localhost:1,INTERNAL://localhost:2";
+    char map[] = "listener.security.protocol.map=EXTERNAL:PLAINTEXT,INTERNAL:PLAINTEXT,"
+                 "PLAINTEXT:PLAINTEXT";
+    char named[] = "inter.broker.listener.name=internal";
+    char *cases[][3] = {{two, map, map}, {none, map, map}, {none, map, named}};
+    static const uint32_t expected[] = {1, 0, 1};
+    for (size_t i = 0; i < 3; i++) {
+        struct settings settings;
+        assert_int_equal(load(&settings, NULL, cases[i], 3), ERROR_NONE);
+        assert_int_equal(settings.node_listener, expected[i]);
+        settings_done(&settings);
+    }
+}
+
+/* Relative paths are the caller's; pid and report files lie in the data directory. */
+static void relative_paths_become_absolute(void **state)
+{
+    (void)state;
+    char override[] = "log.dirs=some/data";
+    char *overrides[] = {override};
+    char here[1000];
+    char wanted[1100];
+    assert_non_null(getcwd(here, sizeof here));
+    struct settings settings;
+    assert_int_equal(load(&settings, NULL, overrides, 1), ERROR_NONE);
+    (void)snprintf(wanted, sizeof wanted, "%s/some/data", here);
+    assert_string_equal(settings.data_directory, wanted);
+    (void)snprintf(wanted, sizeof wanted, "%s/some/data/topicfs.pid", here);
+    assert_string_equal(settings.pid_file, wanted);
+    (void)snprintf(wanted, sizeof wanted, "%s/some/data/topicfs.report", here);
+    assert_string_equal(settings.report_file, wanted);
+    settings_done(&settings);
+}
+
+/* The Nth allocation is refused, for every N: an error, and nothing is lost. */
+static void any_allocation_may_fail(void **state)
+{
+    (void)state;
+    char override[] = "node.id=3";
+    char *overrides[] = {override};
+    for (long refused = 0; refused < 1000; refused++) {
+        struct settings settings;
+        memory_fault_arm(refused);
+        enum error error = load(&settings, NULL, overrides, 1);
+        bool fired = memory_fault_fired() != 0;
+        memory_fault_arm(-1);
+        if (error == ERROR_NONE)
+            settings_done(&settings);
+        if (!fired) {
+            assert_int_equal(error, ERROR_NONE);
+            assert_true(refused > 3);
+            return;
+        }
+        assert_int_not_equal(error, ERROR_NONE);
+    }
+    fail_msg("never ran clean");
+}
+
+/* Other nodes reach a node by the listener that is named for them. */
+static void the_listener_for_nodes_is_chosen_by_name(void **state)
+{
+    (void)state;
+    char listeners[] = "listeners=OUTSIDE://127.0.0.1:1234,INSIDE://127.0.0.1:1235";
+    char map[] = "listener.security.protocol.map=OUTSIDE:PLAINTEXT,INSIDE:PLAINTEXT";
+    char name[] = "inter.broker.listener.name=inside";
+    char *overrides[] = {listeners, map, name};
+    struct settings settings;
+    assert_int_equal(load(&settings, NULL, overrides, 2), ERROR_NONE);
+    assert_int_equal(settings.node_listener, 0);
+    settings_done(&settings);
+    assert_int_equal(load(&settings, NULL, overrides, 3), ERROR_NONE);
+    assert_int_equal(settings.node_listener, 1);
+    settings_done(&settings);
+    char other[] = "inter.broker.listener.name=BESIDE";
+    overrides[2] = other;
+    assert_int_equal(load(&settings, NULL, overrides, 3), ERROR_INVALID_CONFIG);
+}
+
+/* Where every client has to have a certificate, other machines may come. */
+static void certificates_open_a_listener(void **state)
+{
+    (void)state;
+    char listeners[] = "listeners=SSL://:1,PLAINTEXT://:2,OPEN://:3";
+    char map[] = "listener.security.protocol.map=SSL:SSL,PLAINTEXT:PLAINTEXT,OPEN:SSL";
+    char required[] = "listener.name.ssl.ssl.client.auth=required";
+    char store[] = "ssl.keystore.location=relative/node.pem";
+    char *overrides[] = {listeners, map, required, store};
+    static const char *const hosts[] = {"", "127.0.0.1", "127.0.0.1"};
+    struct settings settings;
+    char named[100];
+    assert_int_equal(load(&settings, NULL, overrides, 4), ERROR_NONE);
+    for (int i = 0; i < 3; i++)
+        assert_string_equal(settings.listeners[i].host, hosts[i]);
+    assert_int_equal(settings.listeners[0].protocol, LISTENER_SSL);
+    assert_int_equal(config_node_value(settings.config, "ssl.keystore.location", NULL)[0], '/');
+    settings_without_effect(&settings, named, sizeof named);
+    assert_string_equal(named, "");
+    settings_done(&settings);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(nothing_set_gives_the_defaults),
+        cmocka_unit_test(overrides_win_over_the_file),
+        cmocka_unit_test(keys_without_effect_are_named),
+        cmocka_unit_test(an_invalid_value_of_a_key_that_was_ignored_gives_the_default),
+        cmocka_unit_test(only_keys_that_were_ignored_are_tolerated_and_not_in_a_container),
+        cmocka_unit_test(listeners_of_controllers_are_left_out),
+        cmocka_unit_test(a_listener_without_a_host_keeps_to_the_machine),
+        cmocka_unit_test(certificates_open_a_listener),
+        cmocka_unit_test(values_and_keys_are_read_as_people_write_them),
+        cmocka_unit_test(nodes_have_a_listener),
+        cmocka_unit_test(relative_paths_become_absolute),
+        cmocka_unit_test(any_allocation_may_fail),
+        cmocka_unit_test(the_listener_for_nodes_is_chosen_by_name),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

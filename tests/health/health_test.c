@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A transaction that hangs is named with its producer and the partitions that it holds up. The rest
+ * of what health says is looked at by tests/mount and tests/cluster. */
+#include "health/health.h"
+
+#include "handle/produce_fixture.h"
+#include "sim/settled.h"
+
+#include <cmocka.h>
+
+/* Straight into the log: no coordinator knows of it. */
+static void transaction_begin(struct broker_fixture *f, int32_t partition, int64_t producer_id)
+{
+    struct buffer *batch = batch_make_idempotent(1, producer_id, 0, 0);
+    store_be16(batch->data + BATCH_ATTRIBUTES_AT, BATCH_TRANSACTIONAL);
+    batch_set_crc(batch->data, batch->size);
+    struct batch_facts facts = {.offsets_in_order = true};
+    int64_t offset;
+    struct log *log;
+    struct partition *found =
+        partition_table_find(f->broker.partitions, slice_of("orders"), partition);
+    assert_int_equal(settled_log(found, &log), ERROR_NONE);
+    assert_int_equal(OUTSIDE(log_append(log, batch->data, batch->size, &facts,
+                                        partition_leader_epoch(found), &offset)),
+                     ERROR_NONE);
+    buffer_unref(batch);
+}
+
+static void expect(struct broker_fixture *f, const char *expected)
+{
+    struct text text = {0};
+    health_write(&text, &f->broker, HEALTH_PARTITIONS_MAX);
+    assert_false(text.failed);
+    assert_string_equal(text.bytes, expected);
+    text_done(&text);
+}
+
+static void a_hanging_transaction_is_named(void **state)
+{
+    struct broker_fixture *f = *state;
+    (void)fixture_topic(f, "orders", 4);
+    transaction_begin(f, 0, 7);
+    transaction_begin(f, 2, 7);
+    transaction_begin(f, 3, 9);
+    expect(f, "ok\n"); /* It may take as long as transaction.max.timeout.ms. */
+    simulated_executor_run_for(f->executor, 900001);
+    struct text text = {0};
+    health_write(&text, &f->broker, HEALTH_PARTITIONS_MAX);
+    const char *first = strstr(text.bytes, "transaction hangs: producer 7 since 20");
+    assert_non_null(first);
+    assert_non_null(strstr(first, "wait in orders/0 orders/2\n"));
+    assert_non_null(strstr(text.bytes, "transaction hangs: producer 9 since 20"));
+    text_done(&text);
+}
+
+/* In time for a new one to be made. */
+static void a_certificate_that_ends_soon_is_named(void **state)
+{
+    struct broker_fixture *f = *state;
+    const int64_t day_ms = 24 * 3600 * 1000;
+    int64_t now_ms = executor_wall_clock_ms(f->broker.executor);
+    f->broker.certificate_listener = "SSL";
+    f->broker.certificate_ends_ms = now_ms + 15 * day_ms;
+    expect(f, "ok\n");
+    static const char *const words[] = {"certificate expired", "certificate expires"};
+    for (int days = 0; days <= 13; days += 13) {
+        struct text text = {0};
+        f->broker.certificate_ends_ms = now_ms + days * day_ms;
+        health_write(&text, &f->broker, HEALTH_PARTITIONS_MAX);
+        assert_non_null(strstr(text.bytes, words[days > 0]));
+        assert_non_null(strstr(text.bytes, "listener SSL"));
+        text_done(&text);
+    }
+}
+
+static void a_replica_that_is_being_added_is_counted_apart(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct uuid id = fixture_replicated_topic(f, "big")->id;
+    fixture_add_node(f, 4);
+    fixture_add_node(f, 5);
+    struct catalog_assignment target = {{1, 4, 5}, 3};
+    struct catalog_command command = {
+        .kind = CATALOG_REASSIGN, .topic_id = id, .assignments = &target, .assignment_count = 1};
+    assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
+    command = (struct catalog_command){.kind = CATALOG_ISR_CHANGE,
+                                       .topic_id = id,
+                                       .node_id = 1,
+                                       .partition = fixture_partition(f, "big", 0)};
+    command.partition.isr[2] = 4;
+    for (uint32_t i = 0; i < command.partition.isr_count; i++)
+        command.isr_epochs[i] =
+            catalog_node_find(f->broker.catalog, command.partition.isr[i])->epoch;
+    assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
+    struct text text = {0};
+    health_write(&text, &f->broker, HEALTH_PARTITIONS_MAX);
+    assert_non_null(strstr(text.bytes, "big/0 has 2 of 3 replicas in sync, and 1 being added: "));
+    text_done(&text);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_BROKER(a_hanging_transaction_is_named),
+        WITH_BROKER(a_certificate_that_ends_soon_is_named),
+        WITH_BROKER(a_replica_that_is_being_added_is_counted_apart),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
