@@ -359,6 +359,7 @@ TESTED_ELSEWHERE = {
     "broker/backup/tiers/leaders.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
     "broker/partition/tiering.c": "tests/backup/tiers_test.c, tests/backup/tiers.sh",
     "broker/page/remote.c": "needs other nodes: tests/cluster/lag.sh",
+    "broker/health/reference.c": "tests/readme/reports.sh",
     "broker/page/process.c": "tests/node/metrics.sh",
     "broker/net/mute.c": PORT,
     "broker/http/worker.c": "through the server: tests/http/server_test.c",

@@ -14,6 +14,7 @@
 #include "daemon/mount_point.h"
 #include "daemon/notify.h"
 #include "daemon/registry_port.h"
+#include "health/reference.h"
 #include "s3/open.h"
 
 #include <getopt.h>
@@ -143,8 +144,11 @@ int main(int argc, char **argv)
     }
     /* A container ends with its first process, so that one cannot go into the background. */
     options.foreground = options.foreground || is_reaped;
-    if (options.help_config) {
-        settings_print_help();
+    if (options.help_config || options.help_reports) {
+        if (options.help_config)
+            settings_print_help();
+        else
+            reference_print();
         options_done(&options);
         return EXIT_SUCCESS;
     }

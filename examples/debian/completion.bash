@@ -32,7 +32,7 @@ _topicfs() {
         ;;
     *)
         case $word in
-        -*) mapfile -t COMPREPLY < <(compgen -W '-c -f -o --config= --confirm= --diagnose= --foreground --no-mount --override= --options= --help --help=config --version' -- "$word") ;;
+        -*) mapfile -t COMPREPLY < <(compgen -W '-c -f -o --config= --confirm= --diagnose= --foreground --no-mount --override= --options= --help --help=config --help=reports --version' -- "$word") ;;
         *)
             compopt -o filenames
             mapfile -t COMPREPLY < <(compgen -d -- "$word")

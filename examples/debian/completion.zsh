@@ -22,6 +22,6 @@ _arguments -s \
         rmdir=any rmdir=empty inotify=on inotify=off nonempty)' \
     '--confirm=[with recover: carry out the plan that printed this code]:code: ' \
     '--diagnose=[write what a bug report needs into this file]:file:_files' \
-    '(- 1)--help=-[print the options, or every configuration key]::subject:(config)' \
+    '(- 1)--help=-[print the options, every configuration key, or every warning]::subject:(config reports)' \
     '(- 1)--version[print the version]' \
     '1:mount point:_directories'

@@ -120,28 +120,9 @@ while IFS= read -r command; do
     check "topicfs(1): $command" grep -qF -- "$command" "$TEST_DIR/files/commands" "$source_root/README.md"
 done < <(sed -n '/^# EXAMPLES/,/^# SEE/s/^    //p' "$source_root/examples/manual/topicfs.1.md")
 
-# What a node warns of is in the page: its operator looks it up there.
-cat > "$TEST_DIR/events.py" <<'PYTHON'
-import pathlib
-import re
-import sys
-
-# Not the whole tree: the mounts of other tests come and go below build-logs.
-for path in sorted(path for top in ("broker", "fs", "replicate") for path in pathlib.Path(sys.argv[1], top).rglob("*.c")):
-    for call in re.findall(r"REPORT_(?:WARNING|ERROR),(.*?);", path.read_text(encoding="utf-8"), re.DOTALL):
-        event = re.search(r'"([a-z]+(?:_[a-z]+)+)"', call)
-        if event:
-            print(event.group(1))
-PYTHON
 unexplained=
 while read -r alert; do
     grep -qw "$alert" "$cluster_page" || unexplained+="$alert "
 done < <(sed -n 's/.*- alert: //p' "$source_root/examples/monitoring/alerts.yml")
 check_equal 'every alert is explained' '' "$unexplained"
-missing=
-while read -r event; do
-    sed 's/\\_/_/g' "$cluster_page" | grep -qw "$event" || missing+="$event "
-done < <(python3 "$TEST_DIR/events.py" "$source_root" | sort -u)
-check_equal 'every warning is explained' '' "$missing"
-check 'and there are warnings' [ "$(python3 "$TEST_DIR/events.py" "$source_root" | sort -u | wc -l)" -gt 30 ]
 finish

@@ -34,8 +34,10 @@ static const struct argp_option rows[] = {
     {"diagnose", KEY_DIAGNOSE, "FILE", 0,
      "Write what a bug report needs into FILE, a tar archive, and start nothing", 0},
     {"confirm", KEY_CONFIRM, "CODE", 0, "With recover: carry out the plan that printed CODE", 0},
-    {"help", KEY_HELP, "config", OPTION_ARG_OPTIONAL,
-     "Print this help, or every configuration key with its default", -1},
+    {"help", KEY_HELP, "config|reports", OPTION_ARG_OPTIONAL,
+     "Print this help, every configuration key with its default, or the meaning of every health "
+     "line and warning",
+     -1},
     {"version", KEY_VERSION, NULL, 0, "Print the version", -1},
     {0},
 };
@@ -84,7 +86,8 @@ static void check_target(const struct options *options, struct argp_state *state
         argp_error(state, "--confirm belongs to topicfs recover");
     if (options->recovers && options->diagnosis_file != NULL)
         argp_error(state, "both recover and --diagnose");
-    if (options->help_config || options->diagnosis_file != NULL || options->recovers)
+    if (options->help_config || options->help_reports || options->diagnosis_file != NULL ||
+        options->recovers)
         return;
     if (options->mount_point == NULL && !options->no_mount)
         argp_error(state, "a mount point is missing, or --no-mount");
@@ -100,9 +103,10 @@ static error_t help(struct options *options, char *topic, struct argp_state *sta
         argp_state_help(state, stdout, ARGP_HELP_STD_HELP);
         return 0;
     }
-    if (strcmp(topic, "config") != 0)
-        argp_error(state, "--help knows --help=config");
-    options->help_config = true;
+    options->help_config = strcmp(topic, "config") == 0;
+    options->help_reports = strcmp(topic, "reports") == 0;
+    if (!options->help_config && !options->help_reports)
+        argp_error(state, "--help knows --help=config and --help=reports");
     return 0;
 }
 

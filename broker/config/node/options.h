@@ -21,6 +21,7 @@ struct options {
     bool no_mount;                   /* --no-mount */
     bool container;                  /* --container */
     bool help_config;                /* --help=config */
+    bool help_reports;               /* --help=reports */
     bool recovers;                   /* The first word is "recover". */
     const char *confirmation;        /* --confirm; NULL: none. */
     const char *diagnosis_file;      /* --diagnose; NULL: a node is to be started. */

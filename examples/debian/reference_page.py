@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Writes topicfs.conf(5), in Markdown, from what `topicfs --help=config` prints into the file named."""
+"""reference_page.py PROGRAM config|reports: writes what `PROGRAM --help=...` prints as a manual page in Markdown."""
 
+import subprocess
 import sys
 
-HEAD = """topicfs.conf 5 "" topicfs "Configuration of topicfs"
+CONFIG = """topicfs.conf 5 "" topicfs "Configuration of topicfs"
 ====================================================
 
 # NAME
@@ -20,6 +21,22 @@ a single key over the file's. A topic's own settings are files in its directory 
 # KEYS
 """
 
+REPORTS = """topicfs-reports 7 "" topicfs "Health lines and reports of topicfs"
+==================================================================
+
+# NAME
+
+topicfs-reports - what a health line or a warning means, and what to do
+
+# DESCRIPTION
+
+    cat /mnt/kafka/.health
+    journalctl -u topicfs -p warning
+    topicfs --help=reports | grep -A 1 disk_stalled
+
+Look a health line up by the words before its colon, and a report by its **event**.
+"""
+
 
 def escaped(text: str) -> str:
     """Markdown leaves the text as it is."""
@@ -27,12 +44,14 @@ def escaped(text: str) -> str:
 
 
 def main() -> int:
-    with open(sys.argv[1], encoding="utf-8") as keys:
-        lines = keys.read().splitlines()
-    print(HEAD)
+    program, subject = sys.argv[1:]
+    lines = subprocess.check_output([program, f"--help={subject}"], encoding="utf-8").splitlines()
+    print({"config": CONFIG, "reports": REPORTS}[subject])
     count = 0
     for line in lines:
-        if line and not line[0].isspace():
+        if line[:1].isupper():
+            print(f"\n# {line}")
+        elif line and not line[0].isspace():
             print(f"\n**{escaped(line)}**\n: ", end="")
             count += 1
         elif line.strip():

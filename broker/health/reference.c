@@ -1,0 +1,351 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The tables of health lines and reports. tests/readme/reports.sh compares them with the code. */
+#include "health/reference.h"
+
+#include <stdio.h>
+
+struct entry {
+    const char *names; /* Separated by ", ". */
+    const char *meaning;
+};
+
+static const struct entry health_lines[] = {
+    {"backup ahead", "A partition has lost records that the backup still has. See \"The backup has "
+                     "the records\" in topicfs-cluster(7)."},
+    {"backup fails, backup behind, backup waits",
+     "The bucket cannot be used, the backup is older than topicfs.backup.age.max.ms, or an empty "
+     "cluster has found a backup to restore: see MONITORING in topicfs-backup(7)."},
+    {"certificate expires, certificate expired",
+     "Put a new one into the listener's keystore; no restart is needed."},
+    {"damaged", "Records of a replica cannot be read. Nothing to do while another replica is up; "
+                "otherwise restore a copy."},
+    {"dead letters", "A share group's dead letter topic does not take the records that the group "
+                     "gave up. .errors names the group and the reason; see topicfs-groups(7)."},
+    {"degraded", "How many partitions suffer. See the other lines."},
+    {"disk almost full",
+     "Less than 5 % is free. Delete topics, also in .trash, lower retention.ms, enlarge the disk."},
+    {"disk full", "The node has handed its partitions over, or, alone, refuses writes. Free space; "
+                  "the rest happens by itself."},
+    {"disk hangs", "A write or sync on this node has not ended. Check its disk; the node goes on "
+                   "by itself when the disk answers."},
+    {"disk lost", "Offline partitions had their last current copy on a node that was replaced or "
+                  "removed. Restore them from the backup, or give the records up: see \"A disk is "
+                  "lost\" in topicfs-cluster(7)."},
+    {"fenced", "The controller does not hear from this node. Check its network and its disk."},
+    {"no controller",
+     "The voters are electing one, half of them or more are down, or this node is cut off. If it "
+     "lasts, check its network and start the voters that the line names."},
+    {"no lease", "No controller with a majority answers this node, so it takes no writes. Check "
+                 "the network and the voters in .cluster/quorum."},
+    {"no majority", "Half of the voters or more are not reached, or have an old disk: writes wait. "
+                    "Start the nodes that the line names. If they are gone for good, see AFTER A "
+                    "DISASTER in topicfs-cluster(7)."},
+    {"node down", "A node does not answer. Start it; if it is gone for good, drain and remove it. "
+                  "A node that another has replaced at its address is removed by itself."},
+    {"not mounted", "The port serves without the mount. See the report not_mounted."},
+    {"not reached", "Only in topicfs-mount(1): a broker does not answer. The line has its address "
+                    "and the reason."},
+    {"offline",
+     "A partition has no leader: it cannot be written. Start the nodes that have its replicas."},
+    {"out of descriptors, out of memory",
+     "The system has refused them to this node. Raise the limit. After ten seconds without a "
+     "refusal the line goes, and the log says shortage_over."},
+    {"rack NAME cannot be lost yet",
+     "Too many voters or replicas are in one rack, and are being moved (see RACKS in "
+     "topicfs-cluster(7)). Nothing to do, unless other lines name a node that is down."},
+    {"recovered apart",
+     "This node reaches a node that was recovered separately. They are two clusters, and both take "
+     "writes. Keep one; stop the nodes of the other, and start them with an empty log.dirs."},
+    {"replicas missing",
+     "Topics have fewer replicas than before a recovery. Add nodes, or lower their "
+     "replication.factor: see \"A majority is lost\" in topicfs-cluster(7)."},
+    {"restoring", "Partitions are closed while a restore copies their records. See RESTORING in "
+                  "topicfs-backup(7)."},
+    {"set aside", "A node had records or metadata that the cluster has lost, or a damaged journal, "
+                  "and keeps them in the directory set-aside. The line stays until you remove it: "
+                  "see \"An old disk is restored\" in topicfs-cluster(7)."},
+    {"stale metadata", "This node is behind the metadata log and takes no writes until it has "
+                       "caught up. If it lasts, check its disk and its network."},
+    {"stopping", "This node is about to end. Nothing to do."},
+    {"token change", "Nodes got different new tokens, a node retired the old token too early, or "
+                     "this node has accepted two tokens for more than a day. .cluster/token has "
+                     "each node's next step; see \"The token has leaked\" in topicfs-cluster(7)."},
+    {"topic deleted",
+     "_schemas, __consumer_offsets, __transaction_state or __share_group_state was deleted, and "
+     "the line says what that has cost. It ends when _schemas comes back from .trash or from a "
+     "backup. To accept the loss instead, set topicfs.deletions.accepted.ms to the number in the "
+     "line, with the command that it shows or in each node's configuration. A later deletion is "
+     "named again."},
+    {"transaction hangs", "A producer left a transaction open, and readers of committed records "
+                          "wait. End it with kafka-transactions.sh abort."},
+    {"under-replicated",
+     "A replica lags or is down. Nothing to do, unless it lasts: then look at that node."},
+    {"waiting",
+     "Partitions have no leader, and the node that the line names has all their records. Start it. "
+     "If it is gone, see \"An old disk is restored\" in topicfs-cluster(7)."},
+    {"writes refused",
+     "Partitions have a leader and take no writes. The line gives the reason: fewer replicas in "
+     "sync than min.insync.replicas, or a leader that has no lease, a full or failing disk, or "
+     "records that have waited for a replica for twice broker.session.timeout.ms. Or the leader is "
+     "down and is not replaced, because the disks of most voters are full. A node that started "
+     "without a majority serves reads, and goes on by itself when the majority returns; otherwise "
+     "see AFTER A DISASTER in topicfs-cluster(7)."},
+    {0},
+};
+
+static const struct entry reports[] = {
+    {"access_open",
+     "Clients of other machines may do everything. Turn access rules on (topicfs(1), ACCESS "
+     "RULES); authorizer.class.name= with no value keeps them off without this line."},
+    {"access_rule_dead",
+     "A stored access rule matches no request, so a DENY denies nobody; the line has the rule and "
+     "the reason. Write the rule that was meant to .acls, then remove and the rule as reported."},
+    {"answer_unreadable", "A file could not be read while it was sent; check the disk."},
+    {"apache_kafka_taken_over",
+     "The topics of an Apache Kafka's data directory are served with the default configuration; "
+     "set theirs again, until then their records are kept for ever."},
+    {"append_refused, retention_failed, delete_failed, set_aside_failed, compaction_failed",
+     "The line names the error and what helps; nothing is lost."},
+    {"backup_ahead",
+     "This partition has lost records below end_offset. The checkpoint that the line names has "
+     "them, and is kept. See \"The backup has the records\" in topicfs-cluster(7)."},
+    {"backup_diverged",
+     "A new leader lacks records that the backup had, as after an unclean election. The backup now "
+     "follows the leader's log. Older checkpoints keep those records."},
+    {"backup_failed", "A job of the backup has failed, and is retried. backup_resumed follows when "
+                      "it works again. See MONITORING in topicfs-backup(7)."},
+    {"backup_generation_unknown",
+     "The bucket has a generation with this cluster's id, but the metadata knows none, as after "
+     "old disks. That generation may have newer records. It stays as it is, and a new one begins."},
+    {"backup_topic_missing",
+     "A new controller does not know a topic of the last checkpoint. It was deleted for good just "
+     "before, or the metadata went back with old disks. The backup keeps it as a deleted topic."},
+    {"bucket_missing", "A partition has records that are only in a bucket, and this node has none. "
+                       "Set topicfs.backup.url and restart it."},
+    {"certificate_refused", "A new keystore or truststore cannot be used; the line says why. The "
+                            "earlier one stays in use."},
+    {"certificates_not_trusted",
+     "A PKCS12 truststore holds certificates that are no trusted entries, such as the issuers of "
+     "its key. To trust one, add it with keytool -importcert, or use a PEM truststore."},
+    {"client_auth_without_prefix",
+     "ssl.client.auth is set beside a SASL_SSL listener. It applies to that listener's clients "
+     "only on a data directory of format 1 or 2. Say what you mean with "
+     "listener.name.NAME.ssl.client.auth."},
+    {"client_refused, listener_local",
+     "Clients of other machines are let in with a certificate or a password (topicfs(1), TLS and "
+     "USERS), or with topicfs.insecure=true."},
+    {"clock_skew", "Set that node's clock (NTP)."},
+    {"committed_records_given_up, unclean_election",
+     "A replica that lacks records was made leader, because unclean.leader.election.enable or an "
+     "operator said so."},
+    {"connection_closed",
+     "A client sent what is no Kafka request, or took no answer, or its user was removed. With "
+     "TLS: it speaks none, or its certificate is not accepted; the line says which."},
+    {"connections_full, connection_refused",
+     "Too many client connections; raise max.connections or max.connections.per.ip."},
+    {"data_copied",
+     "Two nodes run on copies of the same data; start a new node with an empty log.dirs."},
+    {"disk_call_in_monitor", "All requests of the node waited for one call to the disk. Nothing is "
+                             "lost; report it as a bug."},
+    {"disk_full, disk_almost_full", "Free space on the data disk, or enlarge it."},
+    {"disk_is_old, node_disk_is_old",
+     "This node, or that one, runs on an old copy of its disk or on an empty one. It catches up by "
+     "itself. Until disk_caught_up its vote counts only when all voters agree: if no controller is "
+     "elected, start the missing voters. If they are gone for good, see \"A majority is lost\" in "
+     "topicfs-cluster(7)."},
+    {"disk_stalled", "A write or sync does not end; check the disk. Other nodes lead its "
+                     "partitions after 1.5 times replica.lag.time.max.ms at the latest (45 s), "
+                     "most often within seconds. disk_answers says that it is over."},
+    {"drain_stuck", "No other node can take the replicas; add a node or lower the replication "
+                    "factor. Or a partition of the node has no leader to copy from: start the node "
+                    "that has its records, or see \"A disk is lost\" in topicfs-cluster(7)."},
+    {"earlier_name_used",
+     "A client's certificate has another name now than in release 0.1, and both count. Write its "
+     "rules and quotas for the new name, or correct the mapping rule if the name is none. Then set "
+     "topicfs.principal.earlier.names=false (topicfs(1), TLS)."},
+    {"files_scarce, accept_failed", "Raise the limit of open files (LimitNOFILE=)."},
+    {"group_offset_moved, group_offset_doubtful, group_rewound",
+     "A partition has lost records that a group had read. The mount's reader goes on at the first "
+     "lost offset, which has a new record. See WHEN A PARTITION LOSES RECORDS in "
+     "topicfs-groups(7)."},
+    {"handover_incomplete, stop_unclean",
+     "The node stopped before others had taken over or all was closed; nothing to do."},
+    {"handover_late",
+     "A planned move of a leader did not wait any longer for the next leader, so records that were "
+     "acknowledged with acks=1 may be lost. Check the disks and the network of both nodes."},
+    {"http_port_refused", "Another program has the port of topicfs.http.listener; this node has no "
+                          "probes and no metrics there."},
+    {"inspector_failed",
+     "The process topicfs-inspect has ended, does not answer, or could not be confined by seccomp. "
+     "Until it answers again, writers of other users are treated as under WRITERS THAT THE NODE "
+     "CANNOT SEE in topicfs-files(7). Only a restart of the node starts a new one."},
+    {"jaas_malformed", "Apache Kafka would refuse this sasl.jaas.config, and so does a node with a "
+                       "new data directory. This node has a data directory of format 1 or 2 and "
+                       "uses the text as before. The line says what to correct."},
+    {"jaas_password_changed",
+     "Release 0.1 read another password for this user of plain.sasl.jaas.config, or found the user "
+     "in a comment. That password no longer logs in. Name the user once or not at all, with "
+     "backslashes only before quotes and backslashes."},
+    {"journal_damaged, journal_gap, journal_given_up",
+     "The journal, or a segment that it belongs to, was damaged when the node replayed it after a "
+     "crash; or you started the node without its journal. The newest records of some partitions "
+     "may be missing on this node. It leaves the in-sync replicas, and other replicas restore the "
+     "records. A data directory that was copied file by file while its node ran may show this too. "
+     "Check the disk, then remove the journal's copy from set-aside."},
+    {"journal_failed, journal_not_grown, journal_held",
+     "The journal could not be written, could not get another file, or must keep the records of a "
+     "partition whose files cannot be synced. Nothing is lost, but partitions are synced one by "
+     "one, which is slower. Free space or check the disk. The node tries again by itself, and "
+     "reports journal_resumed when a failed journal works again."},
+    {"journal_tail_cut",
+     "After a crash the last record of the journal was incomplete. It was never acknowledged, "
+     "unless the disk has damaged it since; nothing to do."},
+    {"listener_open", "In a container the named listener serves other hosts without a login, as "
+                      "Apache Kafka's does. CONTAINERS in topicfs(1) says how to secure it."},
+    {"log_damaged, batch_damaged, partition_offline",
+     "Records on the disk are damaged or missing; check the disk. They are copied from another "
+     "replica; without one restore the partition from a copy."},
+    {"login_refused, registry_login_refused",
+     "Somebody gave a user and a password that do not belong together; the line says where from."},
+    {"memory_limit_small",
+     "The cgroup's memory limit is below what the settings may take, so the system may kill the "
+     "node under load. The line has the figures and the key. See LIMITS in topicfs(1)."},
+    {"metadata_apply_failed", "Start the node again."},
+    {"metadata_conflicts, metadata_set_aside, replicas_set_aside",
+     "The cluster went on from an old disk while this node was away. The node restarts by itself, "
+     "moves its metadata and its replicas to set-aside/conflict-NUMBER/ and copies the cluster's. "
+     "Only a partition without another replica keeps its log. Topics, settings, users and rules "
+     "that the old disk lacked are gone from the cluster: make them again."},
+    {"metadata_diverged",
+     "A node's metadata differs; it gets a fresh copy while most voters agree."},
+    {"metadata_log_waits, metadata_snapshot_failed",
+     "The disk does not take metadata; it is tried again."},
+    {"mount_killed, cluster_warning",
+     "These come from topicfs-mount(1). Its process was killed: mount again. Or it met something "
+     "in the cluster that no call of a file reports, such as another cluster at the same address."},
+    {"mount_not_kept",
+     "The node serves its mount, and files that programs have open will not outlive it; the line "
+     "says why. Stop it with systemctl stop rather than kill."},
+    {"node_disk_replaced", "A node with an empty log.dirs has taken over the id of a fenced node. "
+                           "Its replicas are copied anew."},
+    {"node_fenced, node_not_reached", "A node does not answer; start it, or check the network."},
+    {"node_given_up", "The cluster was recovered without this node, which stops. Its records stay "
+                      "on its disk. To add it again, start it with an empty log.dirs."},
+    {"node_refused, join_refused, registration_refused",
+     "A node may not join: it has another token or cluster, or an id that is in use; the line says "
+     "which."},
+    {"node_removed", "This node was removed from the cluster; to add it as a new one start it with "
+                     "an empty log.dirs."},
+    {"node_stands_still", "That node answers and does not follow the metadata; check its disk."},
+    {"node_too_old", "Start that node with the release of the others."},
+    {"nodes_without_token",
+     "Every host that reaches the listeners between nodes can join the cluster, and read or change "
+     "all records. Set topicfs.token.file on all nodes, and restart them together."},
+    {"not_mounted",
+     "The port serves without the mount. If the mount point is not empty, move its files away. A "
+     "service or a container also goes on when /dev/fuse cannot be opened or mounting is not "
+     "permitted; the line says what is needed. In a container that was given no device this is "
+     "only a notice, and the health stays ok."},
+    {"not_unmounted", "The node has ended and its mount could not be removed; the line has the "
+                      "command that does it."},
+    {"piece_damaged",
+     "An object with records of a tiered topic is damaged or missing in the bucket. The line names "
+     "it; put it back from a copy or an older version. topicfs backup repair finds all such "
+     "objects, and uploads what a disk still has."},
+    {"principal_ambiguous",
+     "This node has a data directory of format 1 or 2, with which neither escapes nor comments "
+     "after a principal are read. The named line of the principals file keeps that meaning. Move "
+     "the comment to a line of its own, or use the spelling in the report. A line with \\x0d, "
+     "\\x23, \\x2c, \\x2f, \\x3b or \\x5c is read with its escapes, and noted as "
+     "principal_unescaped."},
+    {"principals_missing",
+     "The file that topicfs.mount.principals.file names was missing at the start, so rules for its "
+     "users do not apply, DENY rules included. Restore it, or make it empty. Only a node with a "
+     "data directory of format 1 or 2 starts without it."},
+    {"principals_unread",
+     "The file that names the users of the mount has an error or has gone missing; correct or "
+     "restore it. Until then the users keep their earlier names."},
+    {"records_set_aside",
+     "The leader lacks records that may have been acknowledged. This replica has copied them to "
+     "the file that the line names; see \"An old disk is restored\" in topicfs-cluster(7)."},
+    {"recovered_apart", "This node and another were recovered separately, and are two clusters. "
+                        "Keep one, and start the other's nodes with an empty log.dirs."},
+    {"registry_port_refused", "Another program has the default port of topicfs.registry.listener; "
+                              "this node serves no REST API for schemas (topicfs-schemas(7))."},
+    {"reopen_failed",
+     "The report file could not be opened anew after SIGHUP; check its directory."},
+    {"replica_fetch_failed",
+     "A replica cannot copy from its leader; if it lasts, look at both nodes."},
+    {"restore_damaged", "A restore cannot read an object of the backup. The line names it. See "
+                        "RESTORING in topicfs-backup(7)."},
+    {"restored_behind", "The checkpoint that is being restored may lack the newest records of this "
+                        "partition. See CHECKPOINTS in topicfs-backup(7)."},
+    {"restored_without_offsets", "One topic was restored, and this group did not get its offsets "
+                                 "back. See RESTORING in topicfs-backup(7)."},
+    {"schemas_topic_deleted",
+     "The topic _schemas was deleted, so the registry is empty and gives the same ids again. After "
+     "a mistake, move the topic back from .trash (topicfs-schemas(7))."},
+    {"setting_tolerated",
+     "A wrong setting that release 0.1 accepted. The line names the key and what to do; a start "
+     "reports at most eight. A key of consumer, share or streams groups with an invalid value has "
+     "its default instead. With any other such setting the node starts only because its data "
+     "directory has format 1 or 2. Typical cases: an advertised address that no client can reach, "
+     "a Java class for logins that is not loaded, and Kafka's keys for a cluster on a node that "
+     "has run alone. Nodes that ran alone are separate clusters, and topicfs.nodes does not join "
+     "their data: found one cluster with empty directories and copy the topics into it."},
+    {"settings_without_effect, config_without_effect",
+     "A key that is accepted and does nothing; topicfs --help=config says why."},
+    {"share_dead_letter_failed, share_dead_letter_bare, share_dead_letter_dropped",
+     "A dead letter waits because its topic refuses it, was written without key and value, or was "
+     "not written. Dead letters in topicfs-groups(7) has the causes."},
+    {"share_delivery_limit, share_delivery_limit_sum",
+     "A share group has given up a record that was delivered too often. The first line names its "
+     "offset, and the second counts all of one second. To keep such records, give the group a dead "
+     "letter topic; see topicfs-groups(7)."},
+    {"share_start_moved", "A partition has lost records that a share group had received. The group "
+                          "gets the new records with those offsets: see topicfs-groups(7)."},
+    {"share_state_skipped, share_state_lost",
+     "A record of __share_group_state, or a whole partition of it, cannot be read. Finished "
+     "records may be delivered again. A lost partition's groups wait for another leader. A group "
+     "whose state is gone begins again at the first record: see topicfs-groups(7)."},
+    {"share_state_unavailable, share_state_not_pruned",
+     "A partition of __share_group_state takes no writes, or could not be cut. The node retries. "
+     "If it lasts, .health names the node that is missing."},
+    {"started_without_majority",
+     "The node found no controller and only serves reads. Start the other nodes, or see AFTER A "
+     "DISASTER in topicfs-cluster(7). majority_back says that it is over."},
+    {"stray_directory", "Left-overs of a deleted topic were renamed; remove the directory when you "
+                        "do not need its records."},
+    {"super_user_dead", "An entry of super.users probably matches nobody. Each is User: and a "
+                        "name, without quotes or wildcards; only semicolons separate them."},
+    {"sync_failed", "The disk refused to store; check it, then restart the node."},
+    {"tail_cut", "After a crash the end of a log was incomplete; nothing to do."},
+    {"tail_not_stored", "A last line without a newline was not stored; .errors says why."},
+    {"tiered_records_given_up", "On an operator's order, these offsets of a tiered partition have "
+                                "become a gap. See \"Missing objects\" in topicfs-backup(7)."},
+    {"token_file_edited", "The token file has a byte order mark, a comment or another trace of an "
+                          "editor. All of it is the token, except for white space at the end. If "
+                          "other nodes refuse this one, copy their file byte for byte."},
+    {"token_keys_refused",
+     "The keys for OAuth tokens could not be fetched, or cannot be used; the line says why. The "
+     "earlier keys stay in use; without any every token is refused."},
+    {"token_retiring", "This node accepts the cluster's old token beside the new one. Finish the "
+                       "change; see \"The token has leaked\" in topicfs-cluster(7)."},
+    {"truncation_failed",
+     "A replica could not remove records that its leader does not have. Nothing is lost; check the "
+     "disk, then restart the node. Until then the replica takes no writes."},
+    {0},
+};
+
+static void section_print(const char *heading, const struct entry *entry)
+{
+    printf("%s\n\n", heading);
+    for (; entry->names != NULL; entry++)
+        printf("%s\n    %s\n", entry->names, entry->meaning);
+}
+
+void reference_print(void)
+{
+    section_print("HEALTH LINES", health_lines);
+    section_print("\nREPORTS", reports);
+}
