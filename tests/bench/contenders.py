@@ -229,15 +229,22 @@ class TopicfsCluster(Contender):
     def pids(self):
         return [process.pid for process in self.nodes.values()]
 
+    def listeners(self, number: int) -> str:
+        return f"PLAINTEXT://127.0.0.1:{self.ports[number]}"
+
+    def environment(self, number: int) -> dict[str, str]:
+        return dict(os.environ)
+
     def start_node(self, number):
         words = [str(self.program), "-f", str(self.mounts[number]) if self.mounts else "--no-mount"]
         words += overrides(self.durability,
                            "topicfs.nodes=" + ",".join(f"127.0.0.1:{port}" for port in self.ports),
                            f"topicfs.token.file={self.folder}/token",
-                           f"listeners=PLAINTEXT://127.0.0.1:{self.ports[number]}",
+                           f"listeners={self.listeners(number)}",
                            f"log.dirs={self.folder}/{number}", *self.extra)
         with open(self.folder.with_suffix(".out"), "ab") as log:
-            self.nodes[number] = subprocess.Popen(words, stdout=log, stderr=log)
+            self.nodes[number] = subprocess.Popen(words, stdout=log, stderr=log,
+                                                  env=self.environment(number))
 
     def stop_node(self, number):
         process = self.nodes.pop(number)

@@ -53,10 +53,10 @@ static const struct argp_option option_rows[] = {
      "MiB of values a second, of fetch-bytes when fetching; 0: as fast as answers come (0)", 0},
     {"pid", 'i', "PID[,PID...]", 0, "the brokers', for their processor time", 0},
     {"leaders", 'L', NULL, 0,
-     "each connection to the leader of its partition; as many connections "
-     "as partitions, or a multiple",
+     "each connection to the leader of its partition; a multiple of the partitions, "
+     "or fewer, which then go round the partitions of their leaders",
      0},
-    {"tls", 'T', NULL, 0, "produce, fetch: the port has TLS", 0},
+    {"tls", 'T', NULL, 0, "the port has TLS", 0},
     {"replicas", 'F', "N", 0, "create: of each partition (as the broker thinks right)", 0},
     {"config", 'C', "KEY=VALUE", 0, "create: of the topic; may be repeated", 0},
     {0},
@@ -154,7 +154,8 @@ static error_t take_option(int key, char *value, struct argp_state *state)
     case ARGP_KEY_END:
         if (options->verb == NULL || options->connections < 1 || options->in_flight < 1 ||
             options->partitions < 1 || options->record_bytes < 1 ||
-            (options->leaders && options->connections % options->partitions != 0))
+            (options->leaders && options->connections > options->partitions &&
+             options->connections % options->partitions != 0))
             argp_usage(state);
         return 0;
     default:
@@ -180,15 +181,12 @@ static void run_create(const struct options *options)
         .config_count = options->config_count,
     };
     struct request request;
-    struct arena arena;
-    uint8_t *memory;
+    struct load_client client;
     struct load_place place = place_of(options);
-    arena_init(&arena, 64 << 20);
+    load_client_open(&client, &place, options->has_tls);
     request_make_create(&wish, &request);
-    answer_check_create(load_ask(&place, &request, &memory), &arena);
-    free(memory);
-    request_done(&request);
-    arena_done(&arena);
+    answer_check_create(load_ask(&client, &request), &client.arena);
+    load_client_close(&client);
     printf("{\"created\": \"%s\"}\n", options->topic);
 }
 
@@ -203,16 +201,10 @@ static struct load_place *places_of(const struct options *options, uint32_t *ret
     places[0] = place_of(options);
     if (!options->leaders)
         return places;
-    struct load_place asked = places[0];
-    struct request request;
-    struct arena arena;
-    uint8_t *memory;
-    arena_init(&arena, 64 << 20);
-    request_make_metadata(options->topic, &request);
-    answer_take_leaders(load_ask(&asked, &request, &memory), &arena, (int32_t)count, places);
-    free(memory);
-    request_done(&request);
-    arena_done(&arena);
+    struct load_client client;
+    load_client_open(&client, &places[0], options->has_tls);
+    load_find_leaders(&client, options->topic, (int32_t)count, places);
+    load_client_close(&client);
     return places;
 }
 

@@ -8,8 +8,6 @@
 #include "load.h"
 #include "measure.h"
 
-#include "base/arena.h"
-#include "base/byteorder.h"
 #include "wire/api_alter_share_group_offsets.h"
 #include "wire/api_find_coordinator.h"
 #include "wire/api_share_fetch.h"
@@ -42,57 +40,8 @@ struct consumer {
     pthread_t thread;
     struct plan *plan;
     int number;
-    int socket;
-    struct arena arena;
-    uint8_t *answer;
+    struct load_client client;
 };
-
-static void transfer(int socket, uint8_t *bytes, size_t size, bool writes)
-{
-    for (size_t done = 0; done < size;) {
-        ssize_t moved = writes ? write(socket, bytes + done, size - done)
-                               : read(socket, bytes + done, size - done);
-        if (moved <= 0)
-            fail("talk to the broker");
-        done += (size_t)moved;
-    }
-}
-
-/* The response lives until the next request. */
-static const void *ask(struct consumer *consumer, enum api_key key, int16_t version,
-                       const void *body)
-{
-    const struct api_message *message = &api_find((int16_t)key)->response;
-    struct request request;
-    struct reader reader;
-    uint8_t size[4];
-    request_encode(key, version, body, &request);
-    transfer(consumer->socket, request.bytes, request.size, true);
-    request_done(&request);
-    transfer(consumer->socket, size, sizeof size, false);
-    errno = 0;
-    if (load_be32(size) > ANSWER_BYTES_MAX)
-        fail("an answer of %u bytes", load_be32(size));
-    transfer(consumer->socket, consumer->answer, load_be32(size), false);
-    answer_begin(slice_from(consumer->answer, load_be32(size)), key, version, &reader);
-    arena_reset(&consumer->arena);
-    void *response = arena_allocate(&consumer->arena, message->size);
-    if (response == NULL ||
-        message->decode(&reader, version, &consumer->arena, response) != ERROR_NONE)
-        fail("decode an answer");
-    return response;
-}
-
-static void consumer_open(struct consumer *consumer, struct plan *plan, int number)
-{
-    *consumer = (struct consumer){.plan = plan,
-                                  .number = number,
-                                  .socket = load_connect(&plan->place),
-                                  .answer = malloc(ANSWER_BYTES_MAX)};
-    arena_init(&consumer->arena, ANSWER_BYTES_MAX);
-    if (consumer->answer == NULL)
-        fail("allocate");
-}
 
 /* The coordinators' topics are made by the first request, so errors pass. */
 static void group_make(struct consumer *consumer)
@@ -108,9 +57,9 @@ static void group_make(struct consumer *consumer)
     for (int32_t i = 0; i < plan->partitions; i++)
         partitions[i].partition_index = i;
     for (int tries = 0; tries < SETUP_TRIES; tries++) {
-        (void)ask(consumer, API_FIND_COORDINATOR, FIND_VERSION, &find);
+        (void)load_call(&consumer->client, API_FIND_COORDINATOR, FIND_VERSION, &find);
         const struct alter_share_group_offsets_response *answer =
-            ask(consumer, API_ALTER_SHARE_GROUP_OFFSETS, ALTER_VERSION, &alter);
+            load_call(&consumer->client, API_ALTER_SHARE_GROUP_OFFSETS, ALTER_VERSION, &alter);
         code = answer->error_code;
         for (uint32_t i = 0; code == 0 && i < answer->responses->partitions_count; i++)
             code = answer->responses->partitions[i].error_code;
@@ -118,7 +67,8 @@ static void group_make(struct consumer *consumer)
             plan->topic_id = answer->responses->topic_id;
             return;
         }
-        (void)poll(&(struct pollfd){.fd = consumer->socket, .events = POLLIN}, 1, SETUP_PAUSE_MS);
+        (void)poll(&(struct pollfd){.fd = consumer->client.stream.socket, .events = POLLIN}, 1,
+                   SETUP_PAUSE_MS);
     }
     fail("AlterShareGroupOffsets answered error %d", code);
 }
@@ -170,14 +120,16 @@ static void *consume(void *context)
                                         .topics_count = 1};
     (void)pthread_barrier_wait(&plan->ready);
     for (; plan->delivered < plan->records; fetch.share_session_epoch++) {
-        long count = answer_take(ask(consumer, API_SHARE_FETCH, FETCH_VERSION, &fetch), &partition);
+        long count = answer_take(
+            load_call(&consumer->client, API_SHARE_FETCH, FETCH_VERSION, &fetch), &partition);
         long before = atomic_fetch_add(&plan->delivered, count);
         plan->fetches++;
         if (before < plan->records && before + count >= plan->records)
             plan->ended_ns = measure_now_ns();
     }
     fetch.share_session_epoch = -1;
-    (void)answer_take(ask(consumer, API_SHARE_FETCH, FETCH_VERSION, &fetch), &partition);
+    (void)answer_take(load_call(&consumer->client, API_SHARE_FETCH, FETCH_VERSION, &fetch),
+                      &partition);
     return NULL;
 }
 
@@ -196,8 +148,10 @@ int main(int argc, char **argv)
     plan.records = measure_number(argv[7]);
     if (plan.partitions < 1 || plan.partitions > count || count > CONSUMERS_MAX || plan.records < 1)
         fail("each partition needs a consumer, and there are at most %d", CONSUMERS_MAX);
-    for (int i = 0; i < count; i++)
-        consumer_open(&consumers[i], &plan, i);
+    for (int i = 0; i < count; i++) {
+        consumers[i] = (struct consumer){.plan = &plan, .number = i};
+        load_client_open(&consumers[i].client, &plan.place, false);
+    }
     group_make(&consumers[0]);
     (void)pthread_barrier_init(&plan.ready, NULL, (unsigned)count + 1);
     for (int i = 0; i < count; i++) {

@@ -6,7 +6,10 @@
  *
  * FILE is a table of `struct row`, one a mutex, mapped so that it outlives a kill -9; a reader may
  * set longest_ns to 0 to begin anew. With HOLD_WATCH_TRACE_MS=N whoever holds one for longer than N
- * ms while another waits writes its stack to standard error. */
+ * ms while another waits writes its stack to standard error.
+ *
+ * With HOLD_WATCH_SPANS=FILE that file is a `struct spans`. It tells a profiler which of its
+ * samples fell into a hold. A reader sets the count to 0 to begin anew. */
 #include <dlfcn.h>
 #include <execinfo.h>
 #include <fcntl.h>
@@ -21,7 +24,18 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { ROWS = 4096, FRAMES = 48 };
+enum { ROWS = 4096, FRAMES = 48, SPANS_MAX = 4 << 20 };
+
+/* Taking a sample lasts longer than this, so a shorter hold contains none. */
+enum { SPAN_NS_MIN = 1000 };
+
+struct spans {
+    _Atomic uint64_t count; /* May pass SPANS_MAX. */
+    struct span {
+        uint64_t begun_ns, ended_ns;
+        uint32_t thread, row;
+    } each[SPANS_MAX];
+};
 
 struct row {
     _Atomic uint64_t mutex; /* Its address; 0: free. */
@@ -36,6 +50,7 @@ static int (*real_lock)(pthread_mutex_t *);
 static int (*real_unlock)(pthread_mutex_t *);
 static int (*real_wait)(pthread_cond_t *, pthread_mutex_t *);
 static struct row *rows;
+static struct spans *spans;
 static _Thread_local pid_t own_id;
 
 static uint64_t now_ns(void)
@@ -81,21 +96,27 @@ static void find_real(void)
     *(void **)&real_lock = dlsym(RTLD_NEXT, "pthread_mutex_lock");
 }
 
+/* Maps the file that the variable names. NULL: there is none. */
+static void *map_named(const char *variable, size_t size)
+{
+    const char *path = getenv(variable);
+    int file = path == NULL ? -1 : open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_TRUNC, 0600);
+    if (file < 0)
+        return NULL;
+    void *mapped = ftruncate(file, (off_t)size) == 0
+                       ? mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0)
+                       : MAP_FAILED;
+    (void)close(file);
+    return mapped == MAP_FAILED ? NULL : mapped;
+}
+
 __attribute__((constructor)) static void begin(void)
 {
     find_real();
-    const char *path = getenv("HOLD_WATCH");
     const char *trace_ms = getenv("HOLD_WATCH_TRACE_MS");
-    int file = path == NULL ? -1 : open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    size_t size = ROWS * sizeof(struct row);
-    if (file < 0 || ftruncate(file, (off_t)size) != 0)
-        return;
-    void *mapped = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
-    (void)close(file);
-    if (mapped == MAP_FAILED)
-        return;
-    rows = mapped;
-    if (trace_ms == NULL)
+    spans = map_named("HOLD_WATCH_SPANS", sizeof *spans);
+    rows = map_named("HOLD_WATCH", ROWS * sizeof *rows);
+    if (rows == NULL || trace_ms == NULL)
         return;
     void *frames[1];
     (void)backtrace(frames, 1); /* Loads what it needs, which a signal handler must not. */
@@ -153,6 +174,9 @@ static void let_go(pthread_mutex_t *mutex)
     atomic_fetch_add_explicit(&row->total_ns, took, memory_order_relaxed);
     if (took > atomic_load_explicit(&row->longest_ns, memory_order_relaxed))
         atomic_store_explicit(&row->longest_ns, took, memory_order_relaxed);
+    uint64_t at = spans == NULL || took < SPAN_NS_MIN ? SPANS_MAX : spans->count++;
+    if (at < SPANS_MAX)
+        spans->each[at] = (struct span){since, until, (uint32_t)own_id, (uint32_t)(row - rows)};
 }
 
 int pthread_mutex_lock(pthread_mutex_t *mutex)

@@ -6,6 +6,8 @@ import struct
 
 ROW = struct.Struct("=6Q")
 LONGEST_AT = 8
+SPAN_COUNT = struct.Struct("=Q")
+SPAN = struct.Struct("=QQII")
 
 
 def environment(build: pathlib.Path, path: pathlib.Path, trace_ms: int = 0) -> dict[str, str]:
@@ -35,3 +37,18 @@ def monitor(path: pathlib.Path) -> tuple[float, float]:
     held for so long in all."""
     _, longest_ns, _, _, _, total_ns = max(rows(path), key=lambda row: row[5])
     return total_ns / 1e9, longest_ns / 1e9
+
+
+def spans_forget(path: pathlib.Path) -> None:
+    with open(path, "r+b") as file:
+        file.write(SPAN_COUNT.pack(0))
+
+
+def spans(path: pathlib.Path) -> list[tuple[int, ...]]:
+    """The holds in a file of HOLD_WATCH_SPANS: begin and end in nanoseconds, thread and mutex."""
+    with open(path, "rb") as file:
+        size = SPAN_COUNT.unpack(file.read(SPAN_COUNT.size))[0] * SPAN.size
+        content = file.read(size)
+    if len(content) < size:
+        raise RuntimeError(f"more holds than {path} takes: shorten the run")
+    return list(SPAN.iter_unpack(content))

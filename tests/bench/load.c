@@ -10,6 +10,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -23,6 +24,7 @@ enum { STALLED_MS = 60000 };
 struct connection {
     struct stream stream;
     uint32_t index;
+    uint32_t turn; /* With fewer connections than places: the request sent last. */
     bool want_write;
     uint64_t sent_count;           /* Requests begun. */
     const struct request *sending; /* Not sent to its end yet. */
@@ -102,13 +104,22 @@ static bool may_begin(const struct load *load, const struct connection *connecti
     return load->wish->requests_per_second <= 0 || due_at(load, connection) <= now_ns;
 }
 
+static uint64_t next_number(const struct load_wish *wish, struct connection *connection)
+{
+    if (wish->is_fetch)
+        return connection->index;
+    if (wish->connections >= wish->place_count)
+        return connection->sent_count * wish->connections + connection->index;
+    do
+        connection->turn = (connection->turn + 1) % wish->place_count;
+    while (!load_place_equals(&wish->places[connection->turn], &wish->places[connection->index]));
+    return connection->turn;
+}
+
 static void begin_request(struct load *load, struct connection *connection, uint64_t now_ns)
 {
     const struct load_wish *wish = load->wish;
-    uint64_t number = wish->is_fetch
-                          ? connection->index
-                          : connection->sent_count * wish->connections + connection->index;
-    struct request *request = &wish->ready[number % wish->ready_count];
+    struct request *request = &wish->ready[next_number(wish, connection) % wish->ready_count];
     if (wish->is_fetch)
         store_be64(request->fetch_offset, (uint64_t)connection->offset);
     uint64_t due_ns = wish->requests_per_second > 0 ? due_at(load, connection) : now_ns;
@@ -269,6 +280,7 @@ static void open_connections(struct load *load)
     for (uint32_t i = 0; i < load->wish->connections; i++) {
         struct connection *connection = &load->connections[i];
         connection->index = i;
+        connection->turn = i * load->wish->place_count / load->wish->connections;
         connection->stream = stream_open(
             load_connect(&load->wish->places[i % load->wish->place_count]), load->wish->has_tls);
         stream_read_ahead(&connection->stream);
@@ -349,26 +361,74 @@ void load_run(const struct load_wish *wish, struct load_result *ret_result)
     arena_done(&load.arena);
 }
 
-static void receive_all(int socket, uint8_t *bytes, size_t size)
+/* ---- one request at a time ---- */
+
+void load_client_open(struct load_client *client, const struct load_place *place, bool has_tls)
 {
-    if (recv(socket, bytes, size, MSG_WAITALL) != (ssize_t)size)
-        fail("receive an answer");
+    *client = (struct load_client){.stream = stream_open(load_connect(place), has_tls)};
+    stream_read_ahead(&client->stream);
+    arena_init(&client->arena, FRAME_BYTES_MAX);
 }
 
-struct slice load_ask(const struct load_place *place, const struct request *request,
-                      uint8_t **ret_memory)
+void load_client_close(struct load_client *client)
 {
-    int fd = load_connect(place);
+    stream_close(&client->stream);
+    arena_done(&client->arena);
+    free(client->answer);
+}
+
+static void transfer(const struct stream *stream, uint8_t *bytes, size_t size, short event)
+{
+    for (size_t done = 0; done < size;) {
+        errno = 0;
+        ssize_t moved = event == POLLOUT ? stream_send(stream, bytes + done, size - done)
+                                         : stream_receive(stream, bytes + done, size - done);
+        if (moved > 0)
+            done += (size_t)moved;
+        else if (moved == 0 || errno != EAGAIN ||
+                 poll(&(struct pollfd){.fd = stream->socket, .events = event}, 1, STALLED_MS) != 1)
+            fail("talk to the broker");
+    }
+}
+
+struct slice load_ask(struct load_client *client, struct request *request)
+{
     uint8_t head[SIZE_BYTES];
-    if (send(fd, request->bytes, request->size, MSG_NOSIGNAL) != (ssize_t)request->size)
-        fail("send");
-    receive_all(fd, head, sizeof head);
+    transfer(&client->stream, request->bytes, request->size, POLLOUT);
+    request_done(request);
+    transfer(&client->stream, head, sizeof head, POLLIN);
     size_t size = load_be32(head);
-    errno = 0;
     if (size > FRAME_BYTES_MAX)
         fail("an answer of %zu bytes", size);
-    *ret_memory = memory_of(size + 1);
-    receive_all(fd, *ret_memory, size);
-    (void)close(fd);
-    return slice_from(*ret_memory, size);
+    if (size > client->answer_room) {
+        free(client->answer);
+        client->answer_room = 2 * size;
+        client->answer = memory_of(client->answer_room);
+    }
+    transfer(&client->stream, client->answer, size, POLLIN);
+    return slice_from(client->answer, size);
+}
+
+const void *load_call(struct load_client *client, enum api_key key, int16_t version,
+                      const void *body)
+{
+    const struct api_message *message = &api_find((int16_t)key)->response;
+    struct request request;
+    struct reader reader;
+    request_encode(key, version, body, &request);
+    answer_begin(load_ask(client, &request), key, version, &reader);
+    arena_reset(&client->arena);
+    void *response = arena_allocate(&client->arena, message->size);
+    if (response == NULL ||
+        message->decode(&reader, version, &client->arena, response) != ERROR_NONE)
+        fail("decode an answer");
+    return response;
+}
+
+void load_find_leaders(struct load_client *client, const char *topic, int32_t count,
+                       struct load_place *ret_places)
+{
+    struct request request;
+    request_make_metadata(topic, &request);
+    answer_take_leaders(load_ask(client, &request), &client->arena, count, ret_places);
 }

@@ -7,8 +7,10 @@
 #ifndef TESTS_BENCH_LOAD_H
 #define TESTS_BENCH_LOAD_H
 
+#include "base/arena.h"
 #include "histogram.h"
 #include "request.h"
+#include "stream.h"
 
 #include <stdbool.h>
 
@@ -34,7 +36,8 @@ struct load_wish {
     bool is_fetch;
     bool has_tls;          /* To a listener with TLS. */
     struct request *ready; /* Connection c sends number k * connections + c, modulo count. A fetch
-                              connection keeps to number c. */
+                              connection keeps to number c. With fewer connections than places,
+                              each goes round the requests that belong to its node. */
     uint32_t ready_count;
 };
 
@@ -52,8 +55,31 @@ void load_run(const struct load_wish *wish, struct load_result *ret_result);
 /* A connection without delay. */
 int load_connect(const struct load_place *place);
 
-/* Sends one request on a connection of its own and gives its answer, for the caller to free. */
-struct slice load_ask(const struct load_place *place, const struct request *request,
-                      uint8_t **ret_memory);
+/* A connection that waits for each answer. An answer lives until the next request. */
+struct load_client {
+    struct stream stream;
+    struct arena arena;
+    uint8_t *answer;
+    size_t answer_room;
+};
+
+void load_client_open(struct load_client *client, const struct load_place *place, bool has_tls);
+void load_client_close(struct load_client *client);
+
+/* Frees the request, and gives the frame of its answer. */
+struct slice load_ask(struct load_client *client, struct request *request);
+
+/* Encodes the request, and gives the decoded response. */
+const void *load_call(struct load_client *client, enum api_key key, int16_t version,
+                      const void *body);
+
+/* One place for each of the topic's first `count` partitions. */
+void load_find_leaders(struct load_client *client, const char *topic, int32_t count,
+                       struct load_place *ret_places);
+
+static inline bool load_place_equals(const struct load_place *a, const struct load_place *b)
+{
+    return strcmp(a->port, b->port) == 0 && strcmp(a->host, b->host) == 0;
+}
 
 #endif

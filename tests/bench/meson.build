@@ -14,6 +14,7 @@ bench_programs = [
     executable('drive_transactions', 'drive_transactions.c', link_with: [bench_load, bench_measure],
         dependencies: bench_load_uses),
     executable('drive_shares', 'drive_shares.c', link_with: [bench_load, bench_measure], dependencies: bench_load_uses),
+    executable('drive_group', 'drive_group.c', link_with: [bench_load, bench_measure], dependencies: bench_load_uses),
     executable('drive_handshakes', 'drive_handshakes.c', link_with: [bench_load, bench_measure],
         dependencies: bench_load_uses),
     executable('drive_crowd', 'drive_crowd.c', link_with: [bench_load, bench_measure], dependencies: bench_load_uses),

@@ -265,8 +265,7 @@ void answer_check_produce(struct slice answer, struct arena *arena)
     arena_reset(arena);
 }
 
-/* Whole batches only: the last one may be cut short. */
-static int64_t offset_behind(struct slice records, int64_t offset)
+int64_t answer_offset_behind(struct slice records, int64_t offset)
 {
     size_t at = 0;
     while (records.size - at >= BATCH_HEADER_BYTES) {
@@ -294,7 +293,7 @@ int64_t answer_check_fetch(struct slice answer, struct arena *arena, int64_t off
         const struct fetch_response_partition_data *partition = &body.responses[0].partitions[0];
         refuse(partition->error_code, "Fetch");
         *ret_bytes = partition->records.data.size;
-        offset = offset_behind(partition->records.data, offset);
+        offset = answer_offset_behind(partition->records.data, offset);
         if (offset >= partition->high_watermark)
             offset = 0; /* Asking behind the end would wait for what nobody writes. */
     }

@@ -67,4 +67,7 @@ void answer_check_produce(struct slice answer, struct arena *arena);
 int64_t answer_check_fetch(struct slice answer, struct arena *arena, int64_t offset,
                            size_t *ret_bytes);
 
+/* Whole batches only: the last one may be cut short. */
+int64_t answer_offset_behind(struct slice records, int64_t offset);
+
 #endif
