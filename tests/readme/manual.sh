@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Every command of topicfs-files(7) and topicfs-cluster(7) works, in its order; the pages name every file, error and event.
+# Every command of topicfs-files(7) and topicfs-cluster(7) works, in its order, and every alert is explained.
 limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 
@@ -118,7 +118,7 @@ done < <(sed -n '/^# AFTER A DISASTER$/,/^# [A-Z ]*$/p' "$cluster_page" |
 # The examples of topicfs(1) are those of the other pages and of the README.
 while IFS= read -r command; do
     check "topicfs(1): $command" grep -qF -- "$command" "$TEST_DIR/files/commands" "$source_root/README.md"
-done < <(sed -n '/^# EXAMPLES/,/^# SEE/s/^    //p' "$source_root/examples/manual/topicfs.1.md")
+done < <(sed -n '/^# EXAMPLES/,/^# /s/^    //p' "$source_root/examples/manual/topicfs.1.md")
 
 unexplained=
 while read -r alert; do
