@@ -54,7 +54,7 @@ NODE_NUMBER(INT, "max.request.partition.size.limit", "2000", 1, INT32_MAX, FIXED
 NODE_NUMBER(INT, "num.partitions", "1", 1, INT32_MAX, FIXED,
             "Partitions of a topic made without saying how many."),
 NODE_NUMBER(INT, "default.replication.factor", "1", 1, INT16_MAX, FIXED,
-            "Replicas of a topic made without saying how many."),
+            "Replicas of a topic made without saying how many. Not set: 3 from three nodes on."),
 NODE_TEXT(BOOLEAN, "auto.create.topics.enable", "true", BOOLEANS, FIXED,
           "Whether asking for an unknown topic makes it."),
 NODE_TEXT(BOOLEAN, "delete.topic.enable", "true", BOOLEANS, FIXED,

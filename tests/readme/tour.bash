@@ -21,7 +21,7 @@ tour_check() {
     check_equal 'grep counts' 1 "$(output_of "grep -c order $topic/0")"
     check_equal 'kcat reads the same' "$(output_of "cat $topic/0")" \
         "$(output_of 'kcat -C -b 127.0.0.1:9092 -t orders -p 0 -e -q')"
-    check_equal 'a place by name shows the last two' $'third\nfrom a client' "$(output_of "cat $topic/0@-2")"
+    check_equal 'a selector shows the last two' $'third\nfrom a client' "$(output_of "cat $topic/0@-2")"
     check_equal 'what a client produces is the last line' 'from a client' "$(output_of "tail -n 1 $topic/0" 2)"
     check_equal 'partitions are listed' $'0\n1' "$(output_of "ls $topic")"
     check_equal 'records are kept for ever' -1 "$(output_of "cat $topic/.config/retention.ms")"

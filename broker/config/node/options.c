@@ -56,7 +56,7 @@ static const char documentation[] =
     "topicfs recover [OPTION...] makes the surviving nodes the cluster when its majority is lost "
     "for "
     "good. It prints a plan, and changes nothing without --confirm: see topicfs-cluster(7).\n\n"
-    "topicfs backup status|now|restore|list|verify|forget looks after the backup, and topicfs "
+    "topicfs backup COMMAND looks after the backup, and topicfs "
     "mount URL DIRECTORY shows it as files: see topicfs backup --help and topicfs-backup(7).";
 
 static bool append(char ***list, size_t *count, char *value)

@@ -14,7 +14,7 @@ void read_refusal_check(struct read_op *read, enum error error)
     const struct partition_source *from = &read->from;
     if (error == ERROR_OFFSET_OUT_OF_RANGE && from->source.text_is_offsets)
         read_fail(read, ERROR_STALE,
-                  "the partition now ends before the reader's place: its log was cut or made "
+                  "the partition now ends before the reader's offset: its log was cut or made "
                   "anew; open the file again");
     else if (error == ERROR_NONE && read->op.tree->options.fails_below_start &&
              read->count == NULL && read->position + read->used > 0 &&

@@ -185,7 +185,7 @@ const char *reason_of_cut(const struct inode *inode, int32_t index, int64_t offs
 {
     (void)snprintf(
         out, REASON_BYTES,
-        "%s/%d: its log was cut at offset %lld, before the reader's place; open the file again",
+        "%s/%d: its log was cut at offset %lld, before the reader's offset; open the file again",
         topic_around(inode)->name, index, (long long)offset);
     return out;
 }

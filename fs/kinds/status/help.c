@@ -14,7 +14,7 @@ static const char topics_part[] =
     "  echo hello >> orders/0              append a record; every line is one\n"
     "  cat orders/0; tail -f orders/0      read records; follow them\n"
     "  grep ERROR */[0-9]*                 search all topics\n"
-    "  cat orders/0@-100                   the last 100 records; also 0@1500, 0@1500:1600,\n"
+    "  cat orders/0@-100                   a selector: the last 100; also 0@1500, 0@1500:1600,\n"
     "                                      0@-1h, 0@2026-08-23T10:00:00Z, 0@start, 0@end\n"
     "  cat orders/.follow/0                wait for new records; also .follow/.json/0\n"
     "  cat orders/.all                     all partitions by timestamp; also .json/all@-10m,\n"
@@ -107,7 +107,7 @@ static const char read_only_part[] =
     "This mount is read-only: changes, next, take, claim and .tx need -o write.\n";
 
 static const char sizes_part[] =
-    "tail reads all of a partition here: use orders/0@-100 and orders/.follow/0 in its place.\n";
+    "tail reads all of a partition here: use orders/0@-100 and orders/.follow/0 instead.\n";
 
 static void foreign_entries_add(struct text *text, const char *part)
 {
