@@ -11,6 +11,11 @@ printf '%s\n' '# Two words' '[a](#two-words) [b](page.md#gone) [c](gone.md)' > "
 check_equal 'a broken link is found' $'page.md: page.md#gone: no such heading\npage.md: gone.md: no such file' \
     "$(python3 -B "$links" "$TEST_DIR/pages")"
 
+headings=$source_root/tests/readme/headings.py
+check 'every heading that a message or a page names is in the manual' python3 -B "$headings" "$source_root"/{broker,fs,replicate,examples}
+printf '%s\n' '"see FILES in topicfs(1), and NO SUCH "' '"PART in topicfs(1)"' > "$TEST_DIR/pages/message.c"
+check_equal 'a missing heading is found' 'message.c: topicfs(1) lacks NO SUCH PART' "$(python3 -B "$headings" "$TEST_DIR/pages")"
+
 sed -n '/^## The map$/,/^## /p' "$source_root/README.md" > "$TEST_DIR/map"
 unnamed=
 for build in "$source_root"/broker/*/meson.build; do
