@@ -77,24 +77,8 @@ recovery_library = static_library('recovery', files(
     include_directories: root_include, dependencies: [replication_dep, engine_dep])
 recovery_dep = declare_dependency(link_with: recovery_library, dependencies: [replication_dep, engine_dep])
 
-# Sockets to other nodes, and the thread that serves them.
-peer_library = static_library('peer', files(
-    'peer/client.c',
-    'peer/dial.c',
-    'peer/greeter.c',
-    'peer/hello.c',
-    'peer/link.c',
-    'peer/lookup.c',
-    'peer/node.c',
-    'peer/peers.c',
-    'peer/stream.c',
-),
-    include_directories: root_include, dependencies: [wire_dep, secure_dep, uv, threads])
-peer_dep = declare_dependency(link_with: peer_library, include_directories: root_include,
-    dependencies: [wire_dep, secure_dep, uv, threads])
-
-# Raft's messages over them.
-transport_library = static_library('transport', files('engine/receiver.c', 'engine/sender.c', 'engine/transport.c'),
+# Raft's messages over the transport's sockets.
+raft_transport_library = static_library('raft_transport', files('engine/receiver.c', 'engine/sender.c', 'engine/transport.c'),
     include_directories: root_include, dependencies: [peer_dep, engine_dep, raft, uv, threads])
-transport_dep = declare_dependency(link_with: transport_library, include_directories: root_include,
+raft_transport_dep = declare_dependency(link_with: raft_transport_library, include_directories: root_include,
     dependencies: [peer_dep, engine_dep, raft, uv, threads])

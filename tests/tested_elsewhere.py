@@ -285,8 +285,8 @@ TESTED_ELSEWHERE = {
     "fs/kinds/records/read_damage.c": "over scripted brokers: tests/foreign/read_test.c",
     **{f"fs/kinds/records/{name}.c": "needs a mount of a cluster: tests/foreign/many_files.sh and reads.sh"
        for name in ("end_wait", "foreign_read", "next_piece")},
-    "replicate/peer/greeter.c": "through a client's calls: tests/replicate/client_test.c",
-    "replicate/peer/node.c": "through calls: tests/replicate/link_test.c and client_test.c",
+    "broker/transport/greeter.c": "through a client's calls: tests/transport/client_test.c",
+    "broker/transport/node.c": "through calls: tests/transport/link_test.c and client_test.c",
     "replicate/engine/stored_metadata.c": RECOVERY_STEPS,
     "replicate/recovery/changeover.c": RECOVERY_STEPS,
     "replicate/recovery/description.c": RECOVERY_STEPS,

@@ -46,6 +46,7 @@ MAY_INCLUDE = {
     "client": {"base", "record", "wire", "log", "partition", "catalog", "group", "share", "handle"},
     # The client's back end for a cluster that the process is no node of.
     "foreign": {"base", "record", "wire", "partition", "catalog", "handle", "client"},
+    "transport": {"base", "wire", "secure"},
     "login": {"base", "wire", "catalog", "secure", "http"},
     "backup": {"base", "record", "wire", "log", "partition", "catalog", "transaction", "handle",
                "group", "client"},
@@ -56,7 +57,7 @@ MAY_INCLUDE = {
     "http": {"base"},
     "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
-    "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle"},
+    "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle", "transport"},
     "health": {"base", "catalog", "share", "handle"},
     # Looks at everything below it and changes nothing. Leaders elsewhere are asked in wire's structs.
     "page": {"base", "wire", "partition", "catalog", "group", "share", "handle", "client", "http",
@@ -66,12 +67,12 @@ MAY_INCLUDE = {
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
            "health", "page", "schema", "registry"},
     # A client of any Kafka cluster: a program of its own, and the connection of `topicfs backup`.
-    "tools": {"base", "wire", "catalog", "secure", "login"},
+    "tools": {"base", "wire", "catalog", "secure", "login", "transport"},
     # What the keys mean for one node, in the structs of the rooms that it starts.
     "config/node": {"base", "catalog", "secure", "handle", "net", "replicate", "fs"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page",
-               "schema", "registry", "backup", "s3", "login", "health", "config/node"},
+               "schema", "registry", "backup", "s3", "login", "health", "config/node", "transport"},
 }
 # The catalog stores settings, so its users know the keys.
 for rooms_below in MAY_INCLUDE.values():

@@ -39,7 +39,7 @@ commands_dep = declare_dependency(link_with: commands_library, dependencies: com
 if is_variable('engine_dep')
     topicfs = executable('topicfs', '../commands/main.c', install: true, pie: true,
         link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
-        dependencies: [protobuf_static, commands_dep, daemon_dep, engine_dep, recovery_dep, transport_dep, peer_dep])
+        dependencies: [protobuf_static, commands_dep, daemon_dep, engine_dep, recovery_dep, raft_transport_dep, peer_dep])
 endif
 
 executable('topicfs-mount', '../commands/mount/main.c', include_directories: root_include, install: true, pie: true,

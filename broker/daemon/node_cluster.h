@@ -17,7 +17,7 @@
 #include "replicate/engine/engine.h"
 #include "replicate/engine/engine_quorum.h"
 #include "replicate/engine/transport.h"
-#include "replicate/peer/peer.h"
+#include "transport/peer.h"
 
 struct certificates;
 struct node;

@@ -7,7 +7,7 @@
 #include "base/memory.h"
 #include "replicate/engine/receiver.h"
 #include "replicate/engine/sender.h"
-#include "replicate/peer/peer.h"
+#include "transport/peer.h"
 
 #include <stdio.h>
 #include <stdlib.h>

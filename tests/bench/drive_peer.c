@@ -12,7 +12,7 @@
 #include "handle/handlers.h"
 #include "measure.h"
 #include "net/listener.h"
-#include "replicate/peer/peer.h"
+#include "transport/peer.h"
 #include "wire/api_node_heartbeat.h"
 #include "wire/api_replica_fetch.h"
 

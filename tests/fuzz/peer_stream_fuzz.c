@@ -5,7 +5,7 @@
  * Input: pieces, each a byte of size (times 16) and so many bytes, as they come from the socket. */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "replicate/peer/state.h"
+#include "transport/state.h"
 
 #include <stddef.h>
 #include <stdint.h>

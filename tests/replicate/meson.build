@@ -44,24 +44,11 @@ foreach name : [
         dependencies: [replication_dep, simulation_dep, cmocka]), suite: 'unit')
 endforeach
 
-peer_fixture = static_library('peer-fixture', 'peer_fixture.c', dependencies: [peer_dep, net_dep, cmocka, threads])
-peer_fixture_dep = declare_dependency(link_with: peer_fixture, dependencies: [peer_dep, net_dep, cmocka, threads])
-foreach name : [
-    'dial_test',
-    'retiring_token_test',
-    'hello_test',
-    'link_test',
-    'lookup_test',
-    'peers_test',
-    'stream_test',
-]
+foreach name : ['retiring_token_test']
     test(name, executable(name, name + '.c', dependencies: peer_fixture_dep), suite: 'unit', timeout: 120)
 endforeach
-test('client_test', executable('client_test', 'client_test.c', 'client_fixture.c', dependencies: peer_fixture_dep), suite: 'unit', timeout: 120)
-test('addresses_test', executable('addresses_test', 'addresses_test.c', link_args: '-Wl,--wrap=getaddrinfo',
-    dependencies: peer_fixture_dep), suite: 'unit', timeout: 120)
 test('transport_test', executable('transport_test', 'transport_test.c',
-    dependencies: [peer_fixture_dep, transport_dep, engine_dep]), suite: 'unit', timeout: 120)
+    dependencies: [peer_fixture_dep, raft_transport_dep, engine_dep]), suite: 'unit', timeout: 120)
 foreach name : ['fetcher_test', 'renewal_test']
     test(name, executable(name, name + '.c', 'replicas_fixture.c', 'loopback.c',
         include_directories: include_directories('..'), dependencies: [replication_dep, simulation_dep, cmocka]), suite: 'unit')

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Two nodes at every pair of stages in a change of the token, over real sockets and TLS. */
-#include "peer_fixture.h"
+#include "tests/transport/peer_fixture.h"
 
 #include <cmocka.h>
 

@@ -4,9 +4,9 @@
 
 #include "base/memory.h"
 #include "base/storage.h"
-#include "peer_fixture.h"
 #include "replicate/engine/carrier.h"
 #include "replicate/engine/engine.h"
+#include "tests/transport/peer_fixture.h"
 
 #include <cmocka.h>
 #include <dirent.h>

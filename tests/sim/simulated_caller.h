@@ -53,7 +53,7 @@ struct simulated_caller {
     struct executor *executor;
     uint32_t node;
     bool is_client; /* Not a node: its requests are a client's. */
-    /* As replicate/peer/dial.c: a call ends after some seconds if a cut has swallowed one of its
+    /* As broker/transport/dial.c: a call ends after some seconds if a cut has swallowed one of its
      * frames, or the other process is gone. Otherwise it waits for its timeout. */
     bool keeps_alive;
     struct list pending;

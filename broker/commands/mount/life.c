@@ -10,7 +10,7 @@
 #include "fs/process/inspector.h"
 #include "handle/broker.h"
 #include "registry/remote/remote.h"
-#include "replicate/peer/peer.h"
+#include "transport/peer.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -2,7 +2,7 @@
 /* The peers' thread: its mailbox, its timers, and the one stay in the monitor for many results. */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "replicate/peer/state.h"
+#include "transport/state.h"
 
 #include <signal.h>
 #include <string.h>

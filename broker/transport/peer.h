@@ -13,8 +13,8 @@
  * Requests are made of memory: the records in them may have no parts in files.
  *
  * With `client.greet` in the options they are a client's connections to any Kafka. */
-#ifndef REPLICATE_PEER_PEER_H
-#define REPLICATE_PEER_PEER_H
+#ifndef BROKER_TRANSPORT_PEER_H
+#define BROKER_TRANSPORT_PEER_H
 
 #include "base/monitor.h"
 #include "secure/greeting.h"

@@ -2,7 +2,7 @@
 /* The nodes and brokers that calls go to: their links, their addresses, and reports about them. */
 #include "base/memory.h"
 #include "base/report.h"
-#include "replicate/peer/state.h"
+#include "transport/state.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Names to addresses, on threads that come and go with the work. */
-#include "replicate/peer/lookup.h"
+#include "transport/lookup.h"
 
 #include "base/assertion.h"
 #include "base/list.h"

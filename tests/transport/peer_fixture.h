@@ -8,12 +8,12 @@
  *   TextStat   with MaxWaitMs waits for answerer_release or its cancellation; its answer's
  *              HighWatermark is the request's
  */
-#ifndef TESTS_REPLICATE_PEER_FIXTURE_H
-#define TESTS_REPLICATE_PEER_FIXTURE_H
+#ifndef TESTS_TRANSPORT_PEER_FIXTURE_H
+#define TESTS_TRANSPORT_PEER_FIXTURE_H
 
 #include "base/monitor.h"
 #include "net/listener.h"
-#include "replicate/peer/peer.h"
+#include "transport/peer.h"
 #include "wire/api_text_read.h"
 #include "wire/api_text_stat.h"
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Peers as a Kafka client. The test's own thread is the broker: it accepts, reads and answers, so
  * every step is in a known order. A request is a Heartbeat, and its generation is its number. */
-#ifndef TESTS_REPLICATE_CLIENT_FIXTURE_H
-#define TESTS_REPLICATE_CLIENT_FIXTURE_H
+#ifndef TESTS_TRANSPORT_CLIENT_FIXTURE_H
+#define TESTS_TRANSPORT_CLIENT_FIXTURE_H
 
 #include "peer_fixture.h"
 
-#include "replicate/peer/state.h"
+#include "transport/state.h"
 #include "wire/api_heartbeat.h"
 
 enum { WAIT_MS = 20000, BROKER_ID = 7 };

@@ -7,7 +7,7 @@
  *        reached: what waits ends with LEADER_NOT_AVAILABLE */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "replicate/peer/state.h"
+#include "transport/state.h"
 #include "wire/frame.h"
 
 #include <stdio.h>

@@ -7,14 +7,14 @@
  *   dial: a socket being made and proved, for a link or for Raft
  *   greeter: a client's TLS and login for a dial, or its next login for a link
  */
-#ifndef REPLICATE_PEER_STATE_H
-#define REPLICATE_PEER_STATE_H
+#ifndef BROKER_TRANSPORT_STATE_H
+#define BROKER_TRANSPORT_STATE_H
 
 #include "base/table.h"
 #include "base/timer_heap.h"
-#include "replicate/peer/lookup.h"
-#include "replicate/peer/peer.h"
 #include "secure/tls_session.h"
+#include "transport/lookup.h"
+#include "transport/peer.h"
 
 #include <pthread.h>
 #include <uv.h>

@@ -5,8 +5,8 @@
  *
  *   lookup_start -> thread: getaddrinfo -> finished [mutex] -> wake -> lookup_desk_deliver -> done
  */
-#ifndef REPLICATE_PEER_LOOKUP_H
-#define REPLICATE_PEER_LOOKUP_H
+#ifndef BROKER_TRANSPORT_LOOKUP_H
+#define BROKER_TRANSPORT_LOOKUP_H
 
 #include "base/error.h"
 

@@ -10,9 +10,9 @@
  *
  * No byte behind the last answer is read: it is the next owner's. */
 #include "base/assertion.h"
-#include "replicate/peer/hello.h"
-#include "replicate/peer/state.h"
 #include "secure/tls_relay.h"
+#include "transport/hello.h"
+#include "transport/state.h"
 
 #include <errno.h>
 #include <netinet/in.h>

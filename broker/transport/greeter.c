@@ -7,7 +7,7 @@
  * not be given out again before. */
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "replicate/peer/state.h"
+#include "transport/state.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
-#include "replicate/peer/state.h"
+#include "transport/state.h"
 #include "wire/frame.h"
 
 #include <errno.h>

@@ -5,7 +5,7 @@
  *   READY --the login gets old--> calls wait, in their order --the last response--> next login
  *         --the broker has moved--> calls wait --the last response--> closed, and dialled again */
 #include "base/byteorder.h"
-#include "replicate/peer/state.h"
+#include "transport/state.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Names and numbers, found, not found, cancelled, and left behind. */
-#include "replicate/peer/lookup.h"
+#include "transport/lookup.h"
 
 #include <arpa/inet.h>
 #include <cmocka.h>
