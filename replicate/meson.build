@@ -77,6 +77,10 @@ recovery_library = static_library('recovery', files(
     include_directories: root_include, dependencies: [replication_dep, engine_dep])
 recovery_dep = declare_dependency(link_with: recovery_library, dependencies: [replication_dep, engine_dep])
 
+# What nodes add to broker/transport.
+peer_library = static_library('peer', files('peer/hello.c', 'peer/proof.c'), dependencies: [transport_dep, handle_dep])
+peer_dep = declare_dependency(link_with: peer_library, dependencies: [transport_dep, handle_dep])
+
 # Raft's messages over the transport's sockets.
 raft_transport_library = static_library('raft_transport', files('engine/receiver.c', 'engine/sender.c', 'engine/transport.c'),
     include_directories: root_include, dependencies: [peer_dep, engine_dep, raft, uv, threads])

@@ -285,6 +285,7 @@ TESTED_ELSEWHERE = {
     "fs/kinds/records/read_damage.c": "over scripted brokers: tests/foreign/read_test.c",
     **{f"fs/kinds/records/{name}.c": "needs a mount of a cluster: tests/foreign/many_files.sh and reads.sh"
        for name in ("end_wait", "foreign_read", "next_piece")},
+    "replicate/peer/proof.c": "through calls between nodes: tests/transport/dial_test.c",
     "broker/transport/greeter.c": "through a client's calls: tests/transport/client_test.c",
     "broker/transport/node.c": "through calls: tests/transport/link_test.c and client_test.c",
     "replicate/engine/stored_metadata.c": RECOVERY_STEPS,

@@ -166,13 +166,9 @@ static enum error links_open(struct node *node)
     struct node_cluster *cluster = &node->cluster;
     struct peers_options options = {
         .monitor = node->control.monitor,
-        .token = &cluster->token,
-        .identity = node_cluster_identity(&cluster->founding),
+        .prover = node_prover_init(&cluster->prover, node->control.monitor, &cluster->doorkeeper),
         .address = address_of,
         .lost = node_lost,
-        .all_encrypt = all_encrypt,
-        .parted = parted,
-        .certificates = node_cluster_certificates(node->settings, &node->certificates),
         .context = node,
     };
     enum error error = peers_open(&options, &cluster->peers, &node->failure);
@@ -282,8 +278,6 @@ static void found_run(struct control_call *call)
         node_start_failed(node, cluster->bootstrap_error, "find the cluster");
         return;
     }
-    struct peer_identity identity = node_cluster_identity(&cluster->founding);
-    peers_identify(cluster->peers, &identity);
     enum error error = node_cluster_agreed(node);
     if (error != ERROR_NONE) {
         node_start_failed(node, error, "start");

@@ -17,6 +17,7 @@
 #include "replicate/engine/engine.h"
 #include "replicate/engine/engine_quorum.h"
 #include "replicate/engine/transport.h"
+#include "replicate/peer/proof.h"
 #include "transport/peer.h"
 
 struct certificates;
@@ -37,6 +38,7 @@ struct node_cluster {
     struct sightings *sightings;              /* Once it is in one; inside the monitor. */
     struct uuid incarnation_id;               /* Of this process. */
     char copy_address[PEER_HOST_BYTES + 8];   /* Where a copy of our data was seen last. */
+    struct node_prover prover;
     struct peers *peers;
     bool peers_closing;
     bool peers_are_closed;

@@ -1,17 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* From a host name to a socket that both sides have proved: the asking side of
- * secure/peer_handshake.h.
+/* From a host name to a socket that carries requests.
  *
- *   LOOKUP --> CONNECT --> HELLO --answer--> PROOF --answer--> [ENCRYPT, when both can] --> done
- *                 ^  |        |                  |    lookup, connect and handshake each in time
- *                 '--'--------'------------------' the next address, unless the node has refused
- *
- * A client has GREET (greeter.c) in place of the last three.
- *
- * No byte behind the last answer is read: it is the next owner's. */
+ *   LOOKUP --> CONNECT --> a node's PROOF (prover.h), or a client's GREET (greeter.c) --> done
+ *                 ^  |        |    lookup, connect and handshake each in time
+ *                 '--'--------'    the next address, unless the node has refused */
 #include "base/assertion.h"
 #include "secure/tls_relay.h"
-#include "transport/hello.h"
 #include "transport/state.h"
 
 #include <errno.h>
@@ -34,15 +28,7 @@ enum {
     CLIENT_PATIENCE = 4 /* Multiplies the times of the user timeout and of keepalive. */
 };
 
-enum dial_state {
-    DIAL_LOOKUP,
-    DIAL_CONNECT,
-    DIAL_HELLO,
-    DIAL_PROOF,
-    DIAL_ENCRYPT,
-    DIAL_GREET,
-    DIAL_CLOSED
-};
+enum dial_state { DIAL_LOOKUP, DIAL_CONNECT, DIAL_PROOF, DIAL_GREET, DIAL_CLOSED };
 
 /* One attempt at one address; its own block, because libuv lets go of it later. */
 struct attempt {
@@ -64,15 +50,9 @@ struct dial {
     bool refused;      /* By every address so far. */
     bool was_accepted; /* By one of them. */
     struct attempt *attempt;
-    int descriptor; /* -1: none. */
-    struct hello hello;
-    struct tls_session *tls; /* ENCRYPT */
-    struct greeter *greeter; /* GREET */
-    uint8_t out[HELLO_FRAME_BYTES_MAX];
-    size_t out_size;
-    size_t out_sent;
-    uint8_t in[HELLO_FRAME_BYTES_MAX];
-    size_t in_size;
+    int descriptor;                 /* -1: none. */
+    struct proof proof;             /* PROOF */
+    struct greeter *greeter;        /* GREET */
     char reason[PEER_REASON_BYTES]; /* Of the last address; one that accepted goes first. */
 };
 
@@ -91,6 +71,10 @@ static void attempt_closed(uv_handle_t *handle)
 /* Lets go of the socket, which is closed unless it is kept. */
 static void attempt_end(struct dial *dial, bool keep)
 {
+    tls_session_free(dial->proof.tls);
+    if (dial->proof.state != NULL)
+        dial->peers->options.prover->state_free(dial->proof.state);
+    dial->proof = (struct proof){0};
     if (dial->attempt != NULL) {
         dial->attempt->dial = NULL;
         uv_close((uv_handle_t *)&dial->attempt->poll, attempt_closed);
@@ -109,10 +93,8 @@ static void dial_free(struct dial *dial)
         lookup_cancel(dial->lookup);
     if (dial->greeter != NULL)
         greeter_cancel(dial->greeter);
-    tls_session_free(dial->tls);
     attempt_end(dial, false);
     peers_timer_stop(dial->peers, &dial->deadline);
-    hello_done(&dial->hello);
     memory_free(dial);
 }
 
@@ -144,8 +126,6 @@ static void dial_fail(struct dial *dial, enum error error, const char *format, .
     va_end(arguments);
     if (error == ERROR_LEADER_NOT_AVAILABLE && dial->address_next < dial->found.count) {
         memcpy(dial->reason, reason, sizeof reason);
-        tls_session_free(dial->tls);
-        dial->tls = NULL;
         attempt_end(dial, false);
         connect_next(dial);
         return;
@@ -156,12 +136,10 @@ static void dial_fail(struct dial *dial, enum error error, const char *format, .
     options.done(options.context, error, -1, NULL, reason, refused);
 }
 
-static void dial_succeed(struct dial *dial)
+static void dial_succeed(struct dial *dial, struct tls_session *tls)
 {
     struct dial_options options = dial->options;
     int descriptor = dial->descriptor;
-    struct tls_session *tls = dial->tls;
-    dial->tls = NULL;
     if (options.ret_outcome != NULL) {
         const struct lookup_result *found = &dial->found;
         options.ret_outcome->address = found->addresses[dial->address_next - 1];
@@ -183,18 +161,13 @@ static void connect_failed(struct dial *dial, int errno_value);
 static void deadline_fired(struct timer *timer)
 {
     struct dial *dial = container_of(timer, struct dial, deadline);
-    static const char *const waits[] = {
-        [DIAL_LOOKUP] = "its name was not found in time",
-        [DIAL_HELLO] = "it accepts connections and does not answer",
-        [DIAL_PROOF] = "it does not answer the proof of the token",
-        [DIAL_ENCRYPT] = "its TLS handshake does not come to an end",
-    };
     if (dial->state == DIAL_CONNECT) {
         connect_failed(dial, ETIMEDOUT);
         return;
     }
     dial->refused = false;
-    dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "%s", waits[dial->state]);
+    dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "%s",
+              dial->state == DIAL_PROOF ? dial->proof.reason : dial_waits_for(dial));
 }
 
 /* ---- the handshake ---- */
@@ -207,167 +180,19 @@ static void dial_wait(struct dial *dial, int events)
         dial_fail(dial, ERROR_OUT_OF_MEMORY, "%s", error_text(ERROR_OUT_OF_MEMORY));
 }
 
-static void connection_broke(struct dial *dial)
+static void dial_prove(struct dial *dial)
 {
-    dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "it closed the connection in the handshake");
-}
-
-static void dial_send(struct dial *dial)
-{
-    while (dial->out_sent < dial->out_size) {
-        ssize_t sent = send(dial->descriptor, dial->out + dial->out_sent,
-                            dial->out_size - dial->out_sent, MSG_NOSIGNAL);
-        if (sent >= 0) {
-            dial->out_sent += (size_t)sent;
-        } else if (errno == EAGAIN || errno == EWOULDBLOCK) {
-            dial_wait(dial, UV_WRITABLE);
-            return;
-        } else if (errno != EINTR) {
-            connection_broke(dial);
-            return;
-        }
+    struct prover *prover = dial->peers->options.prover;
+    enum error error = prover->step(prover, &dial->proof);
+    struct tls_session *tls = dial->proof.tls;
+    if (error == ERROR_PENDING) {
+        dial_wait(dial, dial->proof.wants_to_write ? UV_WRITABLE : UV_READABLE);
+    } else if (error != ERROR_NONE) {
+        dial_fail(dial, error, "%s", dial->proof.reason);
+    } else {
+        dial->proof.tls = NULL;
+        dial_succeed(dial, tls);
     }
-    dial_wait(dial, UV_READABLE);
-}
-
-static void dial_ask(struct dial *dial, enum dial_state state, enum error encoded)
-{
-    if (encoded != ERROR_NONE) {
-        dial_fail(dial, encoded, "%s", error_text(encoded));
-        return;
-    }
-    dial->state = state;
-    dial->out_sent = 0;
-    dial->in_size = 0;
-    dial_send(dial);
-}
-
-/* The whole cluster encrypts, but not who answered: an old release, or somebody between. */
-static bool wants_clear(struct dial *dial)
-{
-    struct peers *peers = dial->peers;
-    if (dial->hello.encrypts || peers->options.all_encrypt == NULL)
-        return false;
-    monitor_enter(peers->monitor);
-    bool all_encrypt = peers->options.all_encrypt(peers->options.context);
-    monitor_leave(peers->monitor);
-    return all_encrypt;
-}
-
-static bool lacks_certificate(const struct dial *dial)
-{
-    const struct tls_context *certificates = dial->peers->options.certificates;
-    return certificates != NULL && !dial->hello.certifies &&
-           tls_context_node_auth(certificates) == TLS_CLIENTS_REQUIRED;
-}
-
-static void dial_encrypt(struct dial *dial)
-{
-    const char *reason = "";
-    switch (tls_session_handshake(dial->tls, &reason)) {
-    case TLS_HANDSHAKE_DONE:
-        dial_succeed(dial);
-        break;
-    case TLS_HANDSHAKE_READS:
-        dial_wait(dial, UV_READABLE);
-        break;
-    case TLS_HANDSHAKE_WRITES:
-        dial_wait(dial, UV_WRITABLE);
-        break;
-    case TLS_REFUSED:
-        dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "%s", reason);
-        break;
-    }
-}
-
-/* Both have proved the token. */
-static void dial_proved(struct dial *dial)
-{
-    uint8_t secret[PEER_SECRET_BYTES];
-    if (!dial->hello.encrypts) {
-        dial_succeed(dial);
-        return;
-    }
-    if (hello_secret(&dial->hello, secret) == ERROR_NONE)
-        dial->tls = tls_session_new_for_node(
-            PEER_ASKING, dial->hello.token, secret,
-            dial->hello.certifies ? dial->peers->options.certificates : NULL, dial->descriptor);
-    if (dial->tls == NULL) {
-        dial_fail(dial, ERROR_OUT_OF_MEMORY, "%s", error_text(ERROR_OUT_OF_MEMORY));
-        return;
-    }
-    dial->state = DIAL_ENCRYPT;
-    dial_encrypt(dial);
-}
-
-static void parting_tell(const struct dial *dial)
-{
-    struct peers *peers = dial->peers;
-    const struct peer_transcript *said = &dial->hello.said;
-    char address[PEER_HOST_BYTES + 16];
-    if (peers->options.parted == NULL || said->target_node_id < 0 ||
-        !peer_identities_parted(&said->asking, &said->answering))
-        return;
-    (void)snprintf(address, sizeof address, "[%s]:%u", dial->host, dial->options.port);
-    monitor_enter(peers->monitor);
-    peers->options.parted(peers->options.context, slice_of(address));
-    monitor_leave(peers->monitor);
-}
-
-static void dial_answered(struct dial *dial, struct slice frame)
-{
-    char why[PEER_REASON_BYTES];
-    bool hello = dial->state == DIAL_HELLO;
-    enum error error = hello ? hello_answer(&dial->hello, frame, why, sizeof why)
-                             : hello_proof_answer(&dial->hello, frame, why, sizeof why);
-    if (hello)
-        parting_tell(dial);
-    if (error != ERROR_NONE)
-        dial_fail(dial, error, "%s", why);
-    else if (hello && wants_clear(dial))
-        dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE,
-                  "it does not encrypt, though every node of the cluster can: upgrade it");
-    else if (hello && lacks_certificate(dial))
-        dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE,
-                  "it shows no certificate, which ssl.client.auth=required wants: give its "
-                  "listener for nodes one too");
-    else if (hello)
-        dial_ask(dial, DIAL_PROOF, hello_proof(&dial->hello, dial->out, &dial->out_size));
-    else
-        dial_proved(dial);
-}
-
-/* How much of the answer is wanted next: its size, then exactly that. 0: it is all here. */
-static size_t dial_wants(const struct dial *dial)
-{
-    if (dial->in_size < 4)
-        return 4 - dial->in_size;
-    uint32_t size = load_be32(dial->in);
-    if (size == 0 || size > sizeof dial->in - 4)
-        return SIZE_MAX;
-    return 4 + size - dial->in_size;
-}
-
-static void dial_receive(struct dial *dial)
-{
-    for (size_t wanted; (wanted = dial_wants(dial)) != 0;) {
-        if (wanted == SIZE_MAX) {
-            dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE,
-                      "the program at that address is not a topicfs node");
-            return;
-        }
-        ssize_t got = recv(dial->descriptor, dial->in + dial->in_size, wanted, 0);
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
-            return;
-        if (got <= 0) {
-            connection_broke(dial);
-            return;
-        }
-        dial->in_size += (size_t)got;
-    }
-    dial_answered(dial, slice_from(dial->in + 4, dial->in_size - 4));
 }
 
 /* ---- a client's greeting ---- */
@@ -379,10 +204,9 @@ static void greeted(void *context, const struct greeting *greeting)
     dial->greeter = NULL;
     dial->descriptor = greeting->descriptor;
     if (error == ERROR_NONE) {
-        dial->tls = greeting->tls;
         dial->options.ret_outcome->lifetime_ms = greeting->lifetime_ms;
         dial->options.ret_outcome->sasl_version = greeting->sasl_version;
-        dial_succeed(dial);
+        dial_succeed(dial, greeting->tls);
         return;
     }
     bool is_kept = error == ERROR_SASL_AUTHENTICATION_FAILED || error == ERROR_OUT_OF_MEMORY;
@@ -460,13 +284,15 @@ static void connected(struct dial *dial)
         dial_greet(dial);
         return;
     }
-    struct peer_identity identity = peers_identity(peers);
-    hello_init(&dial->hello, peers->options.token, &identity, dial->options.node_id,
-               dial->options.purpose, dial->own_address);
-    dial->hello.encrypts = peers->options.all_encrypt != NULL;
-    dial->hello.certifies = peers->options.certificates != NULL;
+    dial->state = DIAL_PROOF;
+    dial->proof = (struct proof){.descriptor = dial->descriptor,
+                                 .host = dial->host,
+                                 .port = dial->options.port,
+                                 .node_id = dial->options.node_id,
+                                 .purpose = dial->options.purpose,
+                                 .own_address = dial->own_address};
     peers_timer_start(peers, &dial->deadline, peers->options.attempt_timeout_ms);
-    dial_ask(dial, DIAL_HELLO, hello_ask(&dial->hello, dial->out, &dial->out_size));
+    dial_prove(dial);
 }
 
 static void dial_event(uv_poll_t *poll, int status, int events)
@@ -478,13 +304,9 @@ static void dial_event(uv_poll_t *poll, int status, int events)
     if (dial->state == DIAL_CONNECT)
         connected(dial);
     else if (status < 0)
-        connection_broke(dial);
-    else if (dial->state == DIAL_ENCRYPT)
-        dial_encrypt(dial);
-    else if (dial->out_sent < dial->out_size)
-        dial_send(dial);
+        dial_fail(dial, ERROR_LEADER_NOT_AVAILABLE, "it closed the connection in the handshake");
     else
-        dial_receive(dial);
+        dial_prove(dial);
     peers_settle(peers);
 }
 

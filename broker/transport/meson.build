@@ -2,7 +2,6 @@ transport_library = static_library('transport', files(
     'client.c',
     'dial.c',
     'greeter.c',
-    'hello.c',
     'link.c',
     'lookup.c',
     'node.c',
@@ -10,5 +9,5 @@ transport_library = static_library('transport', files(
     'stream.c',
 ),
     include_directories: root_include, dependencies: [wire_dep, secure_dep, uv, threads])
-peer_dep = declare_dependency(link_with: transport_library, include_directories: root_include,
+transport_dep = declare_dependency(link_with: transport_library, include_directories: root_include,
     dependencies: [wire_dep, secure_dep, uv, threads])

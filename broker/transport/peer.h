@@ -7,7 +7,7 @@
  *        done(call) <- task <- [monitor, once for a batch of completions]
  *
  * One connection to a node for each channel, made when the first call needs it: TCP, then proof of
- * the shared token both ways (secure/peer_handshake.h), then requests. After a failure the next
+ * the shared token both ways (prover.h), then requests. After a failure the next
  * attempt waits 20 ms, then longer, up to a second, with jitter.
  *
  * Requests are made of memory: the records in them may have no parts in files.
@@ -18,8 +18,7 @@
 
 #include "base/monitor.h"
 #include "secure/greeting.h"
-#include "secure/peer_handshake.h"
-#include "secure/tls_context.h"
+#include "transport/prover.h"
 #include "wire/call.h"
 
 struct peers;
@@ -58,9 +57,7 @@ struct peers_client {
 
 struct peers_options {
     struct monitor *monitor;
-    const struct peer_token *token; /* Borrowed until peers_free; NULL: every call ends with
-                                       CLUSTER_AUTHORIZATION_FAILED. */
-    struct peer_identity identity;  /* Until peers_identify says more. */
+    struct prover *prover; /* A node's. Borrowed until peers_free. */
     /* Where a node listens; false when it is not known. Inside the monitor, on the peers' thread.
      */
     bool (*address)(void *context, int32_t node_id, char ret_host[PEER_HOST_BYTES],
@@ -68,14 +65,6 @@ struct peers_options {
     /* Once for every connection that ends or is refused; NULL for nobody. Inside the monitor, on
      * the peers' thread, before the calls that it ended are done. */
     void (*lost)(void *context, int32_t node_id, enum peer_loss loss);
-    /* Whether every node of the cluster encrypts by now, so that one which does not is none of it.
-     * Inside the monitor, on the peers' thread. NULL: this node does not encrypt. */
-    bool (*all_encrypt)(void *context);
-    /* A node that was dialled by its id claims another recovery id; nothing is proved yet. The
-     * address is "[host]:port". Inside the monitor, on the peers' thread; may be NULL. */
-    void (*parted)(void *context, struct slice address);
-    /* What nodes show each other besides the token; NULL: nothing. Outlives the peers. */
-    struct tls_context *certificates;
     void *context;
     /* For a name, and for the proof; 0: PEER_ATTEMPT_TIMEOUT_MS or PEER_CLIENT_TIMEOUT_MS. */
     int64_t attempt_timeout_ms;
@@ -90,9 +79,6 @@ enum error peers_open(const struct peers_options *options, struct peers **ret_pe
 
 /* To make calls with; node_id -1 goes to call->host and port. */
 struct caller *peers_caller(struct peers *peers);
-
-/* Who this node is from now on: connections made later say so. Any thread. */
-void peers_identify(struct peers *peers, const struct peer_identity *identity);
 
 /* A connection for Raft, proved both ways and handed over. The requester owns the struct until
  * `done`, which comes exactly once, on the peers' thread outside the monitor, never from inside

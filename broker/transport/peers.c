@@ -12,21 +12,6 @@ int64_t peers_now_ms(const struct peers *peers)
     return (int64_t)uv_now(&peers->uv);
 }
 
-struct peer_identity peers_identity(struct peers *peers)
-{
-    (void)pthread_mutex_lock(&peers->mutex);
-    struct peer_identity identity = peers->identity;
-    (void)pthread_mutex_unlock(&peers->mutex);
-    return identity;
-}
-
-void peers_identify(struct peers *peers, const struct peer_identity *identity)
-{
-    (void)pthread_mutex_lock(&peers->mutex);
-    peers->identity = *identity;
-    (void)pthread_mutex_unlock(&peers->mutex);
-}
-
 /* ---- timers ---- */
 
 static void timer_fired(uv_timer_t *timer)
@@ -136,9 +121,8 @@ void peers_call_end(struct peers *peers, struct call *call, enum error error)
 
 static void call_take(struct peers *peers, struct call *call)
 {
-    if (peers->closing || (peers->options.token == NULL && !peers_are_clients(peers))) {
-        peers_call_end(peers, call,
-                       peers->closing ? ERROR_CLOSING : ERROR_CLUSTER_AUTHORIZATION_FAILED);
+    if (peers->closing) {
+        peers_call_end(peers, call, ERROR_CLOSING);
         return;
     }
     struct peer_node *node = peer_node_find(peers, call->node_id, call->host, call->port);
@@ -442,7 +426,6 @@ static void peers_init(struct peers *peers, const struct peers_options *options)
     peers->monitor = options->monitor;
     peers->executor = monitor_executor(options->monitor);
     peers->options = *options;
-    peers->identity = options->identity;
     peers->caller.ops = &caller_ops;
     if (peers->options.attempt_timeout_ms == 0)
         peers->options.attempt_timeout_ms =

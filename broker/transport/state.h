@@ -21,7 +21,6 @@
 
 enum {
     PEER_SCRATCH_BYTES = 64 * 1024,
-    PEER_REASON_BYTES = 320,
     PEER_RETRY_MS_MIN = 20,
     PEER_RETRY_MS_MAX = 1000,
     PEER_SPARE_OUTBOUNDS = 64,
@@ -50,7 +49,6 @@ struct peers {
     bool settling;
     bool closing_asked;
     bool refusing; /* Nothing new is taken. */
-    struct peer_identity identity;
 
     struct list nodes;    /* struct peer_node.link */
     struct list dialing;  /* struct peer_connect.link: with a dial. */
@@ -177,7 +175,6 @@ enum error peers_new(const struct peers_options *options, struct peers **ret_pee
 int64_t peers_now_ms(const struct peers *peers);
 void peers_timer_start(struct peers *peers, struct timer *timer, int64_t delay_ms);
 void peers_timer_stop(struct peers *peers, struct timer *timer);
-struct peer_identity peers_identity(struct peers *peers);
 
 /* The call is over; `done` comes with the next settle. Also sets its response. */
 void peers_call_end(struct peers *peers, struct call *call, enum error error);

@@ -12,6 +12,7 @@
 #include "handle/handlers.h"
 #include "measure.h"
 #include "net/listener.h"
+#include "replicate/peer/proof.h"
 #include "transport/peer.h"
 #include "wire/api_node_heartbeat.h"
 #include "wire/api_replica_fetch.h"
@@ -39,7 +40,8 @@ struct node {
     struct net *net;
     struct broker broker;
     struct peer_token token;
-    struct peer_doorkeeper keeper;
+    struct node_prover prover;
+    struct peer_doorkeeper keeper, asker;
     struct storage *storage;
     struct storage_file *file;
     char directory[64];
@@ -272,12 +274,14 @@ static void node_open(struct node *node)
         .listener_count = 1,
         .limits = net_limits_default(),
     };
-    struct peers_options peers = {
-        .monitor = node->monitor,
+    node->asker = (struct peer_doorkeeper){
         .token = &node->token,
-        .identity = {.cluster_id = {{1}}, .node_id = 1, .node_uuid = {{11}}},
-        .address = node_address,
-        .context = node};
+        .identity = {.cluster_id = {{1}}, .node_id = 1, .node_uuid = {{11}}}};
+    struct peers_options peers = {.monitor = node->monitor,
+                                  .prover =
+                                      node_prover_init(&node->prover, node->monitor, &node->asker),
+                                  .address = node_address,
+                                  .context = node};
     if (net_open(&net, &node->net, &failure) != ERROR_NONE ||
         net_start(node->net, &failure) != ERROR_NONE ||
         peers_open(&peers, &node->peers, &failure) != ERROR_NONE)

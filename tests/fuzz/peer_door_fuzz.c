@@ -8,7 +8,7 @@
 #include "base/assertion.h"
 #include "base/monitor.h"
 #include "handle/handlers.h"
-#include "transport/hello.h"
+#include "replicate/peer/hello.h"
 #include "wire/api_peer_hello.h"
 #include "wire/api_peer_proof.h"
 #include "wire/frame.h"

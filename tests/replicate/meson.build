@@ -44,7 +44,7 @@ foreach name : [
         dependencies: [replication_dep, simulation_dep, cmocka]), suite: 'unit')
 endforeach
 
-foreach name : ['retiring_token_test']
+foreach name : ['hello_test', 'retiring_token_test']
     test(name, executable(name, name + '.c', dependencies: peer_fixture_dep), suite: 'unit', timeout: 120)
 endforeach
 test('transport_test', executable('transport_test', 'transport_test.c',

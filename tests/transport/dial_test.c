@@ -244,7 +244,9 @@ static void a_guest_that_was_given_an_id_comes_back_as_a_node(void **state)
     asker_start(&both.asker);
     assert_int_equal(outcome(&both), ERROR_NONE);
     assert_int_equal(both.answerer.last_peer, PEER_GUEST);
-    peers_identify(both.asker.peers, &given);
+    monitor_enter(both.asker.monitor);
+    both.asker.keeper.identity = given;
+    monitor_leave(both.asker.monitor);
     struct asked asked;
     ask_read(&both.asker, &asked, CALL_READ, 0, 1); /* A connection of its own. */
     assert_int_equal(asked_wait(&asked), ERROR_NONE);

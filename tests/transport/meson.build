@@ -2,7 +2,6 @@ peer_fixture = static_library('peer-fixture', 'peer_fixture.c', dependencies: [p
 peer_fixture_dep = declare_dependency(link_with: peer_fixture, dependencies: [peer_dep, net_dep, cmocka, threads])
 foreach name : [
     'dial_test',
-    'hello_test',
     'link_test',
     'lookup_test',
     'peers_test',

@@ -323,18 +323,21 @@ void asker_init(struct asker *asker, uint16_t port)
 void asker_start(struct asker *asker)
 {
     assert_int_equal(monitor_new(1, NULL, NULL, &asker->monitor), ERROR_NONE);
-    struct peers_options options = {
-        .monitor = asker->monitor,
+    asker->keeper = (struct peer_doorkeeper){
         .token = asker->token.size == 0 ? NULL : &asker->token,
         .identity = asker->identity,
+        .all_encrypt = asker->old ? NULL : asker_all_encrypt,
+        .context = asker,
+    };
+    asker->options = (struct peers_options){
+        .monitor = asker->monitor,
+        .prover = node_prover_init(&asker->prover, asker->monitor, &asker->keeper),
         .address = asker_address,
         .lost = asker_lost,
-        .all_encrypt = asker->old ? NULL : asker_all_encrypt,
         .context = asker,
         .attempt_timeout_ms = asker->attempt_timeout_ms,
     };
-    struct failure failure = {0};
-    assert_int_equal(peers_open(&options, &asker->peers, &failure), ERROR_NONE);
+    assert_int_equal(peers_open(&asker->options, &asker->peers, NULL), ERROR_NONE);
 }
 
 void asker_closed(void *context)

@@ -13,6 +13,7 @@
 
 #include "base/monitor.h"
 #include "net/listener.h"
+#include "replicate/peer/proof.h"
 #include "transport/peer.h"
 #include "wire/api_text_read.h"
 #include "wire/api_text_stat.h"
@@ -59,7 +60,10 @@ int answerer_served(struct answerer *answerer);
 
 struct asker {
     struct monitor *monitor;
+    struct peers_options options;
     struct peers *peers;
+    struct peer_doorkeeper keeper;
+    struct node_prover prover;
     struct peer_token token;
     struct peer_identity identity;
     atomic_int port; /* Where node 2 is; 0: not known. */

@@ -106,15 +106,18 @@ static enum error nodes_ask(struct command *command, struct failure *failure)
         if ((int32_t)i != cluster->self)
             others[count++] = cluster->nodes[i];
     }
-    struct peers_options options = {
-        .monitor = command->monitor,
+    const struct peer_doorkeeper keeper = {
         .token = &command->token,
         .identity = node_cluster_identity(&command->recovery->founding),
-        .address = no_address,
         .all_encrypt = all_encrypt,
         .certificates = node_cluster_certificates(command->settings, &command->certificates),
         .context = command->recovery,
     };
+    struct node_prover prover;
+    const struct peers_options options = {.monitor = command->monitor,
+                                          .prover =
+                                              node_prover_init(&prover, command->monitor, &keeper),
+                                          .address = no_address};
     struct peers *peers;
     enum error error = peers_open(&options, &peers, failure);
     if (error != ERROR_NONE)

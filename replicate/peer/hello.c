@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* PeerHello and PeerProof from the asking side. */
-#include "transport/hello.h"
+#include "replicate/peer/hello.h"
 
 #include "base/assertion.h"
 #include "base/report.h"

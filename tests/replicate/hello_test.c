@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The asking side's words against a door: what each answer means, and what damage does. */
-#include "transport/hello.h"
+#include "replicate/peer/hello.h"
 
 #include "wire/api_peer_hello.h"
 #include "wire/api_peer_proof.h"

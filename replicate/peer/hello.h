@@ -4,8 +4,8 @@
  *
  *   hello_ask -> bytes ... answer -> hello_answer -> hello_proof -> bytes ... answer
  *     -> hello_proof_answer: NONE, and both have proved the token */
-#ifndef BROKER_TRANSPORT_HELLO_H
-#define BROKER_TRANSPORT_HELLO_H
+#ifndef REPLICATE_PEER_HELLO_H
+#define REPLICATE_PEER_HELLO_H
 
 #include "base/slice.h"
 #include "secure/peer_handshake.h"
