@@ -72,7 +72,7 @@ far_join() {
 far_tour() {
     local command number=0 directory=$TEST_DIR/tour
     mkdir -p "$directory/home"
-    tour_commands README.md | awk '/^rmdir/ && !deleted++ { next } !/\.trash/' > "$directory/commands"
+    tour_commands README.md | sed '/^rmdir .*errands/,$d' > "$directory/commands"
     far_restore || finish
     while IFS= read -r command; do
         number=$((number + 1))
