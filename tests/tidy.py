@@ -83,8 +83,8 @@ MAY_INCLUDE["commands"] = set(MAY_INCLUDE)
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.
 FS_LAYERS = ["kernel", "kinds", "kinds/groups", "kinds/schemas", "kinds/transactions",
-             "kinds/work", "kinds/status", "kinds/all", "kinds/records", "kinds/values", "tree",
-             "formats", "process"]
+             "kinds/work", "kinds/status", "kinds/all", "kinds/records", "kinds/values", "sources",
+             "tree", "formats", "process"]
 FS_TABLE_OF_KINDS = "fs/kinds/kinds.h"
 
 # Rooms that run in the simulator: no thread, lock, clock, socket or file but through the seams.

@@ -4,7 +4,7 @@
 
 #include "base/memory.h"
 #include "client/aborted.h"
-#include "client/afar.h"
+#include "client/backend.h"
 #include "handle/broker.h"
 #include "record/codec.h"
 #include "record/walk.h"
@@ -17,9 +17,6 @@ enum {
     FETCH_WAIT_MS = 5000,
     FETCH_BYTES = 256 << 10,
     ANSWER_WAIT_MS = 3000,
-    /* A second Fetch would only queue behind the first on a slow link. The link itself notices a
-     * silent broker. */
-    FAR_ANSWER_WAIT_MS = 3600000,
     /* Decoded in one go: a small compressed batch may hold millions of records. */
     DECODED_MAX = 10000,
     DECODED_BYTES_MAX = 4 << 20,
@@ -34,7 +31,6 @@ void client_consumer_init(struct client_consumer *consumer, struct broker *broke
                                          .user = user,
                                          .next = -1,
                                          .lost = -1,
-                                         .checks_place = broker->foreign != NULL,
                                          .cut_offset = -1,
                                          .end = INT64_MAX,
                                          .fetch_bytes = FETCH_BYTES};
@@ -363,7 +359,7 @@ static enum error fetch_request_make(struct client_consumer *consumer)
     body->topics = &parts->topic;
     body->topics_count = 1;
     request->attempt_ms = FETCH_WAIT_MS;
-    request->grace_ms = consumer->broker->foreign != NULL ? FAR_ANSWER_WAIT_MS : ANSWER_WAIT_MS;
+    request->grace_ms = client_backend(consumer->broker)->fetch_grace_ms;
     request->prepare = fetch_prepare;
     request->error_of = fetch_error;
     return ERROR_NONE;

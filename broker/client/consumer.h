@@ -52,8 +52,7 @@ struct client_consumer {
     int64_t next;           /* The offset to fetch from; -1: the log's start. */
     int64_t end;            /* Records from this offset on are not wanted; INT64_MAX: all are. */
     int32_t fetch_bytes;    /* The size of one Fetch. */
-    bool checks_place;      /* It notices a cut log, and ends with STALE. The default on a foreign
-                               cluster. */
+    bool checks_place;      /* It notices a cut log, and ends with STALE. */
     /* With checks_place it follows `next`. The owner may set it for the records before that. */
     struct client_place place;
     client_line_writer write_line;         /* Runs on a thread of the pool. */

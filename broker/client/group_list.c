@@ -3,6 +3,7 @@
 #include "client/group_list.h"
 
 #include "base/memory.h"
+#include "client/backend.h"
 #include "wire/api_list_groups.h"
 
 #include <stdlib.h>
@@ -138,7 +139,7 @@ static void node_request(struct client_group_list *list, int32_t node_id)
     request->target = client_to_node(node_id);
     request->channel = CALL_READ;
     request->error_of = listing_error;
-    if (request->broker->foreign != NULL)
+    if (!client_backend(request->broker)->sees_internal_topics)
         request->should_retry = broker_should_retry;
     client_gather_send(request, list->timeout_ms);
 }
@@ -181,7 +182,7 @@ static enum error brokers_error(const struct client_group_list *list)
 static int64_t coordinators_visit(struct client_group_list *list, bool sends)
 {
     const struct broker *broker = list->gather.broker;
-    if (broker->foreign != NULL)
+    if (!client_backend(broker)->sees_internal_topics)
         return brokers_visit(list, sends);
     const struct catalog_topic *topic =
         catalog_topic_find(broker->catalog, slice_of("__consumer_offsets"));
@@ -213,7 +214,7 @@ static void all_ended(struct client_gather *gather)
         client_gather_wait(gather, all_ended);
         return;
     }
-    if (list->error == ERROR_NONE && gather->broker->foreign != NULL)
+    if (list->error == ERROR_NONE && !client_backend(gather->broker)->sees_internal_topics)
         list->error = brokers_error(list);
     if (list->error == ERROR_NONE)
         list->error = answers_merge(list);

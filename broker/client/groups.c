@@ -3,6 +3,7 @@
 #include "client/groups.h"
 
 #include "base/arena.h"
+#include "client/backend.h"
 #include "handle/groups/group_catalog.h"
 #include "wire/api_describe_share_group_offsets.h"
 
@@ -35,6 +36,11 @@ static enum error described_error(struct client_request *request)
     return is_missing ? ERROR_GROUP_ID_NOT_FOUND : error;
 }
 
+bool client_may_serve_groups(const struct broker *broker, enum group_type type)
+{
+    return !client_backend(broker)->knows_config || broker_serves_groups(broker, type);
+}
+
 static enum error describe_error(struct client_request *request)
 {
     enum error error = described_error(request);
@@ -42,8 +48,7 @@ static enum error describe_error(struct client_request *request)
     if (error != ERROR_GROUP_ID_NOT_FOUND)
         return error;
     while (++type < GROUP_TYPE_COUNT) {
-        /* A foreign coordinator says by itself which types it serves. */
-        if ((request->broker->foreign != NULL || broker_serves_groups(request->broker, type)) &&
+        if (client_may_serve_groups(request->broker, type) &&
             handle_supports(client_describe_apis[type].key))
             return describe_as(request, type);
     }
@@ -126,7 +131,7 @@ bool client_group_offsets_fill(struct client_request *request, struct slice grou
 
 bool client_share_state_exists(const struct broker *broker)
 {
-    return broker->foreign != NULL ||
+    return !client_backend(broker)->sees_internal_topics ||
            (broker_serves_groups(broker, GROUP_SHARE) &&
             catalog_topic_find(broker->catalog, slice_of("__share_group_state")) != NULL);
 }

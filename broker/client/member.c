@@ -64,9 +64,9 @@ static void *request_make(struct client_member *member, struct client_request *r
         return NULL;
     request->context = member;
     request->target = client_to_group(member->group);
-    /* Some wait for other members. From afar those have a lane, and the others must not queue up
+    /* Some wait for other members. Where those have a lane, the others must not queue up
      * behind records. */
-    request->channel = member->broker->foreign == NULL ? CALL_READ : CALL_CONTROL;
+    request->channel = client_backend(member->broker)->lanes == NULL ? CALL_READ : CALL_CONTROL;
     request->lane = member->lane.number;
     request->program = slice_of("a file of the mount");
     request->error_of = response_error;
@@ -151,7 +151,8 @@ static void topics_refresh(struct client_member *member)
 static bool is_ahead_of_mirror(const struct client_member *member, const int32_t *partitions,
                                uint32_t count)
 {
-    uint32_t known = member->broker->foreign == NULL ? 0 : partitions_known(member, member->topic);
+    uint32_t known =
+        client_catalog_is_current(member->broker) ? 0 : partitions_known(member, member->topic);
     for (uint32_t i = 0; known > 0 && i < count; i++) {
         if (partitions[i] >= (int64_t)known)
             return true;
@@ -375,7 +376,8 @@ static void heartbeat(struct client_member *member)
     body->group_id = member->group;
     body->generation_id = member->generation;
     body->member_id = member->member_id;
-    request_send(&member->request, client_answer_wait_ms(member->broker), heartbeat_answered);
+    request_send(&member->request, client_backend(member->broker)->answer_wait_ms,
+                 heartbeat_answered);
 }
 
 void client_member_doubt(struct client_member *member)
@@ -416,7 +418,7 @@ static void leave(struct client_member *member)
     body->members = self;
     body->members_count = 1;
     request->should_retry = client_never_retry;
-    request_send(request, client_answer_wait_ms(member->broker), left);
+    request_send(request, client_backend(member->broker)->answer_wait_ms, left);
 }
 
 void client_member_end(struct client_member *member, bool leaves)

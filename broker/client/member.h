@@ -10,7 +10,7 @@
 #ifndef BROKER_CLIENT_MEMBER_H
 #define BROKER_CLIENT_MEMBER_H
 
-#include "client/afar.h"
+#include "client/backend.h"
 #include "client/request.h"
 
 enum {

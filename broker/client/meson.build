@@ -1,8 +1,8 @@
 client_library = static_library('client', files(
     'aborted.c',
-    'afar.c',
     'assignor.c',
     'audit_log.c',
+    'backend.c',
     'consumer.c',
     'gather.c',
     'group_list.c',

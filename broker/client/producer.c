@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/table.h"
+#include "client/backend.h"
 #include "client/producer_attempt.h"
 #include "client/producer_epochs.h"
 #include "client/request.h"
@@ -299,7 +300,7 @@ static void batch_answered(struct client_batch *batch, enum error error, bool le
             (batch->throttle_ms < THROTTLE_MS_MAX ? batch->throttle_ms : THROTTLE_MS_MAX);
     if (error == ERROR_NONE || (error == ERROR_DUPLICATE_SEQUENCE_NUMBER && batch->may_be_stored)) {
         batch_stored(batch);
-    } else if (batch->broker->foreign != NULL && !batch->may_be_stored &&
+    } else if (!client_backend(batch->broker)->knows_config && !batch->may_be_stored &&
                client_halves_may_help(producer_attempt_header(batch), error)) {
         epoch_end(batch);
         part_begin(batch, client_halves_split(&batch->halves, producer_attempt_header(batch)));

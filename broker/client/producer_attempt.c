@@ -117,7 +117,7 @@ static void request_answered(struct client_request *request)
             append->is_stored ? stored->base_offset : client_produce_answer(request)->base_offset;
         append->end_offset = append->base_offset + append->facts.header.last_offset_delta + 1;
     }
-    if (request->response != NULL && batch->broker->foreign != NULL && !append->is_stored)
+    if (request->response != NULL && !append->is_stored)
         batch->throttle_ms = ((const struct produce_response *)request->response)->throttle_time_ms;
     const struct store_batch_response *refused = request->response;
     if (!append->is_stored)

@@ -4,7 +4,7 @@
 #include "client/producer_epochs.h"
 
 #include "base/memory.h"
-#include "client/foreign.h"
+#include "client/backend.h"
 #include "client/request.h"
 #include "handle/records/producer_ids.h"
 #include "wire/api_init_producer_id.h"
@@ -39,7 +39,7 @@ static bool asking_end(struct producer_epochs *epochs)
  */
 static uint32_t replacements_of(const struct producer_epochs *epochs)
 {
-    return epochs->broker->foreign == NULL ? 0 : epochs->broker->foreign->replacements;
+    return client_backend(epochs->broker)->replacements;
 }
 
 static void id_set(struct producer_epochs *epochs, int64_t id, int16_t epoch)
@@ -57,7 +57,7 @@ static void block_answered(struct producer_id_wait *wait)
         id_set(epochs, wait->producer_id, 0);
 }
 
-/* ---- a foreign cluster ---- */
+/* ---- without a block of ids ---- */
 
 static enum error init_error(struct client_request *request)
 {
@@ -159,7 +159,7 @@ void producer_epochs_prepare(struct producer_epochs *epochs)
     if (producer_epochs_are_left(epochs) || epochs->is_asking)
         return;
     epochs->is_asking = true;
-    if (epochs->broker->foreign == NULL)
+    if (epochs->broker->producer_ids != NULL)
         producer_ids_take(epochs->broker->producer_ids, &epochs->wait);
     else
         epochs->is_asking = init_start(epochs);

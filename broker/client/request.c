@@ -3,7 +3,7 @@
 #include "client/request.h"
 
 #include "base/assertion.h"
-#include "client/foreign.h"
+#include "client/backend.h"
 #include "handle/security/access.h"
 
 enum {
@@ -168,11 +168,10 @@ static enum error response_error(struct client_request *request)
     return error;
 }
 
-/* A foreign cluster refuses the login or lacks the request. Another attempt would not help. */
 static bool is_refused_unsent(const struct client_request *request, enum error error)
 {
-    return request->broker->foreign != NULL &&
-           (error == ERROR_SASL_AUTHENTICATION_FAILED || error == ERROR_UNSUPPORTED_VERSION);
+    const struct client_backend *backend = client_backend(request->broker);
+    return backend->is_refused_unsent != NULL && backend->is_refused_unsent(error);
 }
 
 static enum error call_error(struct client_request *request)
@@ -188,13 +187,6 @@ static enum error call_error(struct client_request *request)
         error == ERROR_INTERRUPTED || error == ERROR_CLOSING || error == ERROR_OUT_OF_MEMORY)
         return error;
     return is_refused_unsent(request, error) ? error : ERROR_NETWORK;
-}
-
-static void route_doubt(struct client_request *request, enum error error)
-{
-    struct foreign *foreign = request->broker->foreign;
-    if (foreign != NULL && error_is_retriable(error))
-        foreign->ops->target_doubt(foreign, &request->target, error);
 }
 
 /* `error` applies when there is no response. */
@@ -213,8 +205,8 @@ static void attempt_end(struct client_request *request, enum error error)
         return;
     }
     request->maybe_applied = request->maybe_applied || is_unsure;
-    if (!request->attempt.is_abandoned)
-        route_doubt(request, error);
+    if (!request->attempt.is_abandoned && error_is_retriable(error))
+        client_target_doubt(request->broker, &request->target, error);
     if (!retry(request, error))
         finish(request);
 }
@@ -266,11 +258,22 @@ static void local_init(struct client_request *request)
     local->done = handler_answered;
 }
 
+/* A client is not told that a broker which hangs has lost its role, so it has to ask. */
+static void call_is_slow(struct timer *timer)
+{
+    struct client_request *request = container_of(timer, struct client_request, attempt.timer);
+    executor_timer_start(executor_of(request), timer, SLOW_CALL_MS);
+    client_target_doubt(request->broker, &request->target, ERROR_PENDING);
+}
+
 static void call_send(struct client_request *request, int64_t limit_ms)
 {
     struct client_attempt *attempt = &request->attempt;
     struct broker *broker = request->broker;
     attempt->state = CLIENT_REMOTE;
+    attempt->timer.fire = call_is_slow;
+    if (client_backend(broker)->target_doubt != NULL)
+        executor_timer_start(broker->executor, &attempt->timer, SLOW_CALL_MS);
     call_init(&attempt->call, broker->caller, request->api, request->route.node_id,
               request->channel, limit_ms);
     attempt->call.version = request->version;
@@ -282,24 +285,10 @@ static void call_send(struct client_request *request, int64_t limit_ms)
     call_start(broker->executor, &attempt->call);
 }
 
-/* A client is not told that a broker which hangs has lost its role, so it has to ask. */
-static void call_is_slow(struct timer *timer)
-{
-    struct client_request *request = container_of(timer, struct client_request, attempt.timer);
-    executor_timer_start(executor_of(request), timer, SLOW_CALL_MS);
-    route_doubt(request, ERROR_PENDING);
-}
-
 static void attempt_send(struct client_request *request, int64_t limit_ms)
 {
     struct client_attempt *attempt = &request->attempt;
     struct broker *broker = request->broker;
-    if (broker->foreign != NULL) {
-        attempt->timer.fire = call_is_slow;
-        executor_timer_start(broker->executor, &attempt->timer, SLOW_CALL_MS);
-        call_send(request, limit_ms);
-        return;
-    }
     local_init(request);
     attempt->state = CLIENT_LOCAL;
     if (request->route.node_id == broker->node_id) {

@@ -129,7 +129,7 @@ static void fetched(struct client_request *request)
         fetch_end(share, error);
         return;
     }
-    if (share->broker->foreign != NULL)
+    if (!client_backend(share->broker)->knows_config)
         share->state->told_lock_ms = response->acquisition_lock_timeout_ms;
     const struct share_fetch_request *body = request->body;
     uint32_t count = response->responses_count == 1 ? response->responses->partitions_count : 0;

@@ -62,7 +62,7 @@ void *share_request_make(struct client_share *share, struct client_request *requ
     request->channel = CALL_READ;
     request->lane = share->state->lane.number;
     request->program = slice_of("a file of the mount");
-    request->attempt_ms = client_answer_wait_ms(share->broker);
+    request->attempt_ms = client_backend(share->broker)->answer_wait_ms;
     request->should_retry = client_never_retry;
     return request->body;
 }

@@ -6,7 +6,7 @@
 #ifndef BROKER_CLIENT_SHARE_STATE_H
 #define BROKER_CLIENT_SHARE_STATE_H
 
-#include "client/afar.h"
+#include "client/backend.h"
 #include "client/share_member.h"
 #include "handle/broker.h"
 #include "share/settings.h"

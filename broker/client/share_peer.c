@@ -61,8 +61,9 @@ void share_peer_rest(struct share_peer *peer, enum error error)
     peer->backoff_ms =
         peer->backoff_ms == 0 ? CLIENT_BACKOFF_FIRST_MS : client_backoff_after(peer->backoff_ms);
     /* A node that hangs must not keep the one fetch from the other leaders. */
-    int64_t rest_ms = error == ERROR_REQUEST_TIMED_OUT ? client_answer_wait_ms(peer->share->broker)
-                                                       : peer->backoff_ms;
+    int64_t rest_ms = error == ERROR_REQUEST_TIMED_OUT
+                          ? client_backend(peer->share->broker)->answer_wait_ms
+                          : peer->backoff_ms;
     peer->share->state->topic_upkeep_ms = 0; /* The leader may be another by now. */
     peer->rests_until_ms = share_now_ms(peer->share) + rest_ms;
 }

@@ -3,7 +3,7 @@
 #include "client/stats.h"
 
 #include "base/memory.h"
-#include "client/afar.h"
+#include "client/backend.h"
 
 enum { BATCH_PARTITIONS_MAX = 512, ATTEMPT_MS = 3000, SETTLING_WAIT_MS = 2000 };
 

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "client/backend.h"
 #include "client/halves.h"
 #include "client/member.h"
 #include "client/produce.h"
@@ -94,7 +95,7 @@ static enum error init_error(struct client_request *request)
  * not tell its transaction.max.timeout.ms. */
 static bool init_adapt(struct client_transaction *transaction, enum error error)
 {
-    if (transaction->broker->foreign == NULL)
+    if (client_backend(transaction->broker)->knows_config)
         return false;
     if (error == ERROR_UNSUPPORTED_VERSION && !transaction->is_before_kip_890) {
         transaction->is_before_kip_890 = true;
@@ -129,7 +130,7 @@ static enum error init_send(struct client_transaction *transaction)
     struct init_producer_id_request *body = request->body;
     int64_t most_ms = config_node_number(transaction->broker->config, "transaction.max.timeout.ms");
     body->transactional_id = slice_of(transaction->id);
-    if (transaction->timeout_ms == 0 || transaction->broker->foreign == NULL)
+    if (transaction->timeout_ms == 0 || client_backend(transaction->broker)->knows_config)
         transaction->timeout_ms =
             most_ms < TRANSACTION_TIMEOUT_MS ? (int32_t)most_ms : TRANSACTION_TIMEOUT_MS;
     body->transaction_timeout_ms = transaction->timeout_ms;
@@ -222,7 +223,7 @@ static void batch_done(struct client_request *request)
         *next = sequence_add(*next, part.record_count);
         error =
             transaction->halves == NULL ? ERROR_NOT_FOUND : client_halves_next(transaction->halves);
-    } else if (transaction->broker->foreign != NULL && !request->maybe_applied &&
+    } else if (!client_backend(transaction->broker)->knows_config && !request->maybe_applied &&
                client_halves_may_help(&part, error)) {
         error = client_halves_split(&transaction->halves, &part);
     } else {
@@ -347,7 +348,7 @@ static enum error commit_error(struct client_request *request)
     const struct end_txn_response *response = request->response;
     enum error error = error_from_kafka(response->error_code);
     /* Kafka also answers so when it has logged the commit and then begun to load that log again. */
-    if (error == ERROR_COORDINATOR_LOAD_IN_PROGRESS && request->broker->foreign != NULL)
+    if (error == ERROR_COORDINATOR_LOAD_IN_PROGRESS && !client_backend(request->broker)->is_topicfs)
         transaction_of(request)->is_in_doubt = true;
     return error;
 }

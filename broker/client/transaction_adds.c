@@ -2,7 +2,7 @@
 /* AddPartitionsToTxn and AddOffsetsToTxn. */
 #include "client/transaction_adds.h"
 
-#include "client/foreign.h"
+#include "client/backend.h"
 #include "handle/broker.h"
 #include "wire/api_add_offsets_to_txn.h"
 #include "wire/api_add_partitions_to_txn.h"
@@ -24,12 +24,11 @@ static enum error partition_error(struct client_request *request)
     enum error error = error_from_kafka(
         response->results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code);
     const struct client_target leader = client_to_leader(batch->topic_id, batch->partition);
-    struct foreign *foreign = request->broker->foreign;
     if (error != ERROR_UNKNOWN_TOPIC_OR_PARTITION ||
         client_target_find(request->broker, &leader, &route) == error)
         return error;
-    foreign->ops->target_doubt(foreign, &leader, error);
-    foreign->ops->target_provide(foreign, &leader);
+    client_target_doubt(request->broker, &leader, error);
+    client_target_provide(request->broker, &leader);
     return ERROR_LEADER_NOT_AVAILABLE;
 }
 

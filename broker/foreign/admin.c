@@ -69,7 +69,7 @@ static void change_ended(struct exchange *exchange)
     if (change == NULL)
         return;
     executor_timer_stop(exchange->broker->executor, &change->timer);
-    refresh_stop(&exchange->cluster->foreign, &change->refresh);
+    refresh_stop(&exchange->cluster->broker, &change->refresh);
 }
 
 static void pause_over(struct timer *timer)
@@ -122,7 +122,7 @@ static void topic_look(struct change *change)
                                                .name = change->name,
                                                .timeout_ms = SIGN_WAIT_MS,
                                                .done = topic_refreshed};
-    if (refresh_start(&exchange->cluster->foreign, &change->refresh) != ERROR_NONE)
+    if (refresh_start(&exchange->cluster->broker, &change->refresh) != ERROR_NONE)
         look_later(change, topic_look);
 }
 

@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 enum {
-    TEXT_WAIT_MS = 2000, /* A broker that takes longer at the start has no say in has_text. */
+    TEXT_WAIT_MS = 2000, /* A broker that takes longer at the start has no say in is_topicfs. */
     WARNING_BYTES = 640,
 };
 
@@ -56,7 +56,7 @@ void cluster_adopt(struct foreign_cluster *cluster, struct slice cluster_id)
                  "the bootstrap address now belongs to cluster %s and no longer to %s: the mount "
                  "shows the new cluster, and files that were open are stale",
                  cluster->broker.cluster_name.text, former.text);
-    cluster->foreign.replacements++;
+    cluster->foreign.backend.replacements++;
     topics_clear(cluster);
     coordinators_clear(cluster);
     settings_clear(cluster);
@@ -81,15 +81,15 @@ static int32_t any_broker(struct foreign_cluster *cluster)
     return node == NULL ? -1 : node->id;
 }
 
-static int32_t target_node_find(struct foreign *foreign, const struct client_target *target,
+static int32_t target_node_find(struct broker *broker, const struct client_target *target,
                                 enum error *ret_refusal)
 {
-    *ret_refusal = cluster_of(foreign)->is_stopping ? ERROR_CLOSING : ERROR_NONE;
+    *ret_refusal = cluster_of(broker)->is_stopping ? ERROR_CLOSING : ERROR_NONE;
     if (*ret_refusal != ERROR_NONE)
         return -1;
     if (is_coordinated(target))
-        return coordinator_find(cluster_of(foreign), target, ret_refusal);
-    return target->kind == CLIENT_TO_ANY_NODE ? any_broker(cluster_of(foreign)) : -1;
+        return coordinator_find(cluster_of(broker), target, ret_refusal);
+    return target->kind == CLIENT_TO_ANY_NODE ? any_broker(cluster_of(broker)) : -1;
 }
 
 static int32_t route_of(struct foreign_cluster *cluster, const struct client_target *target)
@@ -111,9 +111,9 @@ static void route_want(struct foreign_cluster *cluster, const struct client_targ
         metadata_want(cluster, topic_find(cluster, slice_of(topic->name)));
 }
 
-static void target_provide(struct foreign *foreign, const struct client_target *target)
+static void target_provide(struct broker *broker, const struct client_target *target)
 {
-    struct foreign_cluster *cluster = cluster_of(foreign);
+    struct foreign_cluster *cluster = cluster_of(broker);
     if (is_coordinated(target))
         coordinator_provide(cluster, target, false);
     else if (route_of(cluster, target) < 0)
@@ -127,10 +127,10 @@ static bool confirms_route(enum error error)
            error == ERROR_UNSTABLE_OFFSET_COMMIT || error == ERROR_OFFSET_NOT_AVAILABLE;
 }
 
-static void target_doubt(struct foreign *foreign, const struct client_target *target,
+static void target_doubt(struct broker *broker, const struct client_target *target,
                          enum error error)
 {
-    struct foreign_cluster *cluster = cluster_of(foreign);
+    struct foreign_cluster *cluster = cluster_of(broker);
     if (error == ERROR_PENDING) {
         const struct foreign_node *node = node_find(cluster, route_of(cluster, target));
         if (node == NULL || !node_is_silent(node))
@@ -144,10 +144,10 @@ static void target_doubt(struct foreign *foreign, const struct client_target *ta
         route_want(cluster, target);
 }
 
-static bool trouble_add(struct foreign *foreign, const struct client_target *target,
+static bool trouble_add(struct broker *broker, const struct client_target *target,
                         struct text *reason)
 {
-    struct foreign_cluster *cluster = cluster_of(foreign);
+    struct foreign_cluster *cluster = cluster_of(broker);
     int32_t id = target->kind == CLIENT_TO_ANY_NODE ? -1 : route_of(cluster, target);
     if (id < 0)
         return nodes_trouble_add(cluster, reason);
@@ -158,24 +158,24 @@ static bool trouble_add(struct foreign *foreign, const struct client_target *tar
     return true;
 }
 
-static bool topic_is_denied(struct foreign *foreign, struct slice name)
+static bool topic_is_denied(struct broker *broker, struct slice name)
 {
-    const struct foreign_topic *topic = topic_find(cluster_of(foreign), name);
+    const struct foreign_topic *topic = topic_find(cluster_of(broker), name);
     return topic != NULL && topic->is_denied;
 }
 
-static enum error watch_start(struct foreign *foreign, struct foreign_watch *watch)
+static enum error watch_start(struct broker *broker, struct foreign_watch *watch)
 {
-    return watches_add(cluster_of(foreign)->watches, watch);
+    return watches_add(cluster_of(broker)->watches, watch);
 }
 
-static void watch_stop(struct foreign *foreign, struct foreign_watch *watch)
+/* The cluster refuses the login or lacks the request. */
+static bool is_refused_unsent(enum error error)
 {
-    (void)foreign;
-    watches_remove(watch);
+    return error == ERROR_SASL_AUTHENTICATION_FAILED || error == ERROR_UNSUPPORTED_VERSION;
 }
 
-static const struct foreign_ops ops = {
+static const struct client_backend backend = {
     .node_find = target_node_find,
     .target_provide = target_provide,
     .target_doubt = target_doubt,
@@ -185,14 +185,19 @@ static const struct foreign_ops ops = {
     .refresh_soon = refresh_soon,
     .topic_is_denied = topic_is_denied,
     .watch_start = watch_start,
-    .watch_stop = watch_stop,
+    .watch_stop = watches_remove,
     .trouble_add = trouble_add,
+    .is_refused_unsent = is_refused_unsent,
+    /* Enough for a new connection and its login, and less than a classic member's session. */
+    .answer_wait_ms = 8000,
+    /* A second Fetch would only queue behind the first. The link itself notices a silent broker. */
+    .fetch_grace_ms = 3600000,
 };
 
 /* Some services name no controller. The mount would take that for a cluster without a quorum. */
 static int32_t controller_id(const struct broker *broker)
 {
-    struct foreign_cluster *cluster = cluster_of(broker->foreign);
+    struct foreign_cluster *cluster = cluster_of(broker);
     return cluster->controller_id >= 0 ? cluster->controller_id : any_broker(cluster);
 }
 
@@ -203,7 +208,7 @@ static void start_finish(struct timer *timer)
     struct foreign_cluster *cluster = container_of(timer, struct foreign_cluster, start_timer);
     for (struct foreign_node *node = cluster->nodes; node != NULL; node = node->hh.next)
         if (node->was_asked && !node->offers_text)
-            cluster->foreign.has_text = false;
+            cluster->foreign.backend.is_topicfs = false;
     cluster->has_started = true;
     refreshes_release(cluster);
     cluster->options.started(cluster->options.context, ERROR_NONE, NULL);
@@ -241,16 +246,17 @@ static void brokers_known(struct foreign_refresh *refresh, enum error error)
         start_fail(cluster, error);
         return;
     }
-    bool has_text = !cluster->options.ignores_text;
+    bool is_topicfs = !cluster->options.ignores_text;
     for (uint32_t i = 0; i < cluster->options.bootstrap_count; i++)
         if (cluster->bootstrap[i].was_asked && !cluster->bootstrap[i].offers_text)
-            has_text = false;
-    cluster->foreign.has_text = has_text;
-    for (struct foreign_node *node = cluster->nodes; has_text && node != NULL; node = node->hh.next)
+            is_topicfs = false;
+    cluster->foreign.backend.is_topicfs = is_topicfs;
+    for (struct foreign_node *node = cluster->nodes; is_topicfs && node != NULL;
+         node = node->hh.next)
         versions_ask(node, CALL_CONTROL);
     cluster->start_timer.fire = start_finish;
     executor_timer_start(cluster->broker.executor, &cluster->start_timer,
-                         has_text ? TEXT_WAIT_MS : 0);
+                         is_topicfs ? TEXT_WAIT_MS : 0);
 }
 
 static enum error prefix_make(struct foreign_cluster *cluster)
@@ -261,7 +267,7 @@ static enum error prefix_make(struct foreign_cluster *cluster)
     struct uuid id = uuid_random(cluster->broker.executor);
     uuid_to_text(&id, unique);
     text_add(&prefix, "%s-%s-", given != NULL ? given : "topicfs-mount", unique);
-    cluster->foreign.transactional_prefix = cluster->transactional_prefix = prefix.bytes;
+    cluster->foreign.backend.transactional_prefix = cluster->transactional_prefix = prefix.bytes;
     return prefix.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
@@ -292,7 +298,8 @@ enum error foreign_open(const struct foreign_options *options, struct foreign_cl
     if (cluster == NULL)
         return ERROR_OUT_OF_MEMORY;
     cluster->options = *options;
-    cluster->foreign.ops = &ops;
+    cluster->foreign.backend = backend;
+    cluster->foreign.backend.lanes = &cluster->foreign.lanes;
     cluster->caller.ops = &exchange_caller_ops;
     cluster->broker.executor = options->executor;
     cluster->controller_id = -1;
@@ -311,7 +318,7 @@ enum error foreign_open(const struct foreign_options *options, struct foreign_cl
     if (error == ERROR_NONE && (cluster->watches = watches_new(&cluster->broker)) == NULL)
         error = ERROR_OUT_OF_MEMORY;
     if (error == ERROR_NONE)
-        error = refresh_start(&cluster->foreign, &cluster->start);
+        error = refresh_start(&cluster->broker, &cluster->start);
     if (error != ERROR_NONE) {
         foreign_free(cluster);
         return error;
@@ -333,7 +340,7 @@ void foreign_stop(struct foreign_cluster *cluster)
         return;
     cluster->is_stopping = true;
     cluster->broker.stopping = true;
-    refresh_stop(&cluster->foreign, &cluster->start);
+    refresh_stop(&cluster->broker, &cluster->start);
     executor_timer_stop(cluster->broker.executor, &cluster->start_timer);
     watches_stop(cluster->watches);
     refreshes_end(&cluster->early, ERROR_CLOSING);

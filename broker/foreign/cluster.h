@@ -125,7 +125,7 @@ struct foreign_cluster {
     struct timer start_timer; /* Runs while the brokers are asked whether they have text. */
     bool has_started;
     struct list
-        early; /* Refreshes wait here for the start: no topic appears before has_text holds. */
+        early; /* Refreshes wait here for the start: no topic appears before is_topicfs holds. */
 
     struct foreign_node *nodes;     /* By id. */
     struct foreign_node *bootstrap; /* options.bootstrap_count of them. */
@@ -157,9 +157,9 @@ struct foreign_cluster {
     uint64_t settings_order;
 };
 
-static inline struct foreign_cluster *cluster_of(struct foreign *foreign)
+static inline struct foreign_cluster *cluster_of(const struct broker *broker)
 {
-    return container_of(foreign, struct foreign_cluster, foreign);
+    return container_of(broker->foreign, struct foreign_cluster, foreign);
 }
 
 static inline int64_t cluster_now_ms(const struct foreign_cluster *cluster)
@@ -231,10 +231,10 @@ void exchanges_stop(struct foreign_cluster *cluster);
 /* ---- refresh.c ---- */
 
 void refreshes_release(struct foreign_cluster *cluster); /* Starts the early ones. */
-enum error refresh_start(struct foreign *foreign, struct foreign_refresh *refresh);
-void refresh_stop(struct foreign *foreign, struct foreign_refresh *refresh);
-void refresh_soon(struct foreign *foreign, enum foreign_subject subject, struct slice name);
-bool refresh_is_fresh(struct foreign *foreign, enum foreign_subject subject, struct slice name,
+enum error refresh_start(struct broker *broker, struct foreign_refresh *refresh);
+void refresh_stop(struct broker *broker, struct foreign_refresh *refresh);
+void refresh_soon(struct broker *broker, enum foreign_subject subject, struct slice name);
+bool refresh_is_fresh(struct broker *broker, enum foreign_subject subject, struct slice name,
                       int64_t age_ms);
 /* Takes it out of its list; `done` comes as a task. */
 void refresh_end(struct foreign_refreshing *refreshing, enum error error);

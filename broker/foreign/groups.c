@@ -396,7 +396,7 @@ static void founder_joined(struct exchange *exchange, struct call *sent)
 static void start_offsets_alter(struct exchange *exchange)
 {
     const struct alter_share_group_offsets_request *asked = exchange->asked->body;
-    if (asked->topics_count > 0 || exchange->broker->foreign->has_text) {
+    if (asked->topics_count > 0 || client_backend(exchange->broker)->is_topicfs) {
         send_as(exchange, asked, exchange_pass);
         return;
     }

@@ -102,10 +102,10 @@ void poller_schedule(struct poller *poller)
 
 static void route_doubt(const struct tail *tail, enum error error)
 {
-    struct foreign *foreign = tail->poller->watches->broker->foreign;
+    struct broker *broker = tail->poller->watches->broker;
     struct client_target target = tail_target(tail);
-    foreign->ops->target_doubt(foreign, &target, error);
-    foreign->ops->target_provide(foreign, &target);
+    client_target_doubt(broker, &target, error);
+    client_target_provide(broker, &target);
 }
 
 /* True: it has grown, or has ended. */
@@ -323,10 +323,10 @@ static void tails_tidy(struct poller *poller)
 
 static void leaders_ask(struct poller *poller)
 {
-    struct foreign *foreign = poller->watches->broker->foreign;
+    struct broker *broker = poller->watches->broker;
     for (struct tail *tail = poller->tails; tail != NULL; tail = tail->hh.next) {
         struct client_target target = tail_target(tail);
-        foreign->ops->target_provide(foreign, &target);
+        client_target_provide(broker, &target);
     }
 }
 

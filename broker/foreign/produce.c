@@ -64,7 +64,7 @@ static void error_translate(const struct exchange *exchange,
     if (answer->error_code == KAFKA_BROKER_NOT_AVAILABLE ||
         answer->error_code == KAFKA_REPLICA_NOT_AVAILABLE) {
         answer->error_code = error_to_kafka(ERROR_NOT_LEADER_OR_FOLLOWER);
-    } else if (error == ERROR_STORAGE && !exchange->broker->foreign->has_text) {
+    } else if (error == ERROR_STORAGE && !client_backend(exchange->broker)->is_topicfs) {
         answer->error_code = error_to_kafka(ERROR_NOT_LEADER_OR_FOLLOWER);
         answer->error_message = slice_of("the leader's disk has failed, and no other broker leads");
     } else if (error == ERROR_THROTTLING_QUOTA_EXCEEDED) {
@@ -186,7 +186,7 @@ static void send_as_asked(struct exchange *exchange)
 static bool has_kip_890(const struct exchange *exchange)
 {
     /* A topicfs cluster that is treated as any Kafka gets the same requests as most of them. */
-    if (!exchange->broker->foreign->has_text &&
+    if (!client_backend(exchange->broker)->is_topicfs &&
         exchange_feature(exchange, catalog_level_feature) > 0)
         return false;
     return exchange_feature(exchange, "transaction.version") >= 2 &&

@@ -13,15 +13,15 @@ static enum catalog_resource resource_of(enum foreign_subject subject)
     return subject == FOREIGN_TOPIC_CONFIG ? CATALOG_RESOURCE_TOPIC : CATALOG_RESOURCE_GROUP;
 }
 
-void refresh_stop(struct foreign *foreign, struct foreign_refresh *refresh)
+void refresh_stop(struct broker *broker, struct foreign_refresh *refresh)
 {
     struct foreign_refreshing *refreshing = refresh->state;
     if (refreshing == NULL)
         return;
-    executor_timer_stop(cluster_of(foreign)->broker.executor, &refreshing->deadline);
+    executor_timer_stop(cluster_of(broker)->broker.executor, &refreshing->deadline);
     list_remove(&refreshing->link);
     list_remove(&refreshing->ending.link);
-    cluster_of(foreign)->busy--;
+    cluster_of(broker)->busy--;
     memory_free(refreshing);
     refresh->state = NULL;
 }
@@ -31,7 +31,7 @@ static void ended(struct task *task)
     struct foreign_refreshing *refreshing = container_of(task, struct foreign_refreshing, ending);
     struct foreign_refresh *refresh = refreshing->refresh;
     enum error error = refreshing->error;
-    refresh_stop(&refreshing->cluster->foreign, refresh);
+    refresh_stop(&refreshing->cluster->broker, refresh);
     refresh->done(refresh, error);
 }
 
@@ -85,9 +85,9 @@ void refreshes_release(struct foreign_cluster *cluster)
     }
 }
 
-enum error refresh_start(struct foreign *foreign, struct foreign_refresh *refresh)
+enum error refresh_start(struct broker *broker, struct foreign_refresh *refresh)
 {
-    struct foreign_cluster *cluster = cluster_of(foreign);
+    struct foreign_cluster *cluster = cluster_of(broker);
     ASSERT(refresh->state == NULL);
     struct foreign_refreshing *refreshing = memory_allocate(sizeof *refreshing);
     if (refreshing == NULL)
@@ -103,13 +103,13 @@ enum error refresh_start(struct foreign *foreign, struct foreign_refresh *refres
     executor_timer_start(cluster->broker.executor, &refreshing->deadline, refresh->timeout_ms);
     enum error error = refresh_ask(cluster, refreshing);
     if (error != ERROR_NONE)
-        refresh_stop(foreign, refresh);
+        refresh_stop(broker, refresh);
     return error;
 }
 
-void refresh_soon(struct foreign *foreign, enum foreign_subject subject, struct slice name)
+void refresh_soon(struct broker *broker, enum foreign_subject subject, struct slice name)
 {
-    struct foreign_cluster *cluster = cluster_of(foreign);
+    struct foreign_cluster *cluster = cluster_of(broker);
     if (cluster->is_stopping || !cluster->has_started)
         return;
     if (is_settings(subject)) /* Without memory the subject stays old, and is asked for again. */
@@ -131,10 +131,10 @@ static int64_t described_ms(struct foreign_cluster *cluster, enum foreign_subjec
     return topic != NULL ? topic->described_ms : cluster->metadata.topics_ms;
 }
 
-bool refresh_is_fresh(struct foreign *foreign, enum foreign_subject subject, struct slice name,
+bool refresh_is_fresh(struct broker *broker, enum foreign_subject subject, struct slice name,
                       int64_t age_ms)
 {
-    struct foreign_cluster *cluster = cluster_of(foreign);
+    struct foreign_cluster *cluster = cluster_of(broker);
     int64_t asked_ms = described_ms(cluster, subject, name);
     return asked_ms != FOREIGN_NEVER_MS && cluster_now_ms(cluster) - asked_ms < age_ms;
 }

@@ -32,7 +32,7 @@ static void text_start(struct exchange *exchange)
 {
     const struct call *asked = exchange->asked;
     enum api_key key = asked->api->key;
-    if (exchange->broker->foreign->has_text)
+    if (client_backend(exchange->broker)->is_topicfs)
         exchange_send(exchange, key, exchange_version(exchange, key, asked->version), asked->body,
                       key == API_TEXT_STAT ? stat_answered : read_answered);
     else if (key == API_TEXT_STAT)

@@ -28,7 +28,8 @@ int16_t node_version(const struct foreign_node *node, enum api_key key, int16_t 
     const struct api *api = api_find((int16_t)key);
     int slot = slot_of((int)key);
     if (api == NULL || slot < 0 || !node->was_asked ||
-        (slot >= SLOT_TEXT_STAT && !(node->offers_text && node->cluster->foreign.has_text)))
+        (slot >= SLOT_TEXT_STAT &&
+         !(node->offers_text && node->cluster->foreign.backend.is_topicfs)))
         return -1;
     int16_t version = most < api->version_max ? most : api->version_max;
     if (node->versions[slot].max < version)

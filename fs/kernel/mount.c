@@ -400,8 +400,6 @@ static struct principals_file principals_file_of(const struct mount_settings *se
 {
     static const char key[] = "topicfs.mount.principals.file";
     const struct config_set *config = settings->broker->static_config;
-    if (settings->broker->foreign != NULL)
-        return (struct principals_file){0};
     const char *path = config_node_value(config, key, NULL);
     bool is_used = settings->broker->access != NULL && path != NULL && path[0] != '\0';
     return (struct principals_file){.path = is_used ? path : NULL,
@@ -458,8 +456,8 @@ static bool waits_left(struct tree *tree)
 {
     monitor_enter(tree->monitor);
     bool left = atomic_load(&tree->replies_deferred) > 0;
-    list_for_each(link, &tree->parked) /* Without a node no next record is worth the wait. */
-        left = left || tree->broker->foreign == NULL ||
+    list_for_each(link, &tree->parked) /* No next record is worth a long wait. */
+        left = left || tree_can(tree)->has_fast_link ||
                !container_of(link, struct op, link)->is_interruptible;
     monitor_leave(tree->monitor);
     return left;
@@ -489,9 +487,7 @@ static void mount_end(struct mount *mount, bool leaves)
     workers_join(mount);
     if (!leaves)
         kinds_finish(tree);
-    int64_t most_ms = leaves ? ANSWERS_WAIT_MS : TAILS_WAIT_MS;
-    if (tree->broker->foreign != NULL)
-        most_ms = tree->options.answer_timeout_ms;
+    int64_t most_ms = tree_answer_wait_ms(tree, leaves ? ANSWERS_WAIT_MS : TAILS_WAIT_MS);
     for (int64_t waited = 0; waited < most_ms && waits_left(tree); waited += WAKE_INTERVAL_MS) {
         struct timespec pause = {0, WAKE_INTERVAL_MS * 1000000L};
         (void)nanosleep(&pause, NULL);

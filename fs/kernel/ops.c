@@ -150,7 +150,7 @@ static struct node_op *name_op(fuse_req_t request, fuse_ino_t parent, const char
         return NULL;
     }
     if (verb != NULL && tree->options.read_only) {
-        ops_refuse(request, parent, verb, name, ERROR_READ_ONLY, read_only_reason(tree));
+        ops_refuse(request, parent, verb, name, ERROR_READ_ONLY, read_only_reason(&tree->options));
         return NULL;
     }
     struct node_op *op = node_op_new(tree, request, inode_of(tree, parent), verb, reply);
@@ -449,7 +449,7 @@ static void ops_statfs(fuse_req_t request, fuse_ino_t number)
     (void)number;
     const struct broker *broker = tree_of(request)->broker;
     struct statvfs answer = {.f_bsize = 512};
-    if (broker->foreign == NULL && statvfs(broker->data_directory, &answer) != 0) {
+    if (broker->data_directory != NULL && statvfs(broker->data_directory, &answer) != 0) {
         (void)fuse_reply_err(request, errno);
         return;
     }

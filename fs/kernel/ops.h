@@ -5,7 +5,6 @@
 #define FS_OPS_H
 
 #include "fs/kernel/fuse.h"
-#include "fs/tree/foreign.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/tree.h"
 

@@ -43,13 +43,13 @@ static void note_end_told(struct open_file *file, const struct stat *stat)
         atomic_store(&file->end_told, (uint64_t)stat->st_size);
 }
 
-/* In a foreign mount a size of 0 may mean "not known". The kernel would keep it, and sendfile(2)
+/* Without exact sizes a size of 0 may mean "not known". The kernel would keep it, and sendfile(2)
  * would then copy nothing. It passes an answer on without keeping it if the attributes were
  * invalidated meanwhile. lseek(2) names the file, and needs it kept. */
 static void zero_withhold(const struct node_op *op)
 {
     struct tree *tree = op->op.tree;
-    if (tree->broker->foreign != NULL && op->file == NULL && S_ISREG(op->found_stat.st_mode) &&
+    if (!tree_can(tree)->has_exact_sizes && op->file == NULL && S_ISREG(op->found_stat.st_mode) &&
         op->found_stat.st_size == 0) /* It fails only if the kernel has forgotten the inode. */
         (void)fuse_lowlevel_notify_inval_inode(tree->session, op->op.inode->kernel_number, -1, 0);
 }
@@ -77,8 +77,8 @@ static bool is_sized_by_text(const struct inode *inode)
 static bool tells_text_sizes(const struct node_op *op)
 {
     const struct tree *tree = op->op.tree;
-    return tree->broker->foreign == NULL || !tree->options.read_only ||
-           tree->options.counts_sizes || size_need_of(op->program) == SIZE_TRUSTED;
+    return !tree->options.only_looks || tree->options.counts_sizes ||
+           size_need_of(op->program) == SIZE_TRUSTED;
 }
 
 static void stat_start(struct node_op *op)
@@ -136,7 +136,7 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
         if (op == NULL)
             return;
         _Static_assert(sizeof op->program >= SIZE_CALLER_BYTES, "it holds the description");
-        if (tree->broker->foreign != NULL) /* A size of 0 misleads some programs. */
+        if (!tree_can(tree)->has_exact_sizes) /* A size of 0 misleads some programs. */
             size_caller_describe(op->thread, fuse_req_ctx(request)->uid,
                                  is_open && !tree->options.counts_sizes, op->program);
         node_op_run(op, NEED_SEE, stat_start);

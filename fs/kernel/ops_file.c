@@ -112,9 +112,8 @@ static void open_inode(struct node_op *op, struct inode *inode)
         node_op_done(op, ERROR_INVALID_REQUEST);
     else if (node_op_opens_to_change(op) && op->op.tree->options.read_only)
         node_op_done(op, ERROR_READ_ONLY);
-    else if (inode->class->file->changes_by_reading && op->op.tree->options.read_only &&
-             op->op.tree->broker->foreign != NULL)
-        node_op_fail(op, ERROR_READ_ONLY, "%s", read_only_reason(op->op.tree));
+    else if (inode->class->file->changes_by_reading && op->op.tree->options.only_looks)
+        node_op_fail(op, ERROR_READ_ONLY, "%s", read_only_reason(&op->op.tree->options));
     else if (open_changes(op, inode) && late_holds_open(&op->op, inode))
         node_op_again(op, LATE_LOOK_MS, open_start);
     else
@@ -191,7 +190,8 @@ static void ops_create(fuse_req_t request, fuse_ino_t parent, const char *name, 
         return;
     }
     if (tree->options.read_only) {
-        ops_refuse(request, parent, "create", name, ERROR_READ_ONLY, read_only_reason(tree));
+        ops_refuse(request, parent, "create", name, ERROR_READ_ONLY,
+                   read_only_reason(&tree->options));
         return;
     }
     struct node_op *op = node_op_new(tree, request, directory, "create", reply_create);

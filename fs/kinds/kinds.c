@@ -8,7 +8,6 @@
 #include "fs/kinds/directories.h"
 #include "fs/kinds/groups/groups.h"
 #include "fs/kinds/records/append.h"
-#include "fs/kinds/records/foreign_settings.h"
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/partition_file.h"
@@ -17,6 +16,8 @@
 #include "fs/kinds/transactions/tx.h"
 #include "fs/kinds/values/small_file.h"
 #include "fs/kinds/work/worker.h"
+#include "fs/sources/appending.h"
+#include "fs/sources/cluster.h"
 #include "fs/tree/resume.h"
 
 const struct file_ops *const file_kinds[] = {
@@ -26,21 +27,22 @@ const struct file_ops *const file_kinds[] = {
 
 static void state_free(struct kinds_state *state)
 {
-    client_producer_free(state->producer);
+    client_producer_free(state->appending.producer);
     memory_free(state);
 }
 
 enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker *broker,
                       const struct mount_options *options, const struct kernel_ops *kernel)
 {
-    const struct tree_setup setup = {kernel, &root_class, guard_rows, reason_of, foreign_rows};
+    const struct tree_setup setup = {kernel,    &root_class,  guard_rows,
+                                     reason_of, client_names, cluster_abilities};
     enum error error = tree_init(tree, monitor, broker, options, &setup);
     if (error != ERROR_NONE)
         return error;
     struct kinds_state *state = tree->kinds = memory_allocate(sizeof *state);
     if (state != NULL)
-        state->producer = client_producer_new(broker);
-    if (state == NULL || state->producer == NULL)
+        state->appending.producer = client_producer_new(broker);
+    if (state == NULL || state->appending.producer == NULL)
         error = ERROR_OUT_OF_MEMORY;
     if (error != ERROR_NONE) {
         tree_done(tree);
@@ -48,6 +50,7 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
             state_free(state);
         return error;
     }
+    tree->appending = &state->appending;
     list_init(&state->transactions);
     list_init(&state->queues);
     list_init(&state->made_groups);
@@ -83,8 +86,8 @@ void kinds_settle(struct tree *tree)
 enum error kinds_start(struct tree *tree, struct notifier *notifier)
 {
     monitor_enter(tree->monitor);
-    if (tree->kept != NULL || (tree->broker->foreign != NULL && !tree->options.read_only))
-        client_producer_prepare(tree->kinds->producer); /* Before the first write wants it. */
+    if (tree->kept != NULL || (!tree_can(tree)->has_fast_link && !tree->options.read_only))
+        client_producer_prepare(tree->appending->producer); /* Before the first write wants it. */
     notifier_start(notifier, tree);
     monitor_leave(tree->monitor);
     return growth_start(tree);
@@ -101,7 +104,7 @@ void kinds_stop(struct tree *tree)
 void kinds_finish(struct tree *tree)
 {
     monitor_enter(tree->monitor);
-    client_producer_stop(tree->kinds->producer);
+    client_producer_stop(tree->appending->producer);
     list_for_each(link, &tree->open_files)
     {
         struct open_file *file = container_of(link, struct open_file, link);
@@ -118,8 +121,7 @@ void kinds_close(struct tree *tree)
         open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
     inode_table_close(&tree->inodes);
     remotes_release_replicas(tree);
-    foreign_settings_done(tree);
-    topic_check_drop(tree, NULL);
+    appending_close(tree);
 }
 
 void kinds_done(struct tree *tree)

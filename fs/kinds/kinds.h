@@ -7,7 +7,7 @@
 #ifndef FS_KINDS_H
 #define FS_KINDS_H
 
-#include "fs/tree/foreign.h"
+#include "fs/tree/tree.h"
 
 struct notifier;
 
@@ -15,7 +15,7 @@ struct notifier;
 extern const struct file_ops *const file_kinds[];
 
 extern const struct guard_row guard_rows[];     /* fs/kinds/guard_rows.c */
-extern const struct foreign_row foreign_rows[]; /* fs/kinds/foreign_rows.c */
+extern const struct client_name client_names[]; /* fs/kinds/client_names.c */
 
 /* tree_init, with the root directory and the kinds' shared state. Inside the monitor. */
 enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker *broker,

@@ -6,10 +6,10 @@
 #include "fs/kinds/groups/groups.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/notifier.h"
-#include "fs/kinds/records/topic_check.h"
 #include "fs/kinds/schemas/schemas.h"
 #include "fs/kinds/status/status.h"
 #include "fs/kinds/transactions/tx.h"
+#include "fs/sources/appending.h"
 #include "fs/tree/refresh.h"
 #include "handle/broker.h"
 #include "wire/api_create_topics.h"
@@ -43,8 +43,7 @@ static struct inode *topic_inode(struct tree *tree, struct inode *root,
 /* It stays in the catalog for the files that are open, but has no name any more. */
 static bool is_denied(const struct tree *tree, const char *name)
 {
-    struct foreign *foreign = tree->broker->foreign;
-    return foreign != NULL && foreign->ops->topic_is_denied(foreign, slice_of(name));
+    return client_topic_is_denied(tree->broker, slice_of(name));
 }
 
 static const struct catalog_topic *topic_named(const struct tree *tree, const char *file_name)
@@ -230,13 +229,13 @@ static void topic_removed(struct node_op *op)
         node_op_done(op, ERROR_NONE);
 }
 
-/* A foreign cluster's catalog may be old, so the id says which topic is meant. False: no memory. */
+/* A copy of the catalog may be old, so the id says which topic is meant. False: no memory. */
 static bool topic_id_add(struct node_op *op, struct delete_topics_request *body)
 {
     const struct broker *broker = op->op.tree->broker;
     const struct catalog_topic *topic =
         catalog_topic_find(broker->catalog, slice_of(op->topic_name));
-    if (broker->foreign == NULL || topic == NULL)
+    if (topic == NULL)
         return true;
     body->topics = arena_allocate(&op->request.arena, sizeof *body->topics);
     if (body->topics == NULL)
@@ -278,10 +277,7 @@ static void emptiness_known(struct node_op *op)
             node_op_fail(op, ERROR_NOT_EMPTY,
                          "partition %d has records, and the mount's option rmdir=empty keeps such "
                          "topics; %s",
-                         stat->index,
-                         op->op.tree->broker->foreign != NULL
-                             ? "mount with -o rmdir=any to delete them"
-                             : "kafka-topics --delete deletes them");
+                         stat->index, tree_can(op->op.tree)->deletion_advice);
             return;
         }
     }

@@ -125,7 +125,7 @@ struct inode_ops {
      * monitor to wait for the disk. */
     void (*xattrs)(struct tree *tree, struct inode *inode, const struct principal *caller,
                    struct text *pairs);
-    /* Adds them to op->text, after asking a foreign cluster for their values. */
+    /* Adds them to op->text, after asking for the values that a look-up has not brought. */
     void (*getxattr)(struct node_op *op);
 
     /* As in file_ops. */

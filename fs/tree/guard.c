@@ -4,7 +4,7 @@
 
 #include "base/memory.h"
 #include "fs/formats/name.h"
-#include "fs/tree/foreign.h"
+#include "fs/tree/tree.h"
 #include "handle/broker.h"
 #include "handle/security/access.h"
 #include "handle/security/audit.h"
@@ -264,19 +264,22 @@ static bool demand_of_row(const struct op *op, struct guard_demand *ret_demand)
     return false;
 }
 
-const char *guard_explain_foreign(const struct op *op, char ret_reason[GUARD_REASON_BYTES])
+const char *guard_explain_refusal(const struct op *op, const char *reason,
+                                  char ret_reason[GUARD_REASON_BYTES])
 {
     char buffer[FILE_NAME_BYTES_MAX + 1];
     struct guard_demand demand;
-    if (!demand_asked(op, &demand) && !demand_of_row(op, &demand))
-        return NULL;
+    bool names_right = reason != NULL && strstr(reason, "the mount's user") != NULL;
+    if (names_right || (!demand_asked(op, &demand) && !demand_of_row(op, &demand)))
+        return reason;
     struct slice name = name_refused(op, demand.resource, buffer);
-    (void)snprintf(ret_reason, GUARD_REASON_BYTES, "the mount's user lacks %s on the %s%.*s",
+    (void)snprintf(ret_reason, GUARD_REASON_BYTES,
+                   "the mount's user lacks %s on the %s%.*s%s%.500s",
                    acl_word_name(ACL_WORD_OPERATION, (int)demand.operation),
                    demand.resource == ACL_TOPIC   ? "topic "
                    : demand.resource == ACL_GROUP ? "group "
                                                   : "cluster ",
-                   SLICE_PRINT(name));
+                   SLICE_PRINT(name), reason == NULL ? "" : ": ", reason == NULL ? "" : reason);
     return ret_reason;
 }
 
@@ -285,8 +288,8 @@ void guard_note(struct tree *tree, struct principal *caller, const char *verb, c
 {
     int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
     errors_add(&tree->errors, now_ms, verb, path, error, reason);
-    if (tree->broker->foreign != NULL)
-        foreign_failure_report(verb, path, error, reason);
+    if (tree_can(tree)->failure_report != NULL)
+        tree_can(tree)->failure_report(verb, path, error, reason);
     if (caller == NULL)
         return;
     if (caller->errors.kept == NULL && tree->kept != NULL)

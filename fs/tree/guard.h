@@ -90,8 +90,10 @@ bool guard_file_allows(struct tree *tree, struct open_file *file, enum need need
  * was refused for something else. */
 const char *guard_explain(const struct op *op, char ret_reason[GUARD_REASON_BYTES]);
 
-/* The same for an op that a foreign cluster refused: the right that the mount's user lacks. */
-const char *guard_explain_foreign(const struct op *op, char ret_reason[GUARD_REASON_BYTES]);
+/* Where the rules are not known: puts the right that the mount's user lacks before `reason`, which
+ * may be NULL. A broker's own words seldom name it. */
+const char *guard_explain_refusal(const struct op *op, const char *reason,
+                                  char ret_reason[GUARD_REASON_BYTES]);
 
 /* stat(2), with the permissions that the caller has. */
 void guard_stat(struct tree *tree, const struct principal *caller, struct inode *inode,

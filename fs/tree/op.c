@@ -6,13 +6,13 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "fs/process/writer.h"
-#include "fs/tree/foreign.h"
 #include "fs/tree/guard.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/own_inode.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -76,17 +76,26 @@ void op_unref(struct op *op)
     atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
 }
 
+/* The verb under which a failed look-up or stat(2) is kept. NULL: the failure is no event. */
+static const char *lookup_verb(const struct op *op)
+{
+    int number = error_to_errno(op->error);
+    if (tree_can(op->tree)->failure_report == NULL ||
+        (number != ETIMEDOUT && number != EACCES && number != EIO &&
+         op->error != ERROR_UNSUPPORTED_VERSION))
+        return NULL;
+    return op->name != NULL ? "lookup" : "stat";
+}
+
 /* What failed, where and why, for whoever saw only an errno. A name that is not there is no
  * failure worth keeping, nor is an interrupt. */
 static void op_note(struct op *op, const char *reason)
 {
-    const char *verb = op->verb != NULL ? op->verb : foreign_verb(op);
+    const char *verb = op->verb != NULL ? op->verb : lookup_verb(op);
     if (verb == NULL || op->error == ERROR_INTERRUPTED)
         return;
     struct tree *tree = op->tree;
     char path[OP_PATH_BYTES], found[REASON_BYTES];
-    if (reason == NULL && tree->broker->foreign != NULL && op->error == ERROR_UNSUPPORTED_VERSION)
-        reason = foreign_too_old;
     if (reason == NULL)
         reason = tree->explain(tree, op->inode, op->error, found);
     size_t size = strlen(inode_path(op->inode, path, sizeof path));
@@ -149,8 +158,8 @@ void op_complete(struct op *op, enum error error, const char *reason)
     op->error = error;
     if (op->caller != NULL)
         op_judge(op, &reason, text);
-    else if (op->tree->broker->foreign != NULL && is_refusal(error))
-        reason = foreign_refusal_explain(op, reason, text);
+    else if (is_refusal(error) && !tree_can(op->tree)->checks_rights)
+        reason = guard_explain_refusal(op, reason, text);
     error = op->error;
     if (error != ERROR_NONE)
         op_note(op, reason);

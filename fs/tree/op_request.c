@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests that an op sends to handlers and to other nodes, and their refusals. */
-#include "fs/tree/refresh.h"
+#include "fs/tree/tree.h"
 #include "handle/broker.h"
 
 struct slice node_op_user(const struct node_op *op)
@@ -54,11 +54,9 @@ void node_op_send(struct node_op *op, int64_t timeout_ms, void (*answered)(struc
 static void request_ended_here(struct client_request *request)
 {
     struct node_op *op = container_of(request, struct node_op, request);
-    bool has_failed = !op->op.complete && request->error != ERROR_NONE;
-    if (has_failed && request->broker->foreign != NULL)
-        node_op_fail_foreign(op, &request->target, request->error, request->maybe_applied);
-    else if (has_failed)
-        node_op_done(op, request->error);
+    if (!op->op.complete && request->error != ERROR_NONE)
+        tree_can(op->op.tree)
+            ->request_fail(op, &request->target, request->error, request->maybe_applied);
     node_op_wake(op);
 }
 
@@ -67,8 +65,7 @@ void node_op_start(struct node_op *op, void (*answered)(struct node_op *op))
     node_op_wait(op, answered);
     op->request.done = request_ended_here;
     /* A node's own handler is asked once, and has its own limit. */
-    bool is_here = op->request.broker->foreign == NULL;
-    client_request_start(&op->request, is_here ? 0 : op->op.tree->options.answer_timeout_ms);
+    client_request_start(&op->request, tree_answer_wait_ms(op->op.tree, 0));
 }
 
 /* Kafka has one code for a damaged disk and for one that is only full. The message tells them
@@ -104,7 +101,6 @@ bool node_op_refused(struct node_op *op, int16_t error_code, struct slice messag
 bool node_op_creation_refused(struct node_op *op, int16_t error_code, struct slice message)
 {
     enum error error = error_answered(error_code, message);
-    const struct foreign *foreign = op->op.tree->broker->foreign;
-    bool is_quota = error == ERROR_POLICY_VIOLATION && (foreign == NULL || foreign->has_text);
+    bool is_quota = error == ERROR_POLICY_VIOLATION && tree_can(op->op.tree)->has_partition_quota;
     return refused_as(op, is_quota ? ERROR_QUOTA_EXCEEDED : error, message);
 }

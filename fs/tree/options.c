@@ -120,3 +120,11 @@ enum error mount_options_parse(const char *text, struct mount_options *options,
     *options = result;
     return ERROR_NONE;
 }
+
+const char *read_only_reason(const struct mount_options *options)
+{
+    return options->only_looks
+               ? "this mount is read-only, so it changes nothing and joins no group: mount with "
+                 "-o write"
+               : "mounted with -o ro: nothing can be changed here";
+}

@@ -21,7 +21,9 @@ struct mount_options {
     bool internal_shown;   /* internal=show: internal topics are listed. */
     bool allow_other;      /* Default when the caller is root; allow_other, noallow_other. */
     bool read_only;        /* ro. */
-    bool root_squash;      /* root_squash: access rules hold for the mount's owner and root, too. */
+    /* ro of `topicfs mount`: it also joins no group, and shows the files as release 0.1 did. */
+    bool only_looks;
+    bool root_squash; /* root_squash: access rules hold for the mount's owner and root, too. */
     bool removes_empty_only; /* rmdir=empty: a topic with records is not deleted by rmdir(2). */
     bool covers;             /* nonempty: mounted over whatever lies in the directory. */
     bool notifies;           /* inotify=on: watchers hear of records of clients and other nodes. */
@@ -36,6 +38,9 @@ struct mount_options {
 };
 
 struct mount_options mount_options_default(bool is_root);
+
+/* Why a read-only mount changes nothing. */
+const char *read_only_reason(const struct mount_options *options);
 
 /* The value of "name=value"; NULL: it is another option. */
 char *mount_option_value(char *option, const char *name);

@@ -2,7 +2,6 @@
 /* The wait of an op for a refresh. */
 #include "fs/tree/refresh.h"
 
-#include "fs/tree/foreign.h"
 #include "handle/broker.h"
 
 struct op_refresh {
@@ -15,8 +14,8 @@ struct op_refresh {
 static void refresh_cancel(void *state)
 {
     struct op_refresh *wait = state;
-    struct foreign *foreign = wait->op->op.tree->broker->foreign;
-    foreign->ops->refresh_stop(foreign, &wait->refresh);
+    struct broker *broker = wait->op->op.tree->broker;
+    client_backend(broker)->refresh_stop(broker, &wait->refresh);
 }
 
 static void refresh_done(void *state)
@@ -26,25 +25,6 @@ static void refresh_done(void *state)
 
 static const struct op_state_class refresh_class = {sizeof(struct op_refresh), refresh_cancel,
                                                     refresh_done};
-
-void node_op_fail_foreign(struct node_op *op, const struct client_target *target, enum error error,
-                          bool maybe_applied)
-{
-    struct foreign *foreign = op->op.tree->broker->foreign;
-    struct text reason = {0};
-    bool is_unreached = error_is_retriable(error) || error == ERROR_SASL_AUTHENTICATION_FAILED;
-    if (is_unreached && target->kind == CLIENT_TO_ANY_NODE && !maybe_applied)
-        text_add(&reason, "no metadata from the cluster at %s: ", op->op.tree->source);
-    if (error == ERROR_UNSUPPORTED_VERSION)
-        text_add(&reason, "%s", foreign_too_old);
-    else if (!is_unreached || !foreign->ops->trouble_add(foreign, target, &reason))
-        text_add(&reason, "%s",
-                 error_is_retriable(error) ? "the cluster has given no usable answer within timeo"
-                                           : error_text(error));
-    node_op_fail(op, error, "%s%s", maybe_applied ? "it may have been carried out: " : "",
-                 reason.failed ? error_text(error) : reason.bytes);
-    text_done(&reason);
-}
 
 static void refresh_failed(struct op_refresh *wait, enum error error)
 {
@@ -63,7 +43,8 @@ static void refresh_failed(struct op_refresh *wait, enum error error)
         return;
     }
     if (error != ERROR_TOPIC_AUTHORIZATION_FAILED && error != ERROR_GROUP_AUTHORIZATION_FAILED) {
-        node_op_fail_foreign(op, &(struct client_target){.kind = CLIENT_TO_ANY_NODE}, error, false);
+        tree_can(op->op.tree)
+            ->request_fail(op, &(struct client_target){.kind = CLIENT_TO_ANY_NODE}, error, false);
         return;
     }
     /* Kafka refuses alike whether the topic exists or not. With EACCES no mkdir would follow, to
@@ -91,8 +72,8 @@ void node_op_refresh(struct node_op *op, enum foreign_subject subject, struct sl
                      int64_t age_ms, void (*then)(struct node_op *op))
 {
     struct tree *tree = op->op.tree;
-    struct foreign *foreign = tree->broker->foreign;
-    if (foreign == NULL || foreign->ops->is_fresh(foreign, subject, name, age_ms)) {
+    struct broker *broker = tree->broker;
+    if (client_is_fresh(broker, subject, name, age_ms)) {
         then(op);
         return;
     }
@@ -107,14 +88,15 @@ void node_op_refresh(struct node_op *op, enum foreign_subject subject, struct sl
                                              .name = slice_from(wait->name.bytes, wait->name.size),
                                              .timeout_ms = tree->options.answer_timeout_ms,
                                              .done = refreshed};
-    if (wait->name.failed || foreign->ops->refresh_start(foreign, &wait->refresh) != ERROR_NONE)
+    if (wait->name.failed ||
+        client_backend(broker)->refresh_start(broker, &wait->refresh) != ERROR_NONE)
         node_op_done(op, ERROR_OUT_OF_MEMORY);
 }
 
 void tree_refresh_soon(struct tree *tree, enum foreign_subject subject, struct slice name,
                        int64_t age_ms)
 {
-    struct foreign *foreign = tree->broker->foreign;
-    if (foreign != NULL && !foreign->ops->is_fresh(foreign, subject, name, age_ms))
-        foreign->ops->refresh_soon(foreign, subject, name);
+    struct broker *broker = tree->broker;
+    if (!client_is_fresh(broker, subject, name, age_ms))
+        client_backend(broker)->refresh_soon(broker, subject, name);
 }

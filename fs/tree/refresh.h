@@ -4,7 +4,7 @@
 #ifndef FS_REFRESH_H
 #define FS_REFRESH_H
 
-#include "client/foreign.h"
+#include "client/backend.h"
 #include "fs/tree/tree.h"
 
 enum {
@@ -21,10 +21,5 @@ void node_op_refresh(struct node_op *op, enum foreign_subject subject, struct sl
 /* Has the subject refreshed in the background if it is older than `age_ms`. */
 void tree_refresh_soon(struct tree *tree, enum foreign_subject subject, struct slice name,
                        int64_t age_ms);
-
-/* Fails the op for a request to a foreign cluster. The reason names the brokers that do not answer.
- */
-void node_op_fail_foreign(struct node_op *op, const struct client_target *target, enum error error,
-                          bool maybe_applied);
 
 #endif

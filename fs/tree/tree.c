@@ -4,7 +4,6 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/tree/foreign.h"
 #include "handle/broker.h"
 
 #include <stdio.h>
@@ -36,7 +35,8 @@ enum error tree_init(struct tree *tree, struct monitor *monitor, struct broker *
     *tree = (struct tree){
         .kernel = setup->kernel,
         .explain = setup->explain,
-        .foreign_rows = setup->foreign_rows,
+        .client_names = setup->client_names,
+        .abilities = setup->abilities,
         .guard = {.rows = setup->rules},
         .monitor = monitor,
         .broker = broker,
@@ -125,7 +125,7 @@ void inode_stat(struct tree *tree, struct inode *inode, struct stat *ret_stat)
     if (inode_ops_of(inode)->stat != NULL)
         inode_ops_of(inode)->stat(tree, inode, ret_stat);
     ret_stat->st_ino = inode->number; /* A partition's is known with its size. */
-    if (tree->broker->foreign != NULL && tree->options.read_only)
+    if (tree->options.only_looks)
         ret_stat->st_mode &= ~(mode_t)0222;
     if (inode->class->size != NULL)
         ret_stat->st_size = (off_t)inode->class->size(tree, inode);
@@ -158,6 +158,46 @@ struct inode *inode_fixed(struct tree *tree, struct inode *parent, const struct 
     return inode_get(&tree->inodes, &key);
 }
 
+/* NULL: it has none. `ret_is_ruled`: the directory has rows. */
+static const struct client_name *row_find(const struct tree *tree, const struct inode *directory,
+                                          const char *name, bool *ret_is_ruled)
+{
+    *ret_is_ruled = false;
+    for (const struct client_name *row = tree->client_names; row->name != NULL; row++) {
+        if (strcmp(row->directory, directory->class->name) != 0)
+            continue;
+        *ret_is_ruled = true;
+        if (strcmp(row->name, name) == 0)
+            return row;
+    }
+    return NULL;
+}
+
+static enum presence presence_of(const struct tree *tree, const struct inode *directory,
+                                 const struct fixed_entry *entry)
+{
+    enum presence on_node = entry->unlisted ? PRESENCE_BY_NAME : PRESENCE_LISTED;
+    bool is_ruled;
+    if (tree_can(tree)->has_all_names)
+        return on_node;
+    const struct client_name *row = row_find(tree, directory, entry->name, &is_ruled);
+    if (row == NULL)
+        return is_ruled ? PRESENCE_ABSENT : on_node;
+    if (row->needs_registry && tree->broker->registry == NULL)
+        return PRESENCE_ABSENT;
+    return tree->options.read_only ? row->read_only : on_node;
+}
+
+static void absent_refuse(struct node_op *op)
+{
+    bool is_ruled;
+    const struct client_name *row = row_find(op->op.tree, op->op.inode, op->name, &is_ruled);
+    op->op.verb = op->op.verb != NULL ? op->op.verb : "lookup";
+    node_op_fail(op, ERROR_NOT_FOUND, "%s",
+                 row != NULL ? "this needs a schema registry: mount with -o registry=URL"
+                             : "only the mount of a node has this: see topicfs-mount(1)");
+}
+
 static const struct fixed_entry *fixed_find(const struct fixed_entry *entries, const char *name)
 {
     for (; entries->name != NULL; entries++)
@@ -170,7 +210,7 @@ struct inode *fixed_inode(struct tree *tree, struct inode *directory,
                           const struct fixed_entry *entries, const char *name)
 {
     const struct fixed_entry *entry = fixed_find(entries, name);
-    if (entry == NULL || foreign_presence(tree, directory, entry) == PRESENCE_ABSENT)
+    if (entry == NULL || presence_of(tree, directory, entry) == PRESENCE_ABSENT)
         return NULL;
     return inode_fixed(tree, directory, entry->class, name);
 }
@@ -180,8 +220,8 @@ bool fixed_lookup(struct node_op *op, const struct fixed_entry *entries)
     const struct fixed_entry *entry = fixed_find(entries, op->name);
     if (entry == NULL)
         return false;
-    if (foreign_presence(op->op.tree, op->op.inode, entry) == PRESENCE_ABSENT)
-        foreign_lookup_refuse(op);
+    if (presence_of(op->op.tree, op->op.inode, entry) == PRESENCE_ABSENT)
+        absent_refuse(op);
     else
         node_op_found(op, inode_fixed(op->op.tree, op->op.inode, entry->class, op->name));
     return true;
@@ -190,6 +230,6 @@ bool fixed_lookup(struct node_op *op, const struct fixed_entry *entries)
 void fixed_list(struct node_op *op, const struct fixed_entry *entries)
 {
     for (; entries->name != NULL; entries++)
-        if (foreign_presence(op->op.tree, op->op.inode, entries) == PRESENCE_LISTED)
+        if (presence_of(op->op.tree, op->op.inode, entries) == PRESENCE_LISTED)
             listing_add(&op->listing, S_ISDIR(entries->class->mode), entries->name);
 }

@@ -3,6 +3,7 @@
 #ifndef FS_TREE_H
 #define FS_TREE_H
 
+#include "fs/tree/abilities.h"
 #include "fs/tree/errors.h"
 #include "fs/tree/guard.h"
 #include "fs/tree/inode.h"
@@ -16,12 +17,17 @@
 
 #include <stdatomic.h>
 
-enum {
-    REASON_BYTES = 1000,
-    READ_BYTES_WANTED = 1 << 20, /* The most that the kernel asks for at once. */
-};
+enum { READ_BYTES_WANTED = 1 << 20 /* The most that the kernel asks for at once. */ };
 
-struct foreign_row;
+enum presence { PRESENCE_ABSENT, PRESENCE_BY_NAME, PRESENCE_LISTED };
+
+/* Without has_all_names, a directory that has such rows has only these fixed entries. */
+struct client_name {
+    const char *directory; /* inode_class.name. */
+    const char *name;
+    enum presence read_only; /* With -o write every row is as on a node. */
+    bool needs_registry;
+};
 
 /* The parts of a tree that the layers above it supply. */
 struct tree_setup {
@@ -31,7 +37,8 @@ struct tree_setup {
     /* Why an operation failed, for `.errors`. NULL: the error's own text says it all. */
     const char *(*explain)(struct tree *tree, const struct inode *inode, enum error error,
                            char out[REASON_BYTES]);
-    const struct foreign_row *foreign_rows; /* fs/tree/foreign.h */
+    const struct client_name *client_names;
+    const struct abilities *(*abilities)(const struct broker *);
 };
 
 struct tree {
@@ -39,8 +46,10 @@ struct tree {
     struct fuse_session *session;
     struct receivers *receivers; /* Private to fs/kernel/. NULL: no thread reads requests. */
     const char *(*explain)(struct tree *, const struct inode *, enum error, char[REASON_BYTES]);
-    const struct foreign_row *foreign_rows;
-    struct kinds_state *kinds; /* Private to fs/kinds/. */
+    const struct client_name *client_names;
+    const struct abilities *(*abilities)(const struct broker *);
+    struct kinds_state *kinds;   /* Private to fs/kinds/. */
+    struct appending *appending; /* fs/sources/appending.h */
     struct monitor *monitor;
     struct broker *broker;
     struct mount_options options;
@@ -78,6 +87,18 @@ void tree_done(struct tree *tree);
 static inline struct executor *tree_executor(struct tree *tree)
 {
     return monitor_executor(tree->monitor);
+}
+
+/* With -o bg the row may change until the cluster has answered. Any thread. */
+static inline const struct abilities *tree_can(const struct tree *tree)
+{
+    return tree->abilities(tree->broker);
+}
+
+/* How long to wait for an answer. Over a slow link, where a login may come first, that is timeo. */
+static inline int64_t tree_answer_wait_ms(const struct tree *tree, int64_t fast_link_ms)
+{
+    return tree_can(tree)->has_fast_link ? fast_link_ms : tree->options.answer_timeout_ms;
 }
 
 /* ---- answers to the kernel: false when it no longer wanted them ---- */

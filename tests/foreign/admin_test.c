@@ -280,17 +280,17 @@ static void settings_belong_to_one_topic(void **state)
 {
     struct cluster_fixture *f = *state;
     assert_ok(cluster_fixture_start(f));
-    struct foreign *foreign = f->broker->foreign;
+    struct broker *broker = f->broker;
     struct slice name = slice_of("orders");
     f->serve = odd_serve;
     assert_ok(create(f));
     assert_ok(cluster_fixture_refresh(f, FOREIGN_TOPIC_CONFIG, "orders"));
     assert_int_equal(config_set_count(shown(f)->config), 2);
     assert_int_equal(grow(f, 2), ERROR_NETWORK);
-    assert_true(foreign->ops->is_fresh(foreign, FOREIGN_TOPIC_CONFIG, name, 60000));
+    assert_true(client_is_fresh(broker, FOREIGN_TOPIC_CONFIG, name, 60000));
     assert_ok(erase(f));
     assert_ok(create(f));
-    assert_false(foreign->ops->is_fresh(foreign, FOREIGN_TOPIC_CONFIG, name, 60000));
+    assert_false(client_is_fresh(broker, FOREIGN_TOPIC_CONFIG, name, 60000));
     f->serve = NULL;
     fake_topic_find(&f->truth, name)->error = ERROR_TOPIC_AUTHORIZATION_FAILED;
     assert_int_equal(cluster_fixture_refresh(f, FOREIGN_TOPIC_CONFIG, "orders"),

@@ -267,9 +267,9 @@ static void refreshed(struct foreign_refresh *refresh, enum error error)
 enum error cluster_fixture_refresh(struct cluster_fixture *f, enum foreign_subject subject,
                                    const char *name)
 {
-    struct foreign *foreign = f->broker->foreign;
+    struct broker *broker = f->broker;
     struct awaited awaited = {.refresh = {subject, slice_of(name), WORK_MS, refreshed, NULL}};
-    enum error error = foreign->ops->refresh_start(foreign, &awaited.refresh);
+    enum error error = client_backend(broker)->refresh_start(broker, &awaited.refresh);
     if (error != ERROR_NONE)
         return error;
     assert_true(simulated_executor_run_until(f->executor, is_set, &awaited.is_done, 2 * WORK_MS));

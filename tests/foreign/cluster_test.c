@@ -87,7 +87,7 @@ static void every_release_starts_and_an_idle_mount_sends_nothing(void **state)
     (void)fake_topic_add(f, "orders", 3);
     for (enum fake_release release = KAFKA_0_11; release <= TOPICFS; release++) {
         assert_ok(cluster_fixture_open(f, release));
-        assert_int_equal(f->broker->foreign->has_text, release == TOPICFS);
+        assert_int_equal(client_backend(f->broker)->is_topicfs, release == TOPICFS);
         assert_int_equal(catalog_node_count(f->broker->catalog), FAKE_BROKERS);
         assert_string_equal(broker_cluster_id(f->broker).text, "first");
         assert_ok(cluster_fixture_refresh(f, FOREIGN_TOPICS, NULL));
@@ -115,20 +115,20 @@ static void text_needs_every_broker_that_answers(void **state)
     struct cluster_fixture *f = *state;
     f->brokers[2].hangs = true;
     assert_ok(cluster_fixture_open(f, TOPICFS));
-    assert_true(f->broker->foreign->has_text);
+    assert_true(client_backend(f->broker)->is_topicfs);
     cluster_fixture_close(f);
     fake_broker_install(&f->brokers[1], KAFKA_NEWEST);
     assert_ok(cluster_fixture_start(f));
-    assert_false(f->broker->foreign->has_text);
+    assert_false(client_backend(f->broker)->is_topicfs);
     cluster_fixture_close(f);
     f->options.ignores_text = true;
     assert_ok(cluster_fixture_open(f, TOPICFS));
-    assert_false(f->broker->foreign->has_text);
+    assert_false(client_backend(f->broker)->is_topicfs);
     cluster_fixture_close(f);
     f->options.ignores_text = false;
     f->serve = featureless_serve; /* Another vendor has the same keys. */
     assert_ok(cluster_fixture_open(f, TOPICFS));
-    assert_false(f->broker->foreign->has_text);
+    assert_false(client_backend(f->broker)->is_topicfs);
 }
 
 static void a_failed_start_names_its_cause(void **state)
@@ -264,7 +264,7 @@ static void the_mount_outlives_an_hour_without_brokers_and_new_addresses(void **
     struct outcome outcome = send_to(f, target);
     assert_int_equal(outcome.error, ERROR_LEADER_NOT_AVAILABLE);
     assert_false(outcome.maybe_applied);
-    assert_true(f->broker->foreign->ops->trouble_add(f->broker->foreign, &target, &reason));
+    assert_true(client_trouble_add(f->broker, &target, &reason));
     assert_string_equal(reason.bytes, "broker 1 at localhost:9001: Connection refused");
     text_done(&reason);
     assert_int_equal(cluster_fixture_refresh(f, FOREIGN_TOPICS, NULL), ERROR_REQUEST_TIMED_OUT);
@@ -448,16 +448,16 @@ static void odd_topics_are_shown_or_left_out(void **state)
     assert_int_equal(f->request_count, before);
     assert_int_equal(cluster_fixture_refresh(f, FOREIGN_TOPIC, "young"), ERROR_REQUEST_TIMED_OUT);
     assert_true(f->request_count < before + 30);
-    struct foreign *foreign = f->broker->foreign;
+    struct broker *broker = f->broker;
     truth(f, "secret")->error = ERROR_TOPIC_AUTHORIZATION_FAILED;
     assert_ok(cluster_fixture_refresh(f, FOREIGN_TOPICS, NULL));
-    assert_true(foreign->ops->topic_is_denied(foreign, slice_of("secret")));
+    assert_true(client_topic_is_denied(broker, slice_of("secret")));
     assert_non_null(shown(f, "secret"));
     assert_int_equal(cluster_fixture_refresh(f, FOREIGN_TOPIC, "secret"),
                      ERROR_TOPIC_AUTHORIZATION_FAILED);
     truth(f, "secret")->error = ERROR_NONE;
     assert_ok(cluster_fixture_refresh(f, FOREIGN_TOPIC, "secret"));
-    assert_false(foreign->ops->topic_is_denied(foreign, slice_of("secret")));
+    assert_false(client_topic_is_denied(broker, slice_of("secret")));
 }
 
 static void count_refresh(struct foreign_refresh *refresh, enum error error)
@@ -471,21 +471,21 @@ static void many_topics_and_callers_share_few_requests(void **state)
     struct cluster_fixture *f = *state;
     struct foreign_refresh refreshes[100];
     assert_ok(cluster_fixture_start(f));
-    struct foreign *foreign = f->broker->foreign;
+    struct broker *broker = f->broker;
     uint32_t before = f->request_count;
     f->bulk_topics = 10000;
     for (size_t i = 0; i < 100; i++) {
         refreshes[i] = (struct foreign_refresh){i % 2 ? FOREIGN_TOPICS : FOREIGN_TOPIC,
                                                 slice_of("missing"), 1000, count_refresh, NULL};
-        assert_ok(foreign->ops->refresh_start(foreign, &refreshes[i]));
+        assert_ok(client_backend(broker)->refresh_start(broker, &refreshes[i]));
     }
-    foreign->ops->refresh_stop(foreign, &refreshes[0]);
+    client_backend(broker)->refresh_stop(broker, &refreshes[0]);
     simulated_executor_run_for(f->executor, 100);
     for (size_t i = 0; i < 100; i++)
         assert_int_equal(refreshes[i].timeout_ms, i == 0 ? 1000 : 0);
     assert_int_equal(f->request_count, before + 2);
-    assert_true(foreign->ops->is_fresh(foreign, FOREIGN_TOPIC, slice_of("bulk00007"), 1000));
-    assert_false(foreign->ops->is_fresh(foreign, FOREIGN_TOPICS, SLICE_NULL, 50));
+    assert_true(client_is_fresh(broker, FOREIGN_TOPIC, slice_of("bulk00007"), 1000));
+    assert_false(client_is_fresh(broker, FOREIGN_TOPICS, SLICE_NULL, 50));
     f->bulk_topics = 7000;
     assert_ok(cluster_fixture_refresh(f, FOREIGN_TOPICS, NULL));
     assert_int_equal(catalog_topic_count(f->broker->catalog), 7000);

@@ -260,6 +260,7 @@ static void a_consumer_checks_its_place_once_with_each_new_leader(void **state)
         struct client_consumer consumer;
         struct uuid topic_id = cluster_open(f, cases[i].release);
         client_consumer_init(&consumer, f->broker, SLICE_NULL);
+        consumer.checks_place = true;
         consumer.topic_id = topic_id;
         consumer.topic = slice_of("orders");
         consumer.next = START_OFFSET;

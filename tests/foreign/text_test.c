@@ -494,6 +494,7 @@ static void assert_consumes(struct script *s, int64_t from, bool is_strict, cons
     struct text seen = {0};
     bool is_noted = false;
     client_consumer_init(&consumer, s->f->broker, SLICE_NULL);
+    consumer.checks_place = true;
     consumer.owner = &is_noted;
     consumer.topic_id = s->topic_id;
     consumer.topic = slice_of("orders");

@@ -137,16 +137,16 @@ static void fetch_cancel(struct caller *caller, struct call *call)
 
 /* ---- the cluster ---- */
 
-static void target_provide(struct foreign *foreign, const struct client_target *target)
+static void target_provide(struct broker *broker, const struct client_target *target)
 {
-    (void)foreign;
+    (void)broker;
     assert_int_equal(target->kind, CLIENT_TO_LEADER);
 }
 
-static void target_doubt(struct foreign *foreign, const struct client_target *target,
+static void target_doubt(struct broker *broker, const struct client_target *target,
                          enum error error)
 {
-    target_provide(foreign, target);
+    target_provide(broker, target);
     assert_true(error_is_retriable(error));
     world.doubts++;
 }
@@ -171,12 +171,11 @@ static void leader_set(int32_t leader)
 static int set_up(void **state)
 {
     static const struct caller_ops caller_ops = {.start = fetch_start, .cancel = fetch_cancel};
-    static const struct foreign_ops ops = {.target_provide = target_provide,
-                                           .target_doubt = target_doubt};
     (void)state;
-    world = (struct world){.simulated = simulated_executor_new(1, NULL),
-                           .foreign.ops = &ops,
-                           .caller.ops = &caller_ops};
+    world = (struct world){
+        .simulated = simulated_executor_new(1, NULL),
+        .foreign.backend = {.target_provide = target_provide, .target_doubt = target_doubt},
+        .caller.ops = &caller_ops};
     world.broker.executor = simulated_executor_seam(world.simulated);
     world.broker.foreign = &world.foreign;
     world.broker.caller = &world.caller;

@@ -20,7 +20,7 @@ static inline void begin(struct kernel *kernel, struct broker_fixture *f, int fi
     assert_non_null(tree->kept);
     tree->inodes.life = kept_life(tree->kept);
     monitor_enter(kernel->monitor);
-    client_producer_prepare(tree->kinds->producer);
+    client_producer_prepare(tree->appending->producer);
     monitor_leave(kernel->monitor);
     simulated_executor_run_until_idle(f->executor);
 }

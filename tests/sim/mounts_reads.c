@@ -300,7 +300,7 @@ static void offsets_go_on(struct mount_worker *worker)
     worker->must_seek = false;
     request->context = worker;
     request->target = client_to_group(member->group);
-    request->attempt_ms = client_answer_wait_ms(member->broker);
+    request->attempt_ms = client_backend(member->broker)->answer_wait_ms;
     request->should_retry = should_retry;
     request->done = offsets_answered;
     MOUNT_CALL(worker->mount, client_request_start(request, CLIENT_NO_DEADLINE));

@@ -166,7 +166,7 @@ void command_parse(int argc, char **argv, struct command *ret_command)
         exit(EXIT_FAILURE);
     }
     /* mount(8) passes rw by itself, so it cannot mean that the user wants to write. */
-    options->read_only = !parsing.writes || parsing.says_ro;
+    options->read_only = options->only_looks = !parsing.writes || parsing.says_ro;
     if (parsing.says_rw && !parsing.writes && !ret_command->is_from_fstab)
         (void)fprintf(stderr, "topicfs: rw leaves the mount read-only: -o write lets it write\n");
 }

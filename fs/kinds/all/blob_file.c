@@ -4,8 +4,7 @@
 #include "base/memory.h"
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/records/append.h"
-#include "fs/kinds/records/foreign_settings.h"
-#include "fs/kinds/records/line_record.h"
+#include "fs/sources/appending.h"
 
 /* A key costs its length, and the growth of the lengths around it. */
 enum { KEY_EXTRA_BYTES = 10 };
@@ -199,7 +198,7 @@ static void opening_end(struct settings_wait *wait)
 
 static void opening_stop(void *state)
 {
-    foreign_settings_wait_stop(&((struct opening *)state)->wait);
+    topic_settings_wait_stop(&((struct opening *)state)->wait);
 }
 
 static void blob_open(struct node_op *op, struct inode *inode)
@@ -215,7 +214,7 @@ static void blob_open(struct node_op *op, struct inode *inode)
     if (opening == NULL)
         return;
     *opening = (struct opening){.wait = {.done = opening_end}, .op = op, .inode = inode};
-    if (!foreign_settings_await(op->op.tree, &inode->topic_id, &opening->wait))
+    if (!topic_settings_await(op->op.tree, &inode->topic_id, &opening->wait))
         opening_end(&opening->wait);
 }
 

@@ -4,7 +4,7 @@
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/status/status.h"
 
-/* NULL: there is no such key. A foreign cluster tells all keys that it has, with their values. */
+/* NULL: there is no such key. */
 static const char *value_of(const struct tree *tree, const struct inode *inode, const char *key)
 {
     const struct broker *broker = tree->broker;
@@ -12,8 +12,8 @@ static const char *value_of(const struct tree *tree, const struct inode *inode, 
         catalog_resource_config(broker->catalog, CATALOG_RESOURCE_GROUP, group_id_of(inode));
     if (config_find(CONFIG_GROUP, key) == NULL)
         return NULL;
-    return broker->foreign != NULL ? config_set_get(own, key)
-                                   : config_group_value(broker->config, own, key);
+    return !client_backend(broker)->knows_config ? config_set_get(own, key)
+                                                 : config_group_value(broker->config, own, key);
 }
 
 static const char *key_value(const struct tree *tree, const struct inode *inode)

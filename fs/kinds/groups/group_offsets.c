@@ -98,7 +98,7 @@ static void offset_rights_checked(struct node_op *op)
 static void offset_commit(struct node_op *op)
 {
     const struct inode *topic = op->op.inode->parent;
-    if (op->only_checks && op->op.tree->broker->foreign == NULL) {
+    if (op->only_checks && tree_can(op->op.tree)->checks_rights) {
         group_look(op, inode_name(topic->parent), offset_check_looked);
         return;
     }
@@ -127,7 +127,7 @@ static void offset_commit(struct node_op *op)
     body->topics_count = 1;
     op->request.target = client_to_group(body->group_id);
     op->request.error_of = commit_error;
-    /* No guard has checked the rights on a foreign mount. A coordinator checks them first, and then
+    /* No guard has checked the rights. A coordinator checks them first, and then
      * refuses the commit of a member that it does not know. */
     if (op->only_checks) {
         body->member_id = slice_of("topicfs-mount-checks-its-rights");
@@ -252,13 +252,13 @@ static void offset_forget_looked(struct node_op *op)
 {
     enum error error = op->request.error;
     if (error != ERROR_NONE || (client_group_description(&op->request)->members_count == 0 &&
-                                op->op.tree->broker->foreign == NULL)) {
+                                tree_can(op->op.tree)->checks_rights)) {
         node_op_done(op, error);
         return;
     }
-    /* Only the coordinator knows whether a member subscribes to the topic, or a foreign mount's
-     * rights, and OffsetDelete has no dry run. So the offset is deleted now; doing it again at
-     * close(2) is harmless. */
+    /* Only the coordinator knows whether a member subscribes to the topic, or rights that are
+     * not checked here, and OffsetDelete has no dry run. So the offset is deleted now; doing it
+     * again at close(2) is harmless. */
     op->only_checks = false;
     offset_forget(op);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests to a group's coordinator on behalf of an op. */
-#include "client/afar.h"
+#include "client/backend.h"
 #include "fs/kinds/groups/group_files.h"
 #include "fs/process/inspector.h"
 #include "fs/tree/own_inode.h"
@@ -36,17 +36,17 @@ static bool only_reads(const struct node_op *op)
 
 int64_t group_read_wait_ms(const struct tree *tree)
 {
-    return tree->broker->foreign == NULL ? CUT_OFF_WAIT_MS : tree->options.answer_timeout_ms;
+    return tree_answer_wait_ms(tree, CUT_OFF_WAIT_MS);
 }
 
 int64_t group_time_left_ms(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     int64_t now_ms = executor_monotonic_ms(tree_executor(tree));
-    bool reads_afar = tree->broker->foreign != NULL && only_reads(op);
+    int64_t timeo_ms = tree->options.write_timeout_ms;
     if (op->retry_until_ms == 0)
         op->retry_until_ms =
-            now_ms + (reads_afar ? group_read_wait_ms(tree) : tree->options.write_timeout_ms);
+            now_ms + (only_reads(op) ? tree_answer_wait_ms(tree, timeo_ms) : timeo_ms);
     return op->retry_until_ms - now_ms;
 }
 
@@ -57,7 +57,7 @@ static int64_t cut_off_left_ms(struct client_request *request)
     struct node_op *op = container_of(request, struct node_op, request);
     struct coordinator_wait *wait = request->context;
     int64_t now_ms = executor_monotonic_ms(request->broker->executor);
-    if (request->broker->foreign != NULL || broker_controller_id(request->broker) >= 0 ||
+    if (!tree_can(op->op.tree)->knows_health || broker_controller_id(request->broker) >= 0 ||
         op->op.complete || wait->may_write || !only_reads(op)) {
         wait->cut_off_ms = 0;
         return INT64_MAX;
@@ -71,7 +71,7 @@ static enum error attempt_limit(struct client_request *request, int32_t wait_ms)
 {
     int64_t left_ms = cut_off_left_ms(request);
     (void)wait_ms;
-    int64_t most_ms = client_answer_wait_ms(request->broker);
+    int64_t most_ms = client_backend(request->broker)->answer_wait_ms;
     request->attempt_ms = left_ms < most_ms ? left_ms : most_ms;
     if (request->attempt_ms < ATTEMPT_MIN_MS)
         request->attempt_ms = ATTEMPT_MIN_MS;
@@ -94,8 +94,7 @@ void group_timed_out(struct node_op *op, const char *why)
 
 void group_trouble_add(const struct client_request *request, struct text *reason)
 {
-    struct foreign *foreign = request->broker->foreign;
-    if (foreign == NULL || !foreign->ops->trouble_add(foreign, &request->target, reason))
+    if (!client_trouble_add(request->broker, &request->target, reason))
         text_add(reason, "%s", error_text(request->error));
 }
 

@@ -140,16 +140,6 @@ static void offsets_fetched(struct node_op *op)
         configure(op);
 }
 
-static void refuse_unserved(struct node_op *op)
-{
-    node_op_fail(op, ERROR_UNSUPPORTED_VERSION, "%s",
-                 op->op.tree->broker->foreign != NULL
-                     ? "this cluster has no share groups: they need topicfs, or Kafka 4.2 or newer "
-                       "with the feature share.version"
-                     : "share groups are off: see share.version in .cluster/features, and "
-                       "group.coordinator.rebalance.protocols");
-}
-
 static void store_looked(struct node_op *op)
 {
     bool is_missing = op->request.error == ERROR_GROUP_ID_NOT_FOUND;
@@ -162,9 +152,10 @@ static void store_looked(struct node_op *op)
         node_op_fail(op, ERROR_INVALID_REQUEST,
                      "only share can be written here. A group gets another type from its first "
                      "member; a share group keeps its type until rmdir");
-    else if (op->op.tree->broker->foreign == NULL &&
-             !broker_serves_groups(op->op.tree->broker, GROUP_SHARE))
-        refuse_unserved(op);
+    else if (!client_may_serve_groups(op->op.tree->broker, GROUP_SHARE))
+        node_op_fail(op, ERROR_UNSUPPORTED_VERSION,
+                     "share groups are off: see share.version in .cluster/features, and "
+                     "group.coordinator.rebalance.protocols");
     else if (is_missing)
         configure(op);
     else if (op->request.error != ERROR_NONE ||
@@ -190,7 +181,7 @@ static enum error probe_error(struct client_request *request)
 static void topics_known(struct node_op *op)
 {
     const struct broker *broker = op->op.tree->broker;
-    if (!broker->foreign->has_text && catalog_topic_count(broker->catalog) == 0)
+    if (!tree_can(op->op.tree)->makes_empty_queues && catalog_topic_count(broker->catalog) == 0)
         node_op_fail(op, ERROR_TOPIC_AUTHORIZATION_FAILED,
                      "the mount's user needs DESCRIBE on some topic to make a queue");
     else
@@ -200,12 +191,14 @@ static void topics_known(struct node_op *op)
 static void probed(struct node_op *op)
 {
     if (op->request.error == ERROR_UNSUPPORTED_VERSION)
-        refuse_unserved(op);
+        node_op_fail(op, ERROR_UNSUPPORTED_VERSION,
+                     "this cluster has no share groups: they need topicfs, or Kafka 4.2 or newer "
+                     "with the feature share.version");
     else
         node_op_refresh(op, FOREIGN_TOPICS, SLICE_EMPTY, REFRESH_ALWAYS, topics_known);
 }
 
-/* Asks a foreign coordinator whether it has share groups, before the group is deleted. Missing
+/* Asks the coordinator whether it has share groups, before the group is deleted. Missing
  * rights show only when the steps are taken, and a shell ignores the result of close(2). So the
  * write takes them. */
 static void probe(struct node_op *op)
@@ -233,7 +226,7 @@ static void type_store(struct node_op *op)
         guard_check(op->op.tree, op->op.caller, op->op.inode->parent, NEED_WRITE, reason);
     if (error != ERROR_NONE)
         op_complete(&op->op, error, reason);
-    else if (op->op.tree->broker->foreign != NULL &&
+    else if (!client_backend(op->op.tree->broker)->knows_config &&
              slice_equals_text(op->input, group_type_name(GROUP_SHARE)))
         probe(op);
     else

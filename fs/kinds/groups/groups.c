@@ -94,10 +94,10 @@ static void coordinator_known(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-/* A foreign cluster is asked for a coordinator only when a request needs one. */
+/* A coordinator that the catalog does not name is known only after a request to it. */
 static void coordinator_render(struct node_op *op)
 {
-    if (op->op.tree->broker->foreign != NULL)
+    if (!client_backend(op->op.tree->broker)->sees_internal_topics)
         group_look(op, group_id_of(op->op.inode), coordinator_known);
     else
         coordinator_known(op);
@@ -275,7 +275,7 @@ static void groups_lookup(struct node_op *op)
     if (!group_id_parse(op, ERROR_NOT_FOUND, id, &name))
         return;
     /* Over a slow link a description would cost each `echo ID > ack` up to three round trips. */
-    if (op->finds != NULL || (tree->broker->foreign != NULL && workers_are_in_group(tree, name)))
+    if (op->finds != NULL || (!tree_can(tree)->has_fast_link && workers_are_in_group(tree, name)))
         group_found(op, 0);
     else
         group_look(op, name, groups_looked);
@@ -305,7 +305,7 @@ static void groups_make_looked(struct node_op *op)
         node_op_done(op, error == ERROR_NONE ? ERROR_EXISTS : error);
     else if (op->number != MAKING)
         group_make(op);
-    else if (op->op.tree->broker->foreign != NULL)
+    else if (!tree_can(op->op.tree)->keeps_empty_groups)
         group_make_here(op);
     else if (group_time_left_ms(op) > 0) /* The coordinator was loading, or has moved. */
         node_op_again(op, MAKE_AGAIN_MS, group_make);

@@ -4,7 +4,6 @@
 #include "fs/kinds/records/append_op.h"
 
 #include "base/crc32c.h"
-#include "fs/kinds/records/line_record.h"
 
 #include <stdio.h>
 
@@ -212,7 +211,7 @@ static void settings_awaited(struct settings_wait *wait)
     write_rebuild(op);
 }
 
-/* True: the write waits for the settings of a foreign topic, or has failed. */
+/* True: the write waits for the topic's settings, or has failed. */
 static bool settings_await(struct append_op *op, pid_t thread)
 {
     struct tree *tree = op->op.tree;
@@ -224,7 +223,7 @@ static bool settings_await(struct append_op *op, pid_t thread)
     op->settings_wait.done = settings_awaited;
     monitor_enter(tree->monitor);
     bool waits = size > SETTINGS_SMALL_WRITE_BYTES &&
-                 foreign_settings_await(tree, &op->topic_id, &op->settings_wait);
+                 topic_settings_await(tree, &op->topic_id, &op->settings_wait);
     if (waits) {
         op->deadline_ms =
             executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
@@ -235,7 +234,7 @@ static bool settings_await(struct append_op *op, pid_t thread)
         settings_take(op);
     }
     if (op->copy.failed) {
-        foreign_settings_wait_stop(&op->settings_wait);
+        topic_settings_wait_stop(&op->settings_wait);
         append_refuse(op, ERROR_OUT_OF_MEMORY);
     }
     monitor_leave(tree->monitor);
@@ -333,7 +332,7 @@ void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
         append_route(op, io->bytes.size, thread);
         monitor_leave(tree->monitor);
     }
-    if (tree->broker->foreign != NULL && settings_await(op, thread))
+    if (!client_catalog_is_current(tree->broker) && settings_await(op, thread))
         op_settle(&op->op);
     else
         write_run(op, thread);

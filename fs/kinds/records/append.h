@@ -39,13 +39,16 @@ void append_tail(struct tree *tree, struct open_file *file, uint64_t request);
 enum error append_tails_resume(struct tree *tree);
 void append_tails_send(struct tree *tree);
 
-/* Reads what the partition's topic wants of a batch. Inside the monitor. */
-struct append_settings append_settings_of(struct tree *tree, const struct inode *inode);
-
-bool append_settings_equal(const struct append_settings *a, const struct append_settings *b);
-
 /* The longest line that makes a record; in a format (NULL: values) the longest that might. */
 size_t append_line_bytes_max(const struct append_settings *settings,
                              const struct record_format *format);
+
+/* The record lies in the line or in the appender's `input`, which also gets a refusal's reason.
+ * Under the `writing` lock. */
+enum error line_to_record(struct open_file *file, struct slice line, int64_t now_ms,
+                          struct record *ret_record);
+
+/* Names the refused line of a format, or the blob, and says why. Otherwise `out` stays as it is. */
+void line_reason(const struct open_file *file, enum error error, char *out, size_t size);
 
 #endif

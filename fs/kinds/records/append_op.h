@@ -9,8 +9,8 @@
 
 #include "client/producer.h"
 #include "fs/kinds/records/append.h"
-#include "fs/kinds/records/foreign_settings.h"
 #include "fs/kinds/records/schema_fetch.h"
+#include "fs/sources/appending.h"
 #include "fs/tree/op.h"
 
 struct append_batch {

@@ -4,7 +4,7 @@
 #include "fs/kinds/records/append_op.h"
 
 #include "base/assertion.h"
-#include "fs/kinds/records/topic_check.h"
+#include "fs/sources/appending.h"
 #include "handle/broker.h"
 
 enum { STICKY_BYTES = 16384 /* The Java client's batch.size. */ };

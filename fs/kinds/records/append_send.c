@@ -98,13 +98,6 @@ static void failure_describe(struct append_op *op, const struct tally *tally,
     outcome->prefix_bytes = tally->is_prefix ? tally->prefix_bytes : 0;
 }
 
-static void settings_doubt(struct append_op *op, enum error error, size_t fitting_bytes)
-{
-    if (fitting_bytes > 0 || error == ERROR_MESSAGE_TOO_LARGE || error == ERROR_INVALID_RECORD ||
-        error == ERROR_INVALID_TIMESTAMP)
-        foreign_settings_doubt(op->op.tree, &op->topic_id, fitting_bytes);
-}
-
 /* The results of all batches are final. */
 static void conclude(struct append_op *op)
 {
@@ -122,7 +115,7 @@ void append_refuse(struct append_op *op, enum error error)
     char found[REASON_BYTES];
     struct append_outcome outcome = {.error = error};
     const char *reason = op->reason;
-    settings_doubt(op, error, 0);
+    topic_settings_doubt(op->op.tree, &op->topic_id, error);
     executor_timer_stop(tree_executor(op->op.tree), &op->grace);
     if (reason[0] == '\0' && error == ERROR_INVALID_RECORD)
         reason = "the topic is compacted: its records need a key, and a line has none";
@@ -157,7 +150,7 @@ static void batch_done(struct client_batch *sent)
     struct append_op *op = batch_of(sent)->owner;
     if (sent->error == ERROR_NONE)
         remote_forget_age(op->op.tree, &sent->topic_id, sent->partition);
-    settings_doubt(op, sent->error, sent->error == ERROR_NONE ? sent->part_bytes : 0);
+    appending_ended(op->op.tree, sent);
     /* Nothing is stored behind a gap. */
     for (struct append_batch *later = batch_of(sent)->next;
          later != NULL && sent->error != ERROR_NONE && !sent->is_withdrawn; later = later->next) {
@@ -180,8 +173,6 @@ void append_send(struct append_op *op)
                                                : executor_monotonic_ms(tree_executor(tree)) +
                                                      tree->options.write_timeout_ms;
     op->op.is_in_line = true; /* The producer keeps the order of a partition's batches. */
-    if (op->batches != NULL)
-        topic_check_drop(tree, &op->topic_id);
     if (op->route.partition_count > 0 && op->batches != NULL)
         kept_route(tree->kept, op->id, &op->route);
     if (op->bytes.size > 0 && op->batches != NULL) /* A tail is saved as its batch. */
@@ -192,12 +183,11 @@ void append_send(struct append_op *op)
         sent->user = op->op.caller != NULL ? slice_of(op->op.caller->name) : SLICE_NULL;
         sent->deadline_ms = deadline_ms;
         sent->save = tree->kept != NULL ? batch_save : NULL;
-        /* Without a node no rules are known here, so the leader's refusal is final. */
-        sent->is_allowed = tree->broker->foreign == NULL ? batch_is_allowed : NULL;
+        sent->is_allowed = batch_is_allowed;
         sent->done = batch_done;
         kept_batch_resume(tree->kept, op->id, &op->route, batch->ordinal, sent);
         if (error == ERROR_NONE)
-            error = client_producer_send(tree->kinds->producer, sent);
+            error = appending_send(tree, sent);
         if (error == ERROR_NONE) {
             op->pending++;
         } else {
@@ -238,7 +228,7 @@ static void op_cancel(struct op *op)
                        "the wait for a schema was ended; nothing is stored");
         append_refuse(append, op->tree->closing ? ERROR_CLOSING : ERROR_INTERRUPTED);
     } else if (append->settings_wait.is_waiting) {
-        foreign_settings_wait_stop(&append->settings_wait);
+        topic_settings_wait_stop(&append->settings_wait);
         (void)snprintf(append->reason, sizeof append->reason,
                        "the wait for the topic's settings was ended; nothing is stored");
         append_refuse(append, op->tree->closing ? ERROR_CLOSING : ERROR_INTERRUPTED);

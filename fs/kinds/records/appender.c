@@ -4,7 +4,6 @@
 
 #include "base/memory.h"
 #include "fs/kinds/records/append.h"
-#include "fs/kinds/records/line_record.h"
 #include "handle/broker.h"
 
 void appender_init(struct open_file *file)
@@ -41,7 +40,7 @@ bool appender_refuses(struct node_op *op, const struct inode *inode)
         return open_file_refuses_writing(op);
     const struct catalog_topic *topic = inode_topic(op->op.tree, inode);
     /* Leaders must know the request that takes stored batches. */
-    if (format_is_stored(inode->class->format) && op->op.tree->broker->foreign != NULL)
+    if (format_is_stored(inode->class->format) && !tree_can(op->op.tree)->stores_batches)
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "only the mount of a node writes .raw: a client cannot choose offsets");
     else if (format_is_stored(inode->class->format) && catalog_node_count(catalog) > 1 &&
@@ -136,6 +135,15 @@ void appender_abandon(struct tree *tree, struct open_file *file)
     appender_note(tree, file, ERROR_INTERRUPTED,
                   "the writer was killed: the record it had begun is not stored");
     monitor_leave(tree->monitor);
+}
+
+/* Whether the writer was killed inside a write(2) that the kernel had cut, or anywhere in a blob.
+ */
+static bool line_is_cut(const struct open_file *file)
+{
+    if (inode_is_blob(file->inode))
+        return writer_is_killed(file->opener) || writer_is_killed(appender_of(file)->cut_writer);
+    return appender_of(file)->cut_writer != 0 && !writer_is_well(appender_of(file)->cut_writer);
 }
 
 bool appender_drops_cut_tail(struct tree *tree, struct open_file *file)

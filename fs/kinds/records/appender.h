@@ -8,24 +8,10 @@
 #include "fs/formats/decoded.h"
 #include "fs/formats/lines.h"
 #include "fs/kinds/records/replica.h"
+#include "fs/sources/appending.h"
 #include "fs/tree/kept.h"
-#include "record/codec.h"
 
 #include <pthread.h>
-
-/* The topic's rules for a batch, as last seen. */
-struct append_settings {
-    int32_t batch_bytes_max;    /* max.message.bytes. */
-    int32_t batch_bytes_wanted; /* A batch of several records ends before this size. */
-    bool is_guessed;            /* max.message.bytes is not known, and the broker decides. */
-    size_t line_bytes_max;      /* The longest value that fits a batch of that size alone. */
-    enum codec codec;
-    int32_t level;
-    bool append_time;
-    bool compacted;
-    int64_t timestamp_before_max_ms;
-    int64_t timestamp_after_max_ms;
-};
 
 /* A call that waits until the file's tails are stored, or one of them has failed. */
 struct tail_waiter {
@@ -87,6 +73,13 @@ struct appender {
 static inline struct appender *appender_of(const struct open_file *file)
 {
     return file->state;
+}
+
+/* Whether a record ends with a newline, and not as its length or close(2) says. */
+static inline bool has_lines(const struct inode *inode)
+{
+    const struct inode_class *class = inode->class;
+    return !inode_is_blob(inode) && (class->format == NULL || class->format->measure == NULL);
 }
 
 void appender_init(struct open_file *file);

@@ -4,14 +4,14 @@
 #ifndef FS_COUNTED_H
 #define FS_COUNTED_H
 
-#include "client/foreign.h"
+#include "client/backend.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
 
 /* A Kafka broker does not know how long the text of its records is. */
 static inline bool tree_text_is_offsets(const struct tree *tree)
 {
-    return tree->broker->foreign != NULL && !tree->broker->foreign->has_text;
+    return !tree_can(tree)->has_text_positions;
 }
 
 static inline bool inode_is_counted(const struct tree *tree, const struct inode *inode)

@@ -22,8 +22,8 @@ static void memory_awaited(struct timer *timer)
 static void watch_begin(struct timer *timer)
 {
     struct end_wait *wait = container_of(timer, struct end_wait, timer);
-    struct foreign *foreign = wait->tree->broker->foreign;
-    if (foreign->ops->watch_start(foreign, &wait->watch) == ERROR_NONE)
+    struct broker *broker = wait->tree->broker;
+    if (client_backend(broker)->watch_start(broker, &wait->watch) == ERROR_NONE)
         return;
     timer->fire = memory_awaited;
     executor_timer_start(tree_executor(wait->tree), timer, DELAY_MS_MAX);
@@ -58,7 +58,7 @@ void end_wait_stop(struct end_wait *wait)
 {
     if (wait->tree == NULL)
         return;
-    struct foreign *foreign = wait->tree->broker->foreign;
+    struct broker *broker = wait->tree->broker;
     executor_timer_stop(tree_executor(wait->tree), &wait->timer);
-    foreign->ops->watch_stop(foreign, &wait->watch);
+    client_backend(broker)->watch_stop(&wait->watch);
 }

@@ -5,7 +5,7 @@
 #ifndef FS_END_WAIT_H
 #define FS_END_WAIT_H
 
-#include "client/foreign.h"
+#include "client/backend.h"
 
 struct inode;
 struct tree;

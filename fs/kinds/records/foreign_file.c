@@ -3,10 +3,10 @@
 #include "fs/kinds/records/foreign_file.h"
 
 #include "fs/kinds/records/counted.h"
-#include "fs/kinds/records/foreign_settings.h"
 #include "fs/kinds/records/op_look.h"
 #include "fs/kinds/records/text_position.h"
 #include "fs/process/size_need.h"
+#include "fs/sources/appending.h"
 
 enum {
     /* A smaller file is read again in fewer round trips than seeking in it takes. */
@@ -128,7 +128,7 @@ struct renewal {
 
 static void renewal_cancel(void *state)
 {
-    foreign_settings_wait_stop(&((struct renewal *)state)->wait);
+    topic_settings_wait_stop(&((struct renewal *)state)->wait);
 }
 
 static struct renewal *renewal_of(struct node_op *op)
@@ -167,7 +167,7 @@ static void renewal_end(struct settings_wait *wait)
         marks_leave(records->marks);
         if (verdict == MARKS_DROPPED ||
             (verdict != MARKS_KEPT &&
-             foreign_settings_may_compact(tree, &renewal->inode->topic_id))) {
+             topic_settings_may_compact(tree, &renewal->inode->topic_id))) {
             marks_clear(records->marks);
             records->counted_size = 0;
             records->counted_ms = 0;
@@ -196,7 +196,7 @@ static void renewal_looked(struct node_op *op)
         marks_inherit(inode, follower->inode);
     renewal->wait.done = renewal_end;
     if (marks_judge(tree, inode) != MARKS_KEPT_UNLESS_COMPACTED ||
-        !foreign_settings_await(tree, &inode->topic_id, &renewal->wait))
+        !topic_settings_await(tree, &inode->topic_id, &renewal->wait))
         renewal_end(&renewal->wait);
 }
 

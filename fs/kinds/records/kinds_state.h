@@ -3,17 +3,14 @@
 #ifndef FS_KINDS_STATE_H
 #define FS_KINDS_STATE_H
 
-#include "client/producer.h"
 #include "fs/kinds/records/foreign_read.h"
 #include "fs/kinds/records/remote.h"
 #include "fs/kinds/records/size_budget.h"
-#include "fs/kinds/records/topic_check.h"
+#include "fs/sources/appending.h"
 #include "fs/tree/tree.h"
 
 struct kinds_state {
-    struct client_producer *producer;
-    struct settings_query *settings_queries; /* See fs/kinds/records/foreign_settings.c. */
-    struct topic_check topic_check;
+    struct appending appending;
     struct remotes remotes;
     struct foreign_readers foreign_readers;
     struct size_spender size_spenders[SIZE_SPENDERS];

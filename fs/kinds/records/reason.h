@@ -4,8 +4,7 @@
 #ifndef FS_REASON_H
 #define FS_REASON_H
 
-#include "client/damage.h"
-#include "fs/tree/tree.h"
+#include "fs/sources/failures.h"
 
 /* NULL: the error's own text says it all. Returns `out` else. */
 const char *reason_of(struct tree *tree, const struct inode *inode, enum error error,
@@ -14,10 +13,6 @@ const char *reason_of(struct tree *tree, const struct inode *inode, enum error e
 /* The same for an append to, or a sync of, one partition of the inode's topic. */
 const char *reason_of_records(struct tree *tree, const struct inode *inode, int32_t index,
                               enum error error, char out[REASON_BYTES]);
-
-/* Names the partition, the offset and the side that found the damage. NULL: there is no damage. */
-const char *reason_of_damage(struct tree *tree, const struct uuid *topic_id,
-                             const struct client_damage *damage, char out[REASON_BYTES]);
 
 /* The log of a partition of the inode's topic has lost its records from `offset` on. */
 const char *reason_of_cut(const struct inode *inode, int32_t index, int64_t offset,

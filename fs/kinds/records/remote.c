@@ -3,7 +3,7 @@
 #include "fs/kinds/records/remote.h"
 
 #include "base/memory.h"
-#include "client/afar.h"
+#include "client/backend.h"
 #include "client/request.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/replica.h"

@@ -2,7 +2,6 @@
 /* fsync(2) returns 0 only when every record that the file had at the call is committed and on
  * stable storage, whatever the topic's durability is. */
 #include "base/memory.h"
-#include "client/foreign.h"
 #include "client/gather.h"
 #include "client/produce.h"
 #include "fs/kinds/records/append.h"
@@ -69,8 +68,7 @@ static void leaders_request(struct sync_op *sync)
         op_complete(&sync->op, ERROR_STALE, NULL);
         return;
     }
-    /* Kafka's protocol has no request for more than the acknowledgement. */
-    if (tree->broker->foreign != NULL && !tree->broker->foreign->has_text) {
+    if (!tree_can(tree)->syncs) {
         op_complete(&sync->op, ERROR_NONE, NULL);
         return;
     }

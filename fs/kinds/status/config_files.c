@@ -25,7 +25,7 @@ enum {
  * in place of the topic's own values. */
 static bool is_told_all_keys(const struct tree *tree)
 {
-    return tree->broker->foreign != NULL;
+    return !client_backend(tree->broker)->knows_config;
 }
 
 static bool key_exists(struct tree *tree, const struct inode *inode, const char *key)
@@ -298,7 +298,7 @@ static void replicas_store(struct node_op *op)
         node_op_fail(op, ERROR_INVALID_REPLICATION_FACTOR, "not a number of replicas");
         return;
     }
-    if (op->op.tree->broker->foreign != NULL) {
+    if (!tree_can(op->op.tree)->moves_replicas) {
         replicas_keep(op, (uint32_t)count);
         return;
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .health of a mount without a node. Every broker is asked, because one that no file has needed yet
  * may be out of reach too. */
-#include "client/foreign.h"
+#include "client/backend.h"
 #include "client/gather.h"
 #include "fs/kinds/status/status.h"
 #include "fs/tree/refresh.h"
@@ -37,7 +37,7 @@ static void silence_add(struct node_op *op, const struct client_request *request
     if (request->error == ERROR_NONE || (node == NULL && !is_any)) /* It has left the cluster. */
         return;
     text_add(&op->text, "not reached: ");
-    if (broker->foreign->ops->trouble_add(broker->foreign, &request->target, &op->text))
+    if (client_trouble_add(broker, &request->target, &op->text))
         text_add(&op->text, "\n");
     else if (is_any)
         text_add(&op->text, "%s: no answer in time\n", op->op.tree->source);

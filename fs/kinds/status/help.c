@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .help: the manual on one page. */
-#include "client/foreign.h"
 #include "fs/kinds/status/status.h"
 #include "handle/broker.h"
 
@@ -125,14 +124,13 @@ static void foreign_entries_add(struct text *text, const char *part)
 static void help_render(struct node_op *op)
 {
     const struct tree *tree = op->op.tree;
-    const struct foreign *foreign = tree->broker->foreign;
-    if (foreign == NULL) {
+    if (tree_can(tree)->has_all_names) {
         text_add(&op->text, "%s%s%s", topics_part, others_part, node_part);
     } else {
         foreign_entries_add(&op->text, topics_part);
         foreign_entries_add(&op->text, others_part);
         text_add(&op->text, "%s%s%s", foreign_part, tree->options.read_only ? read_only_part : "",
-                 foreign->has_text ? "" : sizes_part);
+                 tree_can(tree)->has_text_positions ? "" : sizes_part);
     }
     text_add(&op->text, "%s", notes_part);
     node_op_done(op, ERROR_NONE);

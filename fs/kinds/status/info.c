@@ -102,12 +102,6 @@ static void add_columns(struct text *text, const struct info_columns *columns)
     text_add(text, "\t%lld", (long long)columns->max_timestamp);
 }
 
-/* A read-only `topicfs mount` has the columns of release 0.1. */
-static bool is_short(const struct tree *tree)
-{
-    return tree->broker->foreign != NULL && tree->options.read_only;
-}
-
 static void add_reach(struct node_op *op, const struct text_stat_response_partition_answer *answer)
 {
     if (answer == NULL)
@@ -130,7 +124,7 @@ static void add_partition(struct node_op *op, const struct catalog_topic *topic,
     add_nodes(text, partition.replicas, partition.replica_count);
     text_add(text, "\t");
     add_nodes(text, partition.isr, partition.isr_count);
-    if (is_short(op->op.tree)) {
+    if (op->op.tree->options.only_looks) {
         add_reach(op, stat->answer);
         return;
     }
@@ -156,7 +150,7 @@ static void info_gathered(struct node_op *op)
         node_op_done(op, ERROR_STALE);
         return;
     }
-    if (is_short(op->op.tree))
+    if (op->op.tree->options.only_looks)
         text_add(&op->text, "partition\tleader\treplicas\tisr\tstart\tend\n");
     else
         text_add(&op->text,
@@ -179,9 +173,7 @@ static void info_render(struct node_op *op)
     leader_stats_of(op)->with_replicas = true;
     const struct tree *tree = op->op.tree;
     int64_t wait_ms = broker_controller_id(tree->broker) < 0 ? CUT_OFF_WAIT_MS : LEADERS_WAIT_MS;
-    if (tree->broker->foreign != NULL) /* The link may be slow, and a login comes first. */
-        wait_ms = tree->options.answer_timeout_ms;
-    leader_stats_gather(op, wait_ms, info_gathered);
+    leader_stats_gather(op, tree_answer_wait_ms(tree, wait_ms), info_gathered);
 }
 
 const struct inode_class topic_info_class = {

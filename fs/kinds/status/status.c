@@ -85,7 +85,7 @@ static bool caller_sees_topic(void *context, struct slice name)
 static void health_render(struct node_op *op)
 {
     struct text all = {0};
-    if (op->op.tree->broker->foreign != NULL) {
+    if (!tree_can(op->op.tree)->knows_health) {
         foreign_health_render(op);
         return;
     }

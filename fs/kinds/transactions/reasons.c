@@ -29,10 +29,10 @@ static void right_add(const struct client_transaction *producer, enum error erro
         text_add(reason, "the mount's user lacks WRITE on the topic %s", topic->name);
 }
 
-static void foreign_reason_add(const struct client_transaction *producer, enum error error,
-                               struct text *reason)
+/* Where the cluster's limits and features show only in its refusals. */
+static void refusal_add(const struct client_transaction *producer, enum error error,
+                        struct text *reason)
 {
-    struct foreign *foreign = producer->broker->foreign;
     if (is_aborted(error) || error == ERROR_TRANSACTION_ABORTABLE)
         text_add(reason,
                  "the cluster has aborted the transaction: it took longer than %d s, or another "
@@ -47,15 +47,15 @@ static void foreign_reason_add(const struct client_transaction *producer, enum e
     else if (producer->refusal.size > 0)
         text_add(reason, "%s", producer->refusal.bytes);
     else if (error_is_retriable(error))
-        (void)foreign->ops->trouble_add(foreign, &producer->request.target, reason);
+        (void)client_trouble_add(producer->broker, &producer->request.target, reason);
     else
         right_add(producer, error, reason);
 }
 
 void tx_reason_add(const struct client_transaction *producer, enum error error, struct text *reason)
 {
-    if (producer->broker->foreign != NULL)
-        foreign_reason_add(producer, error, reason);
+    if (!client_backend(producer->broker)->knows_config)
+        refusal_add(producer, error, reason);
     if (reason->size > 0)
         return;
     if (producer->refusal.size > 0)

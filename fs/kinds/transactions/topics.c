@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the topics that the lines of a write name. The catalog of a foreign cluster may lack a new
  * topic or partition: the write is then cut again after a refresh. */
-#include "fs/kinds/records/foreign_settings.h"
-#include "fs/kinds/records/topic_check.h"
 #include "fs/kinds/transactions/tx_state.h"
+#include "fs/sources/appending.h"
 #include "handle/broker.h"
 
 /* A leader on this node checks a batch inside the monitor. */
@@ -19,19 +18,14 @@ struct finder {
 
 static struct step_topic step_topic_of(struct tree *tree, const struct catalog_topic *topic)
 {
-    struct step_topic found = {.id = topic->id,
+    const struct append_settings settings = tree_can(tree)->append_settings(tree, topic, 0);
+    bool may_lead = tree_can(tree)->has_replicas;
+    return (struct step_topic){.id = topic->id,
                                .partition_count = topic->partition_count,
-                               .batch_bytes_wanted = NODE_BATCH_BYTES};
-    if (tree->broker->foreign == NULL) {
-        found.batch_bytes_max =
-            broker_partition_config(tree->broker, topic->config).max_message_bytes;
-        return found;
-    }
-    const struct append_settings settings = foreign_settings_of(tree, topic);
-    found.batch_bytes_max = settings.batch_bytes_max;
-    found.batch_bytes_wanted = settings.batch_bytes_wanted;
-    found.codec = settings.codec;
-    return found;
+                               .batch_bytes_max = settings.batch_bytes_max,
+                               .batch_bytes_wanted =
+                                   may_lead ? NODE_BATCH_BYTES : settings.batch_bytes_wanted,
+                               .codec = may_lead ? CODEC_NONE : settings.codec};
 }
 
 static bool topic_find(struct step_topics *topics, struct slice name, struct step_topic *ret_topic)
@@ -63,11 +57,11 @@ void write_op_cut(struct write_op *write, struct slice bytes)
 {
     struct tx *tx = write->tx;
     struct tree *tree = tx->tree;
-    struct finder finder = {
-        .topics = {.find = topic_find,
-                   .may_be_behind = tree->broker->foreign != NULL && write->copy.size == 0},
-        .tree = tree,
-        .caller = tx->caller};
+    struct finder finder = {.topics = {.find = topic_find,
+                                       .may_be_behind = !client_catalog_is_current(tree->broker) &&
+                                                        write->copy.size == 0},
+                            .tree = tree,
+                            .caller = tx->caller};
     (void)pthread_mutex_lock(&tx->cutting);
     if (atomic_exchange(&tx->drops_line, false))
         lines_done(&tx->lines);
@@ -112,20 +106,21 @@ static void topics_refreshed(struct foreign_refresh *refresh, enum error error)
 bool write_op_cut_again(struct write_op *write)
 {
     struct tree *tree = write->tx->tree;
-    struct foreign *foreign = tree->broker->foreign;
+    struct broker *broker = tree->broker;
     write->refresh = (struct foreign_refresh){.subject = FOREIGN_TOPICS,
                                               .timeout_ms = tree->options.write_timeout_ms,
                                               .done = topics_refreshed};
-    write->steps.error = write->op.complete ? ERROR_INTERRUPTED
-                                            : foreign->ops->refresh_start(foreign, &write->refresh);
+    write->steps.error = write->op.complete
+                             ? ERROR_INTERRUPTED
+                             : client_backend(broker)->refresh_start(broker, &write->refresh);
     return write->steps.error == ERROR_NONE;
 }
 
 void write_op_cut_cancel(struct write_op *write)
 {
-    struct foreign *foreign = write->tx->tree->broker->foreign;
+    struct broker *broker = write->tx->tree->broker;
     if (write->refresh.state == NULL)
         return;
-    foreign->ops->refresh_stop(foreign, &write->refresh);
+    client_backend(broker)->refresh_stop(broker, &write->refresh);
     topics_refreshed(&write->refresh, ERROR_INTERRUPTED);
 }

@@ -4,7 +4,7 @@
 #ifndef FS_TX_STATE_H
 #define FS_TX_STATE_H
 
-#include "client/foreign.h"
+#include "client/backend.h"
 #include "client/transaction.h"
 #include "fs/kinds/transactions/steps.h"
 #include "fs/tree/tree.h"

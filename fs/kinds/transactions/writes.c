@@ -402,9 +402,9 @@ void write_op_queue(struct write_op *write)
 
 static void id_of(const struct tree *tree, uint32_t number, char id[TRANSACTION_ID_BYTES])
 {
-    const struct foreign *foreign = tree->broker->foreign;
-    if (foreign != NULL)
-        (void)snprintf(id, TRANSACTION_ID_BYTES, "%s%u", foreign->transactional_prefix, number);
+    const char *prefix = client_backend(tree->broker)->transactional_prefix;
+    if (prefix != NULL)
+        (void)snprintf(id, TRANSACTION_ID_BYTES, "%s%u", prefix, number);
     else
         (void)snprintf(id, TRANSACTION_ID_BYTES,
                        ACCESS_TX_FILE_ID_PREFIX "%d" ACCESS_TX_FILE_ID_MIDDLE "%u",

@@ -282,7 +282,7 @@ void worker_offsets_go_on(struct worker *worker)
     if (is_due && (seeks ? seek_make(worker) : commit_make(worker))) {
         worker->must_seek = false;
         request->target = client_to_group(worker->member.group);
-        request->attempt_ms = client_answer_wait_ms(request->broker);
+        request->attempt_ms = client_backend(request->broker)->answer_wait_ms;
         request->should_retry = should_retry;
         client_request_start(request, CLIENT_NO_DEADLINE);
         return;

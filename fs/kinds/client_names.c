@@ -7,7 +7,7 @@
 
 #include "fs/formats/format.h"
 
-const struct foreign_row foreign_rows[] = {
+const struct client_name client_names[] = {
     {"root", ".brokers", PRESENCE_BY_NAME, false},
     {"root", ".cluster", PRESENCE_BY_NAME, false},
     {"root", ".errors", PRESENCE_BY_NAME, false},

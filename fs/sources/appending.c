@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks for a topic's settings when they matter, and reads them from the catalog. */
-#include "fs/kinds/records/foreign_settings.h"
+/* Asks for a topic's settings when they matter, reads them, and sends batches. */
+#include "fs/sources/appending.h"
 
 #include "base/memory.h"
 #include "base/table.h"
-#include "client/foreign.h"
-#include "fs/kinds/records/kinds_state.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 
 #include <stdlib.h>
 
 enum {
+    TOPIC_AGE_MS = 10000,
+    CHECK_DELAY_MS = 200,
     FRESH_MS = 10000,
     RENEW_MS = 5000, /* So that a steady writer never waits. */
     DOUBT_MS = 500,
@@ -19,6 +20,8 @@ enum {
     /* Kafka stores the batches of a connection one after the other, and waits for the replicas each
      * time. The kernel's largest write makes two of this size. */
     BATCH_BYTES_WANTED = 640 << 10,
+    /* A node checks a batch as a whole: one that stays in the processor's cache costs half. */
+    NODE_BATCH_BYTES_WANTED = 256 << 10,
     BATCH_BYTES_UNCHECKED = 16 << 20, /* The limit while the topic's own is not known. */
 };
 
@@ -41,8 +44,7 @@ static int64_t now_of(struct tree *tree)
 
 static bool is_fresh(struct tree *tree, const struct catalog_topic *topic, int64_t age_ms)
 {
-    struct foreign *foreign = tree->broker->foreign;
-    return foreign->ops->is_fresh(foreign, FOREIGN_TOPIC_CONFIG, slice_of(topic->name), age_ms);
+    return client_is_fresh(tree->broker, FOREIGN_TOPIC_CONFIG, slice_of(topic->name), age_ms);
 }
 
 /* ---- asking ---- */
@@ -50,15 +52,15 @@ static bool is_fresh(struct tree *tree, const struct catalog_topic *topic, int64
 static struct settings_query *query_find(struct tree *tree, const struct uuid *topic_id)
 {
     struct settings_query *query;
-    HASH_FIND(hh, tree->kinds->settings_queries, topic_id, sizeof *topic_id, query);
+    HASH_FIND(hh, tree->appending->settings_queries, topic_id, sizeof *topic_id, query);
     return query;
 }
 
 static void query_free(struct settings_query *query)
 {
-    struct foreign *foreign = query->tree->broker->foreign;
-    foreign->ops->refresh_stop(foreign, &query->refresh);
-    HASH_DEL(query->tree->kinds->settings_queries, query);
+    struct broker *broker = query->tree->broker;
+    client_backend(broker)->refresh_stop(broker, &query->refresh);
+    HASH_DEL(query->tree->appending->settings_queries, query);
     memory_free(query);
 }
 
@@ -86,15 +88,15 @@ static bool query_is_over(const struct settings_query *query)
 /* Starts a request, unless one is under way or has failed lately. NULL: out of memory. */
 static struct settings_query *query_provide(struct tree *tree, const struct catalog_topic *topic)
 {
-    struct kinds_state *kinds = tree->kinds;
-    struct foreign *foreign = tree->broker->foreign;
+    struct appending *appending = tree->appending;
+    struct broker *broker = tree->broker;
     struct settings_query *query = query_find(tree, &topic->id);
     if (query != NULL && !query_is_over(query))
         return query;
     if (query != NULL)
         query_free(query);
-    while (kinds->settings_queries != NULL && query_is_over(kinds->settings_queries))
-        query_free(kinds->settings_queries); /* The oldest, perhaps of a deleted topic. */
+    while (appending->settings_queries != NULL && query_is_over(appending->settings_queries))
+        query_free(appending->settings_queries); /* The oldest, perhaps of a deleted topic. */
     query = memory_allocate(sizeof *query);
     if (query == NULL)
         return NULL;
@@ -108,28 +110,28 @@ static struct settings_query *query_provide(struct tree *tree, const struct cata
                                  .name = slice_of(query->name),
                                  .timeout_ms = wait_ms < WAIT_MS_MAX ? wait_ms : WAIT_MS_MAX,
                                  .done = query_answered};
-    HASH_ADD(hh, kinds->settings_queries, topic_id, sizeof query->topic_id, query);
+    HASH_ADD(hh, appending->settings_queries, topic_id, sizeof query->topic_id, query);
     if (query->hh.tbl == NULL)
         memory_free(query);
-    else if (foreign->ops->refresh_start(foreign, &query->refresh) != ERROR_NONE)
+    else if (client_backend(broker)->refresh_start(broker, &query->refresh) != ERROR_NONE)
         query_free(query);
     else
         return query;
     return NULL;
 }
 
-/* NULL: this is a node, or the topic is deleted, or its settings are younger than `age_ms`. */
+/* NULL: the topic is deleted, or its settings are younger than `age_ms`. */
 static struct settings_query *query_unless_fresh(struct tree *tree, const struct uuid *topic_id,
                                                  int64_t age_ms)
 {
-    if (tree->broker->foreign == NULL || tree->closing)
+    if (tree->closing)
         return NULL;
     const struct catalog_topic *topic = catalog_topic_find_id(tree->broker->catalog, topic_id);
     return topic == NULL || is_fresh(tree, topic, age_ms) ? NULL : query_provide(tree, topic);
 }
 
-bool foreign_settings_await(struct tree *tree, const struct uuid *topic_id,
-                            struct settings_wait *wait)
+bool topic_settings_await(struct tree *tree, const struct uuid *topic_id,
+                          struct settings_wait *wait)
 {
     struct settings_query *query = query_unless_fresh(tree, topic_id, RENEW_MS);
     if (query == NULL || query->refresh.state == NULL ||
@@ -140,24 +142,18 @@ bool foreign_settings_await(struct tree *tree, const struct uuid *topic_id,
     return true;
 }
 
-void foreign_settings_wait_stop(struct settings_wait *wait)
+void topic_settings_wait_stop(struct settings_wait *wait)
 {
     if (wait->is_waiting)
         list_remove(&wait->link);
     wait->is_waiting = false;
 }
 
-void foreign_settings_doubt(struct tree *tree, const struct uuid *topic_id, size_t fitting_bytes)
+void topic_settings_doubt(struct tree *tree, const struct uuid *topic_id, enum error error)
 {
-    struct settings_query *query = query_unless_fresh(tree, topic_id, DOUBT_MS);
-    if (query != NULL && fitting_bytes > query->fitting_bytes)
-        query->fitting_bytes = fitting_bytes;
-}
-
-void foreign_settings_done(struct tree *tree)
-{
-    while (tree->kinds->settings_queries != NULL)
-        query_free(tree->kinds->settings_queries);
+    if (error == ERROR_MESSAGE_TOO_LARGE || error == ERROR_INVALID_RECORD ||
+        error == ERROR_INVALID_TIMESTAMP)
+        (void)query_unless_fresh(tree, topic_id, DOUBT_MS);
 }
 
 /* ---- reading ---- */
@@ -183,7 +179,7 @@ static bool has_word(const struct config_set *config, const char *key, const cha
     return false;
 }
 
-bool foreign_settings_may_compact(struct tree *tree, const struct uuid *topic_id)
+bool topic_settings_may_compact(struct tree *tree, const struct uuid *topic_id)
 {
     const struct catalog_topic *topic = catalog_topic_find_id(tree->broker->catalog, topic_id);
     return topic == NULL || !is_fresh(tree, topic, FRESH_MS) ||
@@ -206,8 +202,10 @@ static enum codec codec_of(const struct tree *tree, const struct config_set *con
     return codec;
 }
 
-struct append_settings foreign_settings_of(struct tree *tree, const struct catalog_topic *topic)
+struct append_settings topic_settings_as_client(struct tree *tree,
+                                                const struct catalog_topic *topic, int32_t index)
 {
+    (void)index;
     const struct config_set *config = topic == NULL ? NULL : topic->config;
     const struct settings_query *query = topic == NULL ? NULL : query_find(tree, &topic->id);
     int64_t limit = number_of(config, "max.message.bytes", 0, BATCH_BYTES_UNCHECKED);
@@ -237,4 +235,108 @@ struct append_settings foreign_settings_of(struct tree *tree, const struct catal
     settings.timestamp_after_max_ms =
         number_of(config, "message.timestamp.after.max.ms", 0, INT64_MAX);
     return settings;
+}
+
+struct append_settings topic_settings_as_node(struct tree *tree, const struct catalog_topic *topic,
+                                              int32_t index)
+{
+    struct partition_config here;
+    const struct partition_config *config = &here;
+    struct partition *replica =
+        topic == NULL ? NULL : partition_table_find_id(tree->broker->partitions, &topic->id, index);
+    if (replica != NULL)
+        config = partition_config(replica);
+    else
+        here = broker_partition_config(tree->broker, topic == NULL ? NULL : topic->config);
+    struct append_settings settings = {
+        .batch_bytes_max = config->max_message_bytes,
+        .batch_bytes_wanted = NODE_BATCH_BYTES_WANTED,
+        .codec = config->compression_codec > 0 ? (enum codec)config->compression_codec : CODEC_NONE,
+        .level = config->compression_level,
+        .append_time = config->log_append_time,
+        .compacted = config->compacted,
+        .timestamp_before_max_ms = config->timestamp_before_max_ms,
+        .timestamp_after_max_ms = config->timestamp_after_max_ms,
+    };
+    if (settings.batch_bytes_max > config->log.segment_bytes)
+        settings.batch_bytes_max = (int32_t)config->log.segment_bytes;
+    return settings;
+}
+
+struct append_settings append_settings_of(struct tree *tree, const struct inode *inode)
+{
+    int32_t index = inode->index < 0 ? 0 : inode->index;
+    return tree_can(tree)->append_settings(tree, inode_topic(tree, inode), index);
+}
+
+bool append_settings_equal(const struct append_settings *a, const struct append_settings *b)
+{
+    return a->batch_bytes_max == b->batch_bytes_max &&
+           a->batch_bytes_wanted == b->batch_bytes_wanted && a->codec == b->codec &&
+           a->level == b->level && a->append_time == b->append_time &&
+           a->compacted == b->compacted &&
+           a->timestamp_before_max_ms == b->timestamp_before_max_ms &&
+           a->timestamp_after_max_ms == b->timestamp_after_max_ms;
+}
+
+/* ---- whether a topic still exists ---- */
+
+void topic_check_now(struct tree *tree, const struct catalog_topic *topic)
+{
+    tree_refresh_soon(tree, FOREIGN_TOPIC, slice_of(topic->name), TOPIC_AGE_MS);
+}
+
+static void check_ask(struct timer *timer)
+{
+    struct appending *appending = container_of(timer, struct appending, check_timer);
+    const struct catalog_topic *topic =
+        catalog_topic_find_id(appending->tree->broker->catalog, &appending->checked_id);
+    if (topic != NULL)
+        topic_check_now(appending->tree, topic);
+}
+
+/* One check waits at a time. It starts at once when another topic needs one. */
+void topic_check_soon(struct tree *tree, const struct catalog_topic *topic)
+{
+    struct appending *appending = tree->appending;
+    bool waits = timer_running(&appending->check_timer);
+    if ((waits && uuid_equals(&appending->checked_id, &topic->id)) ||
+        client_is_fresh(tree->broker, FOREIGN_TOPIC, slice_of(topic->name), TOPIC_AGE_MS))
+        return;
+    if (waits)
+        check_ask(&appending->check_timer);
+    appending->tree = tree;
+    appending->checked_id = topic->id;
+    appending->check_timer.fire = check_ask;
+    executor_timer_start(tree_executor(tree), &appending->check_timer, CHECK_DELAY_MS);
+}
+
+/* ---- sending ---- */
+
+enum error appending_send(struct tree *tree, struct client_batch *batch)
+{
+    struct appending *appending = tree->appending;
+    if (uuid_equals(&appending->checked_id, &batch->topic_id))
+        executor_timer_stop(tree_executor(tree), &appending->check_timer);
+    if (!tree_can(tree)->checks_rights) /* The leader's refusal is final. */
+        batch->is_allowed = NULL;
+    return client_producer_send(appending->producer, batch);
+}
+
+void appending_ended(struct tree *tree, const struct client_batch *batch)
+{
+    topic_settings_doubt(tree, &batch->topic_id, batch->error);
+    if (batch->error != ERROR_NONE || batch->part_bytes == 0)
+        return;
+    /* The broker took the batch only in parts, so the next ones get that size. */
+    struct settings_query *query = query_unless_fresh(tree, &batch->topic_id, DOUBT_MS);
+    if (query != NULL && batch->part_bytes > query->fitting_bytes)
+        query->fitting_bytes = batch->part_bytes;
+}
+
+void appending_close(struct tree *tree)
+{
+    while (tree->appending->settings_queries != NULL)
+        query_free(tree->appending->settings_queries);
+    executor_timer_stop(tree_executor(tree), &tree->appending->check_timer);
 }

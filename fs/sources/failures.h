@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reasons for `.errors` that depend on the cluster. Inside the monitor. */
+#ifndef FS_FAILURES_H
+#define FS_FAILURES_H
+
+#include "client/damage.h"
+#include "fs/tree/tree.h"
+
+/* Names the partition, the offset and the side that found the damage. NULL: there is no damage. */
+const char *reason_of_damage(struct tree *tree, const struct uuid *topic_id,
+                             const struct client_damage *damage, char out[REASON_BYTES]);
+
+/* For the rows of cluster.c. */
+const char *failure_explain_as_node(struct tree *tree, const struct inode *inode, int32_t index,
+                                    enum error error, char out[REASON_BYTES]);
+void request_fail_as_node(struct node_op *op, const struct client_target *target, enum error error,
+                          bool maybe_applied);
+const char *failure_explain_as_client(struct tree *tree, const struct inode *inode, int32_t index,
+                                      enum error error, char out[REASON_BYTES]);
+void request_fail_as_client(struct node_op *op, const struct client_target *target,
+                            enum error error, bool maybe_applied);
+void failure_report_as_client(const char *verb, const char *path, enum error error,
+                              const char *reason);
+
+#endif
