@@ -12,6 +12,7 @@ group_sources = files(
     'consumer/uniform.c',
     'coordinator.c',
     'epochs/admission.c',
+    'epochs/assigning.c',
     'epochs/fencing.c',
     'epochs/group.c',
     'epochs/load.c',

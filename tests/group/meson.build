@@ -5,6 +5,7 @@ group_fixture = static_library('group_fixture', 'group_fixture.c', 'consumer_fix
 group_fixture_dep = declare_dependency(link_with: group_fixture, include_directories: include_directories('..'),
     dependencies: [group_dep, log_fixture_dep])
 foreach name : [
+    'assigning_test',
     'assignor_test',
     'consumer_regex_test',
     'consumer_test',

@@ -4,7 +4,7 @@
 
 #include "base/assertion.h"
 
-enum { WAITING_HEARTBEAT_MS = 500 };
+enum { WAITING_HEARTBEAT_MS = 500, ASSIGNING_HEARTBEAT_MS = 50 };
 
 static void expel(struct epoch_member *member, const char *reason)
 {
@@ -50,6 +50,8 @@ int32_t epoch_member_heartbeat_ms(const struct epoch_member *member)
 {
     const struct epoch_group *group = member->group;
     int32_t interval_ms = group->settings.heartbeat_interval_ms;
+    if (group->assigning != NULL && interval_ms > ASSIGNING_HEARTBEAT_MS)
+        return ASSIGNING_HEARTBEAT_MS;
     bool waits = member->state == MEMBER_UNRELEASED ||
                  (group->epoch > group->assignment_epoch && member->assigned.count == 0);
     return waits && interval_ms > WAITING_HEARTBEAT_MS ? WAITING_HEARTBEAT_MS : interval_ms;

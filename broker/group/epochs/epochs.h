@@ -3,7 +3,7 @@
  * each member to its target, and the five records that store them.
  *
  *   a subscription, a member or a topic changes     the group epoch rises
- *   the next heartbeat runs the assignor            the assignment epoch catches up
+ *   the next heartbeat starts the assignor          the assignment epoch catches up
  *   each member reconciles in its own heartbeats    its member epoch catches up
  *
  * A request changes memory first and marks what it changed. epoch_group_commit then writes the
@@ -63,8 +63,9 @@ struct epoch_member {
     UT_hash_handle hh, by_instance;
     struct timer session_timer, rebalance_timer;
     struct list changed_link;
-    unsigned changed; /* A bit for each enum epoch_record that is still to be written. */
-    unsigned loaded;  /* The same for the records that loading has found. */
+    unsigned changed;       /* A bit for each enum epoch_record that is still to be written. */
+    unsigned loaded;        /* The same for the records that loading has found. */
+    uint32_t target_number; /* In the assignor's last run, from 1. 0: it has joined since. */
     bool must_reconcile;
 };
 
@@ -91,6 +92,7 @@ struct epoch_group {
     /* The rest is the core's own. */
     struct epoch_member *instances;
     struct epoch_holders *holders;
+    struct assigning *assigning; /* NULL: no assignor runs. */
     struct list changed_members;
     unsigned changed;
     uint64_t topics_version;
@@ -205,14 +207,12 @@ bool epoch_group_follow_topics(struct epoch_group *group);
 
 /* ---- target.c ---- */
 
-/* The group epoch is ahead, and the assignment interval has passed. */
+/* The group epoch is ahead, no assignor runs, and the assignment interval has passed. */
 bool epoch_group_assignment_is_due(const struct epoch_group *group);
-/* Runs an assignor of partitions, and does the next two with its result. */
+/* Starts an assignor of partitions (assigning.h), unless one runs. */
 enum error epoch_group_assign(struct epoch_group *group, group_assignor *assignor);
 /* Takes the units, in any order, and leaves `target` empty. */
 void epoch_member_set_target(struct epoch_member *member, struct units *target);
-/* All targets are set: the assignment epoch catches up. */
-void epoch_group_assigned(struct epoch_group *group);
 
 /* ---- admission.c ---- */
 

@@ -3,6 +3,7 @@
 #include "group/epochs/inside.h"
 
 #include "base/assertion.h"
+#include "group/epochs/assigning.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -76,6 +77,8 @@ void epoch_group_free(struct epoch_group *group)
 {
     if (group == NULL)
         return;
+    if (group->assigning != NULL)
+        group->assigning->group = NULL;
     epoch_group_free_holders(group);
     group->is_indexed = false; /* The tables go as a whole. */
     HASH_CLEAR(by_instance, group->instances);

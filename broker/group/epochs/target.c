@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The target assignment: when it is computed, the assignor's input, and its result. */
+#include "group/epochs/assigning.h"
 #include "group/epochs/inside.h"
 
 #include <stdlib.h>
 
 bool epoch_group_assignment_is_due(const struct epoch_group *group)
 {
-    if (group->epoch <= group->assignment_epoch)
+    if (group->epoch <= group->assignment_epoch || group->assigning != NULL)
         return false;
     int64_t age_ms =
         executor_wall_clock_ms(epoch_options(group)->executor) - group->assignment_timestamp_ms;
@@ -25,13 +26,6 @@ void epoch_member_set_target(struct epoch_member *member, struct units *target)
     member->target = *target;
     *target = (struct units){0};
     epoch_member_mark(member, EPOCH_RECORD_TARGET);
-}
-
-void epoch_group_assigned(struct epoch_group *group)
-{
-    group->assignment_epoch = group->epoch;
-    group->assignment_timestamp_ms = executor_wall_clock_ms(epoch_options(group)->executor);
-    epoch_group_mark(group, EPOCH_RECORD_TARGET_EPOCH);
 }
 
 static int by_topic_id(const void *a, const void *b)
@@ -117,8 +111,9 @@ static bool list_members(const struct epoch_group *group, struct arena *arena,
     for (const struct epoch_member *member = group->members; member != NULL;
          member = member->hh.next) {
         struct assignor_member *listed = &input->members[input->member_count++];
-        *listed = (struct assignor_member){
-            .id = member->id, .instance_id = member->instance_id, .previous = &member->target};
+        if (!epoch_copy_text(arena, member->id, &listed->id) ||
+            !epoch_copy_text(arena, member->instance_id, &listed->instance_id))
+            return false;
         /* Most groups have one subscription, and their members share one list. */
         if (before != NULL && before->matched == member->matched &&
             names_equal(&before->topics, &member->topics)) {
@@ -133,22 +128,39 @@ static bool list_members(const struct epoch_group *group, struct arena *arena,
     return true;
 }
 
+struct partition_assigning {
+    struct assigning core;
+    struct assignor_input input;
+    group_assignor *assignor;
+};
+
+static enum error assign_partitions(struct assigning *core)
+{
+    struct partition_assigning *run = container_of(core, struct partition_assigning, core);
+    return run->assignor(&run->input);
+}
+
 enum error epoch_group_assign(struct epoch_group *group, group_assignor *assignor)
 {
-    struct arena arena;
-    arena_init(&arena, EPOCH_ARENA_BYTES);
-    struct assignor_input input = {0};
-    enum error error = list_topics(group, &arena, &input) && list_members(group, &arena, &input)
-                           ? assignor(&input)
-                           : ERROR_OUT_OF_MEMORY;
-    for (uint32_t i = 0; i < input.member_count; i++) {
-        struct assignor_member *listed = &input.members[i];
-        if (error == ERROR_NONE)
-            epoch_member_set_target(epoch_member_find(group, listed->id), &listed->target);
-        units_free(&listed->target);
+    if (group->assigning != NULL)
+        return ERROR_NONE;
+    struct assigning *core =
+        assigning_new(group, sizeof(struct partition_assigning), assign_partitions);
+    if (core == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    struct partition_assigning *run = container_of(core, struct partition_assigning, core);
+    struct assignor_input *input = &run->input;
+    run->assignor = assignor;
+    bool has_input =
+        list_topics(group, &core->arena, input) && list_members(group, &core->arena, input);
+    for (uint32_t i = 0; has_input && i < input->topic_count; i++)
+        core->size += input->topics[i].partition_count;
+    for (uint32_t i = 0; has_input && i < input->member_count; i++) {
+        struct assignor_member *listed = &input->members[i];
+        core->size += listed->topic_count;
+        listed->previous =
+            assigning_add(core, epoch_member_find(group, listed->id), &listed->target);
+        has_input = listed->previous != NULL;
     }
-    if (error == ERROR_NONE)
-        epoch_group_assigned(group);
-    arena_done(&arena);
-    return error;
+    return assigning_start(core, has_input);
 }

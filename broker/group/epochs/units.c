@@ -44,7 +44,11 @@ bool units_add(struct units *units, struct unit unit)
 
 void units_sort(struct units *units)
 {
-    if (units->count < 2)
+    uint32_t sorted = 1; /* Results of assignors and stored units come sorted. */
+    while (sorted < units->count &&
+           unit_compare(&units->items[sorted - 1], &units->items[sorted]) < 0)
+        sorted++;
+    if (sorted >= units->count)
         return;
     qsort(units->items, units->count, sizeof *units->items, by_unit);
     uint32_t kept = 1;

@@ -3,6 +3,7 @@
  * topics is a status of the answer, because an error would end the application. */
 #include "group/streams/inside.h"
 
+#include "group/epochs/assigning.h"
 #include "group/streams/sticky.h"
 #include "wire/writer.h"
 
@@ -165,51 +166,57 @@ static enum error note_shutdown(const struct heartbeat *beat)
 
 /* ---- the assignment ---- */
 
-static enum error run_assignor(struct streams_group *group, struct sticky_member *members,
-                               struct sticky_subtopology *subtopologies)
+struct task_assigning {
+    struct assigning core;
+    struct sticky_input input;
+};
+
+static enum error assign_tasks(struct assigning *core)
 {
-    const struct topology *topology = group->topology;
-    struct sticky_input input = {
+    return sticky_assign(&container_of(core, struct task_assigning, core)->input);
+}
+
+/* False: out of memory. */
+static bool list_input(struct streams_group *group, struct assigning *assigning)
+{
+    struct sticky_input *input = &container_of(assigning, struct task_assigning, core)->input;
+    uint32_t count = streams_group_is_ready(group) ? group->topology->subtopology_count : 0;
+    struct sticky_subtopology *subtopologies =
+        arena_allocate_array(&assigning->arena, count, sizeof *subtopologies);
+    *input = (struct sticky_input){
         .subtopologies = subtopologies,
-        .subtopology_count = streams_group_is_ready(group) ? topology->subtopology_count : 0,
-        .members = members,
+        .subtopology_count = count,
+        .members = arena_allocate_array(&assigning->arena, group->core.member_count,
+                                        sizeof *input->members),
         .standby_replicas = group->standby_replicas > 0 ? (uint32_t)group->standby_replicas : 0,
     };
-    for (uint32_t i = 0; i < input.subtopology_count; i++) {
-        const struct subtopology *one = &topology->subtopologies[i];
+    if (subtopologies == NULL || input->members == NULL)
+        return false;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct subtopology *one = &group->topology->subtopologies[i];
         subtopologies[i] =
             (struct sticky_subtopology){one->source, one->task_count, one->changelogs.count > 0};
+        assigning->size += (uint64_t)one->task_count * (1 + input->standby_replicas);
     }
     for (struct streams_process *process = group->processes; process != NULL;
          process = process->hh.next)
-        process->index = input.process_count++;
-    for (struct epoch_member *core = group->core.members; core != NULL; core = core->hh.next)
-        members[input.member_count++] = (struct sticky_member){
-            .process = streams_member_of(core)->process->index, .previous = &core->target};
-    enum error error = sticky_assign(&input);
-    for (struct epoch_member *core = group->core.members; core != NULL;
-         core = core->hh.next, members++) {
-        if (error == ERROR_NONE)
-            epoch_member_set_target(core, &members->target);
-        units_free(&members->target);
+        process->index = input->process_count++;
+    for (struct epoch_member *core = group->core.members; core != NULL; core = core->hh.next) {
+        struct sticky_member *listed = &input->members[input->member_count++];
+        listed->process = streams_member_of(core)->process->index;
+        listed->previous = assigning_add(assigning, core, &listed->target);
+        if (listed->previous == NULL)
+            return false;
     }
-    return error;
+    return true;
 }
 
 static enum error assign(struct streams_group *group)
 {
-    struct sticky_member *members =
-        memory_allocate_array(group->core.member_count, sizeof *members);
-    struct sticky_subtopology *subtopologies =
-        memory_allocate_array(group->topology->subtopology_count, sizeof *subtopologies);
-    enum error error = members == NULL || subtopologies == NULL
-                           ? ERROR_OUT_OF_MEMORY
-                           : run_assignor(group, members, subtopologies);
-    memory_free(members);
-    memory_free(subtopologies);
-    if (error == ERROR_NONE)
-        epoch_group_assigned(&group->core);
-    return error;
+    struct assigning *assigning =
+        assigning_new(&group->core, sizeof(struct task_assigning), assign_tasks);
+    return assigning == NULL ? ERROR_OUT_OF_MEMORY
+                             : assigning_start(assigning, list_input(group, assigning));
 }
 
 /* ---- the answer ---- */
@@ -260,7 +267,8 @@ static bool list_statuses(const struct heartbeat *beat)
     if (listed && group->core.epoch > group->core.assignment_epoch)
         listed = add_status(
             beat, STREAMS_ASSIGNMENT_DELAYED,
-            slice_of(now_ms(group) < group->assign_after_ms
+            slice_of(group->core.assigning != NULL ? "The assignment is being computed."
+                     : now_ms(group) < group->assign_after_ms
                          ? "The assignment waits for the end of the initial rebalance delay."
                          : "The assignment waits for the end of the assignment interval."));
     if (listed && topology->status != STREAMS_READY)
