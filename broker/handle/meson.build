@@ -58,6 +58,7 @@ handle_library = static_library('handle', files(
     'records/fetch.c',
     'records/fetch_response.c',
     'records/fetch_session.c',
+    'records/fetch_set.c',
     'records/init_producer_id.c',
     'records/leader_hint.c',
     'records/list_offsets.c',

@@ -85,6 +85,7 @@ void retention_trimmed(struct partition *partition, const struct log_retained *r
         partition_report(partition, REPORT_INFO, "retention", "segments=%u log_start_offset=%lld",
                          retained->segments, (long long)log_start_offset(partition->log));
         partition_tell(partition, PARTITION_NEWS_START);
+        partition_wake_waits(partition); /* Fetch sessions tell their clients the log start. */
     }
     if (files_remove_start(partition))
         return;

@@ -14,6 +14,7 @@ _Static_assert(sizeof(struct share_place) == UUID_BYTES + 4, "a place is hashed 
 static void entry_free(struct share_session *session, struct share_entry *entry)
 {
     struct share_partition *share = entry->share;
+    share_waiter_end(&entry->rest);
     if (share != NULL && share_partition_check(share) == ERROR_NONE &&
         window_holds(&share->window, session->owner)) {
         struct window_rules rules = share_partition_rules(share, NULL);
@@ -35,11 +36,43 @@ struct share_entry *share_session_entry(struct share_session *session,
     return entry;
 }
 
+static void entry_end_rest(struct share_entry *entry)
+{
+    if (list_empty(&entry->link))
+        list_push(&entry->session->order, &entry->link);
+}
+
+void share_session_end_rests(struct share_session *session)
+{
+    for (struct share_entry *entry = session->entries; entry != NULL; entry = entry->hh.next)
+        entry_end_rest(entry);
+}
+
+static void entry_woken(struct share_waiter *waiter)
+{
+    struct share_entry *entry = container_of(waiter, struct share_entry, rest);
+    struct share_session_fetch *fetch = entry->session->fetch;
+    entry_end_rest(entry);
+    if (fetch != NULL && !entry->is_forgotten)
+        fetch->woken(fetch, entry);
+    if (!list_empty(&entry->link)) /* Else the fetch has ended, and it rests again. */
+        share_waiter_end(waiter);
+}
+
+void share_entry_rest(struct share_entry *entry, struct share_waiter *waiter)
+{
+    entry->rest.wake = entry_woken;
+    entry->rest.is_resting = true;
+    share_waiter_move(waiter, &entry->rest);
+    list_remove(&entry->link);
+}
+
 enum error share_session_add(struct share_session *session, const struct share_place *place)
 {
     struct share_entry *entry = share_session_entry(session, place);
     if (entry != NULL) {
         entry->is_forgotten = false;
+        entry_end_rest(entry);
         return ERROR_NONE;
     }
     if (session->leader->entry_count >= SHARE_ENTRIES_MAX)
@@ -47,6 +80,7 @@ enum error share_session_add(struct share_session *session, const struct share_p
     entry = memory_allocate(sizeof *entry);
     if (entry == NULL)
         return ERROR_OUT_OF_MEMORY;
+    entry->session = session;
     entry->place = *place;
     HASH_ADD(hh, session->entries, place, sizeof *place, entry);
     if (entry->hh.tbl == NULL) {
@@ -62,6 +96,7 @@ enum error share_session_add(struct share_session *session, const struct share_p
 static void entry_forget(struct share_entry *entry)
 {
     entry->is_forgotten = true;
+    entry_end_rest(entry);
     entry->read = 0;
 }
 
@@ -191,6 +226,7 @@ enum error share_session_open(struct share_leader *leader, const struct share_op
     if (session == NULL)
         return ERROR_OUT_OF_MEMORY;
     share_session_set_fetch(session, NULL);
+    share_session_end_rests(session);
     list_for_each(link, &session->order) entry_forget(container_of(link, struct share_entry, link));
     /* From now on the end of the former connection leaves the session alone (KAFKA-19950). */
     session->connection_id = opening->connection_id;

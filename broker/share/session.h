@@ -20,9 +20,13 @@ struct share_place {
     int32_t partition;
 };
 
+/* An entry without records to give rests, and costs a fetch nothing. It keeps its place in the
+ * share partition's queue, which wakes it. */
 struct share_entry {
     UT_hash_handle hh;
-    struct list link;
+    struct share_session *session;
+    struct list link; /* Empty while it rests. */
+    struct share_waiter rest;
     struct share_place place;
     struct share_partition *share; /* Counted; NULL: none yet. */
     uint64_t read;                 /* For persist_verify; 0: the state has to be read again. */
@@ -33,6 +37,8 @@ struct share_entry {
 struct share_session_fetch {
     /* The session has ended or has a newer fetch. The fetch must not use the session any more. */
     void (*detach)(struct share_session_fetch *fetch);
+    /* A resting entry was woken. The fetch may take over its waiter. */
+    void (*woken)(struct share_session_fetch *fetch, struct share_entry *entry);
 };
 
 struct share_session {
@@ -44,7 +50,9 @@ struct share_session {
     uint64_t connection_id;  /* The connection that opened it; 0: this node's mount. */
     int32_t epoch;           /* Expected in the next request. */
     struct share_entry *entries;
-    struct list order; /* The entry that gave records last is at the end. */
+    struct list order; /* Entries that do not rest. The one that gave records last is at the end. */
+    int64_t catalog_index; /* These two are of the last fetch. */
+    uint64_t fetched_on_id;
     struct share_session_fetch *fetch;
     bool expires;
     struct timer idle_timer;
@@ -83,6 +91,11 @@ enum error share_session_add(struct share_session *session, const struct share_p
 void share_session_forget(struct share_session *session, const struct share_place *place);
 struct share_entry *share_session_entry(struct share_session *session,
                                         const struct share_place *place);
+
+/* Takes over the waiter of a fetch that ends. */
+void share_entry_rest(struct share_entry *entry, struct share_waiter *waiter);
+/* The next fetch looks at every entry. */
+void share_session_end_rests(struct share_session *session);
 
 /* Frees forgotten entries that have no locks, and lets go of failed share partitions. */
 void share_session_sweep(struct share_session *session);

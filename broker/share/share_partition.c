@@ -246,10 +246,14 @@ static void serve(struct task *task)
     }
     list_for_each_safe(link, &share->fetchers)
     {
-        if (share->phase != SHARE_FAILED && (share->turn != NULL || !has_work(share)))
+        struct share_waiter *waiter = container_of(link, struct share_waiter, link);
+        bool has_any = has_work(share);
+        if (!has_any && is_loaded(share))
             break;
-        share->offered = container_of(link, struct share_waiter, link);
-        share->offered->wake(share->offered);
+        bool offers = share->phase == SHARE_FAILED || (share->turn == NULL && has_any);
+        share->offered = offers ? waiter : NULL;
+        if (offers || waiter->is_resting)
+            waiter->wake(waiter);
     }
     share->offered = NULL;
     share->is_serving = false;
@@ -407,6 +411,15 @@ void share_waiter_end_turn(struct share_waiter *waiter)
     /* While it is offered, the task that woke it goes on to the next waiter. */
     if (share->offered != waiter && share->fetchers.next != share->fetchers.previous)
         serve_soon(share);
+}
+
+void share_waiter_move(struct share_waiter *from, struct share_waiter *to)
+{
+    struct share_partition *share = from->share;
+    waiter_add(to, share, &from->link, from->number);
+    share_waiter_end(from);
+    if (share->offered == from)
+        share->offered = to;
 }
 
 void share_waiter_end(struct share_waiter *waiter)

@@ -20,6 +20,7 @@ struct share_waiter {
     struct share_partition *share; /* Counted; NULL while it does not wait. */
     uint64_t number;               /* The read of the state, or the write, that it needs. */
     enum error error;              /* The outcome of the write. */
+    bool is_resting; /* A session's, between its requests too: woken by a delay as well. */
     /* It may end this wait and any other wait of the same request. */
     void (*wake)(struct share_waiter *waiter);
 };
@@ -124,6 +125,9 @@ bool share_waiter_is_delayed(const struct share_waiter *waiter);
 /* False: another waiter comes first, and this one is woken when it is next. */
 bool share_waiter_take_turn(struct share_waiter *waiter);
 void share_waiter_end_turn(struct share_waiter *waiter);
+
+/* `to` takes the place of `from` in the queue for records. */
+void share_waiter_move(struct share_waiter *from, struct share_waiter *to);
 
 /* Accepts a waiter that does not wait, and a zeroed one. */
 void share_waiter_end(struct share_waiter *waiter);

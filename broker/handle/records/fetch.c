@@ -1,124 +1,44 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fetch: collect what is asked (request or session), answer at once or wait for enough bytes.
  *
- *   handle_fetch -> fetch_collect -> ready? -> fetch_answer
- *                                     no -> waits on every partition + timer -> woken -> ready? ...
+ *   handle_fetch -> is a due partition ready? -> fetch_answer
+ *                      ^        no -> parked until its time is over
+ *                      '-- a partition is woken --'
  *
  * The request waits for the disk, but not for the bucket: a partition whose piece is being
  * downloaded counts as one without records. */
-#include "base/assertion.h"
 #include "handle/handlers.h"
 #include "handle/records/fetch_response.h"
 #include "handle/records/fetch_session.h"
-#include "handle/records/leader_hint.h"
 #include "handle/records/read_replica.h"
-#include "handle/security/access.h"
 
 enum { FETCH_WAIT_MS_MAX = 600000 };
-
-static void part_look_up(struct fetch_part *part)
-{
-    struct request *request = part->fetch->request;
-    struct broker *broker = request->broker;
-    struct slice name = part->topic;
-    if (request->version >= 13) {
-        const struct catalog_topic *topic = catalog_topic_find_id(broker->catalog, &part->topic_id);
-        if (topic == NULL) {
-            part->error = ERROR_UNKNOWN_TOPIC_ID;
-            return;
-        }
-        name = slice_of(topic->name);
-    }
-    if (!access_allowed(request, ACL_TOPIC, name)) {
-        part->error = ERROR_TOPIC_AUTHORIZATION_FAILED;
-        return;
-    }
-    part->partition =
-        request->version >= 13
-            ? partition_table_find_id(broker->partitions, &part->topic_id, part->index)
-            : partition_table_find(broker->partitions, part->topic, part->index);
-    if (part->partition == NULL)
-        part->error = leader_hint_absent(broker, fetch_part_topic(part), part->index);
-    else
-        (void)partition_ref(part->partition);
-}
-
-static void piece_arrived(struct task *task);
-
-static struct fetch_part *part_add(struct fetch *fetch)
-{
-    ASSERT(fetch->parts_count < fetch->parts_capacity);
-    struct fetch_part *part = &fetch->parts[fetch->parts_count++];
-    part->fetch = fetch;
-    list_init(&part->wait.link);
-    list_init(&part->wait.task.link);
-    list_init(&part->download.link);
-    part->download.run = piece_arrived;
-    return part;
-}
 
 static bool collect_from_request(struct fetch *fetch)
 {
     const struct fetch_request *body = fetch->request->body;
-    for (uint32_t i = 0; i < body->topics_count; i++)
-        fetch->parts_capacity += body->topics[i].partitions_count;
-    fetch->parts =
-        arena_allocate_array(&fetch->request->arena, fetch->parts_capacity, sizeof *fetch->parts);
-    if (fetch->parts == NULL)
-        return false;
     for (uint32_t i = 0; i < body->topics_count; i++) {
         const struct fetch_request_fetch_topic *topic = &body->topics[i];
-        for (uint32_t j = 0; j < topic->partitions_count; j++) {
-            const struct fetch_request_fetch_partition *asked = &topic->partitions[j];
-            struct fetch_part *part = part_add(fetch);
-            part->topic = topic->topic;
-            part->topic_id = topic->topic_id;
-            part->index = asked->partition;
-            part->current_leader_epoch = asked->current_leader_epoch;
-            part->last_fetched_epoch = asked->last_fetched_epoch;
-            part->max_bytes = asked->partition_max_bytes;
-            part->fetch_offset = asked->fetch_offset;
-            part_look_up(part);
-        }
-    }
-    return true;
-}
-
-static bool collect_from_session(struct fetch *fetch)
-{
-    struct arena *arena = &fetch->request->arena;
-    fetch->parts_capacity = fetch_session_count(fetch->session);
-    fetch->parts = arena_allocate_array(arena, fetch->parts_capacity, sizeof *fetch->parts);
-    if (fetch->parts == NULL)
-        return false;
-    list_for_each(link, fetch_session_entries(fetch->session))
-    {
-        const struct fetch_session_entry *entry =
-            container_of(link, struct fetch_session_entry, link);
-        struct fetch_part *part = part_add(fetch);
-        part->topic = arena_copy(arena, slice_from(entry->topic, entry->topic_size));
-        if (part->topic.data == NULL)
+        struct fetch_part *parts =
+            arena_allocate_array(&fetch->request->arena, topic->partitions_count, sizeof *parts);
+        if (parts == NULL)
             return false;
-        part->topic_id = entry->topic_id;
-        part->index = entry->partition;
-        part->current_leader_epoch = entry->current_leader_epoch;
-        part->last_fetched_epoch = entry->last_fetched_epoch;
-        part->max_bytes = entry->max_bytes;
-        part->fetch_offset = entry->fetch_offset;
-        part_look_up(part);
+        for (uint32_t j = 0; j < topic->partitions_count; j++) {
+            parts[j].topic = topic->topic;
+            parts[j].topic_id = topic->topic_id;
+            fetch_set_add(&fetch->own, &parts[j]);
+            fetch_part_ask(&parts[j], &topic->partitions[j]);
+        }
     }
     return true;
 }
 
 static void fetch_release(struct fetch *fetch)
 {
-    for (uint32_t i = 0; i < fetch->parts_count; i++) {
-        list_remove(&fetch->parts[i].download.link);
-        partition_unref(fetch->parts[i].partition);
-        fetch->parts[i].partition = NULL;
-    }
+    list_for_each_safe(link, &fetch->own.parts)
+        fetch_part_remove(container_of(link, struct fetch_part, link));
+    fetch_set_end_request(fetch->set);
     fetch_session_unref(fetch->session);
-    fetch->session = NULL;
 }
 
 /* How much of a partition the answer would hold, at most `wanted` or its own limit. Where the
@@ -130,13 +50,13 @@ static int64_t part_readable(const struct fetch_part *part, struct log *log, boo
     enum log_read_limit last =
         fetch_part_isolation(part) == PARTITION_READ_COMMITTED ? LOG_READ_STABLE : LOG_READ_VISIBLE;
     int64_t available =
-        log_visible_bytes_after(log, part->fetch_offset, last, &part->fetch->request->lookup);
+        log_visible_bytes_after(log, part->fetch_offset, last, &part->set->request->lookup);
     int64_t limit = part->max_bytes > 0 ? part->max_bytes : 0;
     if (available <= limit || (limit > 0 && limit >= wanted) || !first)
         return available < limit ? available : limit;
     struct log_slice slice;
     enum error error = log_read(log, part->fetch_offset, (size_t)limit, true, last,
-                                &part->fetch->request->lookup, &slice);
+                                &part->set->request->lookup, &slice);
     if (error != ERROR_NONE)
         return error == ERROR_PENDING ? 0 : wanted; /* The answer tells why. */
     int64_t readable = (int64_t)slice.size;
@@ -148,7 +68,7 @@ static int64_t part_readable(const struct fetch_part *part, struct log *log, boo
 static int64_t part_available(struct fetch_part *part, struct log *log, bool first, int64_t wanted)
 {
     struct piece_watch watch =
-        piece_watch_begin(part->fetch->request->broker->partitions, &part->fetch->request->lookup);
+        piece_watch_begin(part->set->request->broker->partitions, &part->set->request->lookup);
     enum error error = ERROR_NONE;
     if (part->fetch_offset < log_local_start(log)) {
         struct log_slice slice;
@@ -161,14 +81,16 @@ static int64_t part_available(struct fetch_part *part, struct log *log, bool fir
 }
 
 /* Whether the part is to be answered at once whatever min_bytes says; counts readable bytes. */
-static bool part_ready(struct fetch_part *part, int64_t wanted, int64_t *bytes)
+static bool part_ready(const struct fetch *fetch, struct fetch_part *part, int64_t wanted,
+                       int64_t *bytes)
 {
-    if (part->error != ERROR_NONE || read_replica_check(part->fetch->request, part->partition,
-                                                        part->current_leader_epoch) != ERROR_NONE)
+    if (fetch_part_look_up(part) != ERROR_NONE ||
+        read_replica_check(part->set->request, part->partition, part->current_leader_epoch) !=
+            ERROR_NONE)
         return true;
     struct partition_offsets offsets;
     struct log *log;
-    enum error error = partition_await(part->partition, &part->fetch->request->lookup);
+    enum error error = partition_await(part->partition, &part->set->request->lookup);
     if (error == ERROR_NONE)
         error = partition_offsets(part->partition, &offsets);
     if (error != ERROR_NONE)
@@ -179,11 +101,14 @@ static bool part_ready(struct fetch_part *part, int64_t wanted, int64_t *bytes)
         return true;
     struct fetch_response_epoch_end_offset diverging = {.epoch = -1};
     if (fetch_check_last_epoch(part, &diverging) != ERROR_NONE || diverging.epoch >= 0 ||
-        read_replica_choose(part->fetch->request, part->partition, part->fetch_offset) >= 0)
+        read_replica_choose(part->set->request, part->partition, part->fetch_offset) >= 0)
         return true;
     if (part->fetch_offset < offsets.high_watermark &&
         partition_log(part->partition, &log) == ERROR_NONE)
         *bytes += part_available(part, log, *bytes == 0, wanted);
+    /* A follower's read can still fail, so its part rests only after an answer. */
+    if (fetch->is_full || (fetch_part_knows(part, &offsets) && partition_leads(part->partition)))
+        fetch_part_rest_at_end(part, &offsets);
     return false;
 }
 
@@ -193,12 +118,14 @@ static bool fetch_ready(struct fetch *fetch)
     /* More than fits the answer is not waited for. */
     int64_t max_bytes = fetch_max_bytes(fetch);
     int64_t min_bytes = body->min_bytes < max_bytes ? body->min_bytes : max_bytes;
-    if (body->max_wait_ms <= 0 || min_bytes <= 0 || fetch->parts_count == 0 ||
+    if (body->max_wait_ms <= 0 || min_bytes <= 0 || list_empty(&fetch->set->parts) ||
         fetch->request->broker->stopping)
         return true;
     int64_t bytes = 0;
-    for (uint32_t i = 0; i < fetch->parts_count; i++) {
-        if (part_ready(&fetch->parts[i], min_bytes, &bytes) || bytes >= min_bytes)
+    fetch_set_check_basis(fetch->set);
+    list_for_each_safe(link, &fetch->set->due)
+    {
+        if (part_ready(fetch, fetch_part_due_at(link), min_bytes, &bytes) || bytes >= min_bytes)
             return true;
     }
     return false;
@@ -211,8 +138,6 @@ static void fetch_stop_waiting(struct fetch *fetch)
     fetch->waiting = false;
     fetch->request->cancel = NULL;
     executor_timer_stop(fetch->request->broker->executor, &fetch->timer);
-    for (uint32_t i = 0; i < fetch->parts_count; i++)
-        partition_wait_remove(&fetch->parts[i].wait);
 }
 
 static void fetch_park(struct fetch *fetch);
@@ -223,7 +148,7 @@ static bool waits_for_bucket(struct fetch *fetch)
     const struct broker *broker = fetch->request->broker;
     if (!fetch->lacks_piece || fetch->request->is_cancelled || broker->stopping)
         return false;
-    for (uint32_t i = 0; i < fetch->parts_count; i++) {
+    for (uint32_t i = 0; i < fetch->set->due_count; i++) {
         const struct fetch_response_partition_data *answer = &fetch->answers[i];
         if (answer->error_code != 0 || answer->records.parts_count > 0 ||
             answer->preferred_read_replica >= 0 || answer->diverging_epoch.epoch >= 0)
@@ -240,7 +165,7 @@ static void fetch_answer(struct request *request)
     fetch_stop_waiting(fetch);
     bool filled = fetch_answers_read(fetch);
     if (filled && request_wait_for_disk(request, fetch_answer)) {
-        fetch_answers_drop(fetch, fetch->parts_count);
+        fetch_answers_drop(fetch, fetch->set->due_count);
         return;
     }
     if (filled && waits_for_bucket(fetch)) {
@@ -266,20 +191,10 @@ static void fetch_consider(struct request *request)
         fetch_park(fetch);
 }
 
+/* A fetch that waits for the disk looks at its due parts again anyway. */
 static void fetch_woken(struct task *task)
 {
-    struct partition_wait *wait = container_of(task, struct partition_wait, task);
-    struct fetch_part *part = container_of(wait, struct fetch_part, wait);
-    wait->posted = false;
-    fetch_consider(part->fetch->request);
-    if (part->fetch->waiting && list_empty(&wait->link))
-        partition_wait_add(part->partition, wait);
-}
-
-/* A fetch that waits for the disk looks at all its parts again anyway. */
-static void piece_arrived(struct task *task)
-{
-    struct fetch *fetch = container_of(task, struct fetch_part, download)->fetch;
+    struct fetch *fetch = container_of(task, struct fetch_set, changed)->request->handler_state;
     list_init(&task->link);
     if (fetch->waiting)
         fetch_consider(fetch->request);
@@ -295,11 +210,6 @@ static void fetch_park(struct fetch *fetch)
     struct executor *executor = fetch->request->broker->executor;
     fetch->waiting = true;
     fetch->request->cancel = fetch_answer;
-    for (uint32_t i = 0; i < fetch->parts_count; i++) {
-        struct fetch_part *part = &fetch->parts[i];
-        part->wait.task.run = fetch_woken;
-        partition_wait_add(part->partition, &part->wait);
-    }
     fetch->timer.fire = fetch_timed_out;
     executor_timer_start(executor, &fetch->timer,
                          fetch->until_ms - executor_monotonic_ms(executor));
@@ -336,14 +246,17 @@ void handle_fetch(struct request *request)
     request->drop_response = fetch_drop;
     enum error error =
         fetch_session_enter(request->broker->fetch_sessions, body, request->version >= 13,
-                            &fetch->session, &fetch->session_new);
+                            &fetch->session, &fetch->is_full);
     if (error != ERROR_NONE) {
         answer_error(request, error);
         return;
     }
-    bool collected =
-        fetch->session != NULL ? collect_from_session(fetch) : collect_from_request(fetch);
-    if (!collected) {
+    fetch_set_init(&fetch->own);
+    fetch->is_full = fetch->is_full || fetch->session == NULL;
+    fetch->set = fetch->session != NULL ? fetch_session_set(fetch->session) : &fetch->own;
+    fetch->set->request = request;
+    fetch->set->changed.run = fetch_woken;
+    if (fetch->session == NULL && !collect_from_request(fetch)) {
         fetch_release(fetch);
         request_fail(request);
         return;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The response of a fetch: every partition is read, then the session picks what is news. */
+/* The response of a fetch: every due partition is read, then the session picks what is news. */
 #include "handle/records/fetch_response.h"
 
 #include "handle/records/leader_hint.h"
@@ -70,24 +70,24 @@ static bool fill_records(struct fetch *fetch, struct fetch_response_partition_da
 
 /* As the leader, or as a follower: up to the high watermark that it knows. A consumer that is
  * nearer to another replica gets no records here, but that replica's node. */
-static enum error part_read(struct fetch_part *part, int64_t limit, bool at_least_one,
-                            struct fetch_response_partition_data *data, struct log_slice *ret_slice,
-                            struct partition_offsets *ret_offsets)
+static enum error part_read(struct fetch *fetch, struct fetch_part *part, int64_t limit,
+                            bool at_least_one, struct fetch_response_partition_data *data,
+                            struct log_slice *ret_slice, struct partition_offsets *ret_offsets)
 {
-    const struct request *request = part->fetch->request;
+    const struct request *request = part->set->request;
 
     data->preferred_read_replica =
         read_replica_choose(request, part->partition, part->fetch_offset);
     if (data->preferred_read_replica >= 0)
         return partition_offsets(part->partition, ret_offsets);
     struct piece_watch watch =
-        piece_watch_begin(part->fetch->request->broker->partitions, &part->fetch->request->lookup);
+        piece_watch_begin(part->set->request->broker->partitions, &part->set->request->lookup);
     enum error error = partition_read_local(
         part->partition, part->fetch_offset, limit < 0 ? 0 : (size_t)limit, at_least_one,
         fetch_part_isolation(part), watch.lookup, ret_slice, ret_offsets);
     if (!piece_watch_leave(&watch, &part->download))
         return error;
-    part->fetch->lacks_piece = true;
+    fetch->lacks_piece = true;
     return partition_offsets(part->partition, ret_offsets);
 }
 
@@ -95,9 +95,9 @@ static enum error part_read(struct fetch_part *part, int64_t limit, bool at_leas
 static void fill_leader(const struct fetch_part *part, enum error error,
                         struct fetch_response_partition_data *data)
 {
-    if (part->fetch->request->version < 16)
+    if (part->set->request->version < 16)
         return;
-    (void)leader_hint(part->fetch->request->broker, fetch_part_topic(part), part->index, error,
+    (void)leader_hint(part->set->request->broker, fetch_part_topic(part), part->index, error,
                       &data->current_leader.leader_id, &data->current_leader.leader_epoch);
 }
 
@@ -132,29 +132,28 @@ static bool fill_aborted(struct fetch *fetch, const struct fetch_part *part,
 
 /* Reads one partition into its answer. `left` is what the whole response may still take; with
  * `at_least_one` the first batch comes whatever its size (KIP-74). False when out of memory. */
-static bool part_answer(struct fetch_part *part, int64_t left, bool at_least_one,
-                        struct fetch_response_partition_data *data)
+static bool part_answer(struct fetch *fetch, struct fetch_part *part, int64_t left,
+                        bool at_least_one, struct fetch_response_partition_data *data)
 {
-    const struct fetch_request *body = part->fetch->request->body;
+    const struct fetch_request *body = part->set->request->body;
     fetch_response_partition_data_init(data);
     data->partition_index = part->index;
     data->high_watermark = -1;
     data->records.data = SLICE_EMPTY;
     struct log_slice slice = {0};
     struct partition_offsets offsets = {0};
-    enum error error = part->error;
+    enum error error = fetch_part_look_up(part);
     if (error == ERROR_NONE)
-        error =
-            read_replica_check(part->fetch->request, part->partition, part->current_leader_epoch);
+        error = read_replica_check(part->set->request, part->partition, part->current_leader_epoch);
     if (error == ERROR_NONE)
-        error = partition_await(part->partition, &part->fetch->request->lookup);
+        error = partition_await(part->partition, &part->set->request->lookup);
     if (error == ERROR_NONE)
         error = fetch_check_last_epoch(part, &data->diverging_epoch);
     if (error == ERROR_NONE && data->diverging_epoch.epoch >= 0) {
         error = partition_offsets(part->partition, &offsets);
     } else if (error == ERROR_NONE) {
         int64_t limit = part->max_bytes < left ? part->max_bytes : left;
-        error = part_read(part, limit, at_least_one, data, &slice, &offsets);
+        error = part_read(fetch, part, limit, at_least_one, data, &slice, &offsets);
     }
     data->error_code = error_to_kafka(error);
     if (error != ERROR_NONE) {
@@ -166,36 +165,31 @@ static bool part_answer(struct fetch_part *part, int64_t left, bool at_least_one
     data->last_stable_offset = offsets.last_stable_offset;
     data->log_start_offset = offsets.log_start_offset;
     data->aborted_transactions = NULL;
-    if (body->isolation_level == 1 && !fill_aborted(part->fetch, part, &slice, data)) {
+    if (body->isolation_level == 1 && !fill_aborted(fetch, part, &slice, data)) {
         log_slice_release(&slice);
         return false;
     }
-    return fill_records(part->fetch, data, &slice);
+    return fill_records(fetch, data, &slice);
 }
 
-/* An incremental answer leaves out what the client knows already. */
-static bool worth_sending(struct fetch *fetch, const struct fetch_part *part,
-                          const struct fetch_response_partition_data *data)
+/* Notes what the client is told. False: it knows all that already. */
+static bool part_tell(struct fetch_part *part, const struct fetch_response_partition_data *data)
 {
-    if (fetch->session == NULL)
-        return true;
-    struct fetch_session_entry *entry =
-        fetch_session_find(fetch->session, &part->topic_id, part->topic, part->index);
-    bool news = entry == NULL || !entry->known_to_client || data->error_code != 0 ||
-                data->records.parts_count > 0 || data->diverging_epoch.epoch >= 0 ||
-                data->preferred_read_replica >= 0 ||
-                data->high_watermark != entry->high_watermark ||
-                data->last_stable_offset != entry->last_stable_offset ||
-                data->log_start_offset != entry->log_start_offset;
-    if (entry != NULL) {
-        entry->known_to_client = data->error_code == 0;
-        entry->high_watermark = data->high_watermark;
-        entry->last_stable_offset = data->last_stable_offset;
-        entry->log_start_offset = data->log_start_offset;
-        if (data->records.parts_count > 0)
-            fetch_session_to_back(fetch->session, entry);
-    }
-    return news || fetch->session_new;
+    struct partition_offsets offsets = {.log_start_offset = data->log_start_offset,
+                                        .high_watermark = data->high_watermark,
+                                        .last_stable_offset = data->last_stable_offset};
+    bool was_known = fetch_part_knows(part, &offsets);
+    bool must_act = data->error_code != 0 || data->records.parts_count > 0 ||
+                    data->diverging_epoch.epoch >= 0 || data->preferred_read_replica >= 0;
+    part->is_known = data->error_code == 0;
+    part->high_watermark = data->high_watermark;
+    part->last_stable_offset = data->last_stable_offset;
+    part->log_start_offset = data->log_start_offset;
+    if (data->records.parts_count > 0)
+        fetch_part_to_back(part);
+    else if (!must_act)
+        fetch_part_rest_at_end(part, &offsets);
+    return must_act || !was_known;
 }
 
 /* The topic to add the next partition to: the last one when it is the same. */
@@ -220,7 +214,8 @@ topic_for(struct fetch_response *response, const struct fetch_part *part,
 
 /* v16+: where the leaders are that the answer names, each once. Without memory the client asks for
  * metadata as before. */
-static void fill_endpoints(struct fetch *fetch, struct fetch_response *response)
+static void fill_endpoints(struct fetch *fetch, struct fetch_response *response,
+                           uint32_t answer_count)
 {
     struct request *request = fetch->request;
     for (uint32_t i = 0; i < response->responses_count; i++) {
@@ -232,7 +227,7 @@ static void fill_endpoints(struct fetch *fetch, struct fetch_response *response)
             if (known)
                 continue;
             if (response->node_endpoints == NULL)
-                response->node_endpoints = arena_allocate_array(&request->arena, fetch->parts_count,
+                response->node_endpoints = arena_allocate_array(&request->arena, answer_count,
                                                                 sizeof *response->node_endpoints);
             if (response->node_endpoints == NULL)
                 return;
@@ -256,17 +251,24 @@ void fetch_answers_drop(struct fetch *fetch, uint32_t count)
 
 bool fetch_answers_read(struct fetch *fetch)
 {
-    if (fetch->answers == NULL)
-        fetch->answers = arena_allocate_array(&fetch->request->arena, fetch->parts_count,
+    struct fetch_set *set = fetch->set;
+    fetch_set_check_basis(set);
+    if (fetch->is_full)
+        fetch_set_make_due(set);
+    if (fetch->answers == NULL || fetch->answers_room < set->due_count) {
+        fetch->answers_room += set->due_count;
+        fetch->answers = arena_allocate_array(&fetch->request->arena, fetch->answers_room,
                                               sizeof *fetch->answers);
+    }
     if (fetch->answers == NULL)
         return false;
     int64_t left = fetch_max_bytes(fetch);
     bool any_records = false;
     fetch->lacks_piece = false;
-    for (uint32_t i = 0; i < fetch->parts_count; i++) {
+    struct list *link = set->due.next;
+    for (uint32_t i = 0; i < set->due_count; i++, link = link->next) {
         struct fetch_response_partition_data *data = &fetch->answers[i];
-        if (!part_answer(&fetch->parts[i], left, !any_records, data)) {
+        if (!part_answer(fetch, fetch_part_due_at(link), left, !any_records, data)) {
             fetch_answers_drop(fetch, i);
             return false;
         }
@@ -278,25 +280,42 @@ bool fetch_answers_read(struct fetch *fetch)
     return true;
 }
 
+/* The session may be gone by the time that the response is encoded. */
+static bool copy_names(struct fetch *fetch, struct fetch_response *response)
+{
+    for (uint32_t i = 0; i < response->responses_count; i++) {
+        struct slice *name = &response->responses[i].topic;
+        *name = name->size == 0 ? SLICE_EMPTY : arena_copy(&fetch->request->arena, *name);
+        if (slice_is_null(*name)) {
+            fetch_drop(fetch->request);
+            return false;
+        }
+    }
+    return true;
+}
+
 bool fetch_fill(struct fetch *fetch)
 {
+    uint32_t count = fetch->set->due_count, used = 0;
     struct fetch_response *response = request_response(fetch->request);
     if (response != NULL)
-        response->responses = arena_allocate_array(&fetch->request->arena, fetch->parts_count,
-                                                   sizeof *response->responses);
+        response->responses =
+            arena_allocate_array(&fetch->request->arena, count, sizeof *response->responses);
     if (response == NULL || response->responses == NULL) {
-        fetch_answers_drop(fetch, fetch->parts_count);
+        fetch_answers_drop(fetch, count);
         return false;
     }
-    uint32_t used = 0;
-    for (uint32_t i = 0; i < fetch->parts_count; i++) {
-        if (!worth_sending(fetch, &fetch->parts[i], &fetch->answers[i]))
+    struct list *next = fetch->set->due.next;
+    for (uint32_t i = 0; i < count; i++) {
+        struct fetch_part *part = fetch_part_due_at(next);
+        next = next->next;
+        if (!part_tell(part, &fetch->answers[i]))
             continue;
         if (used != i)
             fetch->answers[used] = fetch->answers[i];
-        topic_for(response, &fetch->parts[i], &fetch->answers[used++])->partitions_count++;
+        topic_for(response, part, &fetch->answers[used++])->partitions_count++;
     }
     response->session_id = fetch->session == NULL ? 0 : fetch_session_id(fetch->session);
-    fill_endpoints(fetch, response);
-    return true;
+    fill_endpoints(fetch, response, used);
+    return fetch->session == NULL || copy_names(fetch, response);
 }

@@ -8,50 +8,21 @@
 #include "partition/tiering.h"
 #include "wire/api_fetch.h"
 
-/* One partition asked for. */
-struct fetch_part {
-    struct fetch *fetch;
-    struct partition_wait wait;
-    struct task download;        /* Posted when its piece may have come from the bucket. */
-    struct partition *partition; /* Counted; NULL when there is none here. */
-    struct slice topic;
-    struct uuid topic_id;
-    int32_t index;
-    int32_t current_leader_epoch;
-    int32_t last_fetched_epoch;
-    int32_t max_bytes;
-    int64_t fetch_offset;
-    enum error error; /* Of looking it up. */
-};
-
 struct fetch {
     struct request *request;
     struct fetch_session *session; /* Counted; NULL: none. */
-    bool session_new;
-    struct fetch_part *parts;
-    uint32_t parts_count;
-    uint32_t parts_capacity;
+    struct fetch_set *set;         /* The session's, or `own`. */
+    struct fetch_set own;
+    bool is_full; /* The answer lists every partition. */
     struct timer timer;
     int64_t begun_ms;
     int64_t until_ms;
     int64_t max_bytes; /* The request's, within fetch.max.bytes. */
     bool waiting;
     bool lacks_piece; /* Of the answers: one is empty because its piece is being downloaded. */
-    struct fetch_response_partition_data *answers; /* One a part. */
+    struct fetch_response_partition_data *answers; /* One for each part that is due. */
+    uint32_t answers_room;
 };
-
-static inline const struct catalog_topic *fetch_part_topic(const struct fetch_part *part)
-{
-    const struct catalog *catalog = part->fetch->request->broker->catalog;
-    return part->fetch->request->version >= 13 ? catalog_topic_find_id(catalog, &part->topic_id)
-                                               : catalog_topic_find(catalog, part->topic);
-}
-
-static inline enum partition_isolation fetch_part_isolation(const struct fetch_part *part)
-{
-    const struct fetch_request *body = part->fetch->request->body;
-    return body->isolation_level == 1 ? PARTITION_READ_COMMITTED : PARTITION_READ_UNCOMMITTED;
-}
 
 /* KIP-595's check of the follower's or consumer's last epoch against ours, before its offset is
  * looked at: *ret_diverging is where the logs part, or as it was. An epoch this log knows nothing

@@ -3,9 +3,21 @@
 #include "handle/records/fetch_session.h"
 
 #include "base/assertion.h"
-#include "catalog/catalog.h"
+#include "base/table.h"
 
 enum { SESSION_IDLE_MS = 120000, SESSION_ENTRIES_MAX = 100000 };
+
+struct entry_key {
+    int32_t partition;
+    struct uuid topic_id;
+    char topic[TOPIC_NAME_BYTES_MAX];
+};
+
+struct entry {
+    struct fetch_part part;
+    UT_hash_handle hh;
+    uint8_t key[]; /* A struct entry_key that ends with the topic's name. */
+};
 
 struct fetch_session {
     UT_hash_handle hh;
@@ -17,9 +29,8 @@ struct fetch_session {
     bool cached; /* In the table; false once closed or evicted. */
     uint32_t references;
     int64_t used_ms;
-    struct list entries;
-    struct fetch_session_entry *by_key;
-    uint32_t count;
+    struct fetch_set set;
+    struct entry *by_key;
 };
 
 struct fetch_sessions {
@@ -43,11 +54,10 @@ enum error fetch_sessions_new(struct executor *executor, uint32_t slots_max,
     return ERROR_NONE;
 }
 
-static void entry_remove(struct fetch_session *session, struct fetch_session_entry *entry)
+static void entry_remove(struct fetch_session *session, struct entry *entry)
 {
     HASH_DELETE(hh, session->by_key, entry);
-    list_remove(&entry->link);
-    session->count--;
+    fetch_part_remove(&entry->part);
     memory_free(entry);
 }
 
@@ -56,8 +66,8 @@ void fetch_session_unref(struct fetch_session *session)
     if (session == NULL || --session->references > 0)
         return;
     ASSERT(!session->cached);
-    list_for_each_safe(link, &session->entries)
-        entry_remove(session, container_of(link, struct fetch_session_entry, link));
+    while (session->by_key != NULL)
+        entry_remove(session, session->by_key);
     memory_free(session);
 }
 
@@ -122,7 +132,7 @@ static struct fetch_session *session_new(struct fetch_sessions *sessions, bool b
     session->by_id = by_id;
     session->cached = true;
     session->references = 1;
-    list_init(&session->entries);
+    fetch_set_init(&session->set);
     list_push(&sessions->recent, &session->recent);
     sessions->count++;
     return session;
@@ -133,90 +143,54 @@ int32_t fetch_session_id(const struct fetch_session *session)
     return session->id;
 }
 
-uint32_t fetch_session_count(const struct fetch_session *session)
+struct fetch_set *fetch_session_set(struct fetch_session *session)
 {
-    return session->count;
+    return &session->set;
 }
 
-struct list *fetch_session_entries(struct fetch_session *session)
+/* Fills the key and returns its size. */
+static size_t key_make(struct entry_key *key, const struct uuid *topic_id, struct slice topic,
+                       int32_t partition)
 {
-    return &session->entries;
-}
-
-/* An entry's key as it lies in it: looking one up takes no memory. */
-struct entry_key {
-    int32_t partition;
-    struct uuid topic_id;
-    uint16_t topic_size;
-    char topic[TOPIC_NAME_BYTES_MAX];
-};
-
-_Static_assert(offsetof(struct fetch_session_entry, topic) -
-                       offsetof(struct fetch_session_entry, partition) ==
-                   offsetof(struct entry_key, topic),
-               "a key is one run of bytes");
-
-static size_t key_size(size_t topic_size)
-{
-    return offsetof(struct entry_key, topic) + topic_size;
-}
-
-static struct fetch_session_entry *entry_new(const struct uuid *topic_id, struct slice topic,
-                                             int32_t partition)
-{
-    struct fetch_session_entry *entry = memory_allocate(sizeof *entry + topic.size);
-    if (entry == NULL)
-        return NULL;
-    entry->partition = partition;
-    entry->topic_id = *topic_id;
-    entry->topic_size = (uint16_t)topic.size;
+    ASSERT(topic.size <= sizeof key->topic);
+    key->partition = partition;
+    key->topic_id = *topic_id;
     if (topic.size > 0)
-        memcpy(entry->topic, topic.data, topic.size);
-    entry->log_start_offset = -1;
-    entry->high_watermark = -1;
-    entry->last_stable_offset = -1;
-    return entry;
+        memcpy(key->topic, topic.data, topic.size);
+    return offsetof(struct entry_key, topic) + topic.size;
 }
 
-struct fetch_session_entry *fetch_session_find(struct fetch_session *session,
-                                               const struct uuid *topic_id, struct slice topic,
-                                               int32_t partition)
+static struct entry *entry_find(struct fetch_session *session, const struct entry_key *key,
+                                size_t key_size)
 {
-    struct entry_key key = {
-        .partition = partition, .topic_id = *topic_id, .topic_size = (uint16_t)topic.size};
-    struct fetch_session_entry *found = NULL;
-    if (topic.size > sizeof key.topic)
-        return NULL;
-    if (topic.size > 0)
-        memcpy(key.topic, topic.data, topic.size);
-    HASH_FIND(hh, session->by_key, &key, key_size(topic.size), found);
+    struct entry *found = NULL;
+    HASH_FIND(hh, session->by_key, key, key_size, found);
     return found;
 }
 
 static enum error entry_put(struct fetch_session *session, const struct uuid *topic_id,
                             struct slice topic, const struct fetch_request_fetch_partition *asked)
 {
-    struct fetch_session_entry *entry =
-        fetch_session_find(session, topic_id, topic, asked->partition);
+    struct entry_key key;
+    size_t key_size = key_make(&key, topic_id, topic, asked->partition);
+    struct entry *entry = entry_find(session, &key, key_size);
     if (entry == NULL) {
-        ASSERT(topic.size <= TOPIC_NAME_BYTES_MAX);
-        if (session->count >= SESSION_ENTRIES_MAX)
+        if (HASH_COUNT(session->by_key) >= SESSION_ENTRIES_MAX)
             return ERROR_INVALID_REQUEST;
-        entry = entry_new(topic_id, topic, asked->partition);
+        entry = memory_allocate(sizeof *entry + key_size);
         if (entry == NULL)
             return ERROR_OUT_OF_MEMORY;
-        HASH_ADD_KEYPTR(hh, session->by_key, &entry->partition, key_size(topic.size), entry);
+        memcpy(entry->key, &key, key_size);
+        HASH_ADD_KEYPTR(hh, session->by_key, entry->key, key_size, entry);
         if (entry->hh.tbl == NULL) {
             memory_free(entry);
             return ERROR_OUT_OF_MEMORY;
         }
-        list_push(&session->entries, &entry->link);
-        session->count++;
+        entry->part.topic = slice_from(entry->key + offsetof(struct entry_key, topic), topic.size);
+        entry->part.topic_id = *topic_id;
+        fetch_set_add(&session->set, &entry->part);
     }
-    entry->fetch_offset = asked->fetch_offset;
-    entry->max_bytes = asked->partition_max_bytes;
-    entry->current_leader_epoch = asked->current_leader_epoch;
-    entry->last_fetched_epoch = asked->last_fetched_epoch;
+    fetch_part_ask(&entry->part, asked);
     return ERROR_NONE;
 }
 
@@ -233,9 +207,11 @@ static enum error apply_changes(struct fetch_session *session, const struct fetc
     }
     for (uint32_t i = 0; i < body->forgotten_topics_data_count; i++) {
         const struct fetch_request_forgotten_topic *topic = &body->forgotten_topics_data[i];
-        for (uint32_t j = 0; j < topic->partitions_count; j++) {
-            struct fetch_session_entry *entry =
-                fetch_session_find(session, &topic->topic_id, topic->topic, topic->partitions[j]);
+        for (uint32_t j = 0;
+             j < topic->partitions_count && topic->topic.size <= TOPIC_NAME_BYTES_MAX; j++) {
+            struct entry_key key;
+            size_t key_size = key_make(&key, &topic->topic_id, topic->topic, topic->partitions[j]);
+            struct entry *entry = entry_find(session, &key, key_size);
             if (entry != NULL)
                 entry_remove(session, entry);
         }
@@ -297,6 +273,9 @@ enum error fetch_session_enter(struct fetch_sessions *sessions, const struct fet
         }
         session->epoch = session->epoch == INT32_MAX ? 1 : session->epoch + 1;
     }
+    if (session->set.request != NULL)
+        request_cancel(session->set.request);
+    ASSERT(session->set.request == NULL);
     session_touch(session);
     enum error error = apply_changes(session, body);
     if (error != ERROR_NONE) {
@@ -306,10 +285,4 @@ enum error fetch_session_enter(struct fetch_sessions *sessions, const struct fet
     session->references++;
     *ret_session = session;
     return ERROR_NONE;
-}
-
-void fetch_session_to_back(struct fetch_session *session, struct fetch_session_entry *entry)
-{
-    list_remove(&entry->link);
-    list_push(&session->entries, &entry->link);
 }

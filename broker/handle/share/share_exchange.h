@@ -21,6 +21,8 @@ struct share_part {
     struct window_acknowledgement *acknowledgements; /* NULL in a part that is fetched. */
     uint32_t acknowledgement_count;
     struct share_acquired acquired;
+    struct share_entry *entry; /* These two are of a part that is fetched. */
+    struct share_part *next;
 };
 
 struct share_exchange {

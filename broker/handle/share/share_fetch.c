@@ -26,10 +26,10 @@ struct share_fetch {
     struct share_exchange exchange;
     struct share_session_fetch attachment;
     struct share_session *session; /* NULL: this request fetches nothing, or nothing more. */
-    struct share_part *parts;
+    struct share_part *parts, **parts_end; /* For the entries that do not rest. */
     uint32_t part_count;
-    uint32_t live_count; /* Parts without an error. */
-    uint32_t next;       /* The part that the round has come to. */
+    uint32_t live_count;     /* Entries without an error. */
+    struct share_part *next; /* The part that the round has come to. */
     struct share_ask ask;
     int64_t min_bytes;
     int64_t until_ms;
@@ -51,17 +51,27 @@ static int64_t now_ms(const struct share_fetch *fetch)
     return executor_monotonic_ms(fetch->exchange.request->broker->executor);
 }
 
+/* A part that gave records leaves the queue, so that other members get the next ones. A mount's
+ * never rests: its next fetch may begin before the wake for a new record has run. */
+static bool may_rest(const struct share_fetch *fetch, const struct share_part *part)
+{
+    return fetch->session != NULL && !fetch->session->expires && part->error == ERROR_NONE &&
+           part->acquired.range_count == 0 && part->entry->read != 0 &&
+           !share_waiter_is_delayed(&part->waiter);
+}
+
 static void fetch_answer(struct request *request)
 {
     struct share_fetch *fetch = fetch_of(request->handler_state);
     executor_timer_stop(request->broker->executor, &fetch->timer);
     /* A mount that looks for a lost record must not take a delay for the record's absence. */
     bool tells_delay = fetch->session != NULL && fetch->session->expires && !fetch->has_answer;
-    for (uint32_t i = 0; i < fetch->part_count; i++) {
-        struct share_part *part = &fetch->parts[i];
+    for (struct share_part *part = fetch->parts; part != NULL; part = part->next) {
         if (tells_delay && part->waiter.share != NULL &&
             (fetch->lacks_piece || share_waiter_is_delayed(&part->waiter)))
             part->error = ERROR_COORDINATOR_LOAD_IN_PROGRESS;
+        if (may_rest(fetch, part))
+            share_entry_rest(part->entry, &part->waiter);
         share_waiter_end(&part->waiter);
     }
     if (fetch->session != NULL)
@@ -82,7 +92,7 @@ static enum error error_for_client(enum error error)
 
 static void part_acquired(struct share_fetch *fetch, const struct share_part *part)
 {
-    struct share_entry *entry = share_session_entry(fetch->session, &part->place);
+    struct share_entry *entry = part->entry;
     fetch->has_answer = true;
     fetch->ask.max_records -= (int32_t)part->acquired.offset_count;
     fetch->ask.max_bytes -= part->acquired.bytes;
@@ -127,8 +137,9 @@ static bool has_min_bytes(struct share_fetch *fetch)
     int64_t bytes = 0;
     if (fetch->min_bytes <= 1 || now_ms(fetch) >= fetch->until_ms)
         return true;
-    for (uint32_t i = 0; i < fetch->part_count && bytes < fetch->min_bytes; i++) {
-        const struct share_waiter *waiter = &fetch->parts[i].waiter;
+    for (const struct share_part *part = fetch->parts; part != NULL && bytes < fetch->min_bytes;
+         part = part->next) {
+        const struct share_waiter *waiter = &part->waiter;
         if (waiter->share == NULL || !share_waiter_has_work(waiter))
             continue;
         struct piece_watch watch =
@@ -141,8 +152,8 @@ static bool has_min_bytes(struct share_fetch *fetch)
 
 static bool is_delayed(const struct share_fetch *fetch)
 {
-    for (uint32_t i = 0; i < fetch->part_count; i++) {
-        const struct share_waiter *waiter = &fetch->parts[i].waiter;
+    for (const struct share_part *part = fetch->parts; part != NULL; part = part->next) {
+        const struct share_waiter *waiter = &part->waiter;
         if (waiter->share != NULL && share_waiter_is_delayed(waiter))
             return true;
     }
@@ -174,10 +185,10 @@ static void round_continue(struct request *request)
         if (request_wait_for_disk(request, round_continue))
             return;
     }
-    for (; fetch->next < fetch->part_count && fetch->ask.max_records > 0 &&
+    for (; fetch->next != NULL && fetch->ask.max_records > 0 &&
            (fetch->ask.max_bytes > 0 || fetch->ask.at_least_one);
-         fetch->next++) {
-        if (!part_read(fetch, &fetch->parts[fetch->next])) {
+         fetch->next = fetch->next->next) {
+        if (!part_read(fetch, fetch->next)) {
             (void)request_wait_for_disk(request, round_continue);
             return;
         }
@@ -197,7 +208,7 @@ static void round_start(struct share_fetch *fetch)
     fetch->has_news = log_lookup_is_waiting(&request->lookup);
     if (fetch->has_news)
         return;
-    fetch->next = 0;
+    fetch->next = fetch->parts;
     fetch->has_enough = false;
     fetch->lacks_piece = false;
     round_continue(request);
@@ -215,24 +226,77 @@ static void round_due(struct timer *timer)
 
 /* ---- the session's partitions ---- */
 
-static void part_open(struct share_fetch *fetch, struct share_entry *entry,
-                      const struct share_settings *settings)
+/* NULL: out of memory. */
+static struct share_part *part_add(struct share_fetch *fetch, struct share_entry *entry)
 {
-    struct share_part *part = &fetch->parts[fetch->part_count++];
+    struct share_part *part = arena_allocate(&fetch->exchange.request->arena, sizeof *part);
     struct partition *partition;
+    if (part == NULL)
+        return NULL;
+    *fetch->parts_end = part;
+    fetch->parts_end = &part->next;
+    fetch->part_count++;
     part->exchange = &fetch->exchange;
+    part->entry = entry;
     part->place = entry->place;
+    part->waiter.wake = part_woken;
     part->error = share_place_find(fetch->exchange.request, &entry->place, &partition);
     if (part->error == ERROR_NONE)
         part->error = share_entry_attach(fetch->session, entry, partition);
-    /* Other errors would come again at once, so they wait for the other partitions. */
-    if (part->error == ERROR_NOT_LEADER_OR_FOLLOWER)
-        fetch->has_answer = true;
-    if (part->error != ERROR_NONE)
+    return part;
+}
+
+/* Without memory the fetch ends, and the next one has the entry. */
+static void entry_woken(struct share_session_fetch *attachment, struct share_entry *entry)
+{
+    struct share_fetch *fetch = container_of(attachment, struct share_fetch, attachment);
+    if (!fetch->is_fetching)
         return;
-    part->waiter.wake = part_woken;
-    share_waiter_fetch(&part->waiter, entry->share, entry->read, settings);
-    fetch->live_count++;
+    struct share_part *part = part_add(fetch, entry);
+    if (part != NULL && part->error == ERROR_NONE)
+        share_waiter_move(&entry->rest, &part->waiter);
+    else
+        fetch->has_answer = true;
+    round_start(fetch);
+}
+
+/* Access rules, the user, the group's settings and the lease wake no entry when they change. */
+static void session_check_basis(struct share_session *session, const struct request *request)
+{
+    int64_t catalog_index = catalog_applied_index(request->broker->catalog);
+    if (session->catalog_index != catalog_index ||
+        session->fetched_on_id != request->requester.connection_id ||
+        !partition_table_is_leased(request->broker->partitions))
+        share_session_end_rests(session);
+    session->catalog_index = catalog_index;
+    session->fetched_on_id = request->requester.connection_id;
+}
+
+/* False: out of memory. */
+static bool parts_open(struct share_fetch *fetch, struct share_session *session)
+{
+    struct share_settings settings;
+    broker_share_settings(fetch->exchange.request->broker, session->group_id, &settings);
+    fetch->parts_end = &fetch->parts;
+    fetch->live_count = HASH_COUNT(session->entries);
+    list_for_each(link, &session->order)
+    {
+        struct share_entry *entry = container_of(link, struct share_entry, link);
+        share_waiter_end(&entry->rest);
+        fetch->live_count--;
+        if (!entry->is_forgotten && part_add(fetch, entry) == NULL)
+            return false;
+    }
+    for (struct share_part *part = fetch->parts; part != NULL; part = part->next) {
+        /* Other errors would come again at once, so they wait for the other partitions. */
+        if (part->error == ERROR_NOT_LEADER_OR_FOLLOWER)
+            fetch->has_answer = true;
+        if (part->error != ERROR_NONE)
+            continue;
+        share_waiter_fetch(&part->waiter, part->entry->share, part->entry->read, &settings);
+        fetch->live_count++;
+    }
+    return true;
 }
 
 static void fetch_begin(struct share_exchange *exchange)
@@ -241,25 +305,16 @@ static void fetch_begin(struct share_exchange *exchange)
     struct request *request = exchange->request;
     const struct share_fetch_request *body = request->body;
     struct share_session *session = fetch->session;
-    struct share_settings settings;
     if (session == NULL || request->is_cancelled) {
         fetch_answer(request);
         return;
     }
+    session_check_basis(session, request);
     share_session_sweep(session);
-    fetch->parts =
-        arena_allocate_array(&request->arena, HASH_COUNT(session->entries), sizeof *fetch->parts);
-    if (fetch->parts == NULL) {
+    if (!parts_open(fetch, session)) {
         session->fetch = NULL;
         request_fail(request);
         return;
-    }
-    broker_share_settings(request->broker, session->group_id, &settings);
-    list_for_each(link, &session->order)
-    {
-        struct share_entry *entry = container_of(link, struct share_entry, link);
-        if (!entry->is_forgotten)
-            part_open(fetch, entry, &settings);
     }
     int64_t allowed = config_node_number(request->broker->config, "fetch.max.bytes");
     fetch->ask = (struct share_ask){
@@ -425,6 +480,7 @@ void handle_share_fetch(struct request *request)
     if (!closes && !body->is_renew_ack) {
         fetch->session = session;
         fetch->attachment.detach = fetch_detach;
+        fetch->attachment.woken = entry_woken;
         share_session_set_fetch(session, &fetch->attachment);
     }
     fetch->exchange.stored = fetch_begin;

@@ -118,9 +118,9 @@ static bool response_fill(struct share_exchange *exchange, struct share_part *fe
         return false;
     for (uint32_t i = 0; i < exchange->acknowledged_count; i++)
         parts[used++] = &exchange->acknowledged[i];
-    for (uint32_t i = 0; i < count; i++) {
-        if (has_news(&fetched[i]))
-            parts[used++] = &fetched[i];
+    for (; fetched != NULL; fetched = fetched->next) {
+        if (has_news(fetched))
+            parts[used++] = fetched;
     }
     qsort((void *)parts, used, sizeof(struct share_part *), by_place);
     response->acquisition_lock_timeout_ms = exchange->lock_duration_ms;
@@ -133,7 +133,7 @@ bool share_fetch_fill(struct share_exchange *exchange, struct share_part *fetche
         exchange->request->drop_response = response_drop;
         return true;
     }
-    for (uint32_t i = 0; i < count; i++)
-        records_drop(&fetched[i].acquired.records);
+    for (; fetched != NULL; fetched = fetched->next)
+        records_drop(&fetched->acquired.records);
     return false;
 }
