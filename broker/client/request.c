@@ -2,6 +2,7 @@
 /* The attempts of a request, and the back-off between them. */
 #include "client/request.h"
 
+#include "base/backoff.h"
 #include "base/assertion.h"
 #include "client/backend.h"
 #include "handle/security/access.h"
@@ -74,7 +75,7 @@ static void attempt_start(struct client_request *request);
 
 int64_t client_backoff_after(int64_t backoff_ms)
 {
-    return 2 * backoff_ms < BACKOFF_MAX_MS ? 2 * backoff_ms : BACKOFF_MAX_MS;
+    return backoff_next(backoff_ms, CLIENT_BACKOFF_FIRST_MS, BACKOFF_MAX_MS);
 }
 
 static void backoff_over(struct timer *timer)

@@ -3,6 +3,7 @@
  * controller, so each is answered only when the catalog shows the change. Each request is about one
  * topic or one key. */
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "foreign/cluster.h"
 #include "wire/api_alter_configs.h"
 #include "wire/api_create_partitions.h"
@@ -83,7 +84,7 @@ static void look_later(struct change *change, void (*look)(struct change *change
     change->look = look;
     change->timer.fire = pause_over;
     executor_timer_start(change->exchange->broker->executor, &change->timer, change->pause_ms);
-    change->pause_ms = 2 * change->pause_ms < PAUSE_MAX_MS ? 2 * change->pause_ms : PAUSE_MAX_MS;
+    change->pause_ms = backoff_next(change->pause_ms, PAUSE_FIRST_MS, PAUSE_MAX_MS);
 }
 
 static void answer_keep(struct change *change, struct call *answer)

@@ -2,6 +2,7 @@
 /* Sends Metadata requests. Only one is under way at a time, so no answer overtakes another, and
  * callers that arrive meanwhile share the next. No request is sent on a schedule. */
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "catalog/mirror.h"
 #include "foreign/cluster.h"
 
@@ -32,8 +33,7 @@ static struct foreign_topic *wanted_of(struct list *link)
 
 static int64_t pause_ms(uint32_t count)
 {
-    int64_t pause = (int64_t)PAUSE_FIRST_MS << (count < 8 ? count : 8);
-    return pause < PAUSE_MAX_MS ? pause : PAUSE_MAX_MS;
+    return backoff_after(count, PAUSE_FIRST_MS, PAUSE_MAX_MS);
 }
 
 static bool is_awaited(const struct foreign_metadata *metadata)

@@ -2,6 +2,7 @@
 /* The Fetches of one broker's two lanes, and their responses. */
 #include "foreign/poller.h"
 
+#include "base/backoff.h"
 #include "base/assertion.h"
 #include "foreign/fetched.h"
 #include "handle/broker.h"
@@ -86,7 +87,7 @@ struct tail *tail_find(struct poller *poller, struct uuid topic_id, int32_t part
 static void poller_pause(struct poller *poller, bool is_fruitful, int32_t throttle_ms)
 {
     poller->backoff_ms =
-        is_fruitful ? 0 : clamp(2 * poller->backoff_ms, BACKOFF_MS_MIN, BACKOFF_MS_MAX);
+        is_fruitful ? 0 : backoff_next(poller->backoff_ms, BACKOFF_MS_MIN, BACKOFF_MS_MAX);
     int64_t until_ms =
         poller_now_ms(poller) + clamp(throttle_ms, poller->backoff_ms, THROTTLE_MS_MAX);
     if (until_ms > poller->paused_until_ms)

@@ -9,6 +9,7 @@
  * joins counts from the moment it is proposed. The other rules are the catalog's. */
 #include "partition/replica.h"
 
+#include "base/backoff.h"
 #include "base/assertion.h"
 #include "base/report.h"
 #include "partition/comparison.h"
@@ -129,7 +130,7 @@ void isr_refused(struct partition *partition, enum error error)
     struct partition_table *table = partition->table;
     partition_report(partition, REPORT_INFO, "isr_refused", "error=\"%s\"", error_text(error));
     isr_retry_later(partition);
-    table->retry_ms = 2 * table->retry_ms < RETRY_MAX_MS ? 2 * table->retry_ms : RETRY_MAX_MS;
+    table->retry_ms = backoff_next(table->retry_ms, RETRY_MIN_MS, RETRY_MAX_MS);
 }
 
 void partition_isr_change_ended(struct partition *partition, enum error error)

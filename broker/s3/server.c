@@ -2,6 +2,7 @@
 /* The four requests to S3, signed anew for each attempt, and their retries. */
 #include "s3/server.h"
 
+#include "base/backoff.h"
 #include "base/base64.h"
 #include "base/clock.h"
 #include "base/memory.h"
@@ -282,7 +283,7 @@ static enum error attempt_until_deadline(struct call *call)
         int64_t delay_ms = pause_ms / 2 + (int64_t)(job->random >> 33) % (pause_ms / 2);
         if (clock_now_ms() + delay_ms >= job->deadline_ms || !job_wait(job, delay_ms))
             return error;
-        pause_ms = 2 * pause_ms < PAUSE_MS_MAX ? 2 * pause_ms : PAUSE_MS_MAX;
+        pause_ms = backoff_next(pause_ms, PAUSE_MS_MIN, PAUSE_MS_MAX);
     }
 }
 

@@ -2,6 +2,7 @@
 /* Keeping a provider's keys, and asking them. */
 #include "secure/oauth.h"
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/memory.h"
 #include "base/watched_file.h"
@@ -155,7 +156,7 @@ static void *keep_fresh(void *context)
         }
         wait_again(oauth, backoff_ms);
         backoff_ms =
-            backoff_ms * 2 < oauth->backoff_max_ms ? backoff_ms * 2 : oauth->backoff_max_ms;
+            backoff_next(backoff_ms, oauth->backoff_ms, oauth->backoff_max_ms);
     }
     return NULL;
 }

@@ -2,6 +2,7 @@
 /* One job at a time for each share partition. A job writes one batch of letters. */
 #include "share/dead_letters.h"
 
+#include "base/backoff.h"
 #include "base/report.h"
 #include "share/letter_batch.h"
 #include "share/persist.h"
@@ -9,7 +10,7 @@
 enum {
     SOURCE_BYTES_MAX = 8 << 20, /* Bytes of the log that one job looks through. */
     RETRY_FIRST_MS = 50,
-    RETRY_DOUBLINGS_MAX = 6,
+    RETRY_MAX_MS = 3200,
 };
 
 struct letter_job {
@@ -59,11 +60,9 @@ static void retry_later(struct share_partition *share, enum error error, const c
                                (long long)run->first, (long long)window_archiving(&share->window),
                                error_name(error), reason);
     }
-    uint32_t doublings =
-        share->letter_failures < RETRY_DOUBLINGS_MAX ? share->letter_failures : RETRY_DOUBLINGS_MAX;
     share->letter_timer.fire = retry_due;
     executor_timer_start(share->leader->executor, &share->letter_timer,
-                         RETRY_FIRST_MS << doublings);
+                         backoff_after(share->letter_failures, RETRY_FIRST_MS, RETRY_MAX_MS));
 }
 
 /* ---- a job ---- */

@@ -2,6 +2,7 @@
 /* Builds ReadShareGroupState and WriteShareGroupState, and applies their answers. */
 #include "share/persist.h"
 
+#include "base/backoff.h"
 #include "base/arena.h"
 #include "base/assertion.h"
 #include "base/report.h"
@@ -99,7 +100,7 @@ static enum error final_error(enum error error)
 
 static void attempt_failed(struct share_partition *share, enum error error)
 {
-    int64_t pause_ms = share->failures < 5 ? RETRY_FIRST_MS << share->failures : RETRY_MAX_MS;
+    int64_t pause_ms = backoff_after(share->failures, RETRY_FIRST_MS, RETRY_MAX_MS);
     if (final_error(error) != ERROR_NONE) {
         share_partition_fail(share, final_error(error));
         return;

@@ -5,6 +5,7 @@
  *   READY --the login gets old--> calls wait, in their order --the last response--> next login
  *         --the broker has moved--> calls wait --the last response--> closed, and dialled again */
 #include "base/byteorder.h"
+#include "base/backoff.h"
 #include "transport/state.h"
 
 #include <stdio.h>
@@ -188,8 +189,7 @@ void client_link_refused(struct link *link)
     int64_t now_ms = peers_now_ms(link->peers);
     if (now_ms < node->refused_until_ms) /* Links that were dialled together count once. */
         return;
-    int64_t delay_ms = node->refusal_delay_ms == 0 ? REFUSAL_MS_MIN : 2 * node->refusal_delay_ms;
-    node->refusal_delay_ms = delay_ms < REFUSAL_MS_MAX ? delay_ms : REFUSAL_MS_MAX;
+    node->refusal_delay_ms = backoff_next(node->refusal_delay_ms, REFUSAL_MS_MIN, REFUSAL_MS_MAX);
     node->refused_until_ms = now_ms + node->refusal_delay_ms;
 }
 

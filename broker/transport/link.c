@@ -6,6 +6,7 @@
  *    '-- cannot be ---'  '-----------------'        anybody is left there
  *        reached: what waits ends with LEADER_NOT_AVAILABLE */
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "base/memory.h"
 #include "transport/state.h"
 #include "wire/frame.h"
@@ -153,10 +154,8 @@ static void link_lost(struct link *link, enum peer_loss loss)
 static void retry_postpone(struct link *link)
 {
     struct peers *peers = link->peers;
-    int64_t delay_ms = link->retry_delay_ms == 0 ? PEER_RETRY_MS_MIN : link->retry_delay_ms * 2;
-    link->retry_delay_ms = delay_ms > PEER_RETRY_MS_MAX ? PEER_RETRY_MS_MAX : delay_ms;
-    uint64_t jitter = executor_random(peers->executor) % (uint64_t)(link->retry_delay_ms / 2 + 1);
-    link->retry_at_ms = peers_now_ms(peers) + link->retry_delay_ms - (int64_t)jitter;
+    link->retry_delay_ms = backoff_next(link->retry_delay_ms, PEER_RETRY_MS_MIN, PEER_RETRY_MS_MAX);
+    link->retry_at_ms = peers_now_ms(peers) + backoff_jitter(link->retry_delay_ms, executor_random(peers->executor));
 }
 
 static void link_not_reached(struct link *link, enum error error, const char *reason, bool refused)

@@ -9,6 +9,7 @@
  */
 #include "replicate/core/route.h"
 
+#include "base/backoff.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "wire/api_propose.h"
@@ -100,9 +101,7 @@ static void retry_later(struct routed *routed)
     uint64_t jitter = executor_random(route->options.executor) % (uint64_t)routed->retry_ms;
     routed->state = ROUTED_RETRY;
     timer_start(routed, routed->retry_ms / 2 + (int64_t)jitter);
-    routed->retry_ms *= 2;
-    if (routed->retry_ms > ROUTE_RETRY_MS_MAX)
-        routed->retry_ms = ROUTE_RETRY_MS_MAX;
+    routed->retry_ms = backoff_next(routed->retry_ms, ROUTE_RETRY_MS_MIN, ROUTE_RETRY_MS_MAX);
 }
 
 /* An earlier attempt may have been the one that took effect. */

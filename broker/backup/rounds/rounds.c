@@ -2,6 +2,7 @@
 /* The part's life, and the review that starts whatever is due. */
 #include "backup/rounds/state.h"
 
+#include "base/backoff.h"
 #include "backup/restore.h"
 #include "base/memory.h"
 #include "catalog/notes.h"
@@ -20,8 +21,7 @@ bool rounds_is_controller(const struct rounds *rounds)
 
 void retry_later(const struct rounds *rounds, struct retry *retry, int64_t most_ms)
 {
-    int64_t pause_ms = retry->pause_ms == 0 ? PAUSE_FIRST_MS : 2 * retry->pause_ms;
-    retry->pause_ms = pause_ms < most_ms ? pause_ms : most_ms;
+    retry->pause_ms = backoff_next(retry->pause_ms, PAUSE_FIRST_MS, most_ms);
     retry->due_ms = rounds_now_ms(rounds) + retry->pause_ms;
 }
 

@@ -5,6 +5,7 @@
  * few, so that also bounds the requests of a node with many partitions. */
 #include "backup/uploader/state.h"
 
+#include "base/backoff.h"
 #include "base/report.h"
 #include "log/tier.h"
 
@@ -24,10 +25,7 @@ static struct manifest_head noted_head(const struct upload_job *job)
                             partition_index(job->entry->partition));
 }
 
-static int64_t doubled(int64_t ms, int64_t most_ms)
-{
-    return ms == 0 ? UPLOAD_RETRY_MS_MIN : 2 * ms < most_ms ? 2 * ms : most_ms;
-}
+
 
 /* ---- errors ---- */
 
@@ -72,7 +70,7 @@ void upload_job_stumble(struct upload_job *job, const struct failure *failure)
     upload_note_trouble(job->entry, failure);
     if (timer_running(&job->pause))
         return;
-    job->pause_ms = doubled(job->pause_ms, PAUSE_MS_MAX);
+    job->pause_ms = backoff_next(job->pause_ms, UPLOAD_RETRY_MS_MIN, PAUSE_MS_MAX);
     executor_timer_start(job->entry->uploader->executor, &job->pause, job->pause_ms);
 }
 
@@ -299,7 +297,7 @@ static void finish(struct upload_job *job)
     } else if (is_harmless(job->failure.code)) {
         known->retry_ms = now_ms + UPLOAD_RETRY_MS_MIN;
     } else {
-        known->back_off_ms = doubled(known->back_off_ms, BACK_OFF_MS_MAX);
+        known->back_off_ms = backoff_next(known->back_off_ms, UPLOAD_RETRY_MS_MIN, BACK_OFF_MS_MAX);
         known->retry_ms = now_ms + known->back_off_ms;
         if (job->is_optional) /* New records must not wait behind a job that always fails. */
             known->shrink_ms = now_ms + SHRINK_BACK_OFF_MS;

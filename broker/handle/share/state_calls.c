@@ -2,6 +2,7 @@
 /* Carries a state_call out in rounds. A round sends each node one request with its open items, and
  * the next round follows when all have answered: after a pause if an item has to be retried. */
 #include "base/memory.h"
+#include "base/backoff.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
 #include "wire/api_delete_share_group_state.h"
@@ -191,7 +192,7 @@ static void round_release(struct rounds *rounds)
                          pauses ? rounds->pause_ms : 0);
     if (pauses)
         rounds->pause_ms =
-            2 * rounds->pause_ms < PAUSE_MAX_MS ? 2 * rounds->pause_ms : PAUSE_MAX_MS;
+            backoff_next(rounds->pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS);
 }
 
 /* `response` is NULL if there is none. */

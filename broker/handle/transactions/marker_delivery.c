@@ -7,6 +7,7 @@
  *                                └─► lane a node ──► WriteTxnMarkers, a few under way at a time */
 #include "handle/transactions/marker_delivery.h"
 
+#include "base/backoff.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "handle/transactions/marker_write.h"
@@ -317,7 +318,7 @@ static void pause_over(struct timer *timer)
     list_init(&again);
     for (struct list *link; (link = list_take(&work->failed)) != NULL;)
         list_push(&again, link);
-    work->pause_ms = work->pause_ms * 2 < PAUSE_MAX_MS ? work->pause_ms * 2 : PAUSE_MAX_MS;
+    work->pause_ms = backoff_next(work->pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS);
     for (struct list *link; (link = list_take(&again)) != NULL;)
         item_start(container_of(link, struct marker_item, link));
     work_settle(work);

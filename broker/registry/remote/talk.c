@@ -2,6 +2,7 @@
 /* Attempts, and the words for their failures. No redirect is followed, so the login reaches only
  * the hosts that the user has named. */
 #include "registry/remote/talk.h"
+#include "base/backoff.h"
 #include "base/clock.h"
 
 #include <ctype.h>
@@ -178,7 +179,7 @@ static enum error rounds_run(struct talk *talk, struct slice body)
             talk->deadline_ms - clock_now_ms() < pause_ms + PAUSE_MOST_MS)
             return error;
         (void)poll(NULL, 0, (int)pause_ms);
-        pause_ms = 2 * pause_ms < PAUSE_MOST_MS ? 2 * pause_ms : PAUSE_MOST_MS;
+        pause_ms = backoff_next(pause_ms, PAUSE_FIRST_MS, PAUSE_MOST_MS);
     }
 }
 
