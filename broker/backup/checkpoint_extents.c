@@ -201,7 +201,7 @@ static void reads_start(struct indexes *indexes)
     if (indexes->running > 0)
         return;
     indexes->work = (struct work){.run = chains_make, .done = chains_made};
-    executor_work(extents->bucket->executor, &indexes->work);
+    executor_work_as(extents->bucket->executor, WORK_UPKEEP, &indexes->work);
 }
 
 static void refused(struct task *task)

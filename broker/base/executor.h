@@ -41,6 +41,18 @@ struct timer {
     struct timer *previous;
 };
 
+/* Each class has its own threads, so work never queues behind that of another class. */
+enum work_class {
+    WORK_SYNC,    /* Syncs of logs, the journal and the quorum. */
+    WORK_LOG,     /* Other work on logs that appends and fetches wait for. */
+    WORK_REQUEST, /* Schemas, assignors, logins, remote reads and the mount's files. */
+    WORK_UPKEEP,  /* No client waits for it: compaction, retention, the scrub and the backup. */
+    WORK_CLASSES
+};
+
+/* The threads that each class may have on a machine of up to four cores. */
+enum { WORK_THREADS_SMALL = 8 };
+
 /* Work that blocks: run() outside the monitor, then done() inside it. */
 struct work {
     struct list link;
@@ -53,7 +65,7 @@ struct executor_ops {
     void (*post)(struct executor *, struct task *);
     void (*timer_start)(struct executor *, struct timer *, int64_t delay_ms);
     void (*timer_stop)(struct executor *, struct timer *);
-    void (*work_submit)(struct executor *, struct work *);
+    void (*work_submit)(struct executor *, enum work_class, struct work *);
     void (*write_submit)(struct executor *, struct work *);
     int64_t (*write_stall_ms)(struct executor *);
     int64_t (*monotonic_ms)(struct executor *);
@@ -64,7 +76,15 @@ struct executor_ops {
 
 struct executor {
     const struct executor_ops *ops;
+    int work_threads; /* The limit of each class; 0 in the simulator. */
 };
+
+/* Scales a limit on parallel work that suits a small machine to this one. Any thread. */
+static inline uint32_t executor_width(const struct executor *executor, uint32_t small)
+{
+    uint32_t scaled = small * (uint32_t)executor->work_threads / WORK_THREADS_SMALL;
+    return scaled > small ? scaled : small;
+}
 
 /* Inside the monitor only. */
 static inline void executor_post(struct executor *executor, struct task *task)
@@ -91,15 +111,21 @@ static inline bool timer_running(const struct timer *timer)
     return timer->slot != NULL;
 }
 
-/* Inside the monitor only. Runs on a thread of the pool. */
+/* Inside the monitor only. Runs on a thread of the class's pool. */
+static inline void executor_work_as(struct executor *executor, enum work_class class,
+                                    struct work *work)
+{
+    executor->ops->work_submit(executor, class, work);
+}
+
 static inline void executor_work(struct executor *executor, struct work *work)
 {
-    executor->ops->work_submit(executor, work);
+    executor_work_as(executor, WORK_REQUEST, work);
 }
 
 /* Inside the monitor only. For short calls that the page cache mostly serves: runs on the thread
  * that is inside now, as soon as it has left the monitor, because waking another thread costs more
- * than the write. Runs on the pool while the disk is slow, so that a thread that also serves
+ * than the write. Runs as WORK_LOG while the disk is slow, so that a thread that also serves
  * sockets does not hang on it. */
 static inline void executor_write(struct executor *executor, struct work *work)
 {

@@ -23,6 +23,7 @@ base_sources = files(
     'storage_directory.c',
     'syncfs.c',
     'text.c',
+    'thread.c',
     'timer_heap.c',
     'topic_name.c',
     'tree_move.c',

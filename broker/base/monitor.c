@@ -13,11 +13,11 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/thread.h"
 #include "base/timer_heap.h"
 
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <sys/random.h>
 #include <time.h>
@@ -39,6 +39,12 @@ struct write_round {
     int64_t begun_ns;
 };
 
+struct class_pool {
+    struct thread_pool threads;
+    struct monitor *monitor;
+    int wakes_owed; /* Work submitted during this stay: threads to wake after it. */
+};
+
 struct monitor {
     struct executor base;
     void (*wake)(void *context, int64_t delay_ms); /* May be NULL. */
@@ -46,29 +52,20 @@ struct monitor {
 
     pthread_mutex_t inside;
     atomic_uintptr_t owner;   /* Marks the thread that is inside, 0 when none is. */
-    struct list tasks;        /* Guarded by inside, as is all up to `pool`. */
+    struct list tasks;        /* Guarded by inside, as is all up to `pools`. */
     struct list deferred;     /* Tasks for after this stay. */
-    int wakes_owed;           /* Work submitted during this stay: threads to wake after it. */
     struct list writes;       /* Of executor_write, submitted during this stay. */
     struct list write_rounds; /* Under way, oldest first. */
     int64_t slow_until_ns;    /* Until then the pool writes. */
     uintptr_t timer_thread;   /* Serves the timers, and never writes: the quorum's heartbeats come
                                  from it too. */
     struct timer_heap timers;
-    int64_t told_ms; /* When the control loop was told to come next; INT64_MAX: not at all. */
-
-    pthread_mutex_t pool; /* Taken after inside, never the other way round. Guards the rest. */
-    pthread_cond_t work_added;
-    pthread_cond_t work_finished;
-    struct list pending;
-    long unfinished; /* Submitted, and done() with its tasks not yet over. */
-    int threads_started;
-    int threads_max;
-    bool stopping;
+    int64_t told_ms;    /* When the control loop was told to come next; INT64_MAX: not at all. */
+    bool has_submitted; /* Work, since monitor_free last looked. */
+    struct class_pool pools[WORK_CLASSES];
 
     atomic_uint_fast64_t random_counter;
     uint64_t random_keys[2];
-    pthread_t threads[];
 };
 
 static struct monitor *monitor_of(struct executor *executor)
@@ -117,18 +114,23 @@ static void run_each(struct list *tasks)
     }
 }
 
-/* Pool threads are woken with no lock held: they would only wait for it. `takers` threads are about
- * to look for work anyway. */
-static void unlock_and_wake(struct monitor *monitor, int takers)
+/* Pool threads are woken with no lock held: they would only wait for it. This thread belongs to
+ * `own`, if that is not NULL, and is about to look for work anyway. */
+static void unlock_and_wake(struct monitor *monitor, const struct class_pool *own)
 {
-    int wakes = monitor->wakes_owed - takers;
+    int wakes[WORK_CLASSES];
+    for (int i = 0; i < WORK_CLASSES; i++) {
+        wakes[i] = monitor->pools[i].wakes_owed - (&monitor->pools[i] == own);
+        monitor->pools[i].wakes_owed = 0;
+    }
     struct list deferred;
     list_move(&monitor->deferred, &deferred);
-    monitor->wakes_owed = 0;
     atomic_store_explicit(&monitor->owner, 0, memory_order_relaxed);
     unlock(&monitor->inside);
-    for (; wakes > 0; wakes--)
-        (void)pthread_cond_signal(&monitor->work_added);
+    for (int i = 0; i < WORK_CLASSES; i++) {
+        for (; wakes[i] > 0; wakes[i]--)
+            thread_pool_wake(&monitor->pools[i].threads);
+    }
     run_each(&deferred);
 }
 
@@ -141,7 +143,6 @@ void monitor_defer(struct monitor *monitor, struct task *task)
 /* ---- writes ---- */
 
 static int64_t monitor_monotonic_ns(struct executor *executor);
-static void monitor_work_submit(struct executor *executor, struct work *work);
 
 static void write_took(struct monitor *monitor, int64_t begun_ns, int64_t now_ns)
 {
@@ -163,7 +164,7 @@ static bool disk_is_slow(struct monitor *monitor, int64_t now_ns)
 static void writes_to_pool(struct monitor *monitor)
 {
     for (struct list *link; (link = list_take(&monitor->writes)) != NULL;)
-        monitor_work_submit(&monitor->base, container_of(link, struct work, link));
+        executor_work_as(&monitor->base, WORK_LOG, container_of(link, struct work, link));
 }
 
 /* Leaves the monitor, writes, and comes back. */
@@ -172,7 +173,7 @@ static void writes_run(struct monitor *monitor, int64_t now_ns)
     struct write_round round = {.begun_ns = now_ns};
     list_move(&monitor->writes, &round.works);
     list_push(&monitor->write_rounds, &round.link);
-    unlock_and_wake(monitor, 0);
+    unlock_and_wake(monitor, NULL);
     list_for_each(link, &round.works)
     {
         struct work *work = container_of(link, struct work, link);
@@ -187,7 +188,7 @@ static void writes_run(struct monitor *monitor, int64_t now_ns)
     }
 }
 
-static void leave(struct monitor *monitor, int takers)
+static void leave(struct monitor *monitor, const struct class_pool *own)
 {
     ASSERT(monitor_is_inside(monitor));
     run_each(&monitor->tasks);
@@ -201,12 +202,12 @@ static void leave(struct monitor *monitor, int takers)
         writes_run(monitor, now_ns);
         run_each(&monitor->tasks);
     }
-    unlock_and_wake(monitor, takers);
+    unlock_and_wake(monitor, own);
 }
 
 void monitor_leave(struct monitor *monitor)
 {
-    leave(monitor, 0);
+    leave(monitor, NULL);
 }
 
 static void monitor_post(struct executor *executor, struct task *task)
@@ -318,77 +319,35 @@ void monitor_serve_timers(struct monitor *monitor)
     monitor_leave(monitor);
 }
 
-static void *pool_thread(void *argument)
+static void work_run(struct thread_pool *threads, struct list *job, void **session)
 {
-    struct monitor *monitor = argument;
-    lock(&monitor->pool);
-    for (;;) {
-        struct list *link = list_take(&monitor->pending);
-        if (link == NULL) {
-            if (monitor->stopping)
-                break;
-            int refused = pthread_cond_wait(&monitor->work_added, &monitor->pool);
-            ASSERT(refused == 0);
-            continue;
-        }
-        unlock(&monitor->pool);
-
-        struct work *work = container_of(link, struct work, link);
-        int64_t begun_ns = work->is_write ? monitor_monotonic_ns(&monitor->base) : 0;
-        work->run(work);
-        monitor_enter(monitor);
-        if (work->is_write)
-            write_took(monitor, begun_ns, monitor_monotonic_ns(&monitor->base));
-        work->done(work); /* May free itself. */
-        leave(monitor, 1);
-
-        lock(&monitor->pool);
-        ASSERT(monitor->unfinished > 0);
-        if (--monitor->unfinished == 0)
-            (void)pthread_cond_broadcast(&monitor->work_finished);
-    }
-    unlock(&monitor->pool);
-    return NULL;
+    (void)session;
+    struct class_pool *pool = container_of(threads, struct class_pool, threads);
+    struct monitor *monitor = pool->monitor;
+    struct work *work = container_of(job, struct work, link);
+    int64_t begun_ns = work->is_write ? monitor_monotonic_ns(&monitor->base) : 0;
+    work->run(work);
+    monitor_enter(monitor);
+    if (work->is_write)
+        write_took(monitor, begun_ns, monitor_monotonic_ns(&monitor->base));
+    work->done(work); /* May free itself. */
+    leave(monitor, pool);
 }
 
-/* Signals are for the daemon's own threads: none may interrupt a sync. */
-static int start_thread(struct monitor *monitor)
-{
-    /* Parsing Protobuf can take 5 MiB. The default follows `ulimit -s`, and can be less. */
-    enum { STACK_BYTES = 8 * 1024 * 1024 };
-    pthread_attr_t attributes;
-    sigset_t all;
-    sigset_t before;
-    (void)pthread_attr_init(&attributes);
-    (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int refused = pthread_create(&monitor->threads[monitor->threads_started], &attributes,
-                                 pool_thread, monitor);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    (void)pthread_attr_destroy(&attributes);
-    if (refused == 0)
-        monitor->threads_started++;
-    return refused;
-}
-
-static void monitor_work_submit(struct executor *executor, struct work *work)
+static void monitor_work_submit(struct executor *executor, enum work_class class, struct work *work)
 {
     struct monitor *monitor = monitor_of(executor);
     ASSERT(monitor_is_inside(monitor));
     ASSERT(work->run != NULL);
     ASSERT(work->done != NULL);
-
-    lock(&monitor->pool);
-    ASSERT(!monitor->stopping);
-    list_push(&monitor->pending, &work->link);
-    monitor->unfinished++;
-    /* One more thread than before when all are busy. If the system refuses it, those there do. */
-    if (monitor->unfinished > monitor->threads_started &&
-        monitor->threads_started < monitor->threads_max)
-        (void)start_thread(monitor);
-    monitor->wakes_owed++;
-    unlock(&monitor->pool);
+    /* Submitting cannot fail. If the system refuses a class its first thread, the class that always
+     * has one helps out. */
+    while (!thread_pool_queue(&monitor->pools[class].threads, &work->link)) {
+        ASSERT(class != WORK_LOG);
+        class = WORK_LOG;
+    }
+    monitor->pools[class].wakes_owed++;
+    monitor->has_submitted = true;
 }
 
 static void monitor_write_submit(struct executor *executor, struct work *work)
@@ -459,20 +418,22 @@ static enum error seed_random(struct monitor *monitor)
 enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t delay_ms),
                        void *context, struct monitor **ret_monitor)
 {
-    ASSERT(work_threads > 0);
-    struct monitor *monitor =
-        memory_allocate(sizeof *monitor + (size_t)work_threads * sizeof monitor->threads[0]);
+    static const struct thread_pool_ops pool_ops = {.run = work_run};
+    static const char *const names[WORK_CLASSES] = {[WORK_SYNC] = "sync",
+                                                    [WORK_LOG] = "log",
+                                                    [WORK_REQUEST] = "request",
+                                                    [WORK_UPKEEP] = "upkeep"};
+    struct monitor *monitor = memory_allocate(sizeof *monitor);
     if (monitor == NULL)
         return ERROR_OUT_OF_MEMORY;
 
     monitor->base.ops = &monitor_ops;
     monitor->wake = wake;
     monitor->wake_context = context;
-    monitor->threads_max = work_threads;
+    monitor->base.work_threads = work_threads;
     monitor->told_ms = INT64_MAX;
     list_init(&monitor->tasks);
     list_init(&monitor->deferred);
-    list_init(&monitor->pending);
     list_init(&monitor->writes);
     list_init(&monitor->write_rounds);
     enum error error = seed_random(monitor);
@@ -480,17 +441,12 @@ enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t del
         memory_free(monitor);
         return error;
     }
-    /* On Linux these only fill in memory and cannot fail without attributes. */
-    (void)pthread_mutex_init(&monitor->inside, NULL);
-    (void)pthread_mutex_init(&monitor->pool, NULL);
-    (void)pthread_cond_init(&monitor->work_added, NULL);
-    (void)pthread_cond_init(&monitor->work_finished, NULL);
-
-    /* The first thread now, where its failure can be told; the others when they are needed. */
-    lock(&monitor->pool);
-    int refused = start_thread(monitor);
-    unlock(&monitor->pool);
-    if (refused != 0) {
+    (void)pthread_mutex_init(&monitor->inside, NULL); /* Cannot fail without attributes. */
+    for (int i = 0; i < WORK_CLASSES; i++) {
+        monitor->pools[i].monitor = monitor;
+        thread_pool_init(&monitor->pools[i].threads, &pool_ops, names[i], work_threads);
+    }
+    if (!thread_pool_reserve(&monitor->pools[WORK_LOG].threads)) {
         monitor_free(monitor);
         return ERROR_OUT_OF_MEMORY;
     }
@@ -505,22 +461,20 @@ void monitor_free(struct monitor *monitor)
     monitor_enter(monitor);
     monitor_leave(monitor);
 
-    lock(&monitor->pool);
-    while (monitor->unfinished > 0) {
-        int refused = pthread_cond_wait(&monitor->work_finished, &monitor->pool);
-        ASSERT(refused == 0);
+    /* The done() of one class may submit work to a class that is drained already. */
+    for (bool has_more = true; has_more;) {
+        for (int i = 0; i < WORK_CLASSES; i++)
+            thread_pool_drain(&monitor->pools[i].threads);
+        lock(&monitor->inside);
+        has_more = monitor->has_submitted;
+        monitor->has_submitted = false;
+        unlock(&monitor->inside);
     }
-    monitor->stopping = true;
-    (void)pthread_cond_broadcast(&monitor->work_added);
-    unlock(&monitor->pool);
-    for (int i = 0; i < monitor->threads_started; i++)
-        (void)pthread_join(monitor->threads[i], NULL);
+    for (int i = 0; i < WORK_CLASSES; i++)
+        thread_pool_close(&monitor->pools[i].threads);
 
     ASSERT(list_empty(&monitor->tasks));
     ASSERT(list_empty(&monitor->writes));
-    (void)pthread_cond_destroy(&monitor->work_finished);
-    (void)pthread_cond_destroy(&monitor->work_added);
-    (void)pthread_mutex_destroy(&monitor->pool);
     (void)pthread_mutex_destroy(&monitor->inside);
     memory_free(monitor);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The daemon's executor (see executor.h): one mutex around the core, a timer heap and a task list
- * that whoever leaves the monitor drains, and a pool of threads for blocking work.
+ * that whoever leaves the monitor drains, and a pool of threads for each class of blocking work.
  *
  * A thread that is not inside calls monitor_enter, makes its calls into the core, and
  * monitor_leave, which first runs every posted task. Timers fire on the thread that calls
@@ -16,7 +16,7 @@ struct monitor;
 /* `wake` is called (from any thread, inside the monitor) when the earliest timer moved forward: the
  * control loop is to run timers no later than in `delay_ms`. It must be safe to call at any time,
  * and should wake nobody before; NULL for none. Starts one pool thread at once, so a daemon forks
- * before; the others when work waits for one. */
+ * before; the others when work waits for one, up to `work_threads` in each class. */
 enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t delay_ms),
                        void *context, struct monitor **ret_monitor);
 

@@ -2,9 +2,10 @@
 /* Two buffers: callers fill one while the thread writes the other. Global, as report.c is. */
 #include "base/report_output.h"
 
+#include "base/thread.h"
+
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
 #include <string.h>
 #include <syslog.h>
 #include <time.h>
@@ -97,17 +98,9 @@ bool report_output_is_syslog(void)
 
 void report_output_start(void)
 {
-    pthread_t thread;
-    sigset_t all, before;
-    (void)sigfillset(&all); /* Signals are for the daemon's own threads. */
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     (void)pthread_mutex_lock(&lock);
-    if (!has_thread && pthread_create(&thread, NULL, output_run, NULL) == 0) {
-        has_thread = true;
-        (void)pthread_detach(thread);
-    }
+    has_thread = has_thread || thread_start(NULL, "report", output_run, NULL);
     (void)pthread_mutex_unlock(&lock);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
 
 void report_output_flush(void)

@@ -2,8 +2,8 @@
 /* The attempts of a request, and the back-off between them. */
 #include "client/request.h"
 
-#include "base/backoff.h"
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "client/backend.h"
 #include "handle/security/access.h"
 

@@ -58,8 +58,7 @@ void share_peer_rest(struct share_peer *peer, enum error error)
                   error == ERROR_SHARE_SESSION_LIMIT_REACHED || error == ERROR_UNKNOWN_SERVER;
     if (!passes)
         share_fail(peer->share, error);
-    peer->backoff_ms =
-        client_backoff_after(peer->backoff_ms);
+    peer->backoff_ms = client_backoff_after(peer->backoff_ms);
     /* A node that hangs must not keep the one fetch from the other leaders. */
     int64_t rest_ms = error == ERROR_REQUEST_TIMED_OUT
                           ? client_backend(peer->share->broker)->answer_wait_ms

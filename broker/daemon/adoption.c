@@ -184,5 +184,5 @@ void adoption_end(struct adoption *adoption, struct executor *executor,
     adoption->done = done;
     adoption->context = context;
     adoption->work = (struct work){.run = rename_metadata, .done = renamed};
-    executor_work(executor, &adoption->work);
+    executor_work_as(executor, WORK_LOG, &adoption->work);
 }

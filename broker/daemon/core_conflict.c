@@ -36,7 +36,7 @@ static void work_start(struct core *core, void (*run)(struct work *), void (*don
 {
     core->proposing = true; /* A stop waits for it. */
     core->conflict.work = (struct work){.run = run, .done = done};
-    executor_work(core->options.executor, &core->conflict.work);
+    executor_work_as(core->options.executor, WORK_LOG, &core->conflict.work);
 }
 
 /* False: the start does not go on. */

@@ -129,7 +129,7 @@ static void list_set_aside(struct core *core)
         return;
     core->disk.is_listing = true;
     core->disk.listing = (struct work){.run = listing_run, .done = listing_done};
-    executor_work(core->options.executor, &core->disk.listing);
+    executor_work_as(core->options.executor, WORK_UPKEEP, &core->disk.listing);
 }
 
 /* ---- looking ---- */

@@ -312,7 +312,7 @@ static void store_registration(struct core *core)
 {
     core->proposing = true;
     core->store = (struct work){.run = store_run, .done = store_done};
-    executor_work(core->options.executor, &core->store);
+    executor_work_as(core->options.executor, WORK_LOG, &core->store);
 }
 
 static void conflict_ended(struct core *core, enum error error)

@@ -371,7 +371,7 @@ static void reserve_due(uv_timer_t *timer)
     monitor_enter(node->control.monitor);
     if (node->reserve_work.run == NULL) {
         node->reserve_work = (struct work){.run = reserve_run, .done = reserve_done};
-        executor_work(monitor_executor(node->control.monitor), &node->reserve_work);
+        executor_work_as(monitor_executor(node->control.monitor), WORK_UPKEEP, &node->reserve_work);
     }
     monitor_leave(node->control.monitor);
 }

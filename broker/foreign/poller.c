@@ -2,8 +2,8 @@
 /* The Fetches of one broker's two lanes, and their responses. */
 #include "foreign/poller.h"
 
-#include "base/backoff.h"
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "foreign/fetched.h"
 #include "handle/broker.h"
 

@@ -295,12 +295,12 @@ enum error http_server_open(const struct http_server_options *options,
     server->is_on_loopback = http_socket_is_on_loopback(options->listener);
     list_init(&server->connections);
     server->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    bool has_worker = http_worker_open(&server->worker, server->wake, options->service_count > 0);
+    http_worker_open(&server->worker, server->wake);
     for (size_t i = 0; i < options->service_count; i++)
         http_worker_set_context(&server->worker, i, options->services[i].context);
     *ret_server = server; /* The application may need it for its first request. */
-    server->has_thread = has_worker && server->wake >= 0 && events_open(server) &&
-                         http_thread_start(&server->thread, "http", serve, server);
+    server->has_thread = server->wake >= 0 && events_open(server) &&
+                         thread_start(&server->thread, "http", serve, server);
     if (!server->has_thread) {
         http_server_close(server);
         *ret_server = NULL;

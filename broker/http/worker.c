@@ -4,7 +4,6 @@
 
 #include "base/memory.h"
 
-#include <signal.h>
 #include <sys/eventfd.h>
 
 void http_call_free(struct http_call *call)
@@ -23,34 +22,27 @@ static void handle(struct http_call *call, void *context)
 
 static void dequeue(struct http_worker *worker, struct http_call *call)
 {
-    list_remove(&call->link);
     call->is_queued = false;
     worker->queued--;
 }
 
-static void *work(void *argument)
+static void call_run(struct thread_pool *pool, struct list *job, void **session)
 {
-    struct http_worker *worker = argument;
+    (void)session;
+    struct http_worker *worker = container_of(pool, struct http_worker, pool);
+    struct http_call *call = container_of(job, struct http_call, link);
     (void)pthread_mutex_lock(&worker->mutex);
-    while (!worker->stops) {
-        if (worker->queued == 0) {
-            (void)pthread_cond_wait(&worker->changed, &worker->mutex);
-            continue;
-        }
-        struct http_call *call = container_of(worker->queue.next, struct http_call, link);
-        void *context = worker->contexts[call->service];
-        dequeue(worker, call);
-        worker->context_in_use = context;
-        (void)pthread_mutex_unlock(&worker->mutex);
-        handle(call, context);
-        (void)pthread_mutex_lock(&worker->mutex);
-        worker->context_in_use = NULL;
-        list_push(&worker->done, &call->link);
-        (void)pthread_cond_broadcast(&worker->changed);
-        (void)eventfd_write(worker->wake, 1);
-    }
+    void *context = worker->contexts[call->service];
+    dequeue(worker, call);
+    worker->context_in_use = context;
     (void)pthread_mutex_unlock(&worker->mutex);
-    return NULL;
+    handle(call, context);
+    (void)pthread_mutex_lock(&worker->mutex);
+    worker->context_in_use = NULL;
+    list_push(&worker->done, &call->link);
+    (void)pthread_cond_broadcast(&worker->changed);
+    (void)eventfd_write(worker->wake, 1);
+    (void)pthread_mutex_unlock(&worker->mutex);
 }
 
 bool http_worker_run(struct http_worker *worker, struct http_call *call)
@@ -59,13 +51,12 @@ bool http_worker_run(struct http_worker *worker, struct http_call *call)
     void *context = worker->contexts[call->service];
     if (call->route->is_quick || context == NULL) {
         handle(call, context);
-    } else if (worker->queued == HTTP_WAITING_MAX) {
+    } else if (worker->queued == HTTP_WAITING_MAX ||
+               !thread_pool_submit(&worker->pool, &call->link)) {
         http_response_refuse(&call->response, 503, "too many requests are waiting: try again");
     } else {
-        list_push(&worker->queue, &call->link);
         call->is_queued = true;
         worker->queued++;
-        (void)pthread_cond_broadcast(&worker->changed);
     }
     bool is_done = !call->is_queued;
     (void)pthread_mutex_unlock(&worker->mutex);
@@ -103,7 +94,7 @@ struct http_call *http_worker_take_done(struct http_worker *worker)
 void http_worker_cancel(struct http_worker *worker, struct http_call *call)
 {
     (void)pthread_mutex_lock(&worker->mutex);
-    if (call->is_queued) {
+    if (call->is_queued && thread_pool_withdraw(&worker->pool, &call->link)) {
         dequeue(worker, call);
         http_call_free(call);
     }
@@ -120,41 +111,22 @@ void http_worker_set_context(struct http_worker *worker, size_t service, void *c
     (void)pthread_mutex_unlock(&worker->mutex);
 }
 
-bool http_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *),
-                       void *argument)
+void http_worker_open(struct http_worker *worker, int wake)
 {
-    sigset_t all;
-    sigset_t before;
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int refused = pthread_create(ret_thread, NULL, run, argument);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (refused == 0)
-        (void)pthread_setname_np(*ret_thread, name);
-    return refused == 0;
-}
-
-bool http_worker_open(struct http_worker *worker, int wake, bool wants_thread)
-{
+    static const struct thread_pool_ops ops = {.run = call_run};
     *worker = (struct http_worker){
         .wake = wake, .mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
-    list_init(&worker->queue);
     list_init(&worker->done);
-    worker->has_thread =
-        wants_thread && http_thread_start(&worker->thread, "http worker", work, worker);
-    return worker->has_thread == wants_thread;
+    thread_pool_init(&worker->pool, &ops, "http worker", 1);
 }
 
 void http_worker_close(struct http_worker *worker)
 {
     (void)pthread_mutex_lock(&worker->mutex);
-    worker->stops = true;
-    (void)pthread_cond_broadcast(&worker->changed);
     while (worker->lent > 0)
         (void)pthread_cond_wait(&worker->changed, &worker->mutex);
     (void)pthread_mutex_unlock(&worker->mutex);
-    if (worker->has_thread)
-        (void)pthread_join(worker->thread, NULL);
+    thread_pool_close(&worker->pool);
     for (struct http_call *call; (call = http_worker_take_done(worker)) != NULL;)
         http_call_free(call);
 }

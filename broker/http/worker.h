@@ -5,6 +5,7 @@
 #define BROKER_HTTP_WORKER_H
 
 #include "base/list.h"
+#include "base/thread.h"
 #include "http/server.h"
 
 #include <pthread.h>
@@ -27,26 +28,18 @@ struct http_call {
 };
 
 struct http_worker {
-    pthread_t thread;
-    bool has_thread;
+    struct thread_pool pool;
     int wake;              /* An eventfd: a call is done. */
     pthread_mutex_t mutex; /* Guards everything below, and is held around quick handlers. */
     pthread_cond_t changed;
     void *contexts[HTTP_SERVICES_MAX];
     void *context_in_use; /* By the handler on the thread. */
-    struct list queue;
     size_t queued;
     size_t lent; /* Calls that the application has. */
     struct list done;
-    bool stops;
 };
 
-/* Starts a thread that gets no signals. */
-bool http_thread_start(pthread_t *ret_thread, const char *name, void *(*run)(void *),
-                       void *argument);
-
-/* False: no thread. http_worker_close is needed either way. */
-bool http_worker_open(struct http_worker *worker, int wake, bool wants_thread);
+void http_worker_open(struct http_worker *worker, int wake);
 void http_worker_close(struct http_worker *worker);
 
 void http_worker_set_context(struct http_worker *worker, size_t service, void *context);

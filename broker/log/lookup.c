@@ -327,7 +327,7 @@ bool log_lookup_wait(struct log_lookup *lookup, struct executor *executor,
     if (questions->weight <= QUICK_QUESTIONS_MAX)
         executor_write(executor, &questions->work);
     else
-        executor_work(executor, &questions->work);
+        executor_work_as(executor, WORK_LOG, &questions->work);
     return true;
 }
 

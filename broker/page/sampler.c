@@ -5,12 +5,12 @@
 
 #include "base/memory.h"
 #include "base/monitor.h"
+#include "base/thread.h"
 #include "client/target.h"
 #include "handle/broker.h"
 #include "page/copies.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <time.h>
 
 enum {
@@ -246,25 +246,18 @@ static void *run(void *argument)
     return NULL;
 }
 
-static bool thread_start(struct sampler *sampler)
+static bool sampling_start(struct sampler *sampler)
 {
     pthread_condattr_t attributes;
-    sigset_t all, before;
     (void)pthread_mutex_init(&sampler->mutex, NULL);
     (void)pthread_condattr_init(&attributes);
     (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
     (void)pthread_cond_init(&sampler->woken, &attributes);
     (void)pthread_condattr_destroy(&attributes);
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int refused = pthread_create(&sampler->thread, NULL, run, sampler);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (refused == 0)
-        (void)pthread_setname_np(sampler->thread, "history");
-    return refused == 0;
+    return thread_start(&sampler->thread, "history", run, sampler);
 }
 
-static void thread_stop(struct sampler *sampler)
+static void sampling_stop(struct sampler *sampler)
 {
     (void)pthread_mutex_lock(&sampler->mutex);
     sampler->stops = true;
@@ -296,7 +289,7 @@ enum error sampler_open(struct monitor *monitor, struct broker *broker,
                                 .history = history_new(),
                                 .sampled_ms = executor_monotonic_ms(broker->executor),
                                 .pictured_index = -1};
-    if (sampler->history == NULL || (monitor != NULL && !thread_start(sampler))) {
+    if (sampler->history == NULL || (monitor != NULL && !sampling_start(sampler))) {
         history_free(sampler->history);
         memory_free(sampler);
         return ERROR_OUT_OF_MEMORY;
@@ -311,7 +304,7 @@ void sampler_close(struct sampler *sampler)
     if (sampler == NULL)
         return;
     if (sampler->monitor != NULL)
-        thread_stop(sampler);
+        sampling_stop(sampler);
     publish(sampler, NULL);
     history_free(sampler->history);
     memory_free(sampler);

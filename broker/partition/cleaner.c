@@ -97,7 +97,7 @@ static void piece_run(struct work *work)
 
 static void piece_submit(struct partition_table *table)
 {
-    executor_work(table->options.executor, &table->cleaner.work);
+    executor_work_as(table->options.executor, WORK_UPKEEP, &table->cleaner.work);
 }
 
 /* No faster than log.cleaner.io.max.bytes.per.second. */

@@ -41,7 +41,7 @@ void directory_sweep(struct partition_table *table)
         return;
     writer->sweep_is_running = true;
     table->works_under_way++;
-    executor_work(table->options.executor, &writer->sweep);
+    executor_work_as(table->options.executor, WORK_UPKEEP, &writer->sweep);
 }
 
 /* ---- a round ---- */
@@ -143,7 +143,7 @@ static void round_begin(struct task *task)
     }
     if (log_checkpoint_begin(table->options.directory, &writer->checkpoint) ||
         !list_empty(&writer->moves_served))
-        executor_work(table->options.executor, &writer->work);
+        executor_work_as(table->options.executor, WORK_LOG, &writer->work);
     else
         round_done(&writer->work);
 }

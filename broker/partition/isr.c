@@ -9,8 +9,8 @@
  * joins counts from the moment it is proposed. The other rules are the catalog's. */
 #include "partition/replica.h"
 
-#include "base/backoff.h"
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "base/report.h"
 #include "partition/comparison.h"
 

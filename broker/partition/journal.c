@@ -218,7 +218,7 @@ static void rewrite_consider(struct partition_table *table)
     (void)members_take(table); /* Those who wait are synced in place. */
     journal->work = (struct work){.run = rewrite_run, .done = rewrite_done};
     table->works_under_way++;
-    executor_work(table->options.executor, &journal->work);
+    executor_work_as(table->options.executor, WORK_SYNC, &journal->work);
 }
 
 /* ---- the next work ---- */
@@ -250,7 +250,7 @@ static void record_start(struct partition_table *table)
     if (!journal->has_failed)
         table->round_waiting = 0; /* These appends do not wait for a round in place. */
     table->works_under_way++;
-    executor_work(table->options.executor, &journal->work);
+    executor_work_as(table->options.executor, WORK_SYNC, &journal->work);
 }
 
 static void record_asked(struct task *task)

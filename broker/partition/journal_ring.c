@@ -121,7 +121,7 @@ static void ring_grow(struct partition_table *table)
     ring->is_making = true;
     ring->work = (struct work){.run = make_run, .done = make_done};
     table->works_under_way++;
-    executor_work(table->options.executor, &ring->work);
+    executor_work_as(table->options.executor, WORK_LOG, &ring->work);
 }
 
 bool ring_prepare(struct partition_table *table)

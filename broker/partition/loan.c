@@ -106,7 +106,7 @@ static void loan_begin(struct log_loan *loan)
     partition->lent.awaits_sync =
         (loan->kind->cuts || loan->kind->rewrites) && partition->syncing && is_pinning(partition);
     if (!partition->lent.awaits_sync)
-        executor_work(executor, &partition->queue.work);
+        executor_work_as(executor, WORK_LOG, &partition->queue.work);
 }
 
 void loan_sync_ended(struct partition *partition)
@@ -117,7 +117,7 @@ void loan_sync_ended(struct partition *partition)
     partition->lent.awaits_sync = false;
     if (partition->sync.error != ERROR_NONE)
         log_fail(partition->lent.log);
-    executor_work(partition->table->options.executor, &partition->queue.work);
+    executor_work_as(partition->table->options.executor, WORK_LOG, &partition->queue.work);
 }
 
 bool loan_next(struct partition *partition)

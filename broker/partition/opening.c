@@ -242,7 +242,7 @@ static void batch_submit(struct partition_table *table)
         list_push(&first->batch, &opening_take(table)->link);
     first->work = (struct work){.run = batch_run, .done = batch_done};
     table->openings_running++;
-    executor_work(table->options.executor, &first->work);
+    executor_work_as(table->options.executor, WORK_LOG, &first->work);
 }
 
 static void openings_start(struct partition_table *table)

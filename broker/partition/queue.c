@@ -375,7 +375,7 @@ static void turn_begin(struct partition *partition, void (*done)(struct work *wo
     queue->work = (struct work){.run = write_run, .done = done};
     partition->table->works_under_way++;
     (void)partition_ref(partition);
-    executor_work(executor, &queue->work);
+    executor_work_as(executor, WORK_LOG, &queue->work);
 }
 
 static void turn_end(struct partition *partition)

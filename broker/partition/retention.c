@@ -59,7 +59,7 @@ static bool files_remove_start(struct partition *partition)
         return false;
     retention->log = partition->log;
     table->works_under_way++;
-    executor_work(table->options.executor, &retention->work);
+    executor_work_as(table->options.executor, WORK_UPKEEP, &retention->work);
     return true;
 }
 

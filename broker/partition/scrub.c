@@ -103,7 +103,7 @@ static void scrub_proceed(struct partition_table *table)
         if (reads) {
             (void)partition_ref(scrub->partition);
             table->works_under_way++;
-            executor_work(table->options.executor, &scrub->work);
+            executor_work_as(table->options.executor, WORK_UPKEEP, &scrub->work);
             return;
         }
         scrub->partition->scrub_round = scrub->round;

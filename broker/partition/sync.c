@@ -186,7 +186,7 @@ static void members_sync_each(struct partition_table *table, struct list *member
     while ((link = list_take(members)) != NULL) {
         struct partition *partition = container_of(link, struct partition, sync_link);
         partition->sync_work = (struct work){.run = sync_run, .done = sync_done};
-        executor_work(table->options.executor, &partition->sync_work);
+        executor_work_as(table->options.executor, WORK_SYNC, &partition->sync_work);
     }
 }
 
@@ -219,7 +219,7 @@ static void members_sync(struct partition_table *table, struct list *members, ui
     table->together.count = count;
     table->together.under_way = true;
     table->together.work = (struct work){.run = together_run, .done = together_done};
-    executor_work(table->options.executor, &table->together.work);
+    executor_work_as(table->options.executor, WORK_SYNC, &table->together.work);
 }
 
 /* ---- flushes ---- */
@@ -280,7 +280,7 @@ void flush_start(struct partition_table *table)
         return;
     table->flush.under_way = true;
     table->flush.work = (struct work){.run = flush_run, .done = flush_done};
-    executor_work(table->options.executor, &table->flush.work);
+    executor_work_as(table->options.executor, WORK_SYNC, &table->flush.work);
 }
 
 /* ---- rounds ---- */

@@ -17,12 +17,10 @@
 
 enum {
     SMALL_BYTES_MAX = 256 << 10,
-    LANE_THREADS_MAX = 12,
+    LANE_THREADS_SMALL = 12,
     /* A store that ends a request itself knows the reason, so the timer comes later. */
     TIMER_LATE_MS = 1000,
-    CLOSE_WAIT_S = 2,
-    /* These threads run the monitor's tasks as any other does: see monitor.c. */
-    STACK_BYTES = 8 << 20,
+    CLOSE_WAIT_MS = 2000,
 };
 
 /* Each lane has its own threads, so no kind of request waits for another kind. */
@@ -30,11 +28,7 @@ enum { LANE_SMALL, LANE_UPLOAD, LANE_DOWNLOAD, LANE_UNKNOWN_SIZE, LANES };
 
 struct lane {
     struct workers *workers;
-    struct list queue;
-    pthread_cond_t added;
-    int unfinished; /* Queued jobs, and those that occupy a thread. */
-    int thread_count;
-    pthread_t threads[LANE_THREADS_MAX];
+    struct thread_pool pool;
     atomic_int_fast64_t progress_ms;
 };
 
@@ -43,7 +37,7 @@ struct workers {
     struct store *store;
     struct monitor *monitor;
     char *url;
-    pthread_mutex_t mutex;  /* Taken after the monitor. Guards the lanes and the jobs' states. */
+    pthread_mutex_t mutex;  /* Taken after the monitor. Guards the jobs' states. */
     pthread_cond_t changed; /* A job was abandoned or delivered. */
     int delivering;
     bool is_closing;
@@ -59,6 +53,7 @@ struct queued_job {
     struct bucket_request *origin;
     struct timer timer;
     _Atomic enum job_state state;
+    enum error error;
     atomic_int_fast64_t progress_ms;
 };
 
@@ -181,19 +176,30 @@ static int64_t deadline_of(const struct queued_job *queued)
     return since_ms + queued->job.request.timeout_ms;
 }
 
-/* With the mutex, which it releases meanwhile. */
-static void run(struct workers *workers, struct queued_job *queued, void **session)
+static void job_run(struct thread_pool *pool, struct list *link, void **session)
 {
-    struct lane *lane = queued->lane;
-    queued->job.deadline_ms = deadline_of(queued);
-    queued->progress_ms = queued->job.deadline_ms - queued->job.request.timeout_ms;
-    queued->state = JOB_RUNNING;
-    unlock(workers);
-    enum error error = workers->store->perform(workers->store, session, &queued->job);
-    if (error == ERROR_NONE || error == ERROR_NOT_FOUND)
-        job_progress(&queued->job);
+    struct workers *workers = container_of(pool, struct lane, pool)->workers;
+    struct queued_job *queued = container_of(link, struct queued_job, link);
     lock(workers);
-    lane->unfinished--;
+    bool is_wanted = queued->state == JOB_QUEUED;
+    if (is_wanted) {
+        queued->job.deadline_ms = deadline_of(queued);
+        queued->progress_ms = queued->job.deadline_ms - queued->job.request.timeout_ms;
+        queued->state = JOB_RUNNING;
+    }
+    unlock(workers);
+    if (!is_wanted)
+        return;
+    queued->error = workers->store->perform(workers->store, session, &queued->job);
+    if (queued->error == ERROR_NONE || queued->error == ERROR_NOT_FOUND)
+        job_progress(&queued->job);
+}
+
+static void job_end(struct thread_pool *pool, struct list *link)
+{
+    struct workers *workers = container_of(pool, struct lane, pool)->workers;
+    struct queued_job *queued = container_of(link, struct queued_job, link);
+    lock(workers);
     bool is_wanted = queued->state == JOB_RUNNING;
     if (is_wanted) {
         queued->state = JOB_DELIVERING;
@@ -201,39 +207,19 @@ static void run(struct workers *workers, struct queued_job *queued, void **sessi
     }
     unlock(workers);
     if (is_wanted)
-        deliver(workers, queued, error);
+        deliver(workers, queued, queued->error);
     job_free(queued);
     lock(workers);
     workers->delivering -= is_wanted;
     if (workers->is_closing)
         (void)pthread_cond_broadcast(&workers->changed);
-}
-
-static void *worker_thread(void *argument)
-{
-    struct lane *lane = argument;
-    struct workers *workers = lane->workers;
-    void *session = NULL;
-    lock(workers);
-    while (!workers->is_closing) {
-        struct list *link = list_take(&lane->queue);
-        if (link != NULL)
-            run(workers, container_of(link, struct queued_job, link), &session);
-        else
-            (void)pthread_cond_wait(&lane->added, &workers->mutex);
-    }
     unlock(workers);
-    if (session != NULL)
-        workers->store->session_free(workers->store, session);
-    return NULL;
 }
 
-/* If the system refuses a thread, the others do its work. */
-static void thread_add(struct lane *lane)
+static void session_free(struct thread_pool *pool, void *session)
 {
-    if (thread_start_without_signals(&lane->threads[lane->thread_count], STACK_BYTES, worker_thread,
-                                     lane))
-        lane->thread_count++;
+    struct store *store = container_of(pool, struct lane, pool)->workers->store;
+    store->session_free(store, session);
 }
 
 /* ---- inside the monitor ---- */
@@ -245,15 +231,13 @@ static bool abandon(struct queued_job *queued)
     executor_timer_stop(workers->bucket.executor, &queued->timer);
     lock(workers);
     enum job_state state = queued->state;
-    if (state == JOB_QUEUED) {
-        list_remove(&queued->link);
-        queued->lane->unfinished--;
-    } else if (state == JOB_RUNNING) {
+    bool is_withdrawn = thread_pool_withdraw(&queued->lane->pool, &queued->link);
+    if (!is_withdrawn && state != JOB_DELIVERING) {
         queued->state = JOB_ABANDONED;
         (void)pthread_cond_broadcast(&workers->changed);
     }
     unlock(workers);
-    if (state == JOB_QUEUED)
+    if (is_withdrawn)
         job_free(queued);
     return state != JOB_DELIVERING;
 }
@@ -288,12 +272,7 @@ static void workers_start(struct bucket *bucket, struct bucket_request *request)
         return;
     }
     struct queued_job *queued = memory_allocate(sizeof *queued);
-    lock(workers);
-    if (lane->unfinished >= lane->thread_count && lane->thread_count < LANE_THREADS_MAX)
-        thread_add(lane);
-    if (queued == NULL || lane->thread_count == 0) {
-        unlock(workers);
-        memory_free(queued);
+    if (queued == NULL) {
         bucket_complete(request, ERROR_OUT_OF_MEMORY);
         return;
     }
@@ -310,10 +289,11 @@ static void workers_start(struct bucket *bucket, struct bucket_request *request)
     queued->progress_ms = clock_now_ms();
     queued->timer.fire = timer_fired;
     request->implementation = queued;
-    list_push(&lane->queue, &queued->link);
-    lane->unfinished++;
-    (void)pthread_cond_signal(&lane->added);
-    unlock(workers);
+    if (!thread_pool_submit(&lane->pool, &queued->link)) {
+        job_free(queued);
+        bucket_complete(request, ERROR_OUT_OF_MEMORY);
+        return;
+    }
     executor_timer_start(bucket->executor, &queued->timer, request->timeout_ms + TIMER_LATE_MS);
 }
 
@@ -330,6 +310,8 @@ enum error workers_new(struct store *store, struct monitor *monitor, const char 
                        struct bucket **ret_bucket)
 {
     static const struct bucket_ops ops = {.start = workers_start, .cancel = workers_cancel};
+    static const struct thread_pool_ops pool_ops = {job_run, job_end, session_free};
+    static const char *const names[LANES] = {"bucket", "bucket put", "bucket get", "bucket get"};
     size_t size = strlen(url);
     while (size > 1 && url[size - 1] == '/')
         size--;
@@ -350,8 +332,8 @@ enum error workers_new(struct store *store, struct monitor *monitor, const char 
     (void)pthread_cond_init(&workers->changed, NULL);
     for (struct lane *lane = workers->lanes; lane < workers->lanes + LANES; lane++) {
         lane->workers = workers;
-        list_init(&lane->queue);
-        (void)pthread_cond_init(&lane->added, NULL);
+        thread_pool_init(&lane->pool, &pool_ops, names[lane - workers->lanes],
+                         (int)executor_width(workers->bucket.executor, LANE_THREADS_SMALL));
     }
     *ret_bucket = &workers->bucket;
     return ERROR_NONE;
@@ -362,30 +344,17 @@ void workers_free(struct bucket *bucket)
     struct workers *workers = container_of(bucket, struct workers, bucket);
     lock(workers);
     workers->is_closing = true;
-    for (struct lane *lane = workers->lanes; lane < workers->lanes + LANES; lane++) {
-        ASSERT(list_empty(&lane->queue));
-        (void)pthread_cond_broadcast(&lane->added);
-    }
     while (workers->delivering > 0)
         (void)pthread_cond_wait(&workers->changed, &workers->mutex);
     unlock(workers);
 
-    struct timespec end;
-    (void)clock_gettime(CLOCK_REALTIME, &end);
-    end.tv_sec += CLOSE_WAIT_S;
+    int64_t deadline_ms = clock_now_ms() + CLOSE_WAIT_MS;
     bool hangs = false;
-    for (struct lane *lane = workers->lanes; lane < workers->lanes + LANES; lane++) {
-        for (int i = 0; i < lane->thread_count; i++) {
-            if (pthread_timedjoin_np(lane->threads[i], NULL, &end) != 0) {
-                (void)pthread_detach(lane->threads[i]);
-                hangs = true;
-            }
-        }
-    }
+    for (struct lane *lane = workers->lanes; lane < workers->lanes + LANES; lane++)
+        hangs |= !thread_pool_close_by(&lane->pool, deadline_ms);
     if (hangs)
         return; /* The thread needs all this when its call returns. */
-    for (struct lane *lane = workers->lanes; lane < workers->lanes + LANES; lane++)
-        (void)pthread_cond_destroy(&lane->added);
+
     (void)pthread_cond_destroy(&workers->changed);
     (void)pthread_mutex_destroy(&workers->mutex);
     workers->store->free(workers->store);

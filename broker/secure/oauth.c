@@ -5,6 +5,7 @@
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/memory.h"
+#include "base/thread.h"
 #include "base/watched_file.h"
 #include "secure/https.h"
 #include "secure/jaas.h"
@@ -15,7 +16,6 @@
 #include <openssl/bio.h>
 #include <openssl/pem.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -155,8 +155,7 @@ static void *keep_fresh(void *context)
             continue;
         }
         wait_again(oauth, backoff_ms);
-        backoff_ms =
-            backoff_next(backoff_ms, oauth->backoff_ms, oauth->backoff_max_ms);
+        backoff_ms = backoff_next(backoff_ms, oauth->backoff_ms, oauth->backoff_max_ms);
     }
     return NULL;
 }
@@ -170,13 +169,9 @@ static void wait_until_tried(struct oauth *oauth)
     (void)pthread_mutex_unlock(&oauth->mutex);
 }
 
-static enum error thread_start(struct oauth *oauth)
+static enum error refresh_start(struct oauth *oauth)
 {
-    sigset_t all, before;
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    oauth->thread_started = pthread_create(&oauth->thread, NULL, keep_fresh, oauth) == 0;
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    oauth->thread_started = thread_start(&oauth->thread, "oauth keys", keep_fresh, oauth);
     return oauth->thread_started ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
 }
 
@@ -326,7 +321,7 @@ enum error oauth_open(const struct config_set *config, const char *listener, oau
         oauth->is_tried = true;
     }
     if (error == ERROR_NONE)
-        error = thread_start(oauth);
+        error = refresh_start(oauth);
     if (error == ERROR_NONE)
         wait_until_tried(oauth);
     if (error != ERROR_NONE) {

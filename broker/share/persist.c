@@ -2,9 +2,9 @@
 /* Builds ReadShareGroupState and WriteShareGroupState, and applies their answers. */
 #include "share/persist.h"
 
-#include "base/backoff.h"
 #include "base/arena.h"
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "base/report.h"
 #include "share/dead_letters.h"
 #include "share/state_coordinator.h"

@@ -4,8 +4,8 @@
  *
  *   READY --the login gets old--> calls wait, in their order --the last response--> next login
  *         --the broker has moved--> calls wait --the last response--> closed, and dialled again */
-#include "base/byteorder.h"
 #include "base/backoff.h"
+#include "base/byteorder.h"
 #include "transport/state.h"
 
 #include <stdio.h>

@@ -7,6 +7,7 @@
  * not be given out again before. */
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/thread.h"
 #include "transport/state.h"
 
 #include <stdatomic.h>
@@ -27,7 +28,6 @@ struct greeter {
     char host[PEER_HOST_BYTES];
 };
 
-/* It inherits the peers' thread's mask, which blocks every signal. */
 static void *greeter_thread(void *argument)
 {
     struct greeter *greeter = argument;
@@ -48,12 +48,11 @@ static void threads_start(struct peers *peers)
             return;
         if (greeter->has_thread || atomic_load(&greeter->is_over))
             continue;
-        int refused = pthread_create(&greeter->thread, NULL, greeter_thread, greeter);
-        greeter->has_thread = refused == 0;
+        greeter->has_thread = thread_start(&greeter->thread, "login", greeter_thread, greeter);
         if (greeter->has_thread)
             continue;
         (void)failure_because(&greeter->greeting.failure, ERROR_OUT_OF_MEMORY,
-                              "no thread for the login: %s", strerror(refused));
+                              "no thread for the login");
         atomic_store(&greeter->is_over, true);
         (void)uv_async_send(&peers->wake);
     }

@@ -155,7 +155,8 @@ static void retry_postpone(struct link *link)
 {
     struct peers *peers = link->peers;
     link->retry_delay_ms = backoff_next(link->retry_delay_ms, PEER_RETRY_MS_MIN, PEER_RETRY_MS_MAX);
-    link->retry_at_ms = peers_now_ms(peers) + backoff_jitter(link->retry_delay_ms, executor_random(peers->executor));
+    link->retry_at_ms = peers_now_ms(peers) +
+                        backoff_jitter(link->retry_delay_ms, executor_random(peers->executor));
 }
 
 static void link_not_reached(struct link *link, enum error error, const char *reason, bool refused)

@@ -6,15 +6,13 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/slice.h"
+#include "base/thread.h"
 
 #include <netdb.h>
 #include <netinet/in.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-
-enum { THREAD_STACK_BYTES = 256 * 1024 }; /* The C library's resolver is not modest. */
 
 struct lookup_desk {
     pthread_mutex_t mutex; /* Guards the rest. */
@@ -106,27 +104,6 @@ static void *lookup_thread(void *argument)
     return NULL;
 }
 
-/* With the mutex held. */
-static enum error thread_start(struct lookup_desk *desk)
-{
-    pthread_attr_t attributes;
-    pthread_t thread;
-    sigset_t all;
-    sigset_t before;
-    (void)pthread_attr_init(&attributes);
-    (void)pthread_attr_setstacksize(&attributes, THREAD_STACK_BYTES);
-    (void)pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    desk->threads++;
-    int refused = pthread_create(&thread, &attributes, lookup_thread, desk);
-    if (refused != 0)
-        desk->threads--;
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    (void)pthread_attr_destroy(&attributes);
-    return refused == 0 ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
-}
-
 enum error lookup_desk_new(void (*wake)(void *context), void *context,
                            struct lookup_desk **ret_desk)
 {
@@ -181,13 +158,11 @@ enum error lookup_start(struct lookup_desk *desk, const char *host, uint16_t por
     lookup->port = port;
     lookup->done = done;
     lookup->context = context;
-    enum error error = ERROR_NONE;
     (void)pthread_mutex_lock(&desk->mutex);
     list_push(&desk->waiting, &lookup->link);
     if (desk->threads < LOOKUP_THREADS_MAX)
-        error = thread_start(desk);
-    if (error != ERROR_NONE && desk->threads > 0)
-        error = ERROR_NONE; /* Another will come to it. */
+        desk->threads += thread_start(NULL, "lookup", lookup_thread, desk);
+    enum error error = desk->threads > 0 ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
     if (error != ERROR_NONE)
         list_remove(&lookup->link);
     (void)pthread_mutex_unlock(&desk->mutex);

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "base/thread.h"
 #include "base/typed_text.h"
 #include "base/watched_file.h"
 
@@ -430,7 +431,6 @@ enum error principals_new(struct principals_file file, principals_passwd *passwd
 {
     static const char nobody[] = "User:ANONYMOUS";
     const char *path = file.path;
-    pthread_t thread;
     struct principals *principals = memory_allocate(sizeof *principals);
     if (principals == NULL)
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "find users");
@@ -450,11 +450,9 @@ enum error principals_new(struct principals_file file, principals_passwd *passwd
         error = file_read_first(principals, file.is_named, failure);
     if (error == ERROR_NONE) {
         principals->owners++;
-        if (pthread_create(&thread, NULL, principals_run, principals) != 0) {
+        if (!thread_start(NULL, "users", principals_run, principals)) {
             principals->owners--;
             error = failure_at(failure, ERROR_OUT_OF_MEMORY, "start a thread that finds users");
-        } else {
-            (void)pthread_detach(thread);
         }
     }
     if (error != ERROR_NONE)

@@ -291,7 +291,7 @@ static void landed_proceed(struct fetcher *fetcher)
         if (!flight->checked) {
             flight->checking = true;
             flight->work = (struct work){.run = checking_run, .done = checking_done};
-            executor_work(fetcher->fetchers->options.executor, &flight->work);
+            executor_work_as(fetcher->fetchers->options.executor, WORK_LOG, &flight->work);
             return;
         }
         if (!parts_begin(flight))

@@ -9,8 +9,8 @@
  */
 #include "replicate/core/route.h"
 
-#include "base/backoff.h"
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "base/memory.h"
 #include "wire/api_propose.h"
 

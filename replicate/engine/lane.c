@@ -28,7 +28,7 @@ static void end(struct lane *lane)
 static void retry_fired(struct timer *timer)
 {
     struct lane *lane = container_of(timer, struct lane, retry);
-    executor_work(lane->executor, &lane->work);
+    executor_work_as(lane->executor, WORK_SYNC, &lane->work);
 }
 
 static void work_run(struct work *work)
@@ -70,7 +70,7 @@ void lane_start(struct lane *lane)
     lane->work = (struct work){.run = work_run, .done = work_done};
     lane->retry.fire = retry_fired;
     enter(lane);
-    executor_work(lane->executor, &lane->work);
+    executor_work_as(lane->executor, WORK_SYNC, &lane->work);
     leave(lane);
 }
 

@@ -1,6 +1,7 @@
 foreach name : [
     'arena_test',
     'assertion_test',
+    'backoff_test',
     'buffer_test',
     'cluster_name_test',
     'crc32c_test',
@@ -27,6 +28,8 @@ foreach name : [
 ]
     test(name, executable(name, name + '.c', dependencies: [simulation_dep, threads]), suite: 'unit')
 endforeach
+test('thread_test', executable('thread_test', 'thread_test.c', dependencies: [simulation_dep, threads],
+    link_args: '-Wl,--wrap=pthread_create'), suite: 'unit')
 test('tree_move_test', executable('tree_move_test', 'tree_move_test.c', dependencies: [simulation_dep, threads],
     link_args: '-Wl,--wrap=renameat,--wrap=mkdirat,--wrap=linkat,--wrap=unlinkat,--wrap=fsync'), suite: 'unit')
 

@@ -48,7 +48,7 @@ static int64_t no_time(struct executor *executor)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct executor_ops ops = {.monotonic_ms = no_time};
-    struct executor executor = {&ops};
+    struct executor executor = {.ops = &ops};
     struct broker broker = {.executor = &executor};
     struct registry *registry;
     ASSERT(catalog_new(&executor, &broker.catalog) == ERROR_NONE);

@@ -114,8 +114,10 @@ static int64_t work_delay_ns(struct simulated_executor *simulated)
     return random_between(&simulated->choices, 0, simulated->work_takes_ms * NANOSECONDS_PER_MS);
 }
 
-static void simulated_work_submit(struct executor *executor, struct work *work)
+static void simulated_work_submit(struct executor *executor, enum work_class class,
+                                  struct work *work)
 {
+    (void)class; /* Any work may overtake any other here. */
     struct simulated_executor *simulated = simulated_executor_of(executor);
     ASSERT(work->run != NULL);
     ASSERT(work->done != NULL);
@@ -134,7 +136,7 @@ static void simulated_work_submit(struct executor *executor, struct work *work)
 static void simulated_write_submit(struct executor *executor, struct work *work)
 {
     work->is_write = true;
-    simulated_work_submit(executor, work);
+    simulated_work_submit(executor, WORK_LOG, work);
 }
 
 static int64_t simulated_write_stall_ms(struct executor *executor)

@@ -266,7 +266,7 @@ void manifest_store_start(struct manifest_store *store)
     if (expected != NULL)
         memcpy(writing->expected, expected, size);
     writing->work = (struct work){.run = lay_out_run, .done = lay_out_done};
-    executor_work(store->bucket->executor, &writing->work);
+    executor_work_as(store->bucket->executor, WORK_UPKEEP, &writing->work);
 }
 
 void manifest_store_cancel(struct manifest_store *store)

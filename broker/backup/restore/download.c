@@ -129,7 +129,7 @@ static void download_arrived(struct bucket_request *request)
     restorer_pump_soon(download->restorer);
     download->work = (struct work){.run = download_check, .done = download_ready};
     if (request->error == ERROR_NONE) {
-        executor_work(download->restorer->broker->executor, &download->work);
+        executor_work_as(download->restorer->broker->executor, WORK_UPKEEP, &download->work);
         return;
     }
     for (uint32_t i = 0; i < download->part_count; i++)

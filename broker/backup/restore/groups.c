@@ -370,7 +370,7 @@ static void object_arrived(struct bucket_request *request)
     struct groups_reader *reader = container_of(request, struct groups_reader, object);
     reader->work = (struct work){.run = object_read, .done = object_done};
     if (request->error == ERROR_NONE)
-        executor_work(reader->groups->restorer->broker->executor, &reader->work);
+        executor_work_as(reader->groups->restorer->broker->executor, WORK_UPKEEP, &reader->work);
     else
         object_done(&reader->work);
 }

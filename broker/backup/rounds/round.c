@@ -158,7 +158,7 @@ static void was_listed(struct bucket_request *request)
         finish(rounds, true);
     } else {
         round->work = (struct work){.run = encode, .done = encoded};
-        executor_work(rounds->executor, &round->work);
+        executor_work_as(rounds->executor, WORK_UPKEEP, &round->work);
     }
 }
 

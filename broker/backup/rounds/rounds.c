@@ -2,8 +2,8 @@
 /* The part's life, and the review that starts whatever is due. */
 #include "backup/rounds/state.h"
 
-#include "base/backoff.h"
 #include "backup/restore.h"
+#include "base/backoff.h"
 #include "base/memory.h"
 #include "catalog/notes.h"
 

@@ -201,7 +201,7 @@ static void upload(struct tails *tails)
                        ++marking->tail_number);
     log_lookup_end(&tails->lookup);
     tails->work = (struct work){.run = seal, .done = sealed};
-    executor_work(tails->rounds->executor, &tails->work);
+    executor_work_as(tails->rounds->executor, WORK_UPKEEP, &tails->work);
 }
 
 /* ---- copying ---- */
@@ -397,7 +397,7 @@ static bool copy_step(struct tails *tails)
         return false;
     }
     tails->work = (struct work){.run = copy, .done = copied};
-    executor_work(tails->rounds->executor, &tails->work);
+    executor_work_as(tails->rounds->executor, WORK_UPKEEP, &tails->work);
     return true;
 }
 

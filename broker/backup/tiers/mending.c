@@ -395,7 +395,7 @@ static void cut_start(struct mending *job, struct log *log)
     if (job->added_count == 0)
         job->run_ms = executor_monotonic_ms(executor);
     job->work = (struct work){.run = cut_run, .done = cut_done};
-    executor_work(executor, &job->work);
+    executor_work_as(executor, WORK_UPKEEP, &job->work);
 }
 
 /* ---- old pieces ---- */

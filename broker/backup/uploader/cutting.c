@@ -212,7 +212,7 @@ static enum error cut_start(struct upload_job *job)
     uploader->cuts++;
     list_remove(&job->link);
     list_push(&uploader->jobs, &job->link);
-    executor_work(uploader->executor, &put->work);
+    executor_work_as(uploader->executor, WORK_UPKEEP, &put->work);
     return ERROR_NONE;
 }
 

@@ -25,8 +25,6 @@ static struct manifest_head noted_head(const struct upload_job *job)
                             partition_index(job->entry->partition));
 }
 
-
-
 /* ---- errors ---- */
 
 void upload_job_fail(struct upload_job *job, const struct failure *failure)

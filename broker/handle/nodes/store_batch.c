@@ -149,5 +149,5 @@ void handle_store_batch(struct request *request)
                                   .work = {.run = store_run, .done = store_checked}};
     request->handler_state = store;
     request->cancel = store_cancel;
-    executor_work(request->broker->executor, &store->work);
+    executor_work_as(request->broker->executor, WORK_LOG, &store->work);
 }

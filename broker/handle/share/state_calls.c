@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Carries a state_call out in rounds. A round sends each node one request with its open items, and
  * the next round follows when all have answered: after a pause if an item has to be retried. */
-#include "base/memory.h"
 #include "base/backoff.h"
+#include "base/memory.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/topic_creation.h"
 #include "wire/api_delete_share_group_state.h"
@@ -191,8 +191,7 @@ static void round_release(struct rounds *rounds)
     executor_timer_start(rounds->state->broker->executor, &rounds->timer,
                          pauses ? rounds->pause_ms : 0);
     if (pauses)
-        rounds->pause_ms =
-            backoff_next(rounds->pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS);
+        rounds->pause_ms = backoff_next(rounds->pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS);
 }
 
 /* `response` is NULL if there is none. */

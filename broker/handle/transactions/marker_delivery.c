@@ -7,8 +7,8 @@
  *                                └─► lane a node ──► WriteTxnMarkers, a few under way at a time */
 #include "handle/transactions/marker_delivery.h"
 
-#include "base/backoff.h"
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "base/memory.h"
 #include "handle/transactions/marker_write.h"
 #include "wire/api_write_txn_markers.h"

@@ -3,13 +3,10 @@
 #ifndef BROKER_REGISTRY_REMOTE_JOB_H
 #define BROKER_REGISTRY_REMOTE_JOB_H
 
+#include "base/thread.h"
 #include "registry/remote/remote.h"
 #include "registry/remote/talk.h"
 #include "registry/state.h"
-
-#include <pthread.h>
-
-enum { REMOTE_THREADS_MAX = 4 };
 
 struct remote {
     struct registry registry;
@@ -17,14 +14,8 @@ struct remote {
     char silence[SCHEMA_REASON_BYTES];
     atomic_uint preferred;
     atomic_bool is_stopped;
-
-    pthread_mutex_t mutex; /* Taken after the monitor. Guards the next three. */
-    pthread_cond_t added;
-    struct list queue;
-    bool is_closing;
+    struct thread_pool pool;
     uint32_t job_count; /* Inside the monitor, as all below. */
-    uint32_t thread_count;
-    pthread_t threads[REMOTE_THREADS_MAX];
 
     /* loads.c */
     struct remote_schema *schemas;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The life of a remote registry, and its threads. They are not the pool's, because a registry that
- * is away would hold those up, and plain files with them.
+/* The life of a remote registry, and its threads. They are not the executor's, because a registry
+ * that is away would hold those up, and plain files with them.
  *
  * Jobs are taken in order and have the same time. So a job gets a thread before its deadline. */
 #include "base/assertion.h"
@@ -9,14 +9,16 @@
 #include "registry/remote/job.h"
 
 enum {
-    STACK_BYTES = 8 << 20, /* These threads parse schemas, and run the monitor's tasks. */
-    MARGIN_MS = 100,       /* A job ends before its caller's timer, which knows no reason. */
+    THREADS_SMALL = 4,
+    MARGIN_MS = 100, /* A job ends before its caller's timer, which knows no reason. */
 };
 
 /* ---- on the threads ---- */
 
-static void job_run(struct remote *remote, struct remote_job *job, CURL **handle)
+static void job_run(struct thread_pool *pool, struct list *link, void **handle)
 {
+    struct remote *remote = container_of(pool, struct remote, pool);
+    struct remote_job *job = container_of(link, struct remote_job, task.link);
     const struct registry_access *access = remote->options.access;
     bool has_library = access->failure.code == ERROR_NONE;
     if (*handle == NULL && has_library)
@@ -33,42 +35,20 @@ static void job_run(struct remote *remote, struct remote_job *job, CURL **handle
     talk_done(&talk);
 }
 
-/* NULL: the registry is being freed. */
-static struct remote_job *job_take(struct remote *remote)
+static void job_post(struct thread_pool *pool, struct list *link)
 {
-    (void)pthread_mutex_lock(&remote->mutex);
-    while (list_empty(&remote->queue) && !remote->is_closing)
-        (void)pthread_cond_wait(&remote->added, &remote->mutex);
-    struct list *link = list_take(&remote->queue);
-    (void)pthread_mutex_unlock(&remote->mutex);
-    return link == NULL ? NULL : container_of(link, struct remote_job, task.link);
+    struct monitor *monitor = container_of(pool, struct remote, pool)->options.monitor;
+    monitor_enter(monitor);
+    executor_post(monitor_executor(monitor), container_of(link, struct task, link));
+    monitor_leave(monitor);
 }
 
-static void *thread_run(void *argument)
+static void handle_free(struct thread_pool *pool, void *handle)
 {
-    struct remote *remote = argument;
-    struct monitor *monitor = remote->options.monitor;
-    CURL *handle = NULL;
-    for (struct remote_job *job; (job = job_take(remote)) != NULL;) {
-        job_run(remote, job, &handle);
-        monitor_enter(monitor);
-        executor_post(monitor_executor(monitor), &job->task);
-        monitor_leave(monitor);
-    }
-    if (handle != NULL)
-        remote->options.access->libraries.easy_cleanup(handle);
-    return NULL;
+    container_of(pool, struct remote, pool)->options.access->libraries.easy_cleanup(handle);
 }
 
 /* ---- inside the monitor ---- */
-
-/* If the system refuses a thread, the others do its work. */
-static void thread_add(struct remote *remote)
-{
-    if (thread_start_without_signals(&remote->threads[remote->thread_count], STACK_BYTES,
-                                     thread_run, remote))
-        remote->thread_count++;
-}
 
 static void job_deliver(struct task *task)
 {
@@ -82,17 +62,11 @@ void remote_job_start(struct remote *remote, struct remote_job *job)
     job->remote = remote;
     job->task.run = job_deliver;
     job->deadline_ms = clock_now_ms() + remote->options.timeout_ms - MARGIN_MS;
-    if (++remote->job_count > remote->thread_count && remote->thread_count < REMOTE_THREADS_MAX)
-        thread_add(remote);
-    if (remote->thread_count == 0) {
+    remote->job_count++;
+    if (!thread_pool_submit(&remote->pool, &job->task.link)) {
         job->error = ERROR_OUT_OF_MEMORY;
         executor_post(monitor_executor(remote->options.monitor), &job->task);
-        return;
     }
-    (void)pthread_mutex_lock(&remote->mutex);
-    list_push(&remote->queue, &job->task.link);
-    (void)pthread_cond_signal(&remote->added);
-    (void)pthread_mutex_unlock(&remote->mutex);
 }
 
 static const char *silence(const struct registry *registry)
@@ -121,9 +95,9 @@ enum error remote_registry_new(const struct remote_registry_options *options,
                    "the schema registry at %.200s has not answered within timeo",
                    access->failure.code == ERROR_NONE ? access->urls[0].shown
                                                       : "schema.registry.url");
-    (void)pthread_mutex_init(&remote->mutex, NULL);
-    (void)pthread_cond_init(&remote->added, NULL);
-    list_init(&remote->queue);
+    static const struct thread_pool_ops ops = {job_run, job_post, handle_free};
+    thread_pool_init(&remote->pool, &ops, "registry",
+                     (int)executor_width(monitor_executor(options->monitor), THREADS_SMALL));
     list_init(&remote->recent);
     *ret_registry = &remote->registry;
     return ERROR_NONE;
@@ -146,14 +120,7 @@ void remote_registry_free(struct registry *registry)
         return;
     struct remote *remote = remote_of(registry);
     ASSERT(remote_registry_is_idle(registry));
-    (void)pthread_mutex_lock(&remote->mutex);
-    remote->is_closing = true;
-    (void)pthread_cond_broadcast(&remote->added);
-    (void)pthread_mutex_unlock(&remote->mutex);
-    for (uint32_t i = 0; i < remote->thread_count; i++)
-        (void)pthread_join(remote->threads[i], NULL);
-    (void)pthread_cond_destroy(&remote->added);
-    (void)pthread_mutex_destroy(&remote->mutex);
+    thread_pool_close(&remote->pool);
     remote_schemas_free(remote);
     state_done(registry);
     memory_free(remote);
