@@ -88,16 +88,20 @@ static void back_off(struct producer_queue *queue)
     queue->backoff_ms = client_backoff_after(queue->backoff_ms);
 }
 
+static void queue_wake(struct producer_queue *queue)
+{
+    queue->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
+    executor_timer_start(executor_of(queue), &queue->timer, 0);
+}
+
 /* Ends the back-off of one topic's queues, or of all if `topic_id` is NULL. */
 static void wake_queues(struct client_producer *producer, const struct uuid *topic_id)
 {
     list_for_each(link, &producer->backing_off)
     {
         struct producer_queue *queue = container_of(link, struct producer_queue, link);
-        if (topic_id != NULL && !uuid_equals(&queue->key.topic_id, topic_id))
-            continue;
-        queue->backoff_ms = CLIENT_BACKOFF_FIRST_MS;
-        executor_timer_start(executor_of(queue), &queue->timer, 0);
+        if (topic_id == NULL || uuid_equals(&queue->key.topic_id, topic_id))
+            queue_wake(queue);
     }
 }
 
@@ -311,6 +315,9 @@ static void batch_answered(struct client_batch *batch, enum error error, bool le
         batch->error = error;
         batch_put_back(batch);
         back_off(queue);
+        struct client_route route; /* The next leader may have come during this attempt. */
+        if (leader_find(queue, &route) == ERROR_NONE && route.leader_epoch != queue->leader_epoch)
+            queue_wake(queue);
     } else {
         batch_finish(batch, error);
     }

@@ -4,6 +4,8 @@
 
 #include "client/peer_fixture.h"
 #include "client/produce.h"
+#include "client/producer.h"
+#include "record/build.h"
 #include "wire/api_fetch.h"
 
 #include <cmocka.h>
@@ -123,6 +125,46 @@ static void a_new_leader_ends_the_backoff(void **state)
     scene_end(&s, ERROR_NONE, false);
 }
 
+static void batch_done(struct client_batch *batch)
+{
+    buffer_unref(batch->append.buffer);
+    text_done(&batch->refusal);
+}
+
+/* The producer has a back-off of its own. The leader changes while a call waits for a dial. */
+static void a_batch_follows_a_new_leader_at_once(void **state)
+{
+    struct scene s;
+    struct batch_options options = batch_options_default();
+    struct batch_builder builder;
+    struct buffer *bytes;
+    scene_begin(&s, state);
+    batch_builder_init(&builder, &options);
+    assert_int_equal(batch_builder_append_next(&builder, 1, SLICE_NULL, slice_of("a")), ERROR_NONE);
+    assert_int_equal(batch_builder_finish(&builder, NULL, &bytes), ERROR_NONE);
+    batch_builder_done(&builder);
+    struct client_producer *producer = client_producer_new(&s.f->broker);
+    struct client_batch batch = {
+        .topic_id = s.topic_id,
+        .partition = 1,
+        .append = {.buffer = bytes, .batch = bytes->data, .size = bytes->size, .acks = 1},
+        .deadline_ms = executor_monotonic_ms(s.f->broker.executor) + 60000,
+        .done = batch_done};
+    assert_int_equal(batch_validate_log(bytes->data, bytes->size, 1000, NULL, &batch.append.facts),
+                     ERROR_NONE);
+    assert_int_equal(client_producer_send(producer, &batch), ERROR_NONE);
+    run_for(&s, 100);
+    assert_int_equal(peers_call(&s.peers)->node_id, 2);
+    fixture_fence(s.f, 2, true);
+    run_for(&s, 0);
+    assert_int_equal(peers_call(&s.peers)->node_id, 3);
+    peers_answer_produce(&s.peers, ERROR_NONE);
+    assert_int_equal(batch.error, ERROR_NONE);
+    client_producer_free(producer);
+    client_request_done(&s.request);
+    s.f->broker.caller = NULL;
+}
+
 static void an_unknown_topic_is_retried_until_it_is_deleted_here(void **state)
 {
     struct scene s;
@@ -224,6 +266,7 @@ int main(void)
         WITH_BROKER(a_lost_answer_is_remembered),
         WITH_BROKER(a_node_that_leads_no_more_is_left),
         WITH_BROKER(a_new_leader_ends_the_backoff),
+        WITH_BROKER(a_batch_follows_a_new_leader_at_once),
         WITH_BROKER(an_unknown_topic_is_retried_until_it_is_deleted_here),
         WITH_BROKER(done_never_comes_from_inside),
         WITH_BROKER(a_cancelled_call_may_have_been_applied),
