@@ -174,12 +174,15 @@ static void retry_due(struct timer *timer)
     }
 }
 
-/* This node itself stood still (a debugger, a laptop's lid): nobody lagged meanwhile. */
-static void forgive(struct partition *partition, int64_t now_ms)
+/* A follower says nothing of a partition without new records, and that time is no lag. Neither is
+ * the time in which this node stood still (a debugger, a laptop's lid). */
+static void forgive(struct partition *partition, int64_t now_ms, bool stood_still)
 {
+    bool is_idle = partition->high_watermark >= loan_position(partition).end_offset;
     for (uint32_t i = 0; i < partition->followers->count; i++) {
         struct follower *follower = &partition->followers->each[i];
-        if (follower->caught_up_ms != CAUGHT_UP_NEVER)
+        bool has_all = is_idle && follower->in_isr && follower_in_sync(partition, follower);
+        if (has_all || (stood_still && follower->caught_up_ms != CAUGHT_UP_NEVER))
             follower->caught_up_ms = now_ms;
     }
 }
@@ -236,8 +239,7 @@ static void check_one(void *context, struct partition *partition)
             isr_consider(partition); /* Somebody may have come who has the records. */
         return;
     }
-    if (check->stood_still)
-        forgive(partition, check->now_ms);
+    forgive(partition, check->now_ms, check->stood_still);
     isr_consider(partition);
     partition_commit(partition); /* One that was waited for may not count any more. */
 }

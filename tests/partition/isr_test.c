@@ -96,8 +96,13 @@ static void a_member_of_a_partition_at_rest_stays(void **state)
     fixture_progress(f, partition, 1, 10, 10);
 
     simulated_executor_run_for(f->events, 10 * LAG_MS);
-
     fixture_expect_isr(f, NULL);
+
+    append(f, partition, 1); /* Its lag begins only now. */
+    (void)lead(f, "01");
+    fixture_expect_isr(f, NULL);
+    simulated_executor_run_for(f->events, 2 * LAG_MS);
+    fixture_expect_isr(f, "0");
 }
 
 /* One joins at the high watermark, with its vote: neither below it nor unsynced. */
