@@ -175,7 +175,8 @@ void connection_close(struct connection *connection)
     struct net *net = connection->loop->net;
     if (net->peer_left != NULL && connection_peer(connection) >= 0) {
         monitor_enter(net->monitor);
-        net->peer_left(net->broker, connection_peer(connection), connection->peer_finished);
+        net->peer_left(net->broker, connection_peer(connection),
+                       connection->peer_finished && connection->door->is_direct);
         monitor_leave(net->monitor);
     }
     connection_end(connection);
@@ -277,6 +278,10 @@ struct peer_door *connection_door(struct connection *connection)
     if (connection->door == NULL) {
         connection->door = memory_allocate(sizeof *connection->door);
         connection->door_ms = loop_now_ms(connection->loop);
+        struct address peer = {.size = sizeof peer.storage};
+        if (connection->door != NULL &&
+            getpeername(connection->descriptor, (struct sockaddr *)&peer.storage, &peer.size) == 0)
+            connection->door->source_port = address_port(&peer);
     }
     return connection->door;
 }

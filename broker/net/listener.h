@@ -123,8 +123,8 @@ struct net_options {
      * it by. On a loop's thread, outside the monitor. NULL: such connections are closed. */
     void (*raft_accepted)(void *context, int descriptor, int32_t node_id, const char *address);
     void *raft_context;
-    /* Another node's connection has ended. `has_closed`: that side closed it in order. Inside the
-     * monitor; may be NULL. */
+    /* Another node's connection has ended. `has_closed`: its own system, not a proxy, closed it in
+     * order. Inside the monitor; may be NULL. */
     void (*peer_left)(struct broker *broker, int32_t node_id, bool has_closed);
 };
 

@@ -120,6 +120,11 @@ unsigned long tls_session_fault(const struct tls_session *session)
     return session->fault;
 }
 
+void tls_session_abandon(struct tls_session *session)
+{
+    session->failed = true;
+}
+
 void tls_session_free(struct tls_session *session)
 {
     if (session == NULL)
@@ -257,7 +262,7 @@ static ssize_t explain(struct tls_session *session, int result)
         errno = EAGAIN;
         return -1;
     }
-    if (kind == SSL_ERROR_ZERO_RETURN) {
+    if (kind == SSL_ERROR_ZERO_RETURN && !session->failed) { /* A reset is told only once. */
         session->ended = true;
         return 0;
     }

@@ -37,6 +37,8 @@ unsigned long tls_session_fault(const struct tls_session *session);
 
 /* Tells the other side that no more comes, when it can be told at once. Accepts NULL. */
 void tls_session_free(struct tls_session *session);
+/* tls_session_free then tells nothing. */
+void tls_session_abandon(struct tls_session *session);
 
 /* Goes on with the handshake: READS and WRITES say what the socket has to be ready for. REFUSED:
  * `ret_reason` is a clause for the operator; NULL when nothing ever came. */

@@ -13,6 +13,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 enum { LOGIN_PAUSE_MS = 1000 /* Kafka refuses a repeated login so soon after the last one. */ };
@@ -353,7 +354,12 @@ void link_failed(struct link *link, const char *why)
         client_link_failed(link, why);
         return;
     }
-    link_lost(link, link->stream->was_closed ? PEER_CLOSED : PEER_LOST);
+    link_lost(link, link->stream->was_closed && link->outcome.is_direct ? PEER_CLOSED : PEER_LOST);
+    /* With a reset: a close in order would tell the other node that this process has ended. */
+    const struct linger reset = {.l_onoff = 1};
+    (void)setsockopt(link->stream->descriptor, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    if (link->stream->tls != NULL)
+        tls_session_abandon(link->stream->tls);
     connection_end(link, ERROR_NETWORK);
     if (peers_now_ms(peers) - link->ready_ms >= PEER_RETRY_MS_MAX)
         link->retry_delay_ms = 0; /* It was of use. */
@@ -432,6 +438,8 @@ enum error link_answered(struct link *link, struct buffer *buffer, struct slice 
     if (error == ERROR_NONE || error == ERROR_OUT_OF_MEMORY)
         client_link_answered(link, outbound->api);
     if (error == ERROR_NONE) {
+        if (!peers_are_clients(link->peers))
+            link->retry_delay_ms = 0; /* The node is back, and its next death is found at once. */
         call->response = response;
         call->frame = buffer_ref(buffer);
         if (call->arrived != NULL)

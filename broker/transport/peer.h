@@ -28,7 +28,7 @@ enum { PEER_HOST_BYTES = 256 /* With the NUL. */ };
 /* How a node was found to be gone. */
 enum peer_loss {
     PEER_LOST,   /* An open connection ended, and nothing more is known. */
-    PEER_CLOSED, /* The other side closed an open connection in order. */
+    PEER_CLOSED, /* The node's own system, not a proxy, closed a connection in order. */
     PEER_REFUSED /* Its address refuses connections. */
 };
 

@@ -19,6 +19,7 @@ struct proof {
     /* Set by the steps. */
     struct proof_state *state;
     struct tls_session *tls; /* The dial's, also after a failure. NULL: the bytes are clear. */
+    bool is_direct;          /* No proxy lies between the nodes. */
     bool wants_to_write;
     char reason[PEER_REASON_BYTES]; /* Of the failure; with PENDING, the words for a timeout. */
 };

@@ -79,6 +79,7 @@ enum error hello_ask(struct hello *hello, uint8_t ret_bytes[HELLO_FRAME_BYTES_MA
     body.recovery_id = said->asking.recovery_id;
     body.encrypts = hello->encrypts;
     body.certifies = hello->certifies;
+    body.source_port = hello->source_port;
     return request_bytes(API_PEER_HELLO, HELLO_ID, &body, ret_bytes, ret_size);
 }
 
@@ -197,6 +198,7 @@ enum error hello_answer(struct hello *hello, struct slice frame, char *ret_why, 
         memcpy(said->answering_nonce, response.nonce.data, PEER_NONCE_BYTES);
         hello->encrypts = hello->encrypts && response.encrypts;
         hello->certifies = hello->encrypts && hello->certifies && response.certifies;
+        hello->is_direct = response.is_direct;
         error = hello_fits(said, ret_why, why_size);
     }
     arena_done(&arena);

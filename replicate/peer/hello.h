@@ -19,6 +19,8 @@ struct hello {
     struct peer_transcript said;
     bool encrypts;  /* This node can; after hello_answer: both can. */
     bool certifies; /* The same of certificates. */
+    uint16_t source_port;
+    bool is_direct; /* After hello_answer: the other node sees that port too. */
     char address[PEER_ADDRESS_BYTES_MAX + 1];
 };
 

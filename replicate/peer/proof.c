@@ -14,6 +14,7 @@
 #include "transport/peer.h"
 
 #include <errno.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <sys/socket.h>
 
@@ -81,6 +82,9 @@ static enum error begin(const struct node_prover *prover, struct proof *proof)
     monitor_leave(prover->monitor);
     state->hello.encrypts = keeper->all_encrypt != NULL;
     state->hello.certifies = keeper->certificates != NULL;
+    struct sockaddr_in6 own = {0}; /* An IPv4 address has its port at the same place. */
+    if (getsockname(proof->descriptor, (struct sockaddr *)&own, &(socklen_t){sizeof own}) == 0)
+        state->hello.source_port = ntohs(own.sin6_port);
     return hello_ask(&state->hello, state->out, &state->out_size);
 }
 
@@ -130,6 +134,7 @@ static enum error hello_step(const struct node_prover *prover, struct proof *pro
                        "it shows no certificate, which ssl.client.auth=required wants: give its "
                        "listener for nodes one too");
     state->is_hello_answered = true;
+    proof->is_direct = state->hello.is_direct;
     return hello_proof(&state->hello, state->out, &state->out_size);
 }
 

@@ -255,6 +255,62 @@ static void attempts_keep_a_distance(void **state)
     both_stop(&both);
 }
 
+static atomic_int left_count, closed_count;
+
+static void peer_left(struct broker *broker, int32_t node_id, bool has_closed)
+{
+    (void)broker;
+    (void)node_id;
+    (void)atomic_fetch_add(&closed_count, has_closed);
+    (void)atomic_fetch_add(&left_count, 1);
+}
+
+enum ending { ANSWERER_ENDS, ASKER_ENDS, ASKER_GIVES_UP };
+
+/* Whether the other node is told of a close, which lets it fence this one early. */
+static bool counts_as_close(enum ending ending, bool has_proxy)
+{
+    struct both both;
+    struct wire wire = {0};
+    struct asked slow;
+    atomic_store(&left_count, 0);
+    atomic_store(&closed_count, 0);
+    answerer_init(&both.answerer);
+    both.answerer.peer_left = peer_left;
+    answerer_start(&both.answerer);
+    wire_start(&wire, both.answerer.port);
+    asker_init(&both.asker, has_proxy ? wire.port : both.answerer.port);
+    asker_start(&both.asker);
+    assert_int_equal(stat_outcome(&both, CALL_CONTROL), ERROR_NONE);
+    if (ending == ANSWERER_ENDS) {
+        answerer_stop(&both.answerer);
+    } else if (ending == ASKER_ENDS) {
+        asker_stop(&both.asker);
+    } else {
+        ask_stat(&both.asker, &slow, CALL_CONTROL, 1, 10000, 100);
+        assert_int_not_equal(asked_wait(&slow), ERROR_NONE);
+    }
+    wait_at_least(ending == ANSWERER_ENDS ? &both.asker.lost_count : &left_count, 1);
+    bool counts = atomic_load(&closed_count) + atomic_load(&both.asker.closed_count) > 0;
+    if (ending != ASKER_ENDS)
+        asker_stop(&both.asker);
+    wire_stop(&wire);
+    if (ending != ANSWERER_ENDS)
+        answerer_stop(&both.answerer);
+    return counts;
+}
+
+/* A proxy may keep the other side open, and the node there its lease (invariant 16). */
+static void only_the_end_of_the_node_itself_counts_as_a_close(void **state)
+{
+    (void)state;
+    assert_true(counts_as_close(ANSWERER_ENDS, false));
+    assert_true(counts_as_close(ASKER_ENDS, false));
+    assert_false(counts_as_close(ANSWERER_ENDS, true));
+    assert_false(counts_as_close(ASKER_ENDS, true));
+    assert_false(counts_as_close(ASKER_GIVES_UP, false));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -269,6 +325,7 @@ int main(void)
         cmocka_unit_test(an_unknown_node_is_not_asked),
         cmocka_unit_test(a_node_that_dies_is_noticed_and_found_again),
         cmocka_unit_test(attempts_keep_a_distance),
+        cmocka_unit_test(only_the_end_of_the_node_itself_counts_as_a_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -208,6 +208,7 @@ void answerer_restart(struct answerer *answerer)
         .limits = net_limits_default(),
         .raft_accepted = answerer->raft_accepted,
         .raft_context = answerer->raft_context,
+        .peer_left = answerer->peer_left,
     };
     if (answerer->connections_max > 0)
         options.limits.connections_max = answerer->connections_max;
@@ -306,16 +307,15 @@ static void asker_lost(void *context, int32_t node_id, enum peer_loss loss)
 {
     struct asker *asker = context;
     assert_int_equal(node_id, 2);
+    (void)atomic_fetch_add(&asker->closed_count, loss == PEER_CLOSED);
     (void)atomic_fetch_add(loss == PEER_REFUSED ? &asker->refused_count : &asker->lost_count, 1);
 }
 
 void asker_init(struct asker *asker, uint16_t port)
 {
-    *asker = (struct asker){
-        .port = port,
-        .host = "127.0.0.1",
-        .identity = {.cluster_id = {{1}}, .node_id = 1, .node_uuid = {{11}}},
-    };
+    *asker = (struct asker){.port = port,
+                            .host = "127.0.0.1",
+                            .identity = {.cluster_id = {{1}}, .node_id = 1, .node_uuid = {{11}}}};
     asker->token.size = strlen(token_text);
     memcpy(asker->token.bytes, token_text, asker->token.size);
 }

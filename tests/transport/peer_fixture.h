@@ -38,6 +38,7 @@ struct answerer {
     int cancelled_count;
     int served_count;
     int32_t last_peer; /* requester.peer_node_id of the last request served. */
+    void (*peer_left)(struct broker *broker, int32_t node_id, bool has_closed);
     void (*raft_accepted)(void *context, int descriptor, int32_t node_id, const char *address);
     void *raft_context; /* These two by default fill in the next three. */
     atomic_int raft_descriptor;
@@ -73,6 +74,7 @@ struct asker {
     int64_t attempt_timeout_ms;
     atomic_int refused_count;
     atomic_int lost_count;
+    atomic_int closed_count; /* Those of the lost that were PEER_CLOSED. */
     atomic_bool closed;
 };
 

@@ -116,6 +116,8 @@ static void hello_take(struct request *request, struct peer_hello_response *resp
         return;
     }
     door->state = PEER_DOOR_GREETED;
+    door->is_direct = door->source_port != 0 && body->source_port == door->source_port;
+    response->is_direct = door->is_direct;
     response->encrypts = door->encrypts;
     response->certifies = door->certificates != NULL;
     response->protocol_version = PEER_PROTOCOL_VERSION;

@@ -31,6 +31,8 @@ struct peer_door {
     enum peer_door_state state;
     enum peer_purpose purpose;
     int32_t peer_node_id; /* OPEN: the node's id, or PEER_GUEST. */
+    uint16_t source_port; /* Set by the connection; 0: not known. */
+    bool is_direct; /* The peer names the same port. A proxy would have dialled from its own. */
     struct peer_transcript transcript;
     bool encrypts;                            /* Both nodes can: what follows the proofs is TLS, */
     struct tls_context *certificates;         /* which begins with these; NULL: the cluster's. */
