@@ -24,6 +24,7 @@ engine_library = static_library('engine', files(
     'engine/raft_log.c',
     'engine/raft_snapshot.c',
     'engine/stored_metadata.c',
+    'engine/succession.c',
     'engine/torn_write.c',
     'engine/version1.c',
     'engine/version1_segment.c',

@@ -519,6 +519,7 @@ TESTED_ELSEWHERE = {
     "replicate/engine/engine_quorum.c": ENGINE,
     "replicate/engine/engine_uv.c": ENGINE,
     "replicate/engine/guard.c": "tests/sim: needs more than one node",
+    "replicate/engine/succession.c": "tests/sim/cluster_failovers.c",
     "replicate/engine/conflict.c": "tests/sim: needs more than one node",
     "replicate/engine/history_keep.c": "tests/sim: needs more than one node",
     "replicate/engine/old_disk.c": "tests/sim: needs more than one node",

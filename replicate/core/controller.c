@@ -271,12 +271,6 @@ struct membership *controller_membership(struct controller *controller)
     return &controller->membership;
 }
 
-void controller_node_unreachable(struct controller *controller, int32_t node_id)
-{
-    if (controller->active)
-        session_unreachable(controller, node_id);
-}
-
 /* ---- life ---- */
 
 enum error controller_new(const struct controller_options *options,

@@ -49,7 +49,7 @@ enum error controller_new(const struct controller_options *options,
 struct membership *controller_membership(struct controller *controller);
 
 /* The node's side has closed a connection in order; its address has refused one. After both it is
- * fenced unless it is heard again soon. Harmless while another node is the controller. */
+ * fenced unless it is heard again soon. If it is the controller, another is elected. */
 void controller_node_closed(struct controller *controller, int32_t node_id);
 void controller_node_unreachable(struct controller *controller, int32_t node_id);
 

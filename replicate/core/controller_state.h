@@ -18,7 +18,7 @@ struct session {
     int64_t heard_ms;           /* The last heartbeat, or when this was made. */
     int64_t unreachable_due_ms; /* 0: its process is not known to be gone. */
     int64_t closed_until_ms;    /* It has closed a connection, which counts until then. */
-    bool refuses;               /* Its port has, since its last heartbeat. */
+    int64_t refused_until_ms;   /* The same of a connection that its port has refused. */
     int64_t away_since_ms;      /* Since it is fenced; 0: it is not. */
     int64_t away_index; /* Applied here when that was seen: what it must have to serve again. */
     bool was_registered;
@@ -147,7 +147,6 @@ int64_t session_away_ms(void *context, int32_t node_id);
 /* ---- departures.c ---- */
 
 void departures_begin(struct controller *controller);
-void session_unreachable(struct controller *controller, int32_t node_id);
 /* The node was heard. */
 void departure_forget(struct controller *controller, struct session *session);
 

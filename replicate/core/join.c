@@ -182,7 +182,7 @@ static void wait_for_address(struct controller *controller, struct membership_jo
         refuse_taken(controller, join, "address taken");
         return;
     }
-    session_unreachable(controller, holder->id);
+    controller_node_unreachable(controller, holder->id);
     executor_timer_start(controller->options.executor, &controller->join_timer, JOIN_RETRY_MS);
 }
 
@@ -224,7 +224,7 @@ static void wait_for_id(struct controller *controller, struct membership_join *j
         return;
     }
     if (has_address(join, holder))
-        session_unreachable(controller, holder->id);
+        controller_node_unreachable(controller, holder->id);
     executor_timer_start(controller->options.executor, &controller->join_timer, JOIN_RETRY_MS);
 }
 

@@ -57,6 +57,7 @@ struct quorum_ops {
     uint32_t (*members)(struct quorum *, struct quorum_member *ret_members, uint32_t capacity);
     void (*change)(struct quorum *, struct quorum_change *);
     void (*watch)(struct quorum *, struct quorum_watcher *); /* list_remove ends it. */
+    void (*leader_gone)(struct quorum *); /* Its process seems to have ended: elect another now. */
 };
 
 struct quorum {

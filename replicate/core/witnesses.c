@@ -15,7 +15,8 @@ struct witness {
     struct witnesses *witnesses;
     struct call call;
     int32_t node_id;
-    bool is_voter; /* When the doubt began. */
+    bool is_voter;  /* When the doubt began. */
+    bool is_missed; /* It is asked until it answers, so that a refusal of its port is noticed. */
     bool is_asked;
     bool has_answered;
     int64_t asked_ms;
@@ -73,6 +74,7 @@ static void answered(struct call *call)
     struct witnesses *witnesses = witness->witnesses;
     witness->is_asked = false;
     witness->has_answered = call->error == ERROR_NONE;
+    witness->is_missed = witness->is_missed && !witness->has_answered;
     if (!witness->has_answered || !confirms(witnesses, call->response))
         witness_withdraw(witness);
     else if (witness->until_ms < witness->asked_ms + WITNESS_LEASE_MS)
@@ -94,7 +96,7 @@ static void ask(struct timer *timer)
     list_for_each(link, &witnesses->voters)
     {
         struct witness *witness = witness_at(link);
-        if (!witness->is_voter || witness->is_asked)
+        if (!(witness->is_voter || witness->is_missed) || witness->is_asked)
             continue;
         call_init(&witness->call, options->caller, api_find(API_NODE_HEARTBEAT), witness->node_id,
                   CALL_CONTROL, options->session_timeout_ms);
@@ -106,18 +108,26 @@ static void ask(struct timer *timer)
     }
 }
 
-/* Without memory the voter confirms nothing. */
-static void witness_add(struct witnesses *witnesses, int32_t node_id)
+/* NULL: out of memory. The node then confirms nothing. */
+static struct witness *witness_get(struct witnesses *witnesses, int32_t node_id)
 {
     struct witness *witness = witness_find(witnesses, node_id);
     if (witness == NULL) {
         witness = memory_allocate(sizeof *witness);
         if (witness == NULL)
-            return;
+            return NULL;
         witness->witnesses = witnesses;
         witness->node_id = node_id;
         list_push(&witnesses->voters, &witness->link);
     }
+    return witness;
+}
+
+static void witness_add(struct witnesses *witnesses, int32_t node_id)
+{
+    struct witness *witness = witness_get(witnesses, node_id);
+    if (witness == NULL)
+        return;
     witness->is_voter = true;
     witness->has_answered = false;
     /* A controller counts on a voter until it has a reason not to. */
@@ -131,7 +141,10 @@ static void doubt_begin(struct witnesses *witnesses, int32_t controller_id)
     uint32_t voters = 0, own = 0;
     witnesses->controller_id = controller_id;
     witnesses->begun_ms = now_ms(witnesses);
-    list_for_each(link, &witnesses->voters) witness_at(link)->is_voter = false;
+    list_for_each(link, &witnesses->voters)
+    {
+        witness_at(link)->is_voter = witness_at(link)->is_missed = false;
+    }
     for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
         if (members[i].role != QUORUM_VOTER)
             continue;
@@ -152,7 +165,10 @@ bool witnesses_note_loss(struct witnesses *witnesses, int32_t controller_id, int
     if (witnesses->controller_id < 0)
         doubt_begin(witnesses, controller_id);
     witnesses->lost_ms = now_ms(witnesses);
-    witness_withdraw(witness_find(witnesses, node_id));
+    struct witness *lost = witness_get(witnesses, node_id);
+    if (lost != NULL)
+        lost->is_missed = true;
+    witness_withdraw(lost);
     return true;
 }
 

@@ -103,7 +103,7 @@ static enum error submission_start(struct engine *engine, struct catalog_proposa
     bool makes_partitions = catalog_command_makes_partitions(proposal->bytes, proposal->size);
     raft_set_capacity_threshold(&engine->raft,
                                 makes_partitions ? CAPACITY_FOR_TOPICS_KIB : CAPACITY_KIB);
-    int status = raft_apply(&engine->raft, &submission->apply, &buffer, 1, submission_done);
+    int status = guard_apply(engine, &submission->apply, &buffer, submission_done);
     raft_set_capacity_threshold(&engine->raft, 0);
     if (status != 0) {
         /* Without memory libraft may give up after it has counted the entry, and perhaps freed the
@@ -290,6 +290,7 @@ void engine_turn(struct engine *engine)
     commit_tell(engine);
     changes_turn(engine);
     old_disk_turn(engine);
+    succession_turn(engine);
     state_publish(engine);
     ready_look(engine);
 }

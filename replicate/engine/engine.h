@@ -98,6 +98,10 @@ struct engine_state engine_state(struct engine *engine);
  * are. Any thread. */
 uint32_t engine_members(struct engine *engine, struct engine_member *ret_members, uint32_t max);
 
+/* That member's process seems to have ended. If it leads, this one campaigns at once. Inside the
+ * monitor. */
+void engine_member_gone(struct engine *engine, uint64_t id);
+
 /* ---- changing the members: on the leader only ---- */
 
 /* One change, the caller's until `done`. They are carried out one after the other. */

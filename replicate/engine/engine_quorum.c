@@ -150,7 +150,14 @@ void engine_quorum_changed(void *context, const struct engine_state *state)
     }
 }
 
-static const struct quorum_ops ops = {leader_id, leads, term, members, change_begin, watch};
+static void leader_gone(struct quorum *quorum)
+{
+    if (of(quorum)->engine != NULL)
+        engine_member_gone(of(quorum)->engine, of(quorum)->state.leader_id);
+}
+
+static const struct quorum_ops ops = {leader_id,    leads, term,       members,
+                                      change_begin, watch, leader_gone};
 
 bool engine_quorum_is_old(const struct engine_quorum *quorum)
 {

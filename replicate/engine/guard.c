@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Between libraft and its io: what the engine must know of their talk, and what libraft 0.22.1 gets
  * wrong and can be kept from. Each of the latter was found by tests/sim, and comes back
- * there when it is taken out here.
+ * there when it is taken out here. A refused snapshot that counts as a success and a hidden
+ * pre-vote term need a network that reorders messages; our connections keep the order.
  *
  *   libraft --load, start, send, snapshot_put, snapshot_get--> guard --> io
- *           <------- ticked, guard_receive, snapshot_got ----- guard <-- */
+ *           <------- tick, guard_receive, snapshot_got ------- guard <-- */
 #include "base/memory.h"
 #include "replicate/engine/state.h"
 
@@ -205,7 +206,7 @@ static int snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *request
     return status;
 }
 
-static void ticked(struct raft_io *io)
+void guard_tick(struct raft_io *io)
 {
     struct engine *engine = engine_of(io);
     struct list again;
@@ -242,6 +243,22 @@ static bool install_is_refused(struct engine *engine, struct raft_install_snapsh
 }
 
 /* ---- entries ---- */
+
+/* After a quiet tick libraft only probes its followers (timeout.c, checkContactQuorum), and a new
+ * entry would wait for the next heartbeat. So that heartbeat is due at once. */
+int guard_apply(struct engine *engine, struct raft_apply *apply, const struct raft_buffer *buffer,
+                raft_apply_cb done)
+{
+    struct raft *raft = &engine->raft;
+    unsigned heartbeat_ms = raft->heartbeat_timeout;
+    raft_time now_ms = engine->io->time(engine->io);
+    if (now_ms - engine->guard.proposed_ms >= heartbeat_ms)
+        raft_set_heartbeat_timeout(raft, 0);
+    engine->guard.proposed_ms = now_ms;
+    int status = raft_apply(raft, apply, buffer, 1, done);
+    raft_set_heartbeat_timeout(raft, heartbeat_ms);
+    return status;
+}
 
 /* libraft takes its commit index back when entries older than that come late (replication.c,
  * replicationAppend), and then calls a snapshot of what it has applied one of less. */
@@ -351,7 +368,7 @@ static void leader_hear(struct engine *engine, struct raft_io *io, uint64_t term
 void guard_receive(struct engine *engine, struct raft_message *message)
 {
     struct raft_io *io = engine->io;
-    if (vote_is_late(engine, message))
+    if (vote_is_late(engine, message) || !succession_admits(engine, message))
         return;
     if (message->type == RAFT_REQUEST_VOTE) {
         vote_asked(engine, io, message);
@@ -384,7 +401,7 @@ static int start(struct raft_io *io, unsigned ms, raft_io_tick_cb tick, raft_io_
     struct engine *engine = engine_of(io);
     engine->guard.tick = tick;
     engine->guard.receive = receive;
-    return engine->guard.io.start(io, ms, ticked, receive);
+    return engine->guard.io.start(io, ms, guard_tick, receive);
 }
 
 void guard_install(struct engine *engine, struct raft_io *io)

@@ -9,6 +9,7 @@
 
 #include <pthread.h>
 #include <raft.h>
+#include <stdatomic.h>
 
 enum { GUARD_SNAPSHOTS = 4, GUARD_TOLD_MAX = ENGINE_MEMBERS_MAX };
 
@@ -53,6 +54,13 @@ struct old_disk {
     bool reported; /* That the disk is old. A new node's empty disk is not reported. */
 };
 
+/* What succession.c knows. */
+struct succession {
+    _Atomic uint64_t gone_id; /* News for the engine's thread; 0: none. */
+    raft_time until_ms;
+    bool gives_way;
+};
+
 /* What stands between libraft and its io (guard.c). */
 struct guard {
     struct raft_io io; /* The functions of the io itself. */
@@ -60,7 +68,8 @@ struct guard {
     raft_io_recv_cb receive;
     struct list reads;         /* Of snapshots, to be tried again. */
     raft_time leader_heard_ms; /* By the io's clock. */
-    uint64_t leader_commit;    /* What the leader said is committed; 0: it said nothing yet. */
+    raft_time proposed_ms;
+    uint64_t leader_commit; /* What the leader said is committed; 0: it said nothing yet. */
     struct {
         uint64_t index, term;
     } snapshots[GUARD_SNAPSHOTS]; /* The last ones stored or loaded. */
@@ -99,6 +108,7 @@ struct engine {
 
     struct guard guard;
     struct old_disk old_disk;
+    struct succession succession;
 
     struct list changes;                 /* struct engine_change; guarded by the monitor. */
     struct engine_change *change;        /* The one under way; the engine's thread's. */
@@ -132,9 +142,19 @@ enum error error_of_raft(int status);
 /* After raft_init, before anything else is asked of libraft. */
 void guard_install(struct engine *engine, struct raft_io *io);
 void guard_done(struct engine *engine);
+void guard_tick(struct raft_io *io);
+/* As raft_apply. */
+int guard_apply(struct engine *engine, struct raft_apply *apply, const struct raft_buffer *buffer,
+                raft_apply_cb done);
 
 /* Hands a message to libraft, which takes it over. */
 void guard_receive(struct engine *engine, struct raft_message *message);
+
+/* ---- succession.c ---- */
+
+void succession_turn(struct engine *engine);
+/* False: the message is not to reach libraft. */
+bool succession_admits(struct engine *engine, const struct raft_message *message);
 
 /* ---- old_disk.c ---- */
 

@@ -218,8 +218,8 @@ def say_gaps(what, results, limit):
 
 def figure_kill(bench):
     scene = Scene(bench, bench.open())
-    say_gaps("kill -9 of a leader", kill_rounds(scene, False), "<= 3000")
-    say_gaps("kill -9 of a leader that is the controller", kill_rounds(scene, True), "<= 3000")
+    say_gaps("kill -9 of a leader", kill_rounds(scene, False), "<= 500")
+    say_gaps("kill -9 of a leader that is the controller", kill_rounds(scene, True), "<= 500")
 
 
 def figure_tuned(bench):

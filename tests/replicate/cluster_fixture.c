@@ -244,7 +244,13 @@ static void fake_watch(struct quorum *quorum, struct quorum_watcher *watcher)
     list_push(&node_of(quorum)->quorum_watchers, &watcher->link);
 }
 
+static void fake_leader_gone(struct quorum *quorum)
+{
+    node_of(quorum)->campaigns++;
+}
+
 static const struct quorum_ops fake_quorum_ops = {
+    .leader_gone = fake_leader_gone,
     .leader_id = fake_leader_id,
     .leads = fake_leads,
     .term = fake_term,

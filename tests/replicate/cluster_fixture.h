@@ -40,6 +40,7 @@ struct cluster_node {
     struct membership_answer answer;
     struct node_heartbeat_request heard; /* The last; its strings are gone. */
     uint32_t heard_count;
+    uint32_t campaigns; /* That its quorum was asked for. */
     enum cluster_reach reach;
     bool follows;            /* Applies what is committed; false: catches up when it is set. */
     uint32_t applied;        /* Entries of the log. */

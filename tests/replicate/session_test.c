@@ -205,6 +205,10 @@ static void a_refused_connection_fences_soon(void **state)
     control_live(control, 20);
     assert_true(control_fenced(control, 1));
     assert_false(control_fenced(control, 2));
+    controller_node_unreachable(control->controllers[2], 0);
+    assert_int_equal(control->cluster.nodes[2].campaigns, 0);
+    controller_node_closed(control->controllers[2], 0);
+    assert_int_equal(control->cluster.nodes[2].campaigns, 1);
 }
 
 /* A new controller has heard of nobody and gives each a whole session; less to the one it took over

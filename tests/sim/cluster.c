@@ -455,6 +455,8 @@ static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verb
     nodes_start(cluster);
     if (cluster->combined != NULL)
         cluster_combined_run(cluster->combined);
+    else if (seed >= CLUSTER_FAILOVER_SEEDS && seed < CLUSTER_FIXED_ID_SEEDS)
+        cluster_failovers_run(cluster);
     else
         run_steps(cluster, steps);
     uint64_t trace = cluster->trace;

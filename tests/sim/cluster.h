@@ -33,6 +33,7 @@ enum {
     CLUSTER_PRODUCERS = 4,
     CLUSTER_COMMITTERS = 3,
     CLUSTER_INDEXES = 1 << 16,
+    CLUSTER_FAILOVER_SEEDS = 80000, /* Up to the next: cluster_failovers.c. */
     CLUSTER_FIXED_ID_SEEDS = 90000, /* Up to the next: a node keeps its id when its disk is lost. */
     CLUSTER_DISASTER_SEEDS = 100000,
     CLUSTER_BACKUP_SEEDS = 5000000, /* Up to the next: the cluster has a backup (backups.h). */
@@ -310,6 +311,9 @@ void cluster_combined_configure(struct cluster_node *node);
 void cluster_combined_reported(struct combined *all, const char *event, const char *topic,
                                int32_t partition, const char *detail);
 bool cluster_combined_reached_all(void);
+
+/* cluster_failovers.c: the whole run, in place of the steps. */
+void cluster_failovers_run(struct cluster *cluster);
 
 /* ---- cluster_old_disk.c ---- */
 

@@ -56,11 +56,12 @@ static bool can_notice(struct cluster *cluster, uint32_t from, uint32_t to)
            !simulated_network_is_cut(cluster->network, from, to);
 }
 
-/* Some partitions of the network are not silent. A proxy closes the connections at both ends. A
- * firewall resets them, perhaps at one end only. Both then refuse new ones. */
-static void connections_reset(struct cluster *cluster, uint32_t from, uint32_t to)
+/* Some partitions of the network are not silent. A proxy that the nodes have not detected closes
+ * every connection at both ends. A firewall, or any other proxy, may end them at one end only, and
+ * that counts as no close. All then refuse new ones. */
+static void connections_reset(struct cluster *cluster, uint32_t from, uint32_t to, bool all_notice)
 {
-    bool is_proxy = cluster->seed % 3 == 1;
+    bool is_proxy = cluster->seed % 3 == 1 && all_notice;
     bool is_firewall = cluster->seed % 3 == 2 && from < to;
     if (cluster->seed >= RESET_SEEDS_END || !(is_proxy || is_firewall) ||
         !can_notice(cluster, from, to) || !can_notice(cluster, to, from))
@@ -84,10 +85,15 @@ static void cut_some(struct cluster *cluster)
     }
     uint64_t side = random_next(random);
     cluster_say(cluster, "partition %x", (unsigned)(side & 127));
+    bool all_notice = true;
+    for (uint32_t from = 0; from < cluster->node_count; from++)
+        for (uint32_t to = 0; to < cluster->node_count; to++)
+            if ((side >> from & 1) != (side >> to & 1) && cluster_node_is_up(&cluster->nodes[from]))
+                all_notice = all_notice && can_notice(cluster, from, to);
     for (uint32_t from = 0; from < cluster->node_count; from++)
         for (uint32_t to = 0; to < cluster->node_count; to++)
             if ((side >> from & 1) != (side >> to & 1))
-                connections_reset(cluster, from, to);
+                connections_reset(cluster, from, to, all_notice);
     for (uint32_t from = 0; from < cluster->node_count; from++)
         for (uint32_t to = 0; to < cluster->node_count; to++)
             if ((side >> from & 1) != (side >> to & 1))

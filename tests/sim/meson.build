@@ -61,6 +61,7 @@ simulate_cluster = executable('simulate_cluster', [
     'cluster_committers.c',
     'cluster_copiers.c',
     'cluster_copies.c',
+    'cluster_failovers.c',
     'cluster_faults.c',
     'cluster_forming.c',
     'cluster_health.c',
@@ -104,6 +105,7 @@ simulate_cluster = executable('simulate_cluster', [
 foreach name, slice : {
     'backup': [simulate_cluster, '5000000', '6', '2'],
     'cluster': [simulate_cluster, '1', '20', '5'],
+    'failover': [simulate_cluster, '80000', '10', ''],
     'group': [simulate_cluster, '10000000', '20', '5'],
     'client': [simulate_cluster, '30000000', '10', '2'],
     'combined': [simulate_cluster, '40000000', '24', '2'],
