@@ -86,6 +86,11 @@ FS_LAYERS = ["kernel", "kinds", "kinds/groups", "kinds/schemas", "kinds/transact
              "kinds/work", "kinds/status", "kinds/all", "kinds/records", "kinds/values", "sources",
              "tree", "formats", "process"]
 FS_TABLE_OF_KINDS = "fs/kinds/kinds.h"
+# The ways to learn which source or cluster a mount has. Only fs/sources/ may use them.
+FS_SOURCE_IDENTITY = re.compile(
+    r"broker(->|\.)foreign\b|\b(is_topicfs|FOREIGN_OWN_NODE_ID|(local|node|kafka)_source)\b"
+    r"|\b(partition_table_find\w*|remote_find|remote_look_start)\(|(->|\.)replica\b|ops->protocol\b"
+    r"|fs/sources/(rows|leader)\.h")
 
 # Rooms that run in the simulator: no thread, lock, clock, socket or file but through the seams.
 SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "share", "config", "catalog",
@@ -294,7 +299,7 @@ def fs_layer_of(name: str) -> str:
 
 
 def check_fs_layers(tidy: Tidy, path: pathlib.Path, lines: list[str]) -> None:
-    """No include points upwards, and only fs/kinds/ knows the kinds of file."""
+    """No include points upwards. Only fs/kinds/ knows the kinds, and only fs/sources/ the sources."""
     if room_of(path) != "fs":
         return
     layer = fs_layer_of(str(path))
@@ -304,6 +309,8 @@ def check_fs_layers(tidy: Tidy, path: pathlib.Path, lines: list[str]) -> None:
     for number, line in enumerate(lines, 1):
         if re.match(r"#include <(fuse|linux/fuse)", line) and layer != "kernel":
             tidy.say(path, number, "only fs/kernel/ includes libfuse")
+        if layer != "sources" and (asked := FS_SOURCE_IDENTITY.search(line)):
+            tidy.say(path, number, f"{asked.group()}: ask for an ability, not which source it is")
         included = re.match(r'#include "(fs/[^"]+)"', line)
         if included is None:
             continue

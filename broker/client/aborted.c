@@ -64,3 +64,17 @@ bool client_aborted_has(struct client_aborted *aborted, const struct batch_heade
     last->has_ended = batch_is_control(header);
     return true;
 }
+
+enum error fetched_batch_take(struct slice *bytes, struct batch_header *ret_header)
+{
+    if (bytes->size < BATCH_HEADER_BYTES)
+        return ERROR_NOT_FOUND;
+    if (batch_header_peek(bytes->data, bytes->size, ret_header) != ERROR_NONE ||
+        ret_header->base_offset < 0 || ret_header->base_offset > INT64_MAX / 2 ||
+        ret_header->last_offset_delta < 0 || ret_header->record_count < 0)
+        return ERROR_CORRUPT_MESSAGE;
+    if (ret_header->size > bytes->size)
+        return ERROR_NOT_FOUND;
+    *bytes = slice_from(bytes->data + ret_header->size, bytes->size - ret_header->size);
+    return ERROR_NONE;
+}

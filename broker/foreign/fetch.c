@@ -104,10 +104,12 @@ static void fetch_answered(struct exchange *exchange, struct call *sent)
         timer_set(fetching, response->throttle_time_ms, pause_over);
     else if (error != ERROR_NONE)
         answer_without_records(fetching, error);
+    else if (fetch_one_lacks_records(&fetching->fetch, data) &&
+             fetch_one_insist(exchange, &fetching->fetch, fetch_answered))
+        return;
     else if (data->records.data.size > 0 || wait_left_ms(fetching) <= 0)
         exchange_pass(exchange, sent);
-    else if (!fetch_one_lacks_records(&fetching->fetch, data) ||
-             !fetch_one_insist(exchange, &fetching->fetch, fetch_answered))
+    else
         fetch_wait(fetching);
 }
 

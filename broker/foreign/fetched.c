@@ -20,7 +20,9 @@ enum {
 
 typedef struct fetch_response_partition_data partition_data;
 
-const uint8_t fetched_damaged_batch[BATCH_HEADER_BYTES] = {[BATCH_MAGIC_AT] = UINT8_MAX};
+/* Replaces records that a translation finds damaged, so that the reader finds the damage too.
+ * CORRUPT_MESSAGE in a response then always comes from the broker. */
+static const uint8_t fetched_damaged_batch[BATCH_HEADER_BYTES] = {[BATCH_MAGIC_AT] = UINT8_MAX};
 
 /* ---- old messages ---- */
 
@@ -196,19 +198,5 @@ enum error fetch_one_data(const struct call *sent, const partition_data **ret_da
     if (data->error_code != 0)
         return fetched_error(data->error_code);
     *ret_data = data;
-    return ERROR_NONE;
-}
-
-enum error fetched_batch_take(struct slice *bytes, struct batch_header *ret_header)
-{
-    if (bytes->size < BATCH_HEADER_BYTES)
-        return ERROR_NOT_FOUND;
-    if (batch_header_peek(bytes->data, bytes->size, ret_header) != ERROR_NONE ||
-        ret_header->base_offset < 0 || ret_header->base_offset > INT64_MAX / 2 ||
-        ret_header->last_offset_delta < 0 || ret_header->record_count < 0)
-        return ERROR_CORRUPT_MESSAGE;
-    if (ret_header->size > bytes->size)
-        return ERROR_NOT_FOUND;
-    *bytes = slice_from(bytes->data + ret_header->size, bytes->size - ret_header->size);
     return ERROR_NONE;
 }

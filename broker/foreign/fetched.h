@@ -1,20 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A Fetch of one partition for the text translations, and the batches of its response. Inside the
+/* A Fetch of one partition for the translations, and the batches of its response. Inside the
  * monitor, except where said. */
 #ifndef BROKER_FOREIGN_FETCHED_H
 #define BROKER_FOREIGN_FETCHED_H
 
+#include "client/aborted.h"
 #include "client/request.h"
 #include "foreign/exchange.h"
 #include "record/batch.h"
 #include "wire/api_fetch.h"
 
-/* Replaces records that a translation finds damaged, so that the reader finds the damage too.
- * CORRUPT_MESSAGE in a response then always comes from the broker. */
-extern const uint8_t fetched_damaged_batch[BATCH_HEADER_BYTES];
-
 /* For call.arrived of every Fetch: its response then holds batches only, also where the broker sent
- * messages of magic 0 or 1. A first message that is damaged becomes fetched_damaged_batch.
+ * messages of magic 0 or 1. A first message that is damaged becomes a damaged batch.
  * Outside the monitor. */
 void fetched_convert(struct call *call);
 
@@ -56,9 +53,5 @@ enum error fetch_one_data(const struct call *sent,
 /* A broker's code for a partition. A topic that it does not know may only have moved, so that is
  * NOT_LEADER_OR_FOLLOWER: the catalog's next refresh tells. */
 enum error fetched_error(int16_t code);
-
-/* Takes the first batch off `bytes`. NOT_FOUND: there is no whole one. CORRUPT_MESSAGE, also for
- * offsets that no log can have. The CRC is not checked. */
-enum error fetched_batch_take(struct slice *bytes, struct batch_header *ret_header);
 
 #endif

@@ -15,7 +15,6 @@ foreign_library = static_library('foreign', files(
     'settings.c',
     'text.c',
     'text_last.c',
-    'text_read.c',
     'text_stat.c',
     'topics.c',
     'versions.c',

@@ -32,13 +32,11 @@ static void text_start(struct exchange *exchange)
 {
     const struct call *asked = exchange->asked;
     enum api_key key = asked->api->key;
-    if (client_backend(exchange->broker)->is_topicfs)
+    if (client_backend(exchange->broker)->is_topicfs || key == API_TEXT_READ)
         exchange_send(exchange, key, exchange_version(exchange, key, asked->version), asked->body,
                       key == API_TEXT_STAT ? stat_answered : read_answered);
-    else if (key == API_TEXT_STAT)
-        text_stat_translate(exchange);
     else
-        text_read_translate(exchange);
+        text_stat_translate(exchange);
 }
 
 const struct translation text_translations[] = {

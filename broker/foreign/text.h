@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TextStat and TextRead of a cluster that is not topicfs. A text position is an offset there.
+/* TextStat of a cluster that is not topicfs. A text position is an offset there.
  *
  *   TextStat -> ListOffsets, all at once [-> Fetch, to count records before the end]
- *   TextRead -> Fetch [-> ListOffsets, if the offset is out of range -> Fetch at the start]
  *
  * Inside the monitor. */
 #ifndef BROKER_FOREIGN_TEXT_H
@@ -17,12 +16,8 @@ enum { PLACE_OFFSET, PLACE_BEFORE_END, PLACE_TIME, PLACE_COMMITTED };
 /* Values of a ListOffsets' timestamp, and its first version that has them all. */
 enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, OFFSET_NEWEST = -3, LIST_OFFSETS_NEWEST = 7 };
 
-/* As many as a node sends, and a reader takes. */
-enum { TEXT_HOLES_MAX = 4096 };
-
-/* Both are the `start` of a translation. */
+/* The `start` of a translation. */
 void text_stat_translate(struct exchange *exchange);
-void text_read_translate(struct exchange *exchange);
 
 enum { LAST_BYTES_MAX = 1 << 20, LAST_RECORDS_MAX = 10000, LAST_FETCHES_MAX = 10 };
 

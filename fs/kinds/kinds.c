@@ -44,6 +44,8 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
         state->appending.producer = client_producer_new(broker);
     if (state == NULL || state->appending.producer == NULL)
         error = ERROR_OUT_OF_MEMORY;
+    else
+        error = sources_init(tree);
     if (error != ERROR_NONE) {
         tree_done(tree);
         if (state != NULL)
@@ -54,8 +56,7 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
     list_init(&state->transactions);
     list_init(&state->queues);
     list_init(&state->made_groups);
-    remotes_init(tree);
-    foreign_readers_init(&state->foreign_readers, tree);
+    read_memory_init(&state->read_memory, tree);
     return ERROR_NONE;
 }
 
@@ -128,7 +129,7 @@ void kinds_done(struct tree *tree)
 {
     ASSERT(list_empty(&tree->kinds->transactions));
     tree_done(tree);
-    remotes_done(tree);
+    sources_done(tree);
     made_groups_free(tree);
     state_free(tree->kinds);
 }

@@ -11,7 +11,8 @@
     .has_partition_quota = true
 
 #define AS_CLIENT                                                                                  \
-    .server_word = "broker", .damage_advice = " (CORRUPT_MESSAGE): see its log",                   \
+    .has_watches = true, .server_word = "broker",                                                  \
+    .damage_advice = " (CORRUPT_MESSAGE): see its log",                                            \
     .deletion_advice = "mount with -o rmdir=any to delete them",                                   \
     .append_settings = topic_settings_as_client, .explain = failure_explain_as_client,             \
     .request_fail = request_fail_as_client, .failure_report = failure_report_as_client
@@ -27,6 +28,7 @@ static const struct abilities own_cluster = {
     .has_all_names = true,
     .knows_health = true,
     .moves_replicas = true,
+    .knows_coordinators = true,
     .keeps_empty_groups = true,
     .server_word = "node",
     .damage_advice = ", or missing in the bucket: see its .health",

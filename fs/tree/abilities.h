@@ -15,6 +15,7 @@ struct abilities {
     bool has_text_positions; /* Leaders know how long the text of their records is. */
     bool has_exact_sizes;    /* A size of 0 never means "not known". */
     bool tells_setbacks;     /* The catalog says when a log was cut. */
+    bool has_watches;        /* Leaders tell when a partition grows. Otherwise they are polled. */
     bool stores_batches;     /* Leaders take batches with their offsets, from `.raw`. */
     bool syncs;              /* Leaders can be asked for more than the acknowledgement. */
     /* A round trip and a download are cheap, so look-ups ask leaders and waits are short. */
@@ -25,6 +26,7 @@ struct abilities {
     bool has_all_names; /* Otherwise it has those of `client_names`: no trash, users or metrics. */
     bool knows_health;  /* It sees the quorum and the disks. Otherwise it can only probe brokers. */
     bool moves_replicas;
+    bool knows_coordinators;  /* They have the assignors and the limits of this program. */
     bool keeps_empty_groups;  /* A commit without offsets is known to make a group. */
     bool makes_empty_queues;  /* A share group can be made without a member. */
     bool has_partition_quota; /* POLICY_VIOLATION means that there are too many partitions. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The mount's own options, as `-o name[=value][,...]` gives them (fs/README.md lists them). */
+/* The mount's own options, as `-o name[=value][,...]` gives them. */
 #ifndef FS_OPTIONS_H
 #define FS_OPTIONS_H
 

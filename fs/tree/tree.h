@@ -50,6 +50,7 @@ struct tree {
     const struct abilities *(*abilities)(const struct broker *);
     struct kinds_state *kinds;   /* Private to fs/kinds/. */
     struct appending *appending; /* fs/sources/appending.h */
+    struct sources *sources;     /* Private to fs/sources/. */
     struct monitor *monitor;
     struct broker *broker;
     struct mount_options options;

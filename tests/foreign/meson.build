@@ -3,11 +3,9 @@ foreign_fixture = static_library('foreign_fixture', 'cluster_fixture.c', 'fake_b
 foreach name : [
     'admin_test',
     'cluster_test',
-    'text_test',
     'groups_test',
     'fetch_test',
     'watch_test',
-    'old_apis_test',
 ]
     test('foreign_' + name, executable(name, name + '.c', link_with: foreign_fixture,
         dependencies: [foreign_dep, simulation_dep]), suite: 'unit')
@@ -16,6 +14,8 @@ endforeach
 test('foreign_produce_test', executable('produce_test', 'produce_test.c', 'writer_fixture.c', '../fs/kernel_fixture.c',
     link_with: foreign_fixture, include_directories: include_directories('..'),
     dependencies: [fs_dep, foreign_dep, simulation_dep]), suite: 'unit')
-test('foreign_read_test', executable('read_test', 'read_test.c', '../fs/kernel_fixture.c',
-    link_with: foreign_fixture, include_directories: include_directories('..'),
-    dependencies: [fs_dep, foreign_dep, simulation_dep]), suite: 'unit')
+foreach name : ['old_apis_test', 'read_test', 'text_test']
+    test('foreign_' + name, executable(name, name + '.c', '../fs/kernel_fixture.c', '../fs/source_fixture.c',
+        link_with: foreign_fixture, include_directories: include_directories('..'),
+        dependencies: [fs_dep, foreign_dep, simulation_dep]), suite: 'unit')
+endforeach

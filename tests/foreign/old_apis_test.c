@@ -5,9 +5,9 @@
 #include "base/memory.h"
 #include "foreign/old_apis.h"
 #include "foreign/text.h"
+#include "fs/source_fixture.h"
 #include "tests/record/old_samples.h"
 #include "wire/api_list_offsets.h"
-#include "wire/api_text_read.h"
 
 #include <cmocka.h>
 
@@ -125,14 +125,25 @@ static const struct text_stat_response_partition_answer *stat_at(int8_t kind, in
     return ((const struct text_stat_response *)s.request.response)->topics->partitions;
 }
 
-static const struct text_read_response *read_at(int64_t position, int32_t max_bytes)
+static const struct fetch_response_partition_data *read_at(int64_t offset, int32_t max_bytes)
 {
-    struct text_read_request *body = request_begin(API_TEXT_READ, 0);
-    body->topic_id = s.topic_id;
-    body->position = position;
-    body->max_bytes = max_bytes;
+    struct fetch_one fetch;
+    fetch_one_init(&fetch, s.topic_id, SLICE_NULL, 0, max_bytes, false);
+    fetch.partition.fetch_offset = offset;
+    *(struct fetch_request *)request_begin(API_FETCH, 17) = fetch.body;
     assert_int_equal(cluster_fixture_run(s.f, &s.request), ERROR_NONE);
-    return s.request.response;
+    return ((const struct fetch_response *)s.request.response)->responses->partitions;
+}
+
+/* The mount reads from below the log's start. */
+static void assert_mount_reads(enum error expected)
+{
+    struct sample sample;
+    struct kernel *kernel = sample_mount(s.f->executor, s.f->broker);
+    assert_int_equal(sample_read(kernel, 0, &sample), expected);
+    assert_true(expected != ERROR_NONE ||
+                (sample.batch_count > 0 && sample.read.batches.text == START));
+    sample_umount(kernel);
 }
 
 static void assert_first(struct slice records, int64_t offset, size_t size_least)
@@ -195,17 +206,17 @@ static void a_message_that_is_cut_off_is_not_the_end(void **state)
         scene_begin(*state, releases[i].release);
         message_add(10);
         message_add(LARGE_BYTES);
-        assert_first(read_at(0, 4096)->records.data, START, 10);
+        assert_mount_reads(ERROR_NONE);
         assert_int_equal(s.f->versions[API_FETCH], releases[i].fetch);
         assert_first(read_at(START + 1, 4096)->records.data, START + 1, LARGE_BYTES);
         assert_true(s.bytes_asked < 2 * LARGE_BYTES);
         assert_first(read_at(START, 10)->records.data, START, 10); /* Cut before its magic. */
-        const struct text_read_response *end = read_at(s.end, 4096);
+        const struct fetch_response_partition_data *end = read_at(s.end, 4096);
         assert_int_equal(end->error_code, 0);
         assert_int_equal(end->records.data.size, 0);
         s.withholds = true;
-        assert_int_equal(read_at(START, 4096)->error_code,
-                         error_to_kafka(ERROR_OFFSET_NOT_AVAILABLE));
+        assert_mount_reads(ERROR_REQUEST_TIMED_OUT);
+        assert_int_equal(read_at(START, 4096)->records.data.size, 0);
         assert_int_equal(s.bytes_asked, releases[i].fetch < 3 ? 128 << 20 : 4096);
         scene_end();
     }

@@ -1,19 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* TextStat and TextRead against scripted brokers that have only Kafka's requests. */
+/* TextStat and the mount's source against scripted brokers that have only Kafka's requests. */
 #include "cluster_fixture.h"
 
 #include "base/memory.h"
 #include "client/consumer.h"
 #include "foreign/text.h"
-#include "log/log.h"
+#include "fs/source_fixture.h"
 #include "record/build.h"
 #include "tests/record/old_samples.h"
 #include "wire/api_list_offsets.h"
 #include "wire/api_text_read.h"
 
 #include <cmocka.h>
-
-_Static_assert((int)TEXT_HOLES_MAX == (int)LOG_HOLES_MAX, "a reader refuses more holes");
 
 enum { ENTRIES_MAX = 10000, NO_PRODUCER = -1, NEWEST_MS = 777 };
 
@@ -37,6 +35,8 @@ struct script {
     enum error error;
     enum { AS_USUAL, THROTTLED, NEEDS_WAIT, WITHHOLDS, OMITS_PARTITION, ADDS_PARTITION } habit;
 
+    struct kernel *kernel;
+    struct sample sample;
     struct client_request request;
     struct text_stat_request_topic topic;
     struct text_stat_request_partition partitions[2];
@@ -198,12 +198,14 @@ static struct script *script_new(struct cluster_fixture *f, enum fake_release re
     f->serve = serve;
     assert_int_equal(cluster_fixture_open(f, release), ERROR_NONE);
     s->topic_id = cluster_fixture_topic(f, "orders", 2)->id;
+    s->kernel = sample_mount(f->executor, f->broker);
     return s;
 }
 
 static void script_free(struct script *s)
 {
     client_request_done(&s->request);
+    sample_umount(s->kernel);
     cluster_fixture_close(s->f);
     text_done(&s->log);
     memory_free(s);
@@ -256,42 +258,17 @@ static void assert_last(struct script *s, int64_t wanted, int64_t offset, int64_
     assert_int_equal(found->records, records);
 }
 
-static void read_begin(struct script *s, int64_t position)
+/* An error that is retried ends as REQUEST_TIMED_OUT. */
+static const struct sample *read_at(struct script *s, int64_t offset, enum error expected)
 {
-    struct text_read_request *body = request_begin(s, API_TEXT_READ);
-    body->topic_id = s->topic_id;
-    body->position = position;
-    body->max_bytes = 4 << 20;
-}
-
-static const struct text_read_response *read_at(struct script *s, int64_t position,
-                                                enum error expected)
-{
-    read_begin(s, position);
-    assert_int_equal(cluster_fixture_run(s->f, &s->request), ERROR_NONE);
-    const struct text_read_response *response = s->request.response;
-    assert_int_equal(response->error_code, error_to_kafka(expected));
-    return response;
+    assert_int_equal(sample_read(s->kernel, offset, &s->sample), expected);
+    return &s->sample;
 }
 
 /* `wanted` has the base offset of each batch outside the holes. */
-static void assert_batches(const struct text_read_response *response, const char *wanted)
+static void assert_batches(const struct sample *sample, const char *wanted)
 {
-    struct text seen = {0};
-    struct batch_header header;
-    struct slice rest = response->records.data;
-    while (fetched_batch_take(&rest, &header) == ERROR_NONE) {
-        int32_t at = (int32_t)(header.bytes - response->records.data.data);
-        bool is_hole = false;
-        for (const struct text_read_response_hole *hole = response->holes;
-             hole != NULL && hole < response->holes + response->holes_count; hole++)
-            is_hole = is_hole || (at >= hole->position && at < hole->position + hole->size);
-        if (!is_hole)
-            text_add(&seen, "%lld ", (long long)header.base_offset);
-    }
-    assert_int_equal(rest.size, 0);
-    assert_string_equal(seen.size == 0 ? "" : seen.bytes, wanted);
-    text_done(&seen);
+    assert_string_equal(sample->offsets, wanted);
 }
 
 /* Committed records are at 2, 5, 7, 8 and 11. */
@@ -351,11 +328,12 @@ static void refusals_and_odd_answers_are_errors(void **state)
         {ERROR_TOPIC_AUTHORIZATION_FAILED, ERROR_TOPIC_AUTHORIZATION_FAILED},
         {ERROR_UNKNOWN_TOPIC_OR_PARTITION, ERROR_NOT_LEADER_OR_FOLLOWER},
         {ERROR_UNKNOWN_TOPIC_ID, ERROR_NOT_LEADER_OR_FOLLOWER}};
+    read_at(s, 0, ERROR_NONE);
     for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
         s->error = errors[i][0];
         stat_begin(s, NULL, 0);
         assert_int_equal(stat_run(s)->error_code, error_to_kafka(errors[i][1]));
-        read_at(s, 0, errors[i][1]);
+        read_at(s, 0, i == 0 ? s->error : ERROR_REQUEST_TIMED_OUT);
     }
     s->error = ERROR_NONE;
     s->habit = OMITS_PARTITION;
@@ -407,18 +385,19 @@ static void aborted_batches_are_holes(void **state)
     transactions_add(s);
     assert_batches(read_at(s, 0, ERROR_NONE), "2 5 7 13 14 ");
     assert_batches(read_at(s, 4, ERROR_NONE), "5 7 13 14 ");
-    const struct text_read_response *response = read_at(s, 8, ERROR_NONE);
+    const struct sample *response = read_at(s, 8, ERROR_NONE);
     assert_batches(response, "7 13 14 ");
-    assert_int_equal(response->batch_position, 8);
+    assert_int_equal(response->read.batches.first_text, 8);
 
-    for (int i = 0; i < TEXT_HOLES_MAX + 5; i++) {
+    for (int i = 0; i < LOG_HOLES_MAX + 5; i++) {
         batch_add(s, 3, "x");
         batch_add(s, NO_PRODUCER, "x");
     }
     marker_add(s, 3, 15);
+    s->fetch_bytes_max = s->log.size;
     response = read_at(s, 15, ERROR_NONE);
-    assert_int_equal(response->holes_count, TEXT_HOLES_MAX);
-    assert_int_equal(response->records.data.size, 2 * TEXT_HOLES_MAX * response->holes->size);
+    assert_int_equal(response->hole_count, LOG_HOLES_MAX);
+    assert_int_equal(response->batch_count, LOG_HOLES_MAX);
     script_free(s);
 }
 
@@ -433,22 +412,22 @@ static void a_read_ends_only_where_the_partition_does(void **state)
     s->fetch_bytes_max = s->log.size - 1;
     assert_batches(read_at(s, 0, ERROR_NONE), "0 2 ");
     s->fetch_bytes_max = BATCH_HEADER_BYTES + 1;
-    assert_int_equal(read_at(s, 0, ERROR_NONE)->records.data.size, BATCH_HEADER_BYTES + 1);
+    read_at(s, 0, ERROR_REQUEST_TIMED_OUT); /* No batch ever comes whole. */
     s->fetch_bytes_max = 0;
 
     s->habit = THROTTLED;
     read_at(s, 0, ERROR_REQUEST_TIMED_OUT);
     s->habit = WITHHOLDS;
-    read_at(s, 0, ERROR_OFFSET_NOT_AVAILABLE);
-    read_at(s, 6, ERROR_OFFSET_NOT_AVAILABLE); /* Above the high watermark. */
+    read_at(s, 0, ERROR_REQUEST_TIMED_OUT);
+    read_at(s, 6, ERROR_REQUEST_TIMED_OUT); /* Above the high watermark. */
     s->habit = NEEDS_WAIT;
     assert_batches(read_at(s, 4, ERROR_NONE), "4 ");
     s->habit = AS_USUAL;
 
     s->start = 4;
-    const struct text_read_response *response = read_at(s, 1, ERROR_NONE);
+    const struct sample *response = read_at(s, 1, ERROR_NONE);
     assert_batches(response, "4 ");
-    assert_true(response->text_start == 4 && response->batch_position == 4);
+    assert_true(response->read.has_skipped && response->read.batches.first_text == 4);
     read_at(s, 7, ERROR_OFFSET_OUT_OF_RANGE);
 
     s->start = 0;
@@ -469,9 +448,8 @@ static void old_messages_arrive_as_batches(void **state)
     old_message_take(s, 0);
     old_message_take(s, 1);
     batch_add(s, NO_PRODUCER, "xx");
-    const struct text_read_response *response = read_at(s, 0, ERROR_NONE);
+    const struct sample *response = read_at(s, 0, ERROR_NONE);
     assert_batches(response, "0 1 2 ");
-    assert_ptr_equal(response->records.data.data, s->request.frame->data);
     assert_last(s, 3, 1, 3);
     script_free(s);
 }
@@ -531,26 +509,25 @@ static void a_consumer_skips_and_repeats_nothing_in_silence(void **state)
 static void topicfs_answers_itself(void **state)
 {
     struct script *s = script_new(*state, TOPICFS);
-    read_at(s, 0, ERROR_NONE);
-    assert_int_equal(s->f->requests[API_FETCH], 0);
     s->error = ERROR_UNKNOWN_TOPIC_OR_PARTITION; /* The partition has left that node. */
-    read_at(s, 0, ERROR_NOT_LEADER_OR_FOLLOWER);
+    request_begin(s, API_TEXT_READ);
+    assert_int_equal(cluster_fixture_run(s->f, &s->request), ERROR_NONE);
+    assert_int_equal(((struct text_read_response *)s->request.response)->error_code,
+                     error_to_kafka(ERROR_NOT_LEADER_OR_FOLLOWER));
     script_free(s);
 }
 
 /* Gives whether an allocation was refused. The answer is then an error, or right all the same. */
 static bool read_survives(struct script *s, long countdown)
 {
-    read_begin(s, 0);
     memory_fault_arm(countdown);
-    enum error error = cluster_fixture_run(s->f, &s->request);
+    enum error error = sample_read(s->kernel, 0, &s->sample);
     bool has_fired = memory_fault_fired();
     memory_fault_arm(-1);
-    const struct text_read_response *response = s->request.response;
-    bool has_failed = error != ERROR_NONE || response->error_code != 0;
+    bool has_failed = error != ERROR_NONE;
     assert_true(has_fired || !has_failed);
     if (!has_failed) /* The old message at the end may be left to the next read. */
-        assert_int_equal(response->holes_count, 3);
+        assert_int_equal(s->sample.hole_count, 3);
     return has_fired;
 }
 

@@ -1,4 +1,5 @@
 foreach name : [
+    'batch_window_test',
     'bin_test',
     'decoded_test',
     'device_test',
@@ -19,16 +20,15 @@ foreach name : [
     'name_test',
     'options_test',
     'parcel_test',
+    'partition_read_test',
     'pool_test',
     'principals_test',
     'proc_test',
-    'read_ahead_test',
     'receivers_test',
     'selector_test',
     'steps_test',
     'text_cache_test',
     'text_trail_test',
-    'text_piece_test',
     'text_reader_test',
     'value_test',
     'writer_test',
@@ -36,7 +36,7 @@ foreach name : [
     test(name, executable(name, name + '.c', dependencies: [fs_dep, cmocka]), suite: 'unit')
 endforeach
 # Operations without a kernel: the fixture stands in for libfuse and the monitor.
-kernel_fixture = static_library('kernel_fixture', 'elsewhere_fixture.c', 'kernel_fixture.c',
+kernel_fixture = static_library('kernel_fixture', 'elsewhere_fixture.c', 'kernel_fixture.c', 'source_fixture.c',
     include_directories: include_directories('..'), dependencies: [fs_dep, handle_fixture_dep])
 foreach name : ['append_route_test', 'append_send_test', 'blob_test', 'late_test', 'open_file_test', 'resume_test']
     test(name, executable(name, name + '.c', link_with: kernel_fixture, include_directories: include_directories('..'),
@@ -55,6 +55,7 @@ foreach name : [
     'remote_read_test',
     'remote_test',
     'request_buffers_test',
+    'source_test',
     'tx_test',
     'worker_test',
 ]

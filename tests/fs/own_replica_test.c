@@ -80,14 +80,14 @@ static int64_t end_of(struct partition *partition)
     return offsets.log_end_offset;
 }
 
-struct appending {
+struct open_append {
     struct partition_replica_append append;
     bool ended;
 };
 
 static void appended(struct partition_replica_append *append)
 {
-    container_of(append, struct appending, append)->ended = true;
+    container_of(append, struct open_append, append)->ended = true;
 }
 
 /* What a fetch's answer brings: the leader's records from the own end on, no high watermark. */
@@ -106,7 +106,7 @@ static void records_arrive(struct following *f)
     assert_int_equal(OUTSIDE(storage_read(slice.file, slice.position, bytes, slice.size, &size)),
                      ERROR_NONE);
     assert_int_equal(partition_batches_check(bytes, size, NULL, &batches), ERROR_NONE);
-    struct appending appending = {.append.done = appended};
+    struct open_append appending = {.append.done = appended};
     partition_append_replica(f->own, EPOCH, &batches, &appending.append);
     simulated_executor_run_writes(executor_of(f));
     while (!appending.ended)

@@ -2,6 +2,8 @@
 /* Files of partitions elsewhere, looked at: sizes, views, and what is asked of leaders for it. */
 #include "elsewhere_fixture.h"
 
+#include "fs/sources/rows.h"
+
 #include <cmocka.h>
 #include <fcntl.h>
 
@@ -247,9 +249,9 @@ static void a_deleted_topic_is_forgotten(void **state)
     fixture_topic(*state, "orders", 1);
     elsewhere_start(&e, *state, "timeo=5");
     assert_int_equal(size_of(&e, "orders/0"), 0);
-    assert_false(list_empty(&e.kernel.tree.kinds->remotes.topics));
+    assert_false(list_empty(&e.kernel.tree.sources->remotes.topics));
     assert_int_equal(kernel_rmdir(&e.kernel, "orders"), 0);
-    assert_true(list_empty(&e.kernel.tree.kinds->remotes.topics));
+    assert_true(list_empty(&e.kernel.tree.sources->remotes.topics));
     elsewhere_end(&e);
 }
 

@@ -34,19 +34,19 @@ struct fixture {
 };
 
 /* From the batch at or before the position, so that readers have something to drop. */
-static enum error locate(struct text_source *source, uint64_t text_position,
-                         struct log_text_location *ret_location, uint64_t *ret_text_position)
+static enum error locate(struct text_source *source, const struct source_point *at,
+                         struct source_batches *ret_batches)
 {
+    uint64_t text_position = at->text;
     struct fixture *f = container_of(source, struct fixture, source);
     f->look_ups++;
-    if (f->moved > 0 && source->anchor->offset >= 0) {
-        assert_int_equal(source->anchor->line_bytes, 0); /* Slices end with batches. */
-        text_position = f->batch_text[(source->anchor->offset + 9) / 10];
+    if (f->moved > 0 && at->anchor.offset >= 0) {
+        assert_int_equal(at->anchor.line_bytes, 0); /* Slices end with batches. */
+        text_position = f->batch_text[(at->anchor.offset + 9) / 10];
     }
     if (text_position < f->start)
         text_position = f->start;
-    *ret_text_position = text_position;
-    *ret_location = (struct log_text_location){0};
+    *ret_batches = (struct source_batches){.text = text_position, .end_offset = source->end_offset};
     int first = 0;
     while (first < BATCHES && f->batch_text[first + 1] <= text_position)
         first++;
@@ -55,10 +55,10 @@ static enum error locate(struct text_source *source, uint64_t text_position,
     if (first > 0)
         first--; /* A sparse index lands before it. */
     int end = first + f->slice_batches < BATCHES ? first + f->slice_batches : BATCHES;
-    ret_location->slice.file = f->file;
-    ret_location->slice.position = f->batch_position[first];
-    ret_location->slice.size = (size_t)(f->batch_position[end] - f->batch_position[first]);
-    ret_location->text_position = f->batch_text[first];
+    ret_batches->window.slice.file = f->file;
+    ret_batches->window.slice.position = f->batch_position[first];
+    ret_batches->window.slice.size = (size_t)(f->batch_position[end] - f->batch_position[first]);
+    ret_batches->first_text = f->batch_text[first];
     return ERROR_NONE;
 }
 

@@ -7,8 +7,8 @@
 #include "fs/kinds/all/all_stream.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/counted.h"
-#include "fs/kinds/records/foreign_file.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/pinned_file.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/process/size_need.h"
 
@@ -31,11 +31,11 @@ static struct all_inode *all_inode_of(const struct inode *inode)
 
 /* ---- names ---- */
 
-/* Another thread may be about to open it: see records/foreign_file.h. */
+/* Another thread may be about to open it: see records/pinned_file.h. */
 static bool is_reserved(const struct node_op *op, const struct inode *inode)
 {
     pid_t before = records_of(inode)->looked_up_by;
-    return op->op.tree->broker->foreign != NULL && before != 0 && op->op.fuse != NULL &&
+    return tree_pins_files(op->op.tree) && before != 0 && op->op.fuse != NULL &&
            before != request_thread(op->op.tree, op->op.fuse);
 }
 
@@ -115,7 +115,7 @@ static void stat_end(struct node_op *op, uint64_t size, int64_t newest_ms)
         size = all_inode_of(inode)->reached;
     guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
     op->found_stat.st_size = (off_t)size;
-    if (op->op.tree->broker->foreign != NULL)
+    if (!tree_can(op->op.tree)->has_replicas)
         stat_set_size(&op->found_stat, size);
     if (newest_ms >= 0)
         stat_set_time(&op->found_stat, newest_ms);
@@ -255,7 +255,7 @@ static void all_getattr(struct node_op *op)
     const struct all_inode *all = all_inode_of(inode);
     bool is_hidden = inode_hides_size(op->op.tree, inode) && all->read_range == NULL;
     if (is_hidden && !all->is_read_through && partition_file_is_read(op->op.tree, inode))
-        is_hidden = !foreign_size_is_polled(op->op.tree, inode, all->reached);
+        is_hidden = !hidden_size_is_polled(op->op.tree, inode, all->reached);
     if (is_hidden && all->is_read_through) {
         stat_end(op, 0, -1);
     } else if (is_by_appender(op)) {
@@ -304,7 +304,7 @@ static void all_inode_done(struct inode *inode)
 static void all_stat(struct tree *tree, struct inode *inode, struct stat *stat)
 {
     (void)inode;
-    if (tree->broker->foreign != NULL)
+    if (!tree_can(tree)->has_fast_link)
         stat->st_blksize = READ_BYTES_WANTED;
 }
 

@@ -4,8 +4,8 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/kinds/records/inode_records.h"
 #include "fs/kinds/records/reason.h"
-#include "fs/kinds/records/replica.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/tree/principals.h"
 
@@ -352,7 +352,7 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
     consumer->read_uncommitted = stream->tree->options.read_uncommitted;
     consumer->checks_place = true;
     consumer->fails_below_start = stream->tree->options.fails_below_start;
-    consumer->fails_behind_end = stream->tree->broker->foreign != NULL;
+    consumer->fails_behind_end = !tree_can(stream->tree)->tells_setbacks;
     consumer->write_line = format == NULL ? NULL : format->write;
     consumer->try_line = format_is_decoded(format) ? line_decode : NULL;
     consumer->fetch_bytes = FETCH_BYTES_MOST;

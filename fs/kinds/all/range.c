@@ -65,8 +65,8 @@ static bool places_prepare(struct node_op *op, struct inode *inode, bool wants_s
     if (leader_stats_of_topic(op, topic) == NULL)
         return false;
     selectors_of(tree, inode, &from, &to);
-    leader_stats_add_place(leader_stats_of(op), place_elsewhere(wants_start ? &from : &to));
-    leader_stats_add_place(leader_stats_of(op), place_elsewhere(&to));
+    leader_stats_add_place(leader_stats_of(op), selector_place(wants_start ? &from : &to));
+    leader_stats_add_place(leader_stats_of(op), selector_place(&to));
     return true;
 }
 

@@ -221,7 +221,7 @@ static void offset_measure(struct node_op *op)
     selector_of(op, &selector);
     stats->each[0] = (struct client_stat){.topic_id = inode->topic_id, .index = inode->index};
     stats->must_be_exact = true;
-    leader_stats_add_place(stats, place_elsewhere(&selector));
+    leader_stats_add_place(stats, selector_place(&selector));
     leader_stats_gather(op, group_time_left_ms(op), offset_measured);
 }
 

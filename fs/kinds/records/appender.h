@@ -7,7 +7,7 @@
 #include "fs/formats/blob.h"
 #include "fs/formats/decoded.h"
 #include "fs/formats/lines.h"
-#include "fs/kinds/records/replica.h"
+#include "fs/kinds/records/inode_records.h"
 #include "fs/sources/appending.h"
 #include "fs/tree/kept.h"
 

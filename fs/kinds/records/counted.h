@@ -4,9 +4,7 @@
 #ifndef FS_COUNTED_H
 #define FS_COUNTED_H
 
-#include "client/backend.h"
 #include "fs/tree/tree.h"
-#include "handle/broker.h"
 
 /* A Kafka broker does not know how long the text of its records is. */
 static inline bool tree_text_is_offsets(const struct tree *tree)
@@ -23,8 +21,14 @@ static inline bool inode_is_counted(const struct tree *tree, const struct inode 
  * that its size is 0 until a reader has been at its end, or waits for a size. */
 static inline bool inode_hides_size(const struct tree *tree, const struct inode *inode)
 {
-    return tree->broker->foreign != NULL && inode_is_counted(tree, inode) &&
+    return !tree_can(tree)->has_exact_sizes && inode_is_counted(tree, inode) &&
            !tree->options.counts_sizes && (tree_text_is_offsets(tree) || tree->options.read_only);
+}
+
+/* A look-up cannot wait for a size over a slow link: see pinned_file.h. */
+static inline bool tree_pins_files(const struct tree *tree)
+{
+    return !tree_can(tree)->has_fast_link;
 }
 
 #endif

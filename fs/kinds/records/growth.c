@@ -26,9 +26,8 @@ struct watched {
     struct list link;   /* In growth->all. */
     struct list queued; /* In growth->queue. */
     struct growth *growth;
-    struct inode *inode;         /* Referenced. */
-    struct partition *partition; /* Counted. */
-    struct partition_wait wait;
+    struct inode *inode; /* Referenced. */
+    struct source_wait wait;
     bool busy;     /* Queued, or being told. */
     uint64_t told; /* The size that the kernel was told last. */
     uint64_t size; /* The one it is told next. */
@@ -47,8 +46,7 @@ static void unwatch(struct watched *watched)
 {
     struct growth *growth = watched->growth;
     ASSERT(!watched->busy);
-    partition_wait_remove(&watched->wait);
-    partition_unref(watched->partition);
+    source_wait_stop(&watched->wait);
     records_of(watched->inode)->is_watched = false;
     records_of(watched->inode)->has_pages = false;
     records_of(watched->inode)->watched = NULL;
@@ -66,7 +64,8 @@ static void look(struct watched *watched)
     struct growth *growth = watched->growth;
     if (watched->busy)
         return;
-    enum error error = watched->inode->open_files == 0 || partition_deleted(watched->partition)
+    struct source *source = source_of(growth->tree, watched->inode);
+    enum error error = watched->inode->open_files == 0 || !source->ops->has_live_extent
                            ? ERROR_STALE
                            : partition_file_extent(growth->tree, watched->inode, &size);
     if (error != ERROR_NONE && error != ERROR_PENDING) {
@@ -82,23 +81,21 @@ static void look(struct watched *watched)
         (void)pthread_mutex_unlock(&growth->lock);
         return;
     }
-    if (list_empty(&watched->wait.link) && !watched->wait.posted)
-        partition_wait_add(watched->partition, &watched->wait);
+    if (!watched->wait.is_waiting)
+        source_wait_start(&watched->wait, source, source_extent(source).end_offset);
     answer_all(&watched->covered);
 }
 
-static void woken(struct task *task)
+static void woken(struct source_wait *wait)
 {
-    struct partition_wait *wait = container_of(task, struct partition_wait, task);
-    wait->posted = false;
     look(container_of(wait, struct watched, wait));
 }
 
 void growth_watch(struct tree *tree, struct inode *inode)
 {
-    struct partition *replica = inode_replica(tree, inode);
-    if (tree->kinds->growth == NULL || records_of(inode)->is_watched || replica == NULL ||
-        inode->class->format != NULL || inode->class->follows)
+    if (tree->kinds->growth == NULL || records_of(inode)->is_watched ||
+        !source_of(tree, inode)->ops->has_live_extent || inode->class->format != NULL ||
+        inode->class->follows)
         return;
     struct watched *watched = memory_allocate(sizeof *watched);
     if (watched == NULL)
@@ -109,11 +106,8 @@ void growth_watch(struct tree *tree, struct inode *inode)
     list_init(&watched->later);
     watched->growth = tree->kinds->growth;
     watched->inode = inode_ref(inode);
-    watched->partition = partition_ref(replica);
     list_init(&watched->queued);
-    list_init(&watched->wait.link);
-    list_init(&watched->wait.task.link);
-    watched->wait.task.run = woken;
+    watched->wait.woken = woken;
     list_push(&tree->kinds->growth->all, &watched->link);
     look(watched);
 }

@@ -3,16 +3,14 @@
 #ifndef FS_KINDS_STATE_H
 #define FS_KINDS_STATE_H
 
-#include "fs/kinds/records/foreign_read.h"
-#include "fs/kinds/records/remote.h"
+#include "fs/kinds/records/read_memory.h"
 #include "fs/kinds/records/size_budget.h"
 #include "fs/sources/appending.h"
 #include "fs/tree/tree.h"
 
 struct kinds_state {
     struct appending appending;
-    struct remotes remotes;
-    struct foreign_readers foreign_readers;
+    struct read_memory read_memory;
     struct size_spender size_spenders[SIZE_SPENDERS];
     struct notifier *notifier; /* NULL: watchers are not notified. */
     struct growth *growth;     /* NULL: the kernel is not notified. */

@@ -47,7 +47,7 @@ struct client_stats *leader_stats_of_topic(struct node_op *op, const struct cata
     return stats;
 }
 
-void leader_stats_add_place(struct client_stats *stats, struct remote_place place)
+void leader_stats_add_place(struct client_stats *stats, struct source_place place)
 {
     ASSERT(stats->place_count < CLIENT_PLACES_MAX);
     for (uint32_t i = 0; i < stats->count; i++)

@@ -4,7 +4,7 @@
 #define FS_LEADER_STATS_H
 
 #include "client/stats.h"
-#include "fs/kinds/records/remote.h"
+#include "fs/sources/remote.h"
 
 struct node_op;
 
@@ -18,7 +18,7 @@ struct client_stats *leader_stats_of_topic(struct node_op *op, const struct cata
 struct client_stats *leader_stats_of(struct node_op *op);
 
 /* Adds a place that is looked up in every partition. */
-void leader_stats_add_place(struct client_stats *stats, struct remote_place place);
+void leader_stats_add_place(struct client_stats *stats, struct source_place place);
 
 /* `done` comes with what is known after `timeout_ms` at the latest. */
 void leader_stats_gather(struct node_op *op, int64_t timeout_ms, void (*done)(struct node_op *op));

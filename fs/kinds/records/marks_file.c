@@ -5,8 +5,8 @@
 #include "base/byteorder.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
-#include "fs/kinds/records/partition_file.h"
-#include "fs/kinds/records/text_position.h"
+#include "fs/kinds/records/partition_read.h"
+#include "fs/sources/text_position.h"
 #include "handle/broker.h"
 #include "log/file_name.h"
 #include "partition/tiering.h"
@@ -49,13 +49,9 @@ static const char *file_name_of(const struct inode *inode)
 /* 0 unless this node has the log, and the file still begins where the log does. */
 static uint64_t origin_of(struct tree *tree, struct inode *inode, struct log **ret_log)
 {
-    struct partition *replica = inode_replica(tree, inode);
-    if (replica == NULL || !partition_has_log(replica) ||
-        partition_log(replica, ret_log) != ERROR_NONE)
-        return 0;
-    const struct inode_records *records = records_of(inode);
-    if (log_view_start(*ret_log, tree_view(tree)) !=
-        records->text_base + (uint64_t)records->local_shift)
+    const struct source *source = source_of(tree, inode);
+    *ret_log = source_log(source);
+    if (*ret_log == NULL || source_extent(source).text_start != records_of(inode)->text_base)
         return 0;
     const char *topic = topic_around(inode)->name;
     return UINT64_C(1) << 32 | crc32c(log_generation(*ret_log), topic, strlen(topic));
@@ -71,15 +67,15 @@ void marks_file_open(struct tree *tree, struct inode *inode)
 }
 
 /* NULL: the log has changed since the marks began. */
-static struct storage *path_find(const struct partition_source *from, uint64_t origin,
+static struct storage *path_find(const struct feed *feed, uint64_t origin,
                                  char ret_path[FILE_PATH_BYTES])
 {
     struct log *log = NULL;
     struct storage *storage = NULL;
-    monitor_enter(from->tree->monitor);
-    if (origin_of(from->tree, from->inode, &log) == origin)
-        storage = log_file_path(log, file_name_of(from->inode), ret_path);
-    monitor_leave(from->tree->monitor);
+    monitor_enter(feed->tree->monitor);
+    if (origin_of(feed->tree, feed->file->inode, &log) == origin)
+        storage = log_file_path(log, file_name_of(feed->file->inode), ret_path);
+    monitor_leave(feed->tree->monitor);
     return storage;
 }
 
@@ -114,47 +110,46 @@ static enum error sample_write(const struct text_source *source, uint8_t ret_crc
 
 /* Finds the batch of the last mark. STALE: the mark does not fit the log. Every record adds to the
  * text of values, so the mark's text position reveals any record that compaction has removed. */
-static enum error batch_find(const struct partition_source *from, uint64_t origin,
-                             const struct mark *last, struct log_lookup *lookup,
-                             struct marks_head *head, struct log_slice *ret_batch)
+static enum error batch_find(const struct feed *feed, uint64_t origin, const struct mark *last,
+                             struct log_lookup *lookup, struct marks_head *head,
+                             struct log_slice *ret_batch)
 {
     struct log *log = NULL;
-    struct tree *tree = from->tree;
+    struct tree *tree = feed->tree;
     uint64_t text;
-    if (origin_of(tree, from->inode, &log) != origin ||
+    if (origin_of(tree, feed->file->inode, &log) != origin ||
         last->offset >= tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log)))
         return ERROR_STALE;
     enum error error = log_view_of_offset(log, tree_view(tree), last->offset, lookup, &text);
     if (error != ERROR_NONE)
         return error;
-    if (text - log_view_start(log, tree_view(tree)) != last->text - from->source.base)
+    if (text - log_view_start(log, tree_view(tree)) != last->text - feed->text.base)
         return ERROR_STALE;
     head->topic_id = log_topic_id(log);
     head->view = (uint8_t)tree_view(tree);
     store_be64(head->start_offset, (uint64_t)log_start_offset(log));
     error = log_read(log, last->offset, 1, true, LOG_READ_VISIBLE, lookup, ret_batch);
     /* The batch of a tiered topic has another position once it is in a piece. */
-    if (error == ERROR_NONE &&
-        !partition_config(records_of(from->inode)->partition)->log.remote_enabled)
+    if (error == ERROR_NONE && !inode_extent(tree, feed->file->inode).is_tiered)
         store_be64(head->batch_position, ret_batch->position);
     return error;
 }
 
 /* The head of a file whose marks end with `last`, by the log as it is now. */
-static enum error head_build(const struct partition_source *from, uint64_t origin,
-                             const struct mark *last, struct marks_head *ret_head)
+static enum error head_build(const struct feed *feed, uint64_t origin, const struct mark *last,
+                             struct marks_head *ret_head)
 {
     struct log_lookup lookup = {0};
     struct log_slice batch = {0};
     enum error error;
     *ret_head = (struct marks_head){.magic = MAGIC};
     do {
-        monitor_enter(from->tree->monitor);
-        struct piece_watch watch = piece_watch_begin(from->tree->broker->partitions, &lookup);
-        error = batch_find(from, origin, last, &lookup, ret_head, &batch);
+        monitor_enter(feed->tree->monitor);
+        struct piece_watch watch = piece_watch_begin(feed->tree->broker->partitions, &lookup);
+        error = batch_find(feed, origin, last, &lookup, ret_head, &batch);
         if (error != ERROR_NONE && piece_watch_miss(&watch) != NULL)
             error = ERROR_OFFSET_MOVED_TO_TIERED_STORAGE;
-        monitor_leave(from->tree->monitor);
+        monitor_leave(feed->tree->monitor);
         if (error == ERROR_PENDING)
             log_lookup_answer(&lookup);
     } while (error == ERROR_PENDING);
@@ -168,7 +163,7 @@ static enum error head_build(const struct partition_source *from, uint64_t origi
     log_slice_release(&batch);
     if (error == ERROR_NONE && size < BATCH_HEADER_BYTES)
         error = ERROR_STALE;
-    return error == ERROR_NONE ? sample_write(&from->source, ret_head->sample_crc) : error;
+    return error == ERROR_NONE ? sample_write(&feed->text, ret_head->sample_crc) : error;
 }
 
 /* ---- the file ---- */
@@ -188,16 +183,15 @@ static bool marks_decode(const char *at, uint32_t count, uint64_t base, struct m
 }
 
 /* The marks spare a download of all pieces, so the one that checks them is waited for. */
-static void piece_want(struct partition_source *from, const struct mark *last)
+static void piece_want(struct feed *feed, const struct mark *last)
 {
-    marks_load_again(from->source.marks);
-    from->starved = from->lacks_piece = true;
-    from->wanted = last->text;
-    from->wanted_anchor = (struct text_anchor){.offset = -1};
+    marks_load_again(feed->text.marks);
+    feed->starved = feed->has_awaited_marks = true;
+    feed->has_batches = false;
+    feed->wanted = (struct source_point){last->text, {.offset = -1}};
 }
 
-static void contents_take(struct partition_source *from, uint64_t origin, const char *bytes,
-                          size_t size)
+static void contents_take(struct feed *feed, uint64_t origin, const char *bytes, size_t size)
 {
     struct marks_head head;
     if (size <= FRAME_BYTES || (size - FRAME_BYTES) % MARK_BYTES != 0 ||
@@ -206,35 +200,35 @@ static void contents_take(struct partition_source *from, uint64_t origin, const 
     uint32_t count = (uint32_t)((size - FRAME_BYTES) / MARK_BYTES);
     struct mark *saved = memory_allocate_array(count, sizeof *saved);
     enum error error =
-        saved != NULL && marks_decode(bytes + sizeof head, count, from->source.base, saved)
-            ? head_build(from, origin, &saved[count - 1], &head)
+        saved != NULL && marks_decode(bytes + sizeof head, count, feed->text.base, saved)
+            ? head_build(feed, origin, &saved[count - 1], &head)
             : ERROR_STALE;
-    if (error == ERROR_OFFSET_MOVED_TO_TIERED_STORAGE && !from->lacks_piece)
-        piece_want(from, &saved[count - 1]);
+    if (error == ERROR_OFFSET_MOVED_TO_TIERED_STORAGE && !feed->has_awaited_marks)
+        piece_want(feed, &saved[count - 1]);
     else if (error == ERROR_NONE && memcmp(&head, bytes, sizeof head) == 0)
-        marks_load_end(from->source.marks, from->source.base, origin, saved, count);
+        marks_load_end(feed->text.marks, feed->text.base, origin, saved, count);
     memory_free(saved);
 }
 
-void marks_file_load(struct partition_source *from)
+void marks_file_load(struct feed *feed)
 {
     char path[FILE_PATH_BYTES], *bytes;
     size_t size;
-    uint64_t origin = marks_load_begin(from->source.marks, from->source.base);
-    struct storage *storage = origin == 0 ? NULL : path_find(from, origin, path);
+    uint64_t origin = marks_load_begin(feed->text.marks, feed->text.base);
+    struct storage *storage = origin == 0 ? NULL : path_find(feed, origin, path);
     if (storage == NULL || storage_read_whole(storage, path, FRAME_BYTES + MARKS_MAX * MARK_BYTES,
                                               &bytes, &size) != ERROR_NONE)
         return;
-    contents_take(from, origin, bytes, size);
+    contents_take(feed, origin, bytes, size);
     memory_free(bytes);
 }
 
-static void contents_write(const struct partition_source *from, uint64_t origin,
-                           const struct marks_head *head, const struct mark *marks, uint32_t count)
+static void contents_write(const struct feed *feed, uint64_t origin, const struct marks_head *head,
+                           const struct mark *marks, uint32_t count)
 {
     char path[FILE_PATH_BYTES];
     size_t size = FRAME_BYTES + (size_t)count * MARK_BYTES;
-    struct storage *storage = path_find(from, origin, path);
+    struct storage *storage = path_find(feed, origin, path);
     uint8_t *bytes = storage == NULL ? NULL : memory_allocate_raw(size);
     if (bytes == NULL)
         return;
@@ -242,7 +236,7 @@ static void contents_write(const struct partition_source *from, uint64_t origin,
     uint8_t *at = bytes + sizeof *head;
     for (uint32_t i = 0; i < count; i++, at += MARK_BYTES) {
         store_be64(at, marks[i].position);
-        store_be64(at + 8, marks[i].text - from->source.base);
+        store_be64(at + 8, marks[i].text - feed->text.base);
         store_be64(at + 16, (uint64_t)marks[i].offset);
     }
     store_be32(at, crc32c(0, bytes, size - CRC_BYTES));
@@ -252,13 +246,13 @@ static void contents_write(const struct partition_source *from, uint64_t origin,
     memory_free(bytes);
 }
 
-void marks_file_save(const struct partition_source *from)
+void marks_file_save(const struct feed *feed)
 {
     struct marks_head head;
     uint64_t origin = 0;
     uint32_t count = 0;
-    struct mark *marks = marks_save_begin(from->source.marks, from->source.base, &origin, &count);
-    if (marks != NULL && head_build(from, origin, &marks[count - 1], &head) == ERROR_NONE)
-        contents_write(from, origin, &head, marks, count);
+    struct mark *marks = marks_save_begin(feed->text.marks, feed->text.base, &origin, &count);
+    if (marks != NULL && head_build(feed, origin, &marks[count - 1], &head) == ERROR_NONE)
+        contents_write(feed, origin, &head, marks, count);
     memory_free(marks);
 }

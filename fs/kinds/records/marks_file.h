@@ -10,15 +10,15 @@
 #define FS_MARKS_FILE_H
 
 struct inode;
-struct partition_source;
+struct feed;
 struct tree;
 
 /* Before anything is read through a new open file of the inode. Inside the monitor. */
 void marks_file_open(struct tree *tree, struct inode *inode);
 
 /* Before and after a count. Most calls have nothing to do. They block, outside the monitor. A
- * load leaves the source starved if it needs a piece from the bucket. */
-void marks_file_load(struct partition_source *from);
-void marks_file_save(const struct partition_source *from);
+ * load leaves the feed starved if it needs a piece from the bucket. */
+void marks_file_load(struct feed *feed);
+void marks_file_save(const struct feed *feed);
 
 #endif

@@ -91,13 +91,9 @@ void notifier_free(struct notifier *notifier)
 /* Where the partition ends for readers; -1: not known here. */
 static int64_t end_of(struct tree *tree, const struct catalog_topic *topic, uint32_t index)
 {
-    struct partition_offsets offsets;
-    struct partition *replica =
-        partition_table_find_id(tree->broker->partitions, &topic->id, (int32_t)index);
-    if (replica == NULL || !partition_has_log(replica) ||
-        partition_offsets(replica, &offsets) != ERROR_NONE)
-        return -1;
-    return tree_end_offset(tree, offsets.high_watermark, offsets.last_stable_offset);
+    struct source source;
+    source_glance(&source, tree, &topic->id, (int32_t)index);
+    return source.ops->has_live_extent ? source_figure(&source, FIGURE_END_OFFSET) : -1;
 }
 
 /* What was told of a topic's partitions. False: out of memory. */

@@ -4,18 +4,16 @@
 #define FS_OP_LOOK_H
 
 #include "fs/kinds/records/file_count.h"
-#include "fs/kinds/records/replica.h"
+#include "fs/kinds/records/inode_records.h"
 
 struct op_look {
     struct node_op *op;
-    bool makes_log;            /* Set before: a replica here gets its log, if it has none. */
-    struct remote_look remote; /* Holds the result. */
-    struct file_count count;   /* For the op's own use; stopped when the op is cancelled. */
-    struct failure miss;       /* If a piece of a tiered topic was the reason for the error. */
+    bool makes_log;          /* Set before: a replica here gets its log, if it has none. */
+    struct source_find find; /* Holds the result. */
+    struct file_count count; /* For the op's own use; stopped when the op is cancelled. */
     /* Private. */
     struct inode *inode;
     struct log_lookup lookup;
-    int64_t age_ms;
     void (*looked)(struct node_op *op);
 };
 
@@ -23,7 +21,7 @@ struct op_look {
 struct op_look *op_look_of(struct node_op *op);
 
 /* Has the partition behind an inode looked at, unless this node has a replica of it or it was
- * looked at less than `age_ms` ago, then runs `looked`: at once, or later. remote.error says what
+ * looked at less than `age_ms` ago, then runs `looked`: at once, or later. find.error says what
  * came of it; what was known before is still known. The logs here of a partition or a topic
  * are open then, and the places of a view are found. */
 void node_op_look(struct node_op *op, struct inode *inode, int64_t age_ms, int64_t timeout_ms,

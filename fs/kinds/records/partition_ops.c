@@ -1,22 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The kind "partition": an open file of one partition, in any format. */
-#include "base/report.h"
-#include "client/damage.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/counted.h"
-#include "fs/kinds/records/foreign_file.h"
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/op_look.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/partition_read.h"
+#include "fs/kinds/records/pinned_file.h"
 #include "fs/kinds/records/poll.h"
-#include "fs/kinds/records/read_ahead.h"
-#include "fs/kinds/records/remote_read.h"
 #include "fs/kinds/records/rewrite.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
-
-#include <stdio.h>
 
 /* ---- partitions that never held a record: emptying them takes nothing away ---- */
 
@@ -102,7 +97,7 @@ static void file_init(struct open_file *file)
     appender_init(file);
     (void)pthread_mutex_init(&state->reading, NULL); /* Cannot fail with default attributes. */
     codec_context_init(&state->decoders);
-    foreign_reader_init(&state->foreign, file);
+    list_init(&state->holder.link);
     state->first_offset = -1;
     state->limit_offset = INT64_MAX;
 }
@@ -113,25 +108,26 @@ static void open_looked(struct node_op *op)
     struct tree *tree = op->op.tree;
     struct open_file *file = op->file;
     struct inode *inode = file->inode;
-    const struct remote_look *look = &op_look_of(op)->remote;
+    const struct source_find *look = &op_look_of(op)->find;
     enum error error = look->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : look->error;
     uint64_t end = 0;
     if (inode->class->is_selection)
         view_looked(inode, look);
-    if (error == ERROR_NONE && (file->keeps_positions || inode_replica(tree, inode) != NULL))
+    if (error == ERROR_NONE &&
+        (file->keeps_positions || source_of(tree, inode)->ops->has_live_extent))
         error = partition_file_open(tree, file);
     if (error == ERROR_NONE)
         error = partition_file_extent(tree, inode, &end);
     if (error == ERROR_NONE && file->keeps_positions && end == 0)
         growth_watch(tree, inode); /* sendfile(2) asks nothing about an empty file. */
     if (error == ERROR_NONE)
-        foreign_file_pin(tree, file);
+        pinned_file_pin(tree, file);
     if (inode_is_counted(tree, inode) && end > 0)
         end = UINT64_MAX; /* The size has not been counted. */
     atomic_store(&file->end_told, end);
     atomic_store(&appender_of(file)->written_to, end);
-    if (error != ERROR_NONE && op_look_of(op)->miss.code != ERROR_NONE)
-        node_op_fail(op, error, "%s", op_look_of(op)->miss.where);
+    if (error != ERROR_NONE && op_look_of(op)->find.miss.code != ERROR_NONE)
+        node_op_fail(op, error, "%s", op_look_of(op)->find.miss.where);
     else
         node_op_done(op, error);
 }
@@ -143,10 +139,11 @@ static void open_start(struct node_op *op, struct inode *inode, bool is_empty)
     if (file == NULL)
         return;
     appender_of(file)->restored_to = is_empty ? 0 : -1;
+    partition_file_connect(op->op.tree, file);
     look->makes_log = true;
     records_of(inode)->looked_up_by = 0;
-    if (file->keeps_positions && op->op.tree->broker->foreign != NULL)
-        foreign_file_renew(op, open_looked);
+    if (file->keeps_positions && tree_pins_files(op->op.tree))
+        pinned_file_renew(op, open_looked);
     else if (file->keeps_positions)
         node_op_look(op, inode, 0, op->op.tree->options.answer_timeout_ms, open_looked);
     else /* An appender waits for the leader in write(2), not here. */
@@ -170,100 +167,7 @@ static void file_open(struct node_op *op, struct inode *inode)
         emptiness_ask(op, inode, open_emptiness_known);
 }
 
-/* ---- reading and writing ---- */
-
-/* Checks this node's disk. A leader elsewhere checks its own. */
-static void report_damage(struct tree *tree, const struct open_file *file, uint64_t position)
-{
-    struct inode *inode = file->inode;
-    partition_file_suspect(tree, inode, partition_file_of(file)->text_base + position);
-    char subject[TOPIC_NAME_BYTES_MAX + 40];
-    (void)snprintf(subject, sizeof subject, "topic=%s partition=%d", topic_around(inode)->name,
-                   inode->index);
-    report(REPORT_ERROR, "batch_damaged", subject,
-           "text_position=%llu lost=\"a batch behind this position is not served\" "
-           "do=\"restore the partition from a copy\"",
-           (unsigned long long)position);
-}
-
-/* The kernel reads for its page cache, on behalf of nobody: sendfile(2), splice(2) and such. */
-static void watch_growth(struct tree *tree, struct inode *inode)
-{
-    records_of(inode)->has_pages = true;
-    if (tree->kinds->growth == NULL || records_of(inode)->is_watched)
-        return;
-    monitor_enter(tree->monitor);
-    growth_watch(tree, inode);
-    monitor_leave(tree->monitor);
-}
-
-static void read_took(struct tree *tree, int64_t started_ns)
-{
-    latency_add(&tree->broker->latencies[TIMED_FILE_READ],
-                executor_monotonic_ns(tree_executor(tree)) - started_ns);
-}
-
-/* With the `got` bytes in `block`, which is taken over. */
-static void reply_text(struct tree *tree, struct fuse_req *request, struct open_file *file,
-                       uint64_t position, size_t size, uint8_t *block, size_t got)
-{
-    open_file_hold(file); /* Once the answer is taken it may be closed. */
-    (void)reply_data(tree, request, block, got);
-    block_pool_give(&tree->blocks, block);
-    /* Not for a follower: poll(2) takes the reader's position for the program's. */
-    if (got == size && !open_file_follows(file))
-        read_ahead(tree, file, position + got, size);
-    open_file_release_outside(tree, file);
-}
-
-static void file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
-                      const struct file_io *io)
-{
-    uint64_t position = io->position;
-    size_t size = io->size;
-    if (io->for_page_cache)
-        watch_growth(tree, file->inode);
-    int64_t started_ns = executor_monotonic_ns(tree_executor(tree));
-    uint8_t *block = read_ahead_take(tree, file, position, size);
-    if (block != NULL) {
-        read_took(tree, started_ns);
-        reply_text(tree, request, file, position, size, block, size);
-        return;
-    }
-    block = block_pool_take(&tree->blocks);
-    if (block == NULL) {
-        (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    size_t got;
-    struct partition_source from;
-    partition_source_init(&from, tree, file);
-    enum error error = partition_source_read(&from, file, position, block, size, &got);
-    /* The batch may have come from the leader. A second attempt then fetches it again, so that the
-     * failure names the sender and not this node's disk. */
-    if (client_error_is_damage(error))
-        error = partition_source_read(&from, file, position, block, size, &got);
-    bool waits = got == 0 && open_file_follows(file);
-    if (error == ERROR_NONE && (from.starved || from.source.paused || waits)) {
-        remote_read(tree, request, file, position, block, got, size, &from, io);
-        return;
-    }
-    read_took(tree, started_ns);
-    if (error == ERROR_NONE && got < size)
-        kept_mark(tree, file);
-    if (error == ERROR_NONE) {
-        reply_text(tree, request, file, position, size, block, got);
-        return;
-    }
-    block_pool_give(&tree->blocks, block);
-    if (error == ERROR_CORRUPT_MESSAGE) {
-        report_damage(tree, file, position);
-        reply_refusal(tree, request, file->inode, "read", NULL, ERROR_STORAGE,
-                      "a batch on the disk is damaged; the records before it can be read");
-    } else {
-        reply_refusal(tree, request, file->inode, "read", NULL, error, NULL);
-    }
-}
+/* ---- writing ---- */
 
 static void file_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
                        const struct file_io *io)
@@ -330,6 +234,7 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
                               const struct kept_file *saved)
 {
     struct partition_file *state = partition_file_of(file);
+    partition_file_connect(tree, file);
     state->text_base = saved->text_base;
     state->first_offset = saved->first_offset;
     state->limit_offset = saved->limit_offset;
@@ -342,8 +247,9 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
 
 static void file_close(struct tree *tree, struct open_file *file)
 {
-    foreign_file_close(tree, file);
-    foreign_reader_close(tree, &partition_file_of(file)->foreign);
+    pinned_file_close(tree, file);
+    read_memory_close(tree, file);
+    source_cursor_close(&partition_file_of(file)->cursor);
     polled_free(partition_file_of(file)->polled);
     partition_file_of(file)->polled = NULL;
 }
@@ -365,7 +271,7 @@ const struct file_ops partition_file_ops = {
     .open = file_open,
     .poll = partition_poll,
     .truncate = file_truncate,
-    .read = file_read,
+    .read = partition_file_read,
     .write = file_write,
     .write_refused = append_write_refused,
     .fsync = append_sync,

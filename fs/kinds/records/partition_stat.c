@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The attributes of partition files, and their inodes in the hand-over store. */
 #include "fs/kinds/records/counted.h"
-#include "fs/kinds/records/foreign_file.h"
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/op_look.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/pinned_file.h"
 #include "fs/kinds/records/schema_fetch.h"
-#include "handle/broker.h"
-#include "partition/tiering.h"
 
 enum { STAT_BLOCK_BYTES = 512 };
 
@@ -20,7 +18,6 @@ void stat_set_size(struct stat *stat, uint64_t size)
 static void partition_stat(struct tree *tree, struct inode *inode, struct stat *stat)
 {
     uint64_t size = 0;
-    struct log *log;
     const struct inode_records *records = records_of(inode);
     stat->st_blksize = READ_BYTES_WANTED;
     /* A followed file has nothing yet. An offline partition has its name; open(2) says the rest. */
@@ -28,16 +25,10 @@ static void partition_stat(struct tree *tree, struct inode *inode, struct stat *
         return;
     if (inode_is_counted(tree, inode))
         size = inode_hides_size(tree, inode) ? 0 : records->counted_size;
-    stat->st_size = (off_t)size;
-    struct partition *replica = inode_replica(tree, inode);
-    const struct remote_partition *known =
-        replica == NULL ? remote_find(tree, &inode->topic_id, inode->index) : NULL;
-    uint64_t bytes = known == NULL ? 0 : (uint64_t)known->log_size_bytes;
-    if (known != NULL && known->log_size_bytes < 0)
-        bytes = size; /* tar --sparse takes a file without blocks for one hole. */
-    if (replica != NULL && partition_has_log(replica) && partition_log(replica, &log) == ERROR_NONE)
-        bytes = log_local_bytes(log);
-    stat->st_blocks = (blkcnt_t)((bytes + STAT_BLOCK_BYTES - 1) / STAT_BLOCK_BYTES);
+    stat_set_size(stat, size); /* tar --sparse takes a file without blocks for one hole. */
+    int64_t bytes = source_figure(&records->source, FIGURE_DISK_BYTES);
+    if (bytes >= 0)
+        stat->st_blocks = (blkcnt_t)((bytes + STAT_BLOCK_BYTES - 1) / STAT_BLOCK_BYTES);
     if (records->modified_ms > 0)
         stat_set_time(stat, records->modified_ms);
 }
@@ -47,9 +38,9 @@ static bool partition_must_wait(struct tree *tree, struct inode *inode)
     const struct inode_class *class = inode->class;
     if (records_of(inode)->has_pages)
         return true;
-    return !class->follows &&
-           (class->format != NULL || class->is_selection || inode_replica(tree, inode) == NULL ||
-            !partition_file_is_settled(tree, inode));
+    const struct source *source = source_of(tree, inode);
+    return !class->follows && (class->format != NULL || class->is_selection ||
+                               !source->ops->has_live_extent || !source_is_settled(source));
 }
 
 /* A file is counted only for a stat(2) that asks again. */
@@ -107,17 +98,17 @@ static void stat_looked(struct node_op *op)
 {
     struct op_look *look = op_look_of(op);
     struct inode *inode = op->op.inode;
-    enum error error = look->remote.error;
+    enum error error = look->find.error;
     if (inode->class->is_selection)
-        view_looked(inode, &look->remote);
+        view_looked(inode, &look->find);
     if (inode->class->format != NULL && error == ERROR_NONE && !is_by_appender(op)) {
         look->count.done = stat_counted;
         file_count_start(op->op.tree, inode, &look->count);
         return;
     }
     guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
-    if (look->miss.code != ERROR_NONE) /* A size of 0 would pass for an empty selection. */
-        node_op_fail(op, error, "%s", look->miss.where);
+    if (look->find.miss.code != ERROR_NONE) /* A size of 0 would pass for an empty selection. */
+        node_op_fail(op, error, "%s", look->find.miss.where);
     else
         node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : ERROR_NONE);
 }
@@ -126,8 +117,8 @@ static void stat_looked(struct node_op *op)
 static void partition_getattr(struct node_op *op)
 {
     records_of(op->op.inode)->size_is_wanted = true;
-    if (op->op.tree->broker->foreign != NULL)
-        foreign_file_getattr(op);
+    if (tree_pins_files(op->op.tree))
+        pinned_file_getattr(op);
     else
         node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, stat_looked);
 }
@@ -153,7 +144,7 @@ static void found_looked(struct node_op *op)
     struct op_look *look = op_look_of(op);
     const struct inode_class *class = op->found->class;
     if (class->is_selection)
-        view_looked(op->found, &look->remote);
+        view_looked(op->found, &look->find);
     else if (!op->by_notifier)
         op->found = partition_file_renew(tree, op->found);
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
@@ -192,8 +183,7 @@ static void partition_found(struct node_op *op)
 {
     appenders_note_look_up(op);
     if (!selection_is_refused(op))
-        decoded_inode_check(op,
-                            op->op.tree->broker->foreign != NULL ? foreign_file_found : found_look);
+        decoded_inode_check(op, tree_pins_files(op->op.tree) ? pinned_file_found : found_look);
 }
 
 /* ---- the hand-over ---- */
@@ -201,8 +191,9 @@ static void partition_found(struct node_op *op)
 void kept_anchor(struct kept *kept, const struct inode *inode)
 {
     const struct inode_records *records = records_of(inode);
-    const struct kept_anchor value = {
-        .size = sizeof value, .offset = records->anchor_offset, .text = records->anchor_text};
+    const struct kept_anchor value = {.size = sizeof value,
+                                      .offset = records->source.anchor_offset,
+                                      .text = records->source.anchor_text};
     if (inode->is_kept)
         kept_put(kept, KEPT_ANCHOR, inode->kernel_number, &value, sizeof value);
 }
@@ -226,30 +217,24 @@ static void partition_resume(struct tree *tree, struct inode *inode, const struc
     records->base_offset = saved->base_offset;
     records->has_base_offset = saved->base_offset > 0;
     records->based = saved->is_based;
-    records->setback_epoch = inode_setback_epoch(tree, inode);
     records->keeps_number = saved->keeps_number;
     records->size_is_wanted = true;
     decoded_inode_resume(tree, inode, saved);
-    (void)inode_replica(tree, inode); /* It is measured before the first request needs it. */
+    /* This also has a replica measured before the first request needs it. */
+    records->setback_epoch = source_setback_epoch(source_of(tree, inode));
 }
 
 /* Text positions continue from a place that both programs know: the furthest one that was noted,
  * unless the log has lost it. */
 static void anchor_take(struct tree *tree, uint64_t inode_number, int64_t offset, uint64_t text)
 {
-    struct log *log;
     struct uuid topic_id;
     struct kept_inode was;
     struct slice value = kept_left(tree->kept, KEPT_INODE, inode_number);
     if (slice_is_null(kept_read(value, &was, sizeof was)) || !was.is_partition)
         return;
     memcpy(topic_id.bytes, was.topic_id, sizeof topic_id.bytes);
-    tree_block_for_log(tree, &topic_id, was.index);
-    struct partition *replica =
-        partition_table_find_id(tree->broker->partitions, &topic_id, was.index);
-    if (replica == NULL ||
-        (partition_log(replica, &log) == ERROR_NONE && log_end_offset(log) >= offset))
-        (void)remote_seed(tree, &topic_id, was.index, offset, text);
+    sources_anchor_resume(tree, &topic_id, was.index, offset, text);
 }
 
 static void inode_anchor_take(void *tree, uint64_t id, struct slice value)
@@ -273,6 +258,24 @@ void partition_anchors_resume(struct tree *tree)
     ledger_left_each(kept_ledger(tree->kept), KEPT_ANCHOR, inode_anchor_take, tree);
     ledger_left_each(kept_ledger(tree->kept), KEPT_FILE, file_anchor_take, tree);
 }
+
+void inode_records_close(struct inode *inode)
+{
+    source_close(&records_of(inode)->source);
+}
+
+void inode_records_done(struct inode *inode)
+{
+    marks_free(records_of(inode)->marks);
+    schema_set_done(&records_of(inode)->schemas);
+    inode_records_close(inode);
+}
+
+const struct inode_ops blob_attributes = {
+    .state_size = sizeof(struct inode_records),
+    .close = inode_records_close,
+    .done = inode_records_done,
+};
 
 const struct inode_ops partition_attributes = {
     .state_size = sizeof(struct inode_records),

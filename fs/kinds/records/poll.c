@@ -3,9 +3,6 @@
 #include "fs/kinds/records/poll.h"
 
 #include "base/memory.h"
-#include "fs/kinds/records/end_wait.h"
-#include "fs/kinds/records/text_position.h"
-#include "handle/broker.h"
 
 enum {
     LOOK_MS = 20, /* How often a leader elsewhere is asked. */
@@ -16,12 +13,8 @@ enum {
 struct polled {
     struct tree *tree;
     struct open_file *file;
-    struct partition *partition; /* Counted, while it is waited for. */
-    struct partition_wait wait;
-    struct timer timer;
-    struct remote_look look;
-    /* A foreign cluster is watched, and looked at when the watch is woken. */
-    struct end_wait end_wait;
+    struct source_wait wait;
+    struct source_find find; /* Brings the extent up to date after the wait. */
     bool is_waiting;
     bool is_refused; /* The file is ready once: reading says why. */
 };
@@ -29,7 +22,6 @@ struct polled {
 /* Whether the partition goes on behind what was read. Who is reading just now knows by himself. */
 static bool is_ready(struct tree *tree, struct open_file *file)
 {
-    struct log *log;
     struct mark mark;
     struct inode *inode = file->inode;
     if (!inode_alive(tree, inode))
@@ -40,108 +32,54 @@ static bool is_ready(struct tree *tree, struct open_file *file)
     bool is_within_a_record = partition_file_of(file)->reader.newline_due;
     (void)pthread_mutex_unlock(&partition_file_of(file)->reading);
     uint64_t text = is_begun ? mark.text : partition_file_of(file)->text_base;
-    struct partition *replica = inode_replica(tree, inode);
-    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    const struct partition_file *state = partition_file_of(file);
+    const struct client_place *place = state->cursor.place;
+    struct source_extent extent = inode_extent(tree, inode);
     if (is_within_a_record)
         return true;
-    const struct client_place *place = open_file_place(file);
-    if (tree->broker->foreign != NULL && known != NULL &&
-        client_place_is_due(place, known->epoch) && known->high_watermark < place->offset)
+    if (!tree_can(tree)->tells_setbacks &&
+        client_place_is_due(place, extent.offsets.leader_epoch) &&
+        extent.offsets.high_watermark < place->offset)
         return true; /* The log was cut. */
     /* Markers and aborted records at the end take up offsets, and are no text. */
-    const struct foreign_reader *foreign = &partition_file_of(file)->foreign;
-    if (replica == NULL)
-        return known != NULL && text_is_before(text, known->text_end) &&
-               !(foreign->has_met_end && foreign->read_to_offset >= known->anchor_offset);
-    return partition_log(replica, &log) == ERROR_NONE &&
-           text_is_before(text, log_view_end(log, tree_view(tree)) -
-                                    (uint64_t)records_of(inode)->local_shift);
+    return extent.state != EXTENT_UNKNOWN && text_is_before(text, extent.text_end) &&
+           !(state->has_met_end && state->read_to_offset >= extent.end_offset);
 }
 
-static void stop_waiting(struct polled *polled)
-{
-    if (polled->partition != NULL)
-        partition_wait_remove(&polled->wait);
-    partition_unref(polled->partition);
-    polled->partition = NULL;
-    executor_timer_stop(tree_executor(polled->tree), &polled->timer);
-    remote_look_stop(&polled->look);
-    end_wait_stop(&polled->end_wait);
-    polled->is_waiting = false;
-}
-
-static void look_due(struct timer *timer);
-
-static void watch_woken(struct end_wait *wait)
-{
-    look_due(&container_of(wait, struct polled, end_wait)->timer);
-}
-
-/* A program may poll more often than the link can answer, so a look under way goes on. */
-static void watch_for_growth(struct polled *polled)
-{
-    const struct inode *inode = polled->file->inode;
-    const struct remote_partition *known =
-        remote_find(polled->tree, &inode->topic_id, inode->index);
-    if (polled->is_waiting)
-        return;
-    polled->is_waiting = true;
-    end_wait_start(&polled->end_wait, polled->tree, inode, known == NULL ? 0 : known->anchor_offset,
-                   watch_woken);
-}
-
+/* A program may poll more often than the link can answer, so a find under way goes on. */
 static void wait_for_growth(struct polled *polled)
 {
-    struct partition *replica = inode_replica(polled->tree, polled->file->inode);
-    if (polled->tree->broker->foreign != NULL) {
-        watch_for_growth(polled);
+    if (polled->is_waiting)
         return;
-    }
-    stop_waiting(polled);
-    if (replica == NULL) {
-        executor_timer_start(tree_executor(polled->tree), &polled->timer, LOOK_MS);
-    } else {
-        polled->partition = partition_ref(replica);
-        partition_wait_add(replica, &polled->wait);
-    }
+    struct source *source = source_of(polled->tree, polled->file->inode);
+    polled->is_waiting = true;
+    source_wait_start(&polled->wait, source, source_extent(source).end_offset);
 }
 
-static void tell_or_wait(struct polled *polled)
+/* A watch that is refused would be woken again and again. */
+static void tell_or_wait(struct source_find *find)
 {
-    stop_waiting(polled);
+    struct polled *polled = container_of(find, struct polled, find);
+    polled->is_waiting = false;
+    polled->is_refused = tree_can(polled->tree)->has_watches && find->error != ERROR_NONE &&
+                         !error_is_retriable(find->error);
     if (polled->is_refused || is_ready(polled->tree, polled->file))
         open_file_wake(polled->tree, polled->file);
     else
         wait_for_growth(polled);
 }
 
-static void has_grown(struct task *task)
+static void woken(struct source_wait *wait)
 {
-    struct polled *polled = container_of(task, struct polled, wait.task);
-    polled->wait.posted = false;
-    tell_or_wait(polled);
-}
-
-static void was_looked_at(struct remote_look *look)
-{
-    struct polled *polled = container_of(look, struct polled, look);
-    polled->is_refused = polled->tree->broker->foreign != NULL &&
-                         !error_is_retriable(look->error) && look->error != ERROR_NONE;
-    tell_or_wait(polled);
-}
-
-static void look_due(struct timer *timer)
-{
-    struct polled *polled = container_of(timer, struct polled, timer);
-    const struct inode *inode = polled->file->inode;
+    struct polled *polled = container_of(wait, struct polled, wait);
     struct tree *tree = polled->tree;
-    int64_t wait_ms =
-        tree->broker->foreign != NULL ? tree->options.answer_timeout_ms : LOOK_WAIT_MS;
-    polled->look = (struct remote_look){.topic_id = inode->topic_id,
-                                        .index = inode->index,
-                                        .timeout_ms = wait_ms,
-                                        .done = was_looked_at};
-    remote_look_start(tree, &polled->look);
+    polled->find = (struct source_find){.source = source_of(tree, polled->file->inode),
+                                        .timeout_ms = tree_answer_wait_ms(tree, LOOK_WAIT_MS),
+                                        .done = tell_or_wait};
+    if (polled->find.source->ops->has_live_extent)
+        tell_or_wait(&polled->find);
+    else
+        source_find_start(&polled->find);
 }
 
 static struct polled *polled_new(struct tree *tree, struct open_file *file)
@@ -151,10 +89,8 @@ static struct polled *polled_new(struct tree *tree, struct open_file *file)
         return NULL;
     polled->tree = tree;
     polled->file = file;
-    polled->timer.fire = look_due;
-    list_init(&polled->wait.link);
-    list_init(&polled->wait.task.link);
-    polled->wait.task.run = has_grown;
+    polled->wait.poll_ms_max = LOOK_MS;
+    polled->wait.woken = woken;
     return polled;
 }
 
@@ -162,7 +98,8 @@ void polled_free(struct polled *polled)
 {
     if (polled == NULL)
         return;
-    stop_waiting(polled);
+    source_wait_stop(&polled->wait);
+    source_find_stop(&polled->find);
     memory_free(polled);
 }
 

@@ -4,7 +4,7 @@
 
 #include "base/memory.h"
 #include "fs/kinds/records/counted.h"
-#include "fs/kinds/records/remote_read.h"
+#include "fs/kinds/records/read_op.h"
 
 bool rewrite_falls_below(struct tree *tree, struct open_file *file, uint64_t position,
                          uint64_t *ret_end)
@@ -44,7 +44,7 @@ void rewrite_write(struct tree *tree, struct fuse_req *fuse, struct open_file *f
                    struct slice bytes, uint64_t position, uint64_t end)
 {
     size_t got;
-    struct partition_source from;
+    struct feed feed;
     /* A comparison would tell the stored bytes to a user who may not read them. */
     if (file->inode->class->format != NULL || !guard_file_allows(tree, file, NEED_READ)) {
         reply_refusal(tree, fuse, file->inode, "write", NULL, ERROR_NOT_PERMITTED, REWRITE_REASON);
@@ -60,11 +60,10 @@ void rewrite_write(struct tree *tree, struct fuse_req *fuse, struct open_file *f
         (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
         return;
     }
-    partition_source_init(&from, tree, file);
-    enum error error =
-        partition_source_read(&from, file, position, block, rewrite_read_size(&rewrite), &got);
-    if (error == ERROR_NONE && (from.starved || from.source.paused)) {
-        remote_rewrite(tree, fuse, file, &rewrite, bytes.data, block, got, &from);
+    feed_init(&feed, tree, file);
+    enum error error = feed_read(&feed, position, block, rewrite_read_size(&rewrite), &got);
+    if (error == ERROR_NONE && (feed.starved || feed.text.paused)) {
+        read_op_compare(&feed, fuse, &rewrite, bytes.data, block, got);
         return;
     }
     if (error == ERROR_NONE)

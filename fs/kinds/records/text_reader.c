@@ -6,7 +6,7 @@
 #include "base/assertion.h"
 #include "base/buffer.h"
 #include "fs/formats/raw.h"
-#include "fs/kinds/records/text_position.h"
+#include "fs/sources/text_position.h"
 
 enum {
     /* Of lines that are dropped, until whoever reads may be stopped: some ten milliseconds. */
@@ -212,7 +212,7 @@ static enum error batch_start(struct text_reader *reader, struct text_source *so
     enum error error = batch_window_next(&reader->window, source->pool, &header);
     if (error == ERROR_NOT_FOUND) {
         if (source->text_is_offsets) /* Over markers, aborted batches and emptied ones. */
-            offset_reach(reader, reader->window.piece->end_offset);
+            offset_reach(reader, reader->window.end_offset);
         batch_window_close(&reader->window);
         reader->located = false;
         /* A look-up that lands behind what there is would never end. */
@@ -392,31 +392,31 @@ static enum error batch_copy(struct text_reader *reader, struct text_source *sou
 /* Finds text_position anew. NOT_FOUND at the end. */
 static enum error text_reader_locate(struct text_reader *reader, struct text_source *source)
 {
-    struct log_text_location location = {0};
-    uint64_t text_position;
+    struct source_batches batches;
+    const struct source_point at = {reader->text_position, reader->anchor};
     if (source->text_is_offsets && (int64_t)reader->text_position >= source->limit_offset)
         return ERROR_NOT_FOUND;
-    source->anchor = &reader->anchor;
-    enum error error = source->locate(source, reader->text_position, &location, &text_position);
+    enum error error = source->locate(source, &at, &batches);
     if (error != ERROR_NONE)
         return error;
-    if (location.slice.size == 0) {
-        log_slice_release(&location.slice);
-        if (source->text_is_offsets && source->below_start) { /* No wait begins below the start. */
-            reader->text_position = text_position;
+    source->end_offset = batches.end_offset;
+    reader->anchor.moves = batches.moves;
+    if (batches.window.slice.size == 0) {
+        batch_window_close(&batches.window);
+        if (source->text_is_offsets && batches.below_start) { /* No wait begins below the start. */
+            reader->text_position = batches.text;
             reader->marked_position = UINT64_MAX;
             reader->restarts = true;
         }
         return ERROR_NOT_FOUND;
     }
-    ASSERT(!text_is_before(text_position, location.text_position));
-    if (text_position != reader->text_position)
+    ASSERT(!text_is_before(batches.text, batches.first_text));
+    if (batches.text != reader->text_position)
         reader->marked_position = UINT64_MAX;
-    reader->restarts = reader->restarts || source->below_start;
-    reader->text_position = text_position;
-    reader->skip_bytes = text_position - location.text_position;
-    batch_window_open(&reader->window, &location, source->piece);
-    source->piece = NULL;
+    reader->restarts = reader->restarts || batches.below_start;
+    reader->text_position = batches.text;
+    reader->skip_bytes = batches.text - batches.first_text;
+    batch_window_take(&reader->window, &batches.window);
     reader->located = true;
     return ERROR_NONE;
 }

@@ -22,20 +22,11 @@
 #define FS_TEXT_READER_H
 
 #include "fs/formats/decoded.h"
-#include "fs/kinds/records/batch_window.h"
 #include "fs/kinds/records/marks.h"
-#include "fs/tree/pool.h"
-
 #include "fs/kinds/records/text_trail.h"
+#include "fs/sources/source.h"
 #include "log/log.h"
 #include "record/walk.h"
-
-/* A place among the records: compaction moves positions in the text, offsets stay. */
-struct text_anchor {
-    int64_t offset;      /* -1: not known. */
-    uint64_t line_bytes; /* Of that record's line, given out already. */
-    uint32_t moves;      /* log_text_moves when its text position was right. */
-};
 
 struct text_reader {
     bool sequential;           /* next_position and text_position mean something: */
@@ -84,20 +75,13 @@ struct text_source {
     struct marks *marks;                /* For the format; may be NULL. */
     struct schema_cursor schemas;       /* For `.decoded`. */
 
-    /* Set by `locate`: the place was below the log start, where reading goes on. */
-    bool below_start;
     /* Result: there is much to drop before `position`, or `schemas` wants some. The same read goes
      * on afterwards. */
     bool paused;
     int64_t failed_offset; /* Result, with an error: the first offset not read. -1: not known. */
-    /* For `locate`: what text_position was among the records. It sets `moves`. */
-    struct text_anchor *anchor;
-    /* Set by `locate` when the slice lies in it: the reader takes it over. */
-    struct text_piece *piece;
-    /* Finds `text_position`, or where the anchor is by now when compaction moved it, or the log
-     * start when that is later: *ret_text_position is which. */
-    enum error (*locate)(struct text_source *source, uint64_t text_position,
-                         struct log_text_location *ret_location, uint64_t *ret_text_position);
+    /* Gives the batches at a point. The reader takes them over. */
+    enum error (*locate)(struct text_source *source, const struct source_point *at,
+                         struct source_batches *ret_batches);
 };
 
 /* Fills `out` from `position` of the file; fewer bytes only at the end or before damage. An error

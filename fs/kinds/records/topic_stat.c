@@ -16,44 +16,30 @@ static int64_t topic_modified_ms(struct tree *tree, const struct catalog_topic *
 {
     int64_t newest_ms = topic->created_ms;
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
-        struct log *log;
-        int64_t written_ms = -1;
-        struct partition *replica =
-            partition_table_find_id(tree->broker->partitions, &topic->id, i);
-        const struct remote_partition *known =
-            replica == NULL ? remote_find(tree, &topic->id, i) : NULL;
-        if (known != NULL)
-            written_ms = known->max_timestamp;
-        else if (replica != NULL && partition_has_log(replica) &&
-                 partition_log(replica, &log) == ERROR_NONE)
-            written_ms = log_newest_timestamp(log);
+        struct source source;
+        source_glance(&source, tree, &topic->id, i);
+        int64_t written_ms = source_figure(&source, FIGURE_NEWEST_TIME);
         if (written_ms > newest_ms)
             newest_ms = written_ms;
     }
     return newest_ms;
 }
 
-bool topic_logs_await(struct tree *tree, const struct catalog_topic *topic,
-                      struct log_lookup *lookup)
+static bool is_live(struct tree *tree, const struct catalog_topic *topic, int32_t index)
 {
-    bool are_here = true;
-    for (int32_t i = 0; topic != NULL && i < (int32_t)topic->partition_count; i++) {
-        struct partition *replica =
-            partition_table_find_id(tree->broker->partitions, &topic->id, i);
-        if (replica != NULL && partition_await_stored(replica, lookup) == ERROR_PENDING)
-            are_here = false;
-    }
-    return are_here;
+    struct source source;
+    source_glance(&source, tree, &topic->id, index);
+    return source.ops->has_live_extent;
 }
 
-/* The leaders of a foreign cluster are not asked: `ls -l` would make requests for every topic. */
+/* Over a slow link no leader is asked: `ls -l` would make requests for every topic. */
 static uint32_t topic_partitions_to_ask(struct tree *tree, const struct catalog_topic *topic)
 {
     uint32_t count = 0;
-    if (tree->broker->foreign != NULL)
+    if (!tree_can(tree)->has_fast_link)
         return 0;
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
-        count += partition_table_find_id(tree->broker->partitions, &topic->id, i) == NULL;
+        count += !is_live(tree, topic, i);
     return count;
 }
 
@@ -101,7 +87,7 @@ static void topic_getattr(struct node_op *op)
     if (!leader_stats_make(op, wanted))
         return;
     for (int32_t i = 0; count < wanted; i++) {
-        if (partition_table_find_id(tree->broker->partitions, &topic->id, i) != NULL)
+        if (is_live(tree, topic, i))
             continue;
         leader_stats_of(op)->each[count].topic_id = topic->id;
         leader_stats_of(op)->each[count++].index = i;

@@ -3,7 +3,7 @@
 #ifndef FS_TOPIC_STAT_H
 #define FS_TOPIC_STAT_H
 
-#include "fs/kinds/records/replica.h"
+#include "fs/kinds/records/inode_records.h"
 
 extern const struct inode_ops topic_attributes;
 extern const struct inode_ops deleted_topic_attributes;
@@ -21,9 +21,5 @@ static inline struct topic_state *topic_state_of(const struct inode *topic)
 {
     return topic->state;
 }
-
-/* False while one of its logs here is being opened or is lent; `lookup` may be NULL. */
-bool topic_logs_await(struct tree *tree, const struct catalog_topic *topic,
-                      struct log_lookup *lookup);
 
 #endif

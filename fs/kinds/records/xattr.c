@@ -101,26 +101,13 @@ static const struct {
 /* From this node's replica, or as its leader said when the file was looked at last. */
 static void subject_measure(struct tree *tree, struct inode *inode, struct xattr_subject *subject)
 {
-    struct partition *replica = inode_replica(tree, inode);
-    const struct remote_partition *known = NULL;
-    if (replica == NULL)
-        known = remote_find(tree, &inode->topic_id, inode->index);
-    if (replica != NULL) {
-        subject->has_offsets = !partition_has_log(replica) || /* All zero. */
-                               (partition_file_is_settled(tree, inode) &&
-                                partition_offsets(replica, &subject->offsets) == ERROR_NONE);
-    } else if (known != NULL) {
-        subject->has_offsets = known->epoch >= 0;
-        subject->offsets = (struct partition_offsets){
-            .log_start_offset = known->log_start_offset,
-            .high_watermark = known->high_watermark,
-            .last_stable_offset = known->last_stable_offset,
-            .log_end_offset = known->log_end_offset,
-            .leader_epoch = known->epoch,
-        };
-    }
-    /* A list of the names asks no broker. Their values come from partition_getxattr. */
-    subject->has_offsets = subject->has_offsets || tree->broker->foreign != NULL;
+    const struct source *source = source_of(tree, inode);
+    struct source_extent extent = source_extent(source);
+    subject->offsets = extent.offsets;
+    /* Over a slow link a list of the names asks no leader. partition_getxattr gets the values. */
+    subject->has_offsets =
+        extent.state == EXTENT_UNUSED || !tree_can(tree)->has_fast_link ||
+        (extent.state == EXTENT_KNOWN && (!extent.may_lag || source_is_settled(source)));
 }
 
 /* Inside the monitor. False for inodes that have none. */
@@ -157,7 +144,7 @@ void records_xattrs(struct tree *tree, struct inode *inode, const struct princip
 
 static void xattrs_looked(struct node_op *op)
 {
-    enum error error = op_look_of(op)->remote.error;
+    enum error error = op_look_of(op)->find.error;
     if (error == ERROR_NONE)
         records_xattrs(op->op.tree, op->op.inode, op->op.caller, &op->text);
     node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);

@@ -3,6 +3,7 @@
  * leader's; where it does not answer, what this node's replica knows, or what was heard last. */
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/status/status.h"
+#include "fs/sources/source.h"
 #include "handle/broker.h"
 #include "handle/topics/tier_keys.h"
 #include "partition/tiering.h"
@@ -28,32 +29,18 @@ struct info_columns {
 static bool columns_here(struct tree *tree, const struct catalog_topic *topic, int32_t index,
                          struct info_columns *ret_columns)
 {
-    struct log *log;
-
-    struct partition *partition =
-        partition_table_find_id(tree->broker->partitions, &topic->id, index);
-    const struct remote_partition *known = remote_find(tree, &topic->id, index);
+    struct source source;
+    source_glance(&source, tree, &topic->id, index);
+    struct source_extent extent = source_extent(&source);
     *ret_columns = (struct info_columns){.max_timestamp = -1};
-    if (partition != NULL && !partition_has_log(partition))
-        return true;
-    if (partition != NULL && partition_is_settled(partition) &&
-        partition_offsets(partition, &ret_columns->offsets) == ERROR_NONE &&
-        partition_log(partition, &log) == ERROR_NONE) {
-        ret_columns->size_bytes = (int64_t)log_local_bytes(log);
-        ret_columns->local_start = log_local_start(log);
-        ret_columns->max_timestamp = log_largest_timestamp(log);
-        return true;
-    }
-    if (partition != NULL || known == NULL)
+    if (extent.state == EXTENT_UNKNOWN || extent.may_lag)
         return false;
-    *ret_columns =
-        (struct info_columns){.offsets = {.log_start_offset = known->log_start_offset,
-                                          .high_watermark = known->high_watermark,
-                                          .last_stable_offset = known->last_stable_offset,
-                                          .log_end_offset = known->log_end_offset},
-                              .size_bytes = known->log_size_bytes,
-                              .max_timestamp = known->max_timestamp,
-                              .local_start = -1};
+    if (extent.state != EXTENT_UNUSED)
+        *ret_columns =
+            (struct info_columns){.offsets = extent.offsets,
+                                  .size_bytes = source_figure(&source, FIGURE_DISK_BYTES),
+                                  .max_timestamp = source_figure(&source, FIGURE_LARGEST_TIME),
+                                  .local_start = source_figure(&source, FIGURE_DISK_START_OFFSET)};
     return true;
 }
 

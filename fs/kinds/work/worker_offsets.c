@@ -62,7 +62,7 @@ void worker_await_commit(struct worker *worker, struct commit_wait *wait)
 {
     struct tree *tree = worker->tree;
     wait->until_ms = executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
-    if (tree->broker->foreign != NULL && !timer_running(&worker->waits_timer)) {
+    if (!tree_can(tree)->knows_coordinators && !timer_running(&worker->waits_timer)) {
         worker->waits_timer.fire = waits_expire;
         executor_timer_start(tree_executor(tree), &worker->waits_timer,
                              tree->options.write_timeout_ms);
@@ -210,7 +210,8 @@ void worker_position_set(struct assigned *partition, int64_t committed_offset, i
         partition->given_to > committed_offset ? partition->given_to : committed_offset;
     if (partition->consumer.place.offset > 0 && partition->given_to > committed_offset)
         return; /* The previous program has left the place. */
-    if (epoch <= 0 && partition->consumer.broker->foreign == NULL) /* Some clients always send 0. */
+    const struct worker *worker = partition->consumer.owner;
+    if (epoch <= 0 && tree_can(worker->tree)->tells_setbacks) /* Some clients always send 0. */
         epoch = compared_epoch(&partition->consumer);
     if (committed_offset > 0 && epoch >= 0)
         partition->consumer.place = (struct client_place){committed_offset, epoch, -1};

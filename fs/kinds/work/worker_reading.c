@@ -265,7 +265,7 @@ static const char *failure_reason(const struct worker *worker, char out[REASON_B
     if (is_refused && worker->mode == WORKER_TX)
         return "a queue cannot be used in a transaction, nor can another group that is not one of "
                "consumers";
-    if (worker->tree->broker->foreign == NULL)
+    if (tree_can(worker->tree)->knows_coordinators)
         return NULL;
     if (is_refused)
         return "the group's members do not offer the assignor range, or it is no group of "

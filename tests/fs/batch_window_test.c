@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Batches in memory as a file: whole ones only. */
-#include "fs/kinds/records/text_piece.h"
+/* The batches of a response: whole ones only. */
+#include "fs/sources/batch_window.h"
 #include "record/build.h"
 
 #include <setjmp.h>
@@ -46,52 +46,52 @@ static void what_is_cut_short_is_left_out(void **state)
     size_t first;
     struct buffer *all = two_batches(&first);
     for (size_t size = 0; size <= all->size; size++) {
-        struct text_piece *piece;
-        size_t needed;
-        assert_int_equal(text_piece_new(all, slice_from(all->data, size), &piece, &needed),
+        struct batch_window window = {0};
+        struct batch_run run;
+        assert_int_equal(batch_window_hold(&window, all, slice_from(all->data, size), &run),
                          ERROR_NONE);
         if (size == 0)
-            assert_int_equal(needed, 0);
+            assert_int_equal(run.needed, 0);
         else if (size < first)
-            assert_int_equal(needed, size < BATCH_HEADER_BYTES ? BATCH_HEADER_BYTES : first);
+            assert_int_equal(run.needed, size < BATCH_HEADER_BYTES ? BATCH_HEADER_BYTES : first);
         if (size < first)
-            assert_null(piece);
+            assert_null(window.frame);
         else
-            assert_int_equal(piece->bytes.size, size < all->size ? first : all->size);
-        text_piece_free(piece);
+            assert_int_equal(window.slice.size, size < all->size ? first : all->size);
+        batch_window_close(&window);
     }
     buffer_unref(all);
 }
 
-/* Read as a file, at any place; behind the end there is nothing. It holds its bytes. */
-static void it_reads_as_a_file(void **state)
+static void a_window_keeps_its_frame(void **state)
 {
     (void)state;
-    size_t first, needed, got;
-    uint8_t out[BYTES];
-    struct text_piece *piece;
+    size_t first;
+    struct batch_run run;
+    struct batch_header header;
+    struct batch_window window = {0};
     struct buffer *all = two_batches(&first);
-    size_t size = all->size;
-    assert_int_equal(text_piece_new(all, slice_from(all->data, size), &piece, &needed), ERROR_NONE);
+    assert_int_equal(batch_window_hold(&window, all, slice_from(all->data, all->size), &run),
+                     ERROR_NONE);
     buffer_unref(all);
-    assert_int_equal(storage_read(&piece->file, first, out, sizeof out, &got), ERROR_NONE);
-    assert_int_equal(got, size - first);
-    assert_memory_equal(out, piece->bytes.data + first, got);
-    assert_int_equal(storage_read(&piece->file, size + 1, out, sizeof out, &got), ERROR_NONE);
-    assert_int_equal(got, 0);
-    text_piece_free(piece);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(batch_window_next(&window, NULL, &header), ERROR_NONE);
+        assert_int_equal(header.size, first);
+    }
+    assert_int_equal(batch_window_next(&window, NULL, &header), ERROR_NOT_FOUND);
+    batch_window_close(&window);
 }
 
 /* What is no batch is damage. */
 static void what_is_no_batch_is_refused(void **state)
 {
     (void)state;
-    struct text_piece *piece;
-    size_t needed;
+    struct batch_window window = {0};
+    struct batch_run run;
     struct buffer *junk = buffer_new(BYTES);
     assert_non_null(junk);
     memset(junk->data, 0xff, 200);
-    assert_int_not_equal(text_piece_new(junk, slice_from(junk->data, 200), &piece, &needed),
+    assert_int_not_equal(batch_window_hold(&window, junk, slice_from(junk->data, 200), &run),
                          ERROR_NONE);
     buffer_unref(junk);
 }
@@ -100,7 +100,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_cut_short_is_left_out),
-        cmocka_unit_test(it_reads_as_a_file),
+        cmocka_unit_test(a_window_keeps_its_frame),
         cmocka_unit_test(what_is_no_batch_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,15 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state of an inode that stands for a partition, and this node's replica behind it. Inside the
- * monitor, except where said. */
-#ifndef FS_REPLICA_H
-#define FS_REPLICA_H
+/* The state of an inode that stands for a partition. Inside the monitor, except where said. */
+#ifndef FS_INODE_RECORDS_H
+#define FS_INODE_RECORDS_H
 
 #include "base/assertion.h"
-#include "client/place.h"
 #include "fs/formats/schema_set.h"
 #include "fs/kinds/records/kinds_state.h"
-#include "log/lookup.h"
-#include "partition/partition.h"
+#include "fs/sources/source.h"
 
 /* Where a view begins or ends. */
 struct view_edge {
@@ -18,7 +15,7 @@ struct view_edge {
 };
 #define VIEW_OPEN ((struct view_edge){UINT64_MAX, INT64_MAX}) /* It follows the partition. */
 
-/* See foreign_size_is_polled. */
+/* See hidden_size_is_polled. */
 struct size_asks {
     uint64_t reach; /* How far the file had been read at the first of them. */
     int64_t first_ms;
@@ -27,14 +24,7 @@ struct size_asks {
 };
 
 struct inode_records {
-    /* Counted; NULL: this node has no replica, or none to go by yet. Looked up with inode_replica
-     * whenever it is used: replicas come and go. */
-    struct partition *partition;
-    int64_t local_shift; /* The replica's text positions less the file's; 0 unless it came late. */
-    struct measuring *measuring; /* Owned; NULL unless that shift waits for the disk. */
-    /* A place the replica had when it was last looked at: where the file goes on elsewhere. */
-    int64_t anchor_offset;
-    uint64_t anchor_text;
+    struct source source; /* Use source_of. */
 
     /* The text position that is position 0 of the file. It is fixed when the inode becomes known,
      * so that sizes never shrink. */
@@ -54,13 +44,12 @@ struct inode_records {
     uint64_t counted_base;
     bool size_is_wanted; /* A reader may rely on the size that the kernel holds. */
     struct marks *marks; /* NULL: none, or no memory for them. */
-    /* See foreign_file.h. */
+    /* See pinned_file.h. */
     uint32_t pins;      /* The readers that have it open. */
     pid_t looked_up_by; /* The thread of the last look-up, until its stat(2) or open(2). */
     int64_t counted_ms; /* Monotonic: when stat(2) counted all of the file; 0: it has not. */
     struct size_asks asks;
     struct size_excess excess;
-    struct client_place place; /* Its reader, its marks and its size rely on these records. */
     /* Files of `.decoded`: see schema_fetch.h. Any thread may use the set. */
     struct schema_set schemas;
 
@@ -97,21 +86,15 @@ static inline bool inode_is_blob(const struct inode *inode)
 void inode_records_close(struct inode *inode);
 void inode_records_done(struct inode *inode);
 
-/* This node's replica behind a partition's inode; NULL: it has none, or none to go by yet (it is
- * being given one). Held by the inode: valid until the monitor is left. */
-struct partition *inode_replica(struct tree *tree, struct inode *inode);
+/* The source of a partition file. */
+static inline struct source *source_of(struct tree *tree, struct inode *inode)
+{
+    return source_bind(&records_of(inode)->source, tree, inode, inode->index);
+}
 
-/* The partition's last setback (catalog/setback.h). 0: none, or its topic is deleted. */
-int32_t inode_setback_epoch(struct tree *tree, const struct inode *inode);
-
-/* Open files whose replica was removed hand in their anchors. Before an anchor is used. */
-void tree_leave_replicas(struct tree *tree);
-
-/* For the few operations that are no ops and need a replica's log: while it is being opened or is
- * lent, the thread leaves the monitor and waits. Never on a pool thread. */
-void tree_block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t index);
-
-/* This node leads the partition: where it has no replica to go by, that is a matter of moments. */
-bool inode_is_led_here(struct tree *tree, const struct inode *inode);
+static inline struct source_extent inode_extent(struct tree *tree, struct inode *inode)
+{
+    return source_extent(source_of(tree, inode));
+}
 
 #endif

@@ -21,4 +21,23 @@ static inline uint64_t text_between(uint64_t begin, uint64_t end)
     return text_is_before(begin, end) ? end - begin : 0;
 }
 
+/* A place among the records: compaction moves positions in the text, offsets stay. */
+struct text_anchor {
+    int64_t offset;      /* -1: not known. */
+    uint64_t line_bytes; /* Of that record's line, given out already. */
+    uint32_t moves;      /* log_text_moves when its text position was right. */
+};
+
+/* As in text_stat.schema. */
+enum source_place_kind { SOURCE_OFFSET, SOURCE_BEFORE_END, SOURCE_TIME, SOURCE_COMMITTED };
+
+struct source_place {
+    enum source_place_kind kind;
+    int64_t value;
+    int64_t offset; /* Results: what is there, nearest to it; and where in the tree's text. */
+    uint64_t text;
+};
+
+enum { SOURCE_PLACES_MAX = 2 };
+
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What is prepared is given once; a thread that comes late to prepare leaves the reader alone.
  * tests/mount/read.sh reads through a mount. */
-#include "fs/kinds/records/read_ahead.h"
+#include "fs/kinds/records/partition_read.h"
 
 #include <cmocka.h>
 

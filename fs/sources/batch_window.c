@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads a slice in large pieces, and checks each batch. */
-#include "fs/kinds/records/batch_window.h"
+#include "fs/sources/batch_window.h"
 
 #include "base/memory.h"
 
@@ -22,23 +22,56 @@ static void window_free(struct batch_window *window, struct block_pool *pool)
     window->end = 0;
 }
 
-void batch_window_open(struct batch_window *window, const struct log_text_location *location,
-                       struct text_piece *piece)
+struct batch_window batch_window_of_log(const struct log_text_location *location)
 {
-    window->slice = location->slice;
-    window->slice_begin = location->slice.position;
-    window->piece = piece;
-    window->holes = location->holes;
-    window->hole_count = location->hole_count;
-    window->hole_next = 0;
+    return (struct batch_window){.slice = location->slice,
+                                 .slice_begin = location->slice.position,
+                                 .holes = location->holes,
+                                 .hole_count = location->hole_count};
+}
+
+enum error batch_window_hold(struct batch_window *window, struct buffer *frame, struct slice bytes,
+                             struct batch_run *ret_run)
+{
+    struct batch_run run = {.first_size = bytes.size > 0 ? BATCH_HEADER_BYTES : 0};
+    while (bytes.size - run.size >= BATCH_HEADER_BYTES) {
+        struct batch_header header;
+        enum error error = batch_header_peek(bytes.data + run.size, bytes.size - run.size, &header);
+        if (error != ERROR_NONE)
+            return error;
+        if (run.size == 0)
+            run.first_size = header.size;
+        if (header.size > bytes.size - run.size)
+            break;
+        run.size += header.size;
+        /* The offsets come from outside, so the sum may wrap. */
+        run.end_offset =
+            (int64_t)((uint64_t)header.base_offset + (uint64_t)header.last_offset_delta + 1);
+        run.last_epoch = header.leader_epoch;
+    }
+    run.needed = run.size > 0 ? 0 : run.first_size;
+    window->frame = run.size > 0 ? buffer_ref(frame) : NULL;
+    window->held = bytes.data;
+    window->slice.size = run.size;
+    window->end_offset = run.end_offset;
+    *ret_run = run;
+    return ERROR_NONE;
+}
+
+void batch_window_take(struct batch_window *window, struct batch_window *from)
+{
+    from->bytes = window->bytes;
+    from->capacity = window->capacity;
+    *window = *from;
+    *from = (struct batch_window){0};
 }
 
 void batch_window_close(struct batch_window *window)
 {
     log_slice_release(&window->slice);
-    text_piece_free(window->piece);
+    buffer_unref(window->frame);
     memory_free(window->holes);
-    batch_window_open(window, &(struct log_text_location){0}, NULL);
+    batch_window_take(window, &(struct batch_window){0});
 }
 
 void batch_window_done(struct batch_window *window, struct block_pool *pool)
@@ -117,10 +150,10 @@ static enum error holes_skip(struct batch_window *window)
     return ERROR_NONE;
 }
 
-/* A piece lies in memory that only this reader has, so its batches need no copy. */
-static enum error piece_next(struct batch_window *window, struct batch_header *ret_header)
+/* A response lies in memory that only this reader has, so its batches need no copy. */
+static enum error held_next(struct batch_window *window, struct batch_header *ret_header)
 {
-    const uint8_t *bytes = window->piece->bytes.data + window->slice.position;
+    const uint8_t *bytes = window->held + window->slice.position;
     enum error error = batch_header_peek(bytes, window->slice.size, ret_header);
     if (error == ERROR_NONE && ret_header->size > window->slice.size)
         error = ERROR_CORRUPT_MESSAGE;
@@ -143,8 +176,8 @@ enum error batch_window_next(struct batch_window *window, struct block_pool *poo
         return error;
     if (window->end == window->begin && window->slice.size == 0)
         return ERROR_NOT_FOUND;
-    if (window->piece != NULL)
-        return piece_next(window, ret_header);
+    if (window->frame != NULL)
+        return held_next(window, ret_header);
     error = window_need(window, pool, BATCH_HEADER_BYTES);
     if (error == ERROR_NONE)
         error = batch_header_peek(window->bytes + window->begin, BATCH_HEADER_BYTES, ret_header);

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Asking leaders, and translating their text positions. */
-#include "fs/kinds/records/remote.h"
+#include "fs/sources/remote.h"
 
 #include "base/memory.h"
 #include "client/backend.h"
 #include "client/request.h"
-#include "fs/kinds/records/counted.h"
-#include "fs/kinds/records/replica.h"
-#include "fs/kinds/records/text_position.h"
+#include "fs/sources/rows.h"
+#include "fs/sources/text_position.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
 
@@ -67,7 +66,7 @@ static void replicas_release(struct remote_topic *topic)
 
 void remotes_release_replicas(struct tree *tree)
 {
-    list_for_each(link, &tree->kinds->remotes.topics)
+    list_for_each(link, &tree->sources->remotes.topics)
         replicas_release(container_of(link, struct remote_topic, link));
 }
 
@@ -82,7 +81,7 @@ static void topic_free(struct remote_topic *topic)
 /* With room for all partitions there are; NULL: out of memory, or it was deleted. */
 static struct remote_topic *topic_get(struct tree *tree, const struct uuid *topic_id)
 {
-    struct remote_topic *topic = topic_find(&tree->kinds->remotes, topic_id);
+    struct remote_topic *topic = topic_find(&tree->sources->remotes, topic_id);
     const struct catalog_topic *known = catalog_held_find_id(tree->broker->catalog, topic_id);
     if (known == NULL)
         return NULL;
@@ -91,7 +90,7 @@ static struct remote_topic *topic_get(struct tree *tree, const struct uuid *topi
         if (topic == NULL)
             return NULL;
         topic->id = *topic_id;
-        list_push(&tree->kinds->remotes.topics, &topic->link);
+        list_push(&tree->sources->remotes.topics, &topic->link);
     }
     if (topic->count < known->partition_count) {
         struct remote_partition *grown =
@@ -117,23 +116,23 @@ static void topic_deleted(struct catalog_watcher *watcher, const struct catalog_
 
 void remotes_init(struct tree *tree)
 {
-    list_init(&tree->kinds->remotes.topics);
-    tree->kinds->remotes.watcher.topic_deleted = topic_deleted;
-    tree->kinds->remotes.watcher.follows_trash =
+    list_init(&tree->sources->remotes.topics);
+    tree->sources->remotes.watcher.topic_deleted = topic_deleted;
+    tree->sources->remotes.watcher.follows_trash =
         true; /* What is known of a topic there stays true. */
-    catalog_watch(tree->broker->catalog, &tree->kinds->remotes.watcher);
+    catalog_watch(tree->broker->catalog, &tree->sources->remotes.watcher);
 }
 
 void remotes_done(struct tree *tree)
 {
-    catalog_unwatch(tree->broker->catalog, &tree->kinds->remotes.watcher);
-    while (!list_empty(&tree->kinds->remotes.topics))
-        topic_free(container_of(tree->kinds->remotes.topics.next, struct remote_topic, link));
+    catalog_unwatch(tree->broker->catalog, &tree->sources->remotes.watcher);
+    while (!list_empty(&tree->sources->remotes.topics))
+        topic_free(container_of(tree->sources->remotes.topics.next, struct remote_topic, link));
 }
 
 struct remote_partition *remote_find(struct tree *tree, const struct uuid *topic_id, int32_t index)
 {
-    struct remote_topic *topic = topic_find(&tree->kinds->remotes, topic_id);
+    struct remote_topic *topic = topic_find(&tree->sources->remotes, topic_id);
     if (topic == NULL || (uint32_t)index >= topic->count || !topic->partitions[index].known)
         return NULL;
     return &topic->partitions[index];
@@ -178,11 +177,11 @@ bool remote_is_fresh(struct tree *tree, const struct uuid *topic_id, int32_t ind
 void remote_forget_age(struct tree *tree, const struct uuid *topic_id, int32_t index)
 {
     /* Not remote_find: the first answer about the partition may be on its way. */
-    struct remote_topic *topic = topic_find(&tree->kinds->remotes, topic_id);
+    struct remote_topic *topic = topic_find(&tree->sources->remotes, topic_id);
     if (topic == NULL || (uint32_t)index >= topic->count)
         return;
     topic->partitions[index].looked_ms = INT64_MIN / 2;
-    topic->partitions[index].outdated_request = tree->kinds->remotes.request_count;
+    topic->partitions[index].outdated_request = tree->sources->remotes.request_count;
 }
 
 /* ---- what is heard ---- */
@@ -224,7 +223,7 @@ static bool partition_heard(const struct remote_call *call, struct remote_partit
     known->anchor_offset =
         tree_end_offset(tree, answer->high_watermark, answer->last_stable_offset);
     known->anchor_text = to_ours(known, answer->text_end);
-    if (text_is_before(known->text_end, known->anchor_text) || tree_text_is_offsets(tree))
+    if (text_is_before(known->text_end, known->anchor_text) || !tree_can(tree)->has_text_positions)
         known->text_end = known->anchor_text;
     known->log_start_offset = answer->log_start_offset;
     known->high_watermark = answer->high_watermark;
@@ -255,7 +254,7 @@ static const struct text_stat_response_partition_answer *answer_at(const struct 
 static enum error call_error_of(struct client_request *request)
 {
     struct remote_call *call = container_of(request, struct remote_call, request);
-    struct remote_topic *topic = topic_find(&call->tree->kinds->remotes, &call->topic.topic_id);
+    struct remote_topic *topic = topic_find(&call->tree->sources->remotes, &call->topic.topic_id);
     if (topic == NULL)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     bool must_ask_again = false;
@@ -315,7 +314,7 @@ static void call_add_partition(struct remote_call *call, struct remote_topic *to
     asked->places = &call->places[call->topic.partitions_count++];
     asked->places_count = 1;
     asked->places[0] = (struct text_stat_request_place){
-        .kind = REMOTE_COMMITTED, .value = known->known ? known->anchor_offset : 0};
+        .kind = SOURCE_COMMITTED, .value = known->known ? known->anchor_offset : 0};
     known->asked_until_ms = executor_monotonic_ms(tree_executor(call->tree)) + STALE_MS;
 }
 
@@ -347,7 +346,7 @@ static enum error call_prepare(struct client_request *request, int32_t wait_ms)
     struct remote_topic *topic = topic_get(call->tree, &look->topic_id);
     if (topic == NULL)
         return ERROR_OUT_OF_MEMORY;
-    call->number = ++call->tree->kinds->remotes.request_count;
+    call->number = ++call->tree->sources->remotes.request_count;
     call->topic.partitions_count = 0;
     call_add_partition(call, topic, look->index);
     struct text_stat_request_partition *asked = &call->topic.partitions[0];
@@ -377,7 +376,7 @@ static enum error call_init_for(struct remote_call *call, struct remote_look *lo
     call->topic.topic_id = look->topic_id;
     call->topic.partitions =
         arena_allocate_array(&request->arena, call->partitions_max, sizeof *call->topic.partitions);
-    call->places = arena_allocate_array(&request->arena, call->partitions_max + REMOTE_PLACES_MAX,
+    call->places = arena_allocate_array(&request->arena, call->partitions_max + SOURCE_PLACES_MAX,
                                         sizeof *call->places);
     call->anchors =
         arena_allocate_array(&request->arena, call->partitions_max, sizeof *call->anchors);

@@ -15,6 +15,7 @@
 #include "base/list.h"
 #include "base/uuid.h"
 #include "catalog/catalog.h"
+#include "fs/sources/text_position.h"
 
 struct tree;
 
@@ -52,24 +53,12 @@ struct remotes {
     struct catalog_watcher watcher;
 };
 
-/* As in text_stat.schema. */
-enum remote_place_kind { REMOTE_OFFSET, REMOTE_BEFORE_END, REMOTE_TIME, REMOTE_COMMITTED };
-
-struct remote_place {
-    enum remote_place_kind kind;
-    int64_t value;
-    int64_t offset; /* Results: what is there, nearest to it; and where in the tree's text. */
-    uint64_t text;
-};
-
-enum { REMOTE_PLACES_MAX = 2 };
-
 /* Owned by whoever looks until done. */
 struct remote_look {
     struct uuid topic_id;
     int32_t index;
     uint32_t place_count;
-    struct remote_place places[REMOTE_PLACES_MAX];
+    struct source_place places[SOURCE_PLACES_MAX];
     int64_t timeout_ms; /* From the start. Then REQUEST_TIMED_OUT. */
     /* NONE: the partition is known as of now, places are found. UNKNOWN_TOPIC_OR_PARTITION: it was
      * deleted. Others as the leader says. */

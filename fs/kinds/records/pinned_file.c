@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Gives readers inodes of their own, decides which marks outlast a reader, and states sizes. */
-#include "fs/kinds/records/foreign_file.h"
+#include "fs/kinds/records/pinned_file.h"
 
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/op_look.h"
-#include "fs/kinds/records/text_position.h"
 #include "fs/process/size_need.h"
 #include "fs/sources/appending.h"
 
@@ -69,7 +68,7 @@ static void marks_inherit(struct inode *inode, const struct inode *from)
     if (records->marks == NULL)
         records->marks = marks_new();
     marks_copy(records->marks, records_of(from)->marks);
-    records->place = records_of(from)->place;
+    records->source.place = records_of(from)->source.place;
 }
 
 /* ---- look-ups ---- */
@@ -96,7 +95,7 @@ static struct inode *successor_of(struct tree *tree, struct inode *inode)
     return fresh;
 }
 
-void foreign_file_found(struct node_op *op)
+void pinned_file_found(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     struct inode *inode = op->found;
@@ -140,16 +139,17 @@ static struct renewal *renewal_of(struct node_op *op)
 enum verdict { MARKS_DROPPED, MARKS_KEPT, MARKS_KEPT_UNLESS_COMPACTED };
 
 /* Compaction moves the start of topicfs's text. A Kafka broker gives no sign of it. */
-static enum verdict marks_judge(struct tree *tree, const struct inode *inode)
+static enum verdict marks_judge(struct tree *tree, struct inode *inode)
 {
-    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
+    struct source_extent extent = inode_extent(tree, inode);
     struct marks_end end = end_of(inode);
     bool is_hidden = inode_hides_size(tree, inode);
     int64_t counted_ms = records_of(inode)->counted_ms;
-    if (inode->class->is_selection || end.state == MARKS_END_UNKNOWN || known == NULL ||
-        text_is_before(known->text_end, end.text) || (is_hidden && end.size < KEPT_BYTES_MIN))
+    if (inode->class->is_selection || end.state == MARKS_END_UNKNOWN ||
+        extent.state == EXTENT_UNKNOWN || text_is_before(extent.text_end, end.text) ||
+        (is_hidden && end.size < KEPT_BYTES_MIN))
         return MARKS_DROPPED;
-    if (client_place_is_due(&records_of(inode)->place, known->epoch))
+    if (client_place_is_due(&records_of(inode)->source.place, extent.offsets.leader_epoch))
         return MARKS_DROPPED; /* The new leader may have other records at these offsets. */
     if (!tree_text_is_offsets(tree) ||
         (counted_ms != 0 && now_of(tree) - counted_ms < COUNT_HOLDS_MS))
@@ -171,7 +171,7 @@ static void renewal_end(struct settings_wait *wait)
             marks_clear(records->marks);
             records->counted_size = 0;
             records->counted_ms = 0;
-            records->place = (struct client_place){0};
+            records->source.place = (struct client_place){0};
         }
     }
     renewal->renewed(renewal->op);
@@ -182,13 +182,13 @@ static void renewal_looked(struct node_op *op)
     struct tree *tree = op->op.tree;
     struct renewal *renewal = renewal_of(op);
     struct inode *inode = renewal->inode;
-    if (op_look_of(op)->remote.error != ERROR_NONE || records_of(inode)->pins > 0 ||
+    if (op_look_of(op)->find.error != ERROR_NONE || records_of(inode)->pins > 0 ||
         inode->class->follows) {
         renewal->renewed(op);
         return;
     }
     if (inode->class->is_selection)
-        view_looked(inode, &op_look_of(op)->remote);
+        view_looked(inode, &op_look_of(op)->find);
     else
         partition_file_rebase(tree, inode);
     const struct open_file *follower = follower_find(tree, inode, 0);
@@ -211,38 +211,38 @@ static void renewal_start(struct node_op *op, struct inode *inode, int64_t age_m
     node_op_look(op, inode, age_ms, timeout_ms, renewal_looked);
 }
 
-void foreign_file_renew(struct node_op *op, void (*looked)(struct node_op *op))
+void pinned_file_renew(struct node_op *op, void (*looked)(struct node_op *op))
 {
     renewal_start(op, op->file->inode, 0, op->op.tree->options.answer_timeout_ms, looked);
 }
 
 /* A reader relies on records that it has not fetched: those before its selection, and all that a
  * size of topicfs's text covers. */
-static void place_extend(struct tree *tree, const struct inode *inode, struct client_place *place)
+static void place_extend(struct tree *tree, struct inode *inode, struct client_place *place)
 {
-    const struct remote_partition *known = remote_find(tree, &inode->topic_id, inode->index);
-    if (tree->broker->foreign == NULL || known == NULL)
+    struct source_extent extent = inode_extent(tree, inode);
+    if (tree_can(tree)->tells_setbacks || extent.state == EXTENT_UNKNOWN)
         return;
     int64_t offset = inode->class->is_selection ? records_of(inode)->view_from.offset : 0;
     if (!inode_is_counted(tree, inode) && !inode->class->follows)
-        offset = known->anchor_offset;
+        offset = extent.end_offset;
     if (inode->class->is_selection && offset > records_of(inode)->view_to.offset)
         offset = records_of(inode)->view_to.offset;
-    client_place_note(place, offset, -1, known->epoch);
+    client_place_note(place, offset, -1, extent.offsets.leader_epoch);
 }
 
-void foreign_file_pin(struct tree *tree, struct open_file *file)
+void pinned_file_pin(struct tree *tree, struct open_file *file)
 {
     if (file->keeps_positions)
-        place_extend(tree, file->inode, open_file_place(file));
+        place_extend(tree, file->inode, partition_file_of(file)->cursor.place);
     partition_file_of(file)->pins =
-        tree->broker->foreign != NULL && file->keeps_positions && !file->inode->class->follows;
+        tree_pins_files(tree) && file->keeps_positions && !file->inode->class->follows;
     if (records_of(file->inode)->pins == 0)
         records_of(file->inode)->asks = (struct size_asks){0};
     records_of(file->inode)->pins += partition_file_of(file)->pins;
 }
 
-void foreign_file_close(struct tree *tree, struct open_file *file)
+void pinned_file_close(struct tree *tree, struct open_file *file)
 {
     struct inode *inode = file->inode;
     if (!partition_file_of(file)->pins)
@@ -309,18 +309,18 @@ static void shown_looked(struct node_op *op)
     struct op_look *look = op_look_of(op);
     struct inode *inode = op->op.inode;
     look->count.done = shown_counted;
-    look->count.error = look->remote.error;
+    look->count.error = look->find.error;
     if (records_of(inode)->pins > 0)
-        place_extend(op->op.tree, inode, &records_of(inode)->place);
+        place_extend(op->op.tree, inode, &records_of(inode)->source.place);
     if (!inode_is_counted(op->op.tree, inode))
-        shown_end(op, look->remote.error);
-    else if (look->remote.error == ERROR_NONE)
+        shown_end(op, look->find.error);
+    else if (look->find.error == ERROR_NONE)
         file_count_start(op->op.tree, inode, &look->count);
     else
         shown_counted(&look->count);
 }
 
-bool foreign_size_is_polled(struct tree *tree, struct inode *inode, uint64_t reach)
+bool hidden_size_is_polled(struct tree *tree, struct inode *inode, uint64_t reach)
 {
     struct size_asks *asks = &records_of(inode)->asks;
     if (asks->is_polled)
@@ -356,10 +356,10 @@ static struct inode *sizing_inode(struct node_op *op, bool *ret_is_followed)
     *ret_is_followed = is_own && (state == MARKS_END_REACHED || records_of(read)->asks.is_polled);
     if (read == op->op.inode)
         return *ret_is_followed || state != MARKS_END_UNKNOWN ? read : NULL;
-    const struct remote_partition *known = remote_find(op->op.tree, &read->topic_id, read->index);
-    if (known == NULL)
+    struct source_extent extent = inode_extent(op->op.tree, read);
+    if (extent.state == EXTENT_UNKNOWN)
         return NULL;
-    bool has_moved = records_of(read)->text_base != known->text_start;
+    bool has_moved = records_of(read)->text_base != extent.text_start;
     return *ret_is_followed || (state == MARKS_END_REACHED && !has_moved) ? read : NULL;
 }
 
@@ -395,7 +395,7 @@ static void budget_looked(struct node_op *op)
     struct op_look *look = op_look_of(op);
     struct inode *inode = op->op.inode;
     look->count = (struct file_count){
-        .budget = size_budget_of(op), .error = look->remote.error, .done = budget_counted};
+        .budget = size_budget_of(op), .error = look->find.error, .done = budget_counted};
     if (size_budget_is_hopeless(op, start_of(inode)) && end_of(inode).state == MARKS_END_UNKNOWN)
         look->count.error = ERROR_TOO_LARGE;
     if (look->count.error == ERROR_NONE)
@@ -437,14 +437,15 @@ static void hidden_looked(struct node_op *op)
     struct tree *tree = op->op.tree;
     bool is_followed = false;
     struct inode *sizing = sizing_inode(op, &is_followed);
-    look->count = (struct file_count){.error = look->remote.error, .done = hidden_counted};
-    if (sizing == NULL || look->remote.error != ERROR_NONE) {
+    look->count = (struct file_count){.error = look->find.error, .done = hidden_counted};
+    if (sizing == NULL || look->find.error != ERROR_NONE) {
         hidden_counted(&look->count);
         return;
     }
     struct marks_end end = end_of(sizing);
-    const struct remote_partition *known = remote_find(tree, &sizing->topic_id, sizing->index);
-    if (end.state == MARKS_END_REACHED && known != NULL && end.text == known->text_end) {
+    struct source_extent extent = inode_extent(tree, sizing);
+    if (end.state == MARKS_END_REACHED && extent.state != EXTENT_UNKNOWN &&
+        end.text == extent.text_end) {
         hidden_counted(&look->count);
         return;
     }
@@ -463,14 +464,14 @@ static void hidden_getattr(struct node_op *op, int64_t wait_ms)
     bool is_own, is_followed;
     struct inode *read = read_inode(op, &is_own);
     if (is_own && end_of(read).state != MARKS_END_REACHED)
-        (void)foreign_size_is_polled(op->op.tree, read, end_of(read).size); /* See sizing_inode. */
+        (void)hidden_size_is_polled(op->op.tree, read, end_of(read).size); /* See sizing_inode. */
     if (sizing_inode(op, &is_followed) != NULL && size_need_of(op->program) != SIZE_TRUSTED)
         node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, wait_ms, hidden_looked);
     else
         budget_getattr(op);
 }
 
-void foreign_file_getattr(struct node_op *op)
+void pinned_file_getattr(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     struct inode *inode = op->op.inode;

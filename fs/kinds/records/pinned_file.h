@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Partition files of a cluster that this process is no node of: look-up, stat(2) and open(2).
+/* Partition files behind a slow link: look-up, stat(2) and open(2).
  *
  * A look-up waits for no broker, because it may be that of `echo >>`. It states VIEW_SIZE_UNKNOWN.
  * The kernel has one size for an inode, at which sendfile(2) stops and which lseek(2) returns. So a
@@ -10,28 +10,28 @@
  *                        '-- a reader has it open: the positions are pinned until it is closed
  *
  * Inside the monitor. */
-#ifndef FS_FOREIGN_FILE_H
-#define FS_FOREIGN_FILE_H
+#ifndef FS_PINNED_FILE_H
+#define FS_PINNED_FILE_H
 
 #include "fs/kinds/records/partition_file.h"
 
 /* In place of inode_ops.found and inode_ops.getattr. */
-void foreign_file_found(struct node_op *op);
-void foreign_file_getattr(struct node_op *op);
+void pinned_file_found(struct node_op *op);
+void pinned_file_getattr(struct node_op *op);
 
 /* Notes a stat(2) of an open file whose size is hidden, and which was read up to `reach`. True from
  * the moment that its reader is seen to wait for a size: it asks again and again, and reads
  * nothing. `tail -F` does so in a file that it has opened anew. A new time would not help, since
  * tail reads only as many bytes as the size has grown. So such a file has to be counted. */
-bool foreign_size_is_polled(struct tree *tree, struct inode *inode, uint64_t reach);
+bool hidden_size_is_polled(struct tree *tree, struct inode *inode, uint64_t reach);
 
 /* In place of node_op_look, for open(2) of a reader. */
-void foreign_file_renew(struct node_op *op, void (*looked)(struct node_op *op));
+void pinned_file_renew(struct node_op *op, void (*looked)(struct node_op *op));
 
-/* The file is open. This and the next do nothing on a node. */
-void foreign_file_pin(struct tree *tree, struct open_file *file);
+/* The file is open. This and the next do nothing without tree_pins_files. */
+void pinned_file_pin(struct tree *tree, struct open_file *file);
 
 /* Unpins the inode, and gives its marks to the inode that has the name by now. */
-void foreign_file_close(struct tree *tree, struct open_file *file);
+void pinned_file_close(struct tree *tree, struct open_file *file);
 
 #endif

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The part of a read that waits for the disk at most. */
+#include "fs/kinds/records/partition_read.h"
+
+#include "base/report.h"
+#include "fs/kinds/records/counted.h"
+#include "fs/kinds/records/growth.h"
+#include "fs/kinds/records/read_op.h"
+#include "handle/broker.h"
+
+#include <stdio.h>
+
+static enum error feed_locate(struct text_source *text, const struct source_point *at,
+                              struct source_batches *ret_batches)
+{
+    struct feed *feed = container_of(text, struct feed, text);
+    enum error error = ERROR_NONE;
+    if (!feed->has_batches || at->text != feed->wanted.text) {
+        batch_window_close(&feed->batches.window);
+        error = source_read_direct(&partition_file_of(feed->file)->cursor, at, &feed->batches);
+    }
+    feed->has_batches = false;
+    feed->wanted = *at;
+    feed->starved = error == ERROR_PENDING;
+    *ret_batches = feed->batches;
+    feed->batches.window = (struct batch_window){0};
+    return feed->starved ? ERROR_LEADER_NOT_AVAILABLE : error;
+}
+
+void feed_init(struct feed *feed, struct tree *tree, struct open_file *file)
+{
+    *feed = (struct feed){
+        .text = {.pool = &tree->blocks,
+                 .codecs = &partition_file_of(file)->decoders,
+                 .base = partition_file_of(file)->text_base,
+                 .first_offset = partition_file_of(file)->first_offset,
+                 .limit_offset = partition_file_of(file)->limit_offset,
+                 .start_offset = records_of(file->inode)->base_offset,
+                 .text_is_offsets = tree_text_is_offsets(tree),
+                 .format = file->inode->class->format,
+                 .marks = records_of(file->inode)->marks,
+                 .schemas = {.set = &records_of(file->inode)->schemas,
+                             .partition = file->inode->index},
+                 .locate = feed_locate},
+        .tree = tree,
+        .file = file,
+    };
+    if (file->inode->class->format != NULL)
+        feed->text.place = (struct record_place){.topic = topic_around(file->inode)->name,
+                                                 .partition = file->inode->index};
+    else if (feed->text.text_is_offsets)
+        feed->text.format = &values_format;
+}
+
+/* Under the file's lock. A failure is told by the read that wants those bytes. */
+static void cache_fill(struct feed *feed, uint64_t position, size_t size)
+{
+    size_t got = 0;
+    struct partition_file *state = partition_file_of(feed->file);
+    uint8_t *room = text_cache_room(&state->cache, feed->text.pool, position);
+    if (room != NULL &&
+        text_reader_read(&state->reader, &feed->text, position, room, size, &got) == ERROR_NONE)
+        state->cache.size = got;
+    feed->starved = false;
+}
+
+/* Reads a block of text around the position, if that saves look-ups. */
+static void cache_fill_around(struct feed *feed, uint64_t position, size_t size)
+{
+    uint64_t begin;
+    size_t wanted;
+    struct partition_file *state = partition_file_of(feed->file);
+    uint64_t next = state->reader.sequential ? state->reader.next_position : 0;
+    if (text_trail_has(&state->reader.trail, position))
+        next = position; /* The reader goes straight on. */
+    if (text_cache_wanted(&state->cache, feed->text.pool, position, size, next, &begin, &wanted) &&
+        source_reads_direct(state->cursor.source))
+        cache_fill(feed, begin, wanted);
+}
+
+enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
+                     size_t *ret_size)
+{
+    enum error error = ERROR_NONE;
+    struct partition_file *state = partition_file_of(feed->file);
+    size_t kept, got = 0;
+    feed->starved = false;
+    feed->text.paused = false;
+    (void)pthread_mutex_lock(&state->reading);
+    kept = text_cache_copy(&state->cache, position, out, size);
+    if (kept == 0) {
+        cache_fill_around(feed, position, size);
+        kept = text_cache_copy(&state->cache, position, out, size);
+    } else {
+        state->cache.last = position;
+    }
+    if (kept < size)
+        error = text_reader_read(&state->reader, &feed->text, position + kept, out + kept,
+                                 size - kept, &got);
+    *ret_size = kept + (error == ERROR_NONE ? got : 0);
+    if (kept > 0 && !feed->starved)
+        error = ERROR_NONE;
+    (void)pthread_mutex_unlock(&state->reading);
+    return feed->starved ? ERROR_NONE : error;
+}
+
+uint8_t *read_ahead_take(struct tree *tree, struct open_file *file, uint64_t position, size_t size)
+{
+    (void)pthread_mutex_lock(&partition_file_of(file)->reading);
+    uint8_t *block =
+        text_cache_take(&partition_file_of(file)->cache, &tree->blocks, position, size);
+    (void)pthread_mutex_unlock(&partition_file_of(file)->reading);
+    return block;
+}
+
+void read_ahead(struct tree *tree, struct open_file *file, uint64_t position, size_t size)
+{
+    if (pthread_mutex_trylock(&partition_file_of(file)->reading) != 0)
+        return; /* The next read is under way already, */
+    const struct text_reader *reader = &partition_file_of(file)->reader;
+    if (reader->sequential && reader->next_position == position) { /* or over. */
+        bool goes_on = partition_file_of(file)->cache.answered_to == position - size;
+        partition_file_of(file)->cache.answered_to = position;
+        if (goes_on) {
+            struct feed feed;
+            feed_init(&feed, tree, file);
+            cache_fill(&feed, position, size);
+        }
+    }
+    (void)pthread_mutex_unlock(&partition_file_of(file)->reading);
+}
+
+/* Checks this node's disk. A leader elsewhere checks its own. */
+static void report_damage(const struct open_file *file, uint64_t position)
+{
+    struct inode *inode = file->inode;
+    source_suspect(&partition_file_of(file)->cursor, partition_file_of(file)->text_base + position);
+    char subject[TOPIC_NAME_BYTES_MAX + 40];
+    (void)snprintf(subject, sizeof subject, "topic=%s partition=%d", topic_around(inode)->name,
+                   inode->index);
+    report(REPORT_ERROR, "batch_damaged", subject,
+           "text_position=%llu lost=\"a batch behind this position is not served\" "
+           "do=\"restore the partition from a copy\"",
+           (unsigned long long)position);
+}
+
+/* The kernel reads for its page cache, on behalf of nobody: sendfile(2), splice(2) and such. */
+static void watch_growth(struct tree *tree, struct inode *inode)
+{
+    records_of(inode)->has_pages = true;
+    if (tree->kinds->growth == NULL || records_of(inode)->is_watched)
+        return;
+    monitor_enter(tree->monitor);
+    growth_watch(tree, inode);
+    monitor_leave(tree->monitor);
+}
+
+static void read_took(struct tree *tree, int64_t started_ns)
+{
+    latency_add(&tree->broker->latencies[TIMED_FILE_READ],
+                executor_monotonic_ns(tree_executor(tree)) - started_ns);
+}
+
+/* With the `got` bytes in `block`, which is taken over. */
+static void reply_text(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                       uint64_t position, size_t size, uint8_t *block, size_t got)
+{
+    open_file_hold(file); /* Once the answer is taken it may be closed. */
+    (void)reply_data(tree, request, block, got);
+    block_pool_give(&tree->blocks, block);
+    /* Not for a follower: poll(2) takes the reader's position for the program's. */
+    if (got == size && !open_file_follows(file))
+        read_ahead(tree, file, position + got, size);
+    open_file_release_outside(tree, file);
+}
+
+void partition_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                         const struct file_io *io)
+{
+    uint64_t position = io->position;
+    size_t size = io->size;
+    if (io->for_page_cache)
+        watch_growth(tree, file->inode);
+    int64_t started_ns = executor_monotonic_ns(tree_executor(tree));
+    uint8_t *block = read_ahead_take(tree, file, position, size);
+    if (block != NULL) {
+        read_took(tree, started_ns);
+        reply_text(tree, request, file, position, size, block, size);
+        return;
+    }
+    block = block_pool_take(&tree->blocks);
+    if (block == NULL) {
+        (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    size_t got;
+    struct feed feed;
+    feed_init(&feed, tree, file);
+    enum error error = feed_read(&feed, position, block, size, &got);
+    /* The batch may have come from the leader. A second attempt then fetches it again, so that the
+     * failure names the sender and not this node's disk. */
+    if (client_error_is_damage(error))
+        error = feed_read(&feed, position, block, size, &got);
+    bool waits = got == 0 && open_file_follows(file);
+    if (error == ERROR_NONE && (feed.starved || feed.text.paused || waits)) {
+        read_op_start(&feed, request, io, block, got);
+        return;
+    }
+    read_took(tree, started_ns);
+    if (error == ERROR_NONE && got < size)
+        kept_mark(tree, file);
+    if (error == ERROR_NONE) {
+        reply_text(tree, request, file, position, size, block, got);
+        return;
+    }
+    block_pool_give(&tree->blocks, block);
+    if (error == ERROR_CORRUPT_MESSAGE) {
+        report_damage(file, position);
+        reply_refusal(tree, request, file->inode, "read", NULL, ERROR_STORAGE,
+                      "a batch on the disk is damaged; the records before it can be read");
+    } else {
+        reply_refusal(tree, request, file->inode, "read", NULL, error, NULL);
+    }
+}

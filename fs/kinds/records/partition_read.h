@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* read(2) of a partition file. The thread of the request reads what needs no other node: the
+ * batches that the file holds, and those of a direct source. The rest becomes an op (read_op.h).
+ *
+ * A thread that has answered a read prepares as much again while the program works on it:
+ *
+ *   thread 1    read n   -> answer | prepare n + 1 |
+ *   program                        | work on n     | read n + 1
+ *   thread 2                                                    -> answer | prepare n + 2 | ...
+ *
+ * Outside the monitor. */
+#ifndef FS_PARTITION_READ_H
+#define FS_PARTITION_READ_H
+
+#include "fs/kinds/records/partition_file.h"
+
+/* Feeds an open file's text_reader with batches during one read. */
+struct feed {
+    struct text_source text;
+    struct tree *tree;
+    struct open_file *file;
+    struct source_point wanted; /* Where the reader has last asked for batches. */
+    bool starved;               /* Result: it needs source_read_start for them. */
+    bool has_batches;
+    struct source_batches
+        batches;            /* For `wanted`. Their numbers stay when the reader takes them. */
+    bool has_awaited_marks; /* See marks_file_load. */
+};
+
+void feed_init(struct feed *feed, struct tree *tree, struct open_file *file);
+
+/* As text_reader_read, through the file's cache. If it starves, it gives the bytes before that. */
+enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
+                     size_t *ret_size);
+
+/* file_ops.read. */
+void partition_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                         const struct file_io *io);
+
+/* All `size` bytes at `position`, when they were prepared: a block of tree->blocks, now the
+ * caller's. NULL: they are to be read. */
+uint8_t *read_ahead_take(struct tree *tree, struct open_file *file, uint64_t position, size_t size);
+
+/* After the answer to a read of `size` bytes that ended at `position`. The caller holds the file:
+ * it may be closed by now. */
+void read_ahead(struct tree *tree, struct open_file *file, uint64_t position, size_t size);
+
+#endif

@@ -1,0 +1,479 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The loop of a read that waits. It is the same for every source.
+ *
+ *   walk (pool thread) --> the request is full, or the file ends --> answer
+ *     ^   |--> starved: source_read_start --------------------.
+ *     |   |--> the end of a followed file: source_wait_start -|
+ *     |   '--> schemas are missing ---------------------------|
+ *     '-------------------------------------------------------' */
+#include "fs/kinds/records/read_op.h"
+
+#include "base/memory.h"
+#include "fs/kinds/records/file_count.h"
+#include "fs/kinds/records/marks_file.h"
+#include "fs/kinds/records/reason.h"
+#include "fs/kinds/records/rewrite.h"
+#include "fs/kinds/records/schema_fetch.h"
+
+#include <errno.h>
+
+enum { FOLLOW_POLL_MS = 50 };
+
+struct read_op {
+    struct op op;
+    struct open_file *file; /* Held (open_file_hold) while the pool thread walks. */
+    uint64_t position;
+    uint8_t *block;
+    size_t used;
+    size_t size;
+    bool waits;               /* At the end of a file that is followed. */
+    bool needs_all;           /* The caller takes fewer bytes for the end of the file. */
+    struct rewrite *rewrite;  /* Owned: compared with what was read. May be NULL. */
+    struct file_count *count; /* It waits to know where the file ends. May be NULL. */
+
+    struct feed feed;
+    struct work work;
+    enum error error; /* Of the last walk. */
+    struct source_read source;
+    bool has_asked; /* The reader should get past source.at. */
+    struct source_wait wait;
+    int32_t wait_epoch; /* A later leader may not reach wait.end_offset yet. */
+    struct schema_fetch fetch;
+};
+
+static struct read_op *read_of(struct op *op)
+{
+    return container_of(op, struct read_op, op);
+}
+
+static int64_t larger(int64_t left, int64_t right)
+{
+    return left > right ? left : right;
+}
+
+static void read_walk(struct read_op *read);
+static void read_wait(struct read_op *read);
+
+/* ---- the end ---- */
+
+/* The bytes before a failure are given out first, and the next read meets it again. */
+static void read_fail(struct read_op *read, enum error error, const char *reason)
+{
+    if (read->count != NULL)
+        read->op.verb = "stat"; /* So that .errors has the reason. */
+    op_complete(&read->op, read->used > 0 && !read->needs_all ? ERROR_NONE : error, reason);
+}
+
+static void read_end(struct read_op *read, enum error error)
+{
+    char reason[REASON_BYTES];
+    struct rewrite *rewrite = read->rewrite;
+    if (client_error_is_damage(error) && reason_of_damage(read->op.tree, &read->op.inode->topic_id,
+                                                          &read->source.damage, reason) != NULL) {
+        read_fail(read, error, reason);
+        return;
+    }
+    if (read->used > 0 && !read->needs_all)
+        error = ERROR_NONE;
+    if (error == ERROR_NONE && rewrite != NULL)
+        error = rewrite_compare(read->file, rewrite, rewrite->bytes,
+                                slice_from(read->block, read->used));
+    op_complete(&read->op, error, error == ERROR_NOT_PERMITTED ? REWRITE_REASON : NULL);
+}
+
+/* ---- asking the source ---- */
+
+/* A follower that has read everything outlasts a leader that is away, as its watch does. */
+static bool is_patient(const struct read_op *read, enum error error)
+{
+    if (!tree_can(read->op.tree)->has_watches || !error_is_retriable(error) || read->used > 0 ||
+        read->count != NULL || read->rewrite != NULL || !open_file_follows(read->file))
+        return false;
+    struct source_extent extent = inode_extent(read->op.tree, read->op.inode);
+    return partition_file_of(read->file)->has_met_end ||
+           (extent.state != EXTENT_UNKNOWN &&
+            !text_is_before(read->feed.wanted.text, extent.text_end));
+}
+
+static void source_failed(struct read_op *read, enum error error)
+{
+    char reason[REASON_BYTES];
+    const struct inode *inode = read->op.inode;
+    if (read->source.cut_offset >= 0) {
+        read_fail(read, ERROR_STALE,
+                  reason_of_cut(inode, inode->index, read->source.cut_offset, reason));
+    } else if (error == ERROR_OFFSET_OUT_OF_RANGE && read->feed.text.text_is_offsets) {
+        read_fail(read, ERROR_STALE,
+                  "the partition now ends before the reader's offset: its log was cut or made "
+                  "anew; open the file again");
+    } else if (is_patient(read, error)) {
+        read_wait(read);
+    } else if (error != ERROR_STALE && read->source.miss.code != ERROR_NONE) {
+        read->needs_all = true; /* The page cache takes a short read for the end of the file. */
+        read_fail(read, ERROR_STORAGE, read->source.miss.where);
+    } else {
+        read_end(read, error);
+    }
+}
+
+static void source_answered(struct source_read *source)
+{
+    struct read_op *read = container_of(source, struct read_op, source);
+    if (source->error != ERROR_NONE) {
+        source_failed(read, source->error);
+        return;
+    }
+    batch_window_close(&read->feed.batches.window);
+    read->feed.batches = source->batches;
+    read->feed.has_batches = read->has_asked = true;
+    if (read->count != NULL && read->count->budget != NULL)
+        read->count->budget->bytes += source->batches.window.slice.size;
+    if (!source->has_skipped || !read->op.tree->options.fails_below_start || read->count != NULL ||
+        read->position + read->used == 0) {
+        read_walk(read);
+        return;
+    }
+    source_read_end(source);
+    read_fail(read, ERROR_STORAGE,
+              "the next record was deleted before it was read, and auto.offset.reset=error "
+              "forbids going on at the partition's start; open the file again");
+}
+
+/* For a long wait. Any block of the pool may be resident, and the walk takes another. */
+static void block_give(struct read_op *read)
+{
+    if (read->used > 0 || tree_can(read->op.tree)->has_fast_link)
+        return;
+    block_pool_give(&read->op.tree->blocks, read->block);
+    read->block = NULL;
+}
+
+static void read_ask(struct read_op *read)
+{
+    bool follows = open_file_follows(read->file);
+    if (follows && read->used > 0 && !tree_can(read->op.tree)->has_fast_link) {
+        read_end(read, ERROR_NONE); /* Records in hand do not wait for a round trip. */
+        return;
+    }
+    block_give(read);
+    read->source.at = read->feed.wanted;
+    read->source.wanted_bytes = read->size;
+    read->source.limit_offset = read->feed.text.limit_offset;
+    read->source.caller = read->op.caller;
+    read->source.end = follows ? END_OF_NOW : read->count != NULL ? END_AS_FOUND : END_RECENT;
+    read->source.done = source_answered;
+    source_read_start(&read->source);
+}
+
+/* ---- followers ---- */
+
+static void follower_woken(struct source_wait *wait)
+{
+    struct read_op *read = container_of(wait, struct read_op, wait);
+    read->op.started_ns = executor_monotonic_ns(tree_executor(read->op.tree));
+    if (source_reads_direct(source_of(read->op.tree, read->op.inode)))
+        read_walk(read);
+    else
+        read_ask(read);
+}
+
+static void read_wait(struct read_op *read)
+{
+    struct source *source = source_of(read->op.tree, read->op.inode);
+    struct source_extent extent = source_extent(source);
+    read->has_asked = false;
+    if (!read->waits) {
+        read_end(read, ERROR_NONE);
+    } else if (source->ops->has_live_extent && extent.state == EXTENT_KNOWN &&
+               text_is_before(read->feed.batches.end_text, extent.text_end)) {
+        read_walk(read); /* It has grown since the walk. */
+    } else {
+        block_give(read);
+        read->wait.poll_ms_max = FOLLOW_POLL_MS;
+        read->wait.woken = follower_woken;
+        read->wait_epoch = read->source.epoch;
+        source_wait_start(
+            &read->wait, source,
+            larger(partition_file_of(read->file)->read_to_offset, read->feed.wanted.anchor.offset));
+    }
+}
+
+/* A watch needs an offset. These ends were known before the source found nothing to read. */
+static void end_note(struct read_op *read)
+{
+    const struct feed *feed = &read->feed;
+    int64_t offset = larger(feed->text.end_offset, feed->wanted.anchor.offset);
+    if (read->wait_epoch == read->source.epoch)
+        offset = larger(offset, read->wait.end_offset);
+    if (feed->text.text_is_offsets)
+        offset = larger(offset, (int64_t)feed->batches.text);
+    partition_file_of(read->file)->read_to_offset = offset;
+    partition_file_of(read->file)->has_met_end = true;
+}
+
+/* ---- walking ---- */
+
+static void walk_run(struct work *work)
+{
+    struct read_op *read = container_of(work, struct read_op, work);
+    size_t got = 0;
+    bool counts = read->position == TEXT_POSITION_MAX;
+    read->error = ERROR_NONE;
+    read->feed.starved = false;
+    if (counts)
+        marks_file_load(&read->feed);
+    if (read->block == NULL && (read->block = block_pool_take(&read->op.tree->blocks)) == NULL)
+        read->error = ERROR_OUT_OF_MEMORY;
+    if (read->feed.starved || read->block == NULL)
+        return;
+    read->error = feed_read(&read->feed, read->position + read->used, read->block + read->used,
+                            read->size - read->used, &got);
+    if (read->error == ERROR_NONE)
+        read->used += got;
+    if (counts && read->error == ERROR_NONE && !read->feed.text.paused && !read->feed.starved)
+        marks_file_save(&read->feed);
+}
+
+static void schemas_fetched(struct schema_fetch *fetch, enum error error, const char *reason)
+{
+    struct read_op *read = container_of(fetch, struct read_op, fetch);
+    read->has_asked = false; /* It is no sign of damage if the same place is wanted again. */
+    if (error == ERROR_NONE)
+        read_walk(read);
+    else
+        read_fail(read, error, reason);
+}
+
+static void schemas_fetch(struct read_op *read)
+{
+    struct text_source *source = &read->feed.text;
+    read->fetch.done = schemas_fetched;
+    schema_fetch_for_reader(&read->fetch, read->op.tree, read->op.inode, &source->schemas,
+                            source->end_offset);
+}
+
+static bool is_overgrown(const struct read_op *read)
+{
+    if (read->count == NULL || !(read->feed.starved || read->feed.text.paused))
+        return false;
+    return size_budget_is_spent(read->op.tree, read->count->budget) ||
+           (read->count->size_max != 0 &&
+            partition_file_of(read->file)->reader.output_position > read->count->size_max);
+}
+
+static void read_go_on(struct read_op *read)
+{
+    const struct feed *feed = &read->feed;
+    bool more = read->error == ERROR_NONE && read->used < read->size;
+    bool is_at_end = more && !feed->starved && !feed->text.paused;
+    if (is_at_end && tree_can(read->op.tree)->has_watches)
+        end_note(read);
+    read_memory_count(read->op.tree, read->file, is_at_end);
+    if (client_error_is_damage(read->error))
+        source_read_blame(&read->source, feed->text.failed_offset);
+    if (more && is_overgrown(read))
+        read_end(read, ERROR_TOO_LARGE);
+    else if (more && feed->text.schemas.wanted_count > 0)
+        schemas_fetch(read);
+    else if (more && feed->text.paused)
+        read_walk(read);
+    else if (is_at_end && read->used == 0 && open_file_follows(read->file))
+        read_wait(read);
+    else if (!more || is_at_end)
+        read_end(read, read->error);
+    else if (read->has_asked && feed->wanted.text == read->source.at.text &&
+             !source_read_widen(&read->source))
+        read_end(read, ERROR_CORRUPT_MESSAGE);
+    else
+        read_ask(read);
+}
+
+static void walk_done(struct work *work)
+{
+    struct read_op *read = container_of(work, struct read_op, work);
+    open_file_release(read->op.tree, read->file);
+    source_read_end(&read->source);
+    if (!read->op.complete)
+        read_go_on(read);
+    op_unref(&read->op);
+}
+
+static void read_walk(struct read_op *read)
+{
+    open_file_hold(read->file);
+    atomic_fetch_add_explicit(&read->op.references, 1, memory_order_relaxed);
+    read->work.run = walk_run;
+    read->work.done = walk_done;
+    executor_work(tree_executor(read->op.tree), &read->work);
+}
+
+/* ---- the op ---- */
+
+static void read_cancel(struct op *op)
+{
+    struct read_op *read = read_of(op);
+    source_wait_stop(&read->wait);
+    source_read_end(&read->source);
+    schema_fetch_stop(&read->fetch);
+    op_complete(op, ERROR_INTERRUPTED, NULL);
+}
+
+static bool read_reply(struct op *op)
+{
+    struct read_op *read = read_of(op);
+    if (op->error != ERROR_NONE)
+        return reply_error(op->tree, op->fuse, op->error);
+    if (read->rewrite != NULL)
+        return reply_written(op->tree, op->fuse, read->rewrite->size);
+    if (read->used == 0 && !read->waits && open_file_follows(read->file))
+        return reply_errno(op->tree, op->fuse, EAGAIN);
+    kept_mark(op->tree, read->file);
+    return reply_data(op->tree, op->fuse, read->block, read->used);
+}
+
+static void read_release(struct op *op)
+{
+    struct read_op *read = read_of(op);
+    block_pool_give(&op->tree->blocks, read->block);
+    batch_window_close(&read->feed.batches.window);
+    memory_free(read->rewrite);
+    memory_free(read);
+}
+
+static void read_init(struct read_op *read, struct tree *tree, struct fuse_req *fuse,
+                      struct open_file *file, const char *verb)
+{
+    op_begin(&read->op, tree, fuse, file->inode, verb);
+    read->op.cancel = read_cancel;
+    read->op.release = read_release;
+    read->file = file;
+    read->source.cursor = &partition_file_of(file)->cursor;
+    feed_init(&read->feed, tree, file);
+}
+
+/* `read` is NULL when out of memory. */
+static void read_start(struct read_op *read, const struct feed *feed, struct fuse_req *fuse,
+                       uint8_t *block, size_t used)
+{
+    struct tree *tree = feed->tree;
+    if (read == NULL) {
+        block_pool_give(&tree->blocks, block);
+        (void)reply_error(tree, fuse, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    read_init(read, tree, fuse, feed->file, read->rewrite == NULL ? "read" : "write");
+    read->op.caller = feed->file->caller;
+    read->op.reply = read_reply;
+    read->op.replies_outside = true;
+    read->op.is_interruptible = open_file_follows(feed->file);
+    read->block = block;
+    read->used = used;
+    read->feed.wanted = feed->wanted;
+    monitor_enter(tree->monitor);
+    op_enter(&read->op);
+    if (feed->starved)
+        read_ask(read);
+    else
+        read_walk(read);
+    monitor_leave(tree->monitor);
+    op_settle(&read->op);
+}
+
+void read_op_start(const struct feed *feed, struct fuse_req *fuse, const struct file_io *io,
+                   uint8_t *block, size_t used)
+{
+    struct read_op *read = memory_allocate(sizeof *read);
+    if (read != NULL) {
+        read->position = io->position;
+        read->size = io->size;
+        read->waits = io->waits;
+        read->needs_all = io->for_page_cache && !open_file_follows(feed->file);
+    }
+    read_start(read, feed, fuse, block, used);
+}
+
+void read_op_compare(const struct feed *feed, struct fuse_req *fuse, const struct rewrite *rewrite,
+                     const uint8_t *bytes, uint8_t *block, size_t used)
+{
+    struct read_op *read = memory_allocate(sizeof *read);
+    struct rewrite *copy = read == NULL ? NULL : memory_allocate_raw(sizeof *copy + rewrite->size);
+    if (copy == NULL) {
+        memory_free(read);
+        read = NULL;
+    } else {
+        *copy = *rewrite;
+        memcpy(copy->bytes, bytes, rewrite->size);
+        read->rewrite = copy;
+        read->needs_all = true;
+        read->position = rewrite->position;
+        read->size = rewrite_read_size(rewrite);
+    }
+    read_start(read, feed, fuse, block, used);
+}
+
+/* ---- a count is a read behind the end, through an open file of its own ---- */
+
+static bool count_reply(struct op *op)
+{
+    struct read_op *read = read_of(op);
+    struct file_count *count = read->count;
+    uint64_t size =
+        op->error == ERROR_NONE ? partition_file_of(read->file)->reader.output_position : 0;
+    /* Removed records still count, or `tail -f` would see a truncation. */
+    if (!op->inode->class->is_selection)
+        size = marks_reach(records_of(op->inode)->marks, partition_file_of(read->file)->text_base,
+                           size);
+    open_file_free(op->tree, read->file);
+    if (count == NULL)
+        return true;
+    count->read = NULL;
+    count->error = op->error;
+    count->size = size;
+    count->done(count);
+    return true;
+}
+
+void file_count_start(struct tree *tree, struct inode *inode, struct file_count *count)
+{
+    struct open_file *file = NULL;
+    struct read_op *read = memory_allocate(sizeof *read);
+    uint8_t *block = block_pool_take(&tree->blocks); /* Nothing is put there. */
+    enum error error = ERROR_OUT_OF_MEMORY;
+    if (read != NULL && block != NULL)
+        error = open_file_new(tree, inode, 0, &file);
+    if (error == ERROR_NONE) {
+        partition_file_connect(tree, file);
+        error = partition_file_open(tree, file);
+    }
+    if (error != ERROR_NONE) {
+        open_file_free(tree, file);
+        block_pool_give(&tree->blocks, block);
+        memory_free(read);
+        *count = (struct file_count){.error = error, .done = count->done};
+        count->done(count);
+        return;
+    }
+    file->keeps_positions = true;
+
+    read_init(read, tree, NULL, file, NULL);
+    read->op.reply = count_reply;
+    read->position = TEXT_POSITION_MAX; /* All that is there is counted, and dropped. */
+    read->block = block;
+    read->size = 1;
+    read->count = count;
+    count->read = read;
+
+    op_enter(&read->op);
+    read_walk(read);
+    op_settle(&read->op);
+}
+
+void file_count_stop(struct file_count *count)
+{
+    struct read_op *read = count->read;
+    if (read == NULL)
+        return;
+    count->read = NULL;
+    read->count = NULL;
+    read_cancel(&read->op);
+}

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The operations of the rows that ask a partition's leader. Such a row supplies only the request
+ * that fetches batches. Private to fs/sources. Inside the monitor.
+ *
+ *   read --> its turn --> fetch --> batches --> over a slow link: the next fetch starts at once
+ *                          '-- a new leader: its positions first (remote.h), and the reader's place
+ */
+#ifndef FS_LEADER_H
+#define FS_LEADER_H
+
+#include "fs/sources/rows.h"
+
+/* A request for a reader. It outlives a read that is stopped. */
+struct fetch {
+    struct client_request request;
+    struct source *source;        /* Its inode is referenced. */
+    struct source_cursor *cursor; /* NULL: it is dropped, and freed when the request ends. */
+    struct source_read *read;     /* NULL: no read waits for it. */
+    const struct fetch_protocol *protocol; /* NULL: it checks the reader's place. */
+    bool is_ahead; /* No read has asked for it, and it gets one attempt only. */
+    struct source_point at;
+    int32_t max_bytes;
+    struct remote_partition known; /* At the last attempt. */
+    int64_t asked_ms, took_ms;
+
+    /* Set by the protocol. Positions are the file's. */
+    struct slice records; /* In the request's frame. The last batch may be cut short. */
+    uint64_t first_text;  /* Of the first batch. */
+    uint64_t text_start;  /* Of the log, at least if the point lies before it. */
+    bool has_anchor_text;
+    uint64_t anchor_text; /* Where the leader has found the anchor's record. */
+    struct failure miss;
+};
+
+static inline struct fetch *fetch_of(struct client_request *request)
+{
+    return container_of(request, struct fetch, request);
+}
+
+struct fetch_protocol {
+    int16_t api_key, version;
+    enum error (*fill)(struct fetch *);              /* The request's body, before each attempt. */
+    enum error (*error_of)(struct client_request *); /* It also sets the fetch's results. */
+    /* Gives the window its holes. It may shorten fetch.records. */
+    enum error (*holes_find)(struct fetch *, struct batch_window *);
+};
+
+/* ---- leader_read.c ---- */
+
+void leader_read(struct source_read *read);
+/* Ends the read if the log was cut before the reader's place. Otherwise another attempt follows. */
+void leader_place_check(struct source_read *read);
+void leader_read_stop(struct source_read *read);
+
+/* ---- leader_extent.c ---- */
+
+struct source_extent leader_extent(const struct source *source);
+int64_t leader_figure(const struct source *source, enum source_figure figure);
+bool leader_is_settled(const struct source *source);
+void leader_find(struct source_find *find);
+void leader_wait(struct source_wait *wait, struct source *source, int64_t offset);
+
+#define LEADER_OPS                                                                                 \
+    .extent = leader_extent, .figure = leader_figure, .is_settled = leader_is_settled,             \
+    .find = leader_find, .read = leader_read, .wait = leader_wait
+
+/* ---- pacing.c ---- */
+
+/* False: the read is queued, and gets another attempt in its turn or at its deadline. */
+bool pacing_turn_take(struct source_read *read);
+void pacing_turn_leave(struct source_read *read);
+
+/* How much the reader asks for next. */
+int32_t pacing_fetch_bytes(const struct source_read *read);
+
+/* The read has got batches. True: those behind them should be fetched ahead. */
+bool pacing_arrived(const struct source_read *read, const struct batch_run *run);
+
+void pacing_streaming_set(struct source_cursor *cursor, bool is_streaming);
+
+/* Whether the read is at the end without asking. */
+bool pacing_end_is_known(const struct source_read *read);
+
+#endif

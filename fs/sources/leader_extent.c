@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A partition's extent as its leader has told it, and the wait until it grows. */
+#include "fs/sources/leader.h"
+
+#include "catalog/restoring.h"
+
+enum { DELAY_MS_MIN = 5, WATCH_DELAY_MS_MAX = 1000 };
+
+static const struct remote_partition *known_of(const struct source *source)
+{
+    return remote_find(source->tree, &source->topic_id, source->index);
+}
+
+struct source_extent leader_extent(const struct source *source)
+{
+    const struct remote_partition *known = known_of(source);
+    if (known == NULL)
+        return (struct source_extent){.offsets.leader_epoch = -1};
+    return (struct source_extent){
+        .state = known->epoch < 0 ? EXTENT_REMEMBERED : EXTENT_KNOWN,
+        .text_start = known->text_start,
+        .text_end = known->text_end,
+        .end_offset = known->anchor_offset,
+        .offsets = {.log_start_offset = known->log_start_offset,
+                    .high_watermark = known->high_watermark,
+                    .last_stable_offset = known->last_stable_offset,
+                    .log_end_offset = known->log_end_offset,
+                    .leader_epoch = known->epoch},
+    };
+}
+
+int64_t leader_figure(const struct source *source, enum source_figure figure)
+{
+    const struct remote_partition *known = known_of(source);
+    if (known == NULL || figure == FIGURE_DISK_START_OFFSET)
+        return -1;
+    if (figure == FIGURE_END_OFFSET)
+        return known->anchor_offset;
+    return figure == FIGURE_DISK_BYTES ? known->log_size_bytes : known->max_timestamp;
+}
+
+/* If this node is the leader, its replica can be read in a moment. */
+bool leader_is_settled(const struct source *source)
+{
+    struct catalog_partition partition;
+    const struct broker *broker = source->tree->broker;
+    if (!source_assignment(source, &partition) || partition.leader != broker->node_id ||
+        catalog_is_restoring(broker->catalog, &source->topic_id, source->index))
+        return true;
+    return source->measuring == NULL && sources_are_past_settling(source->tree);
+}
+
+static void find_answered(struct remote_look *look)
+{
+    struct source_find *find = container_of(look, struct source_find, look);
+    memcpy(find->places, look->places, sizeof find->places);
+    find->error = look->error;
+    find->only_opens = true; /* A replica may have come meanwhile. */
+    source_find_attempt(find);
+}
+
+void leader_find(struct source_find *find)
+{
+    const struct source *source = find->source;
+    if (!find->only_opens && !source_find_settle(find))
+        return;
+    if (find->only_opens ||
+        (find->place_count == 0 &&
+         remote_is_fresh(source->tree, &source->topic_id, source->index, find->age_ms))) {
+        source_find_finish(find, ERROR_NONE);
+        return;
+    }
+    find->look = (struct remote_look){.topic_id = source->topic_id,
+                                      .index = source->index,
+                                      .place_count = find->place_count,
+                                      .timeout_ms = find->timeout_ms,
+                                      .done = find_answered};
+    memcpy(find->look.places, find->places, sizeof find->places);
+    remote_look_start(source->tree, &find->look);
+}
+
+/* ---- waiting ---- */
+
+static void watch_woken(struct foreign_watch *watch)
+{
+    struct source_wait *wait = container_of(watch, struct source_wait, watch);
+    wait->was_woken = true;
+    source_wait_finish(wait, watch->end_offset);
+}
+
+static void pause_over(struct timer *timer)
+{
+    watch_woken(&container_of(timer, struct source_wait, timer)->watch);
+}
+
+static void pause_start(struct source_wait *wait, int64_t most_ms, void (*fire)(struct timer *))
+{
+    int64_t delay_ms = wait->delay_ms == 0 ? DELAY_MS_MIN : 2 * wait->delay_ms;
+    wait->delay_ms = delay_ms < most_ms ? delay_ms : most_ms;
+    wait->timer.fire = fire;
+    executor_timer_start(tree_executor(wait->tree), &wait->timer, wait->delay_ms);
+}
+
+static void watch_begin(struct timer *timer)
+{
+    struct source_wait *wait = container_of(timer, struct source_wait, timer);
+    struct broker *broker = wait->tree->broker;
+    if (client_backend(broker)->watch_start(broker, &wait->watch) != ERROR_NONE)
+        pause_start(wait, WATCH_DELAY_MS_MAX, pause_over);
+}
+
+static void wait_stop(struct source_wait *wait)
+{
+    struct broker *broker = wait->tree->broker;
+    executor_timer_stop(tree_executor(wait->tree), &wait->timer);
+    if (tree_can(wait->tree)->has_watches)
+        client_backend(broker)->watch_stop(&wait->watch);
+}
+
+/* A watch may wake its owner for nothing, again and again. So the next one at the same offset
+ * begins later and later, like the next poll of a leader that cannot be watched. */
+void leader_wait(struct source_wait *wait, struct source *source, int64_t offset)
+{
+    bool is_repeated = wait->was_woken && offset == wait->watch.offset;
+    wait->watch = (struct foreign_watch){.topic_id = source->topic_id,
+                                         .partition = source->index,
+                                         .offset = offset,
+                                         .read_uncommitted = wait->tree->options.read_uncommitted,
+                                         .woken = watch_woken,
+                                         .end_offset = -1};
+    wait->stop = wait_stop;
+    wait->was_woken = false;
+    if (!is_repeated)
+        wait->delay_ms = 0;
+    if (!tree_can(wait->tree)->has_watches)
+        pause_start(wait, wait->poll_ms_max, pause_over);
+    else if (is_repeated)
+        pause_start(wait, WATCH_DELAY_MS_MAX, watch_begin);
+    else
+        watch_begin(&wait->timer);
+}

@@ -1,0 +1,312 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The source for a partition with a replica on this node. It reads the log itself. */
+#include "fs/sources/rows.h"
+
+#include "handle/cluster/backup_service.h"
+#include "partition/tiering.h"
+
+/* Around the position where a read came upon damage: it reads ahead less than that. */
+enum { SUSPECT_BYTES = 2 << 20 };
+
+static struct log *local_log(const struct source *source)
+{
+    struct log *log;
+    struct partition *replica = source->replica;
+    return partition_has_log(replica) && partition_log(replica, &log) == ERROR_NONE ? log : NULL;
+}
+
+static struct source_extent local_extent(const struct source *source)
+{
+    struct log *log;
+    struct partition *replica = source->replica;
+    struct source_extent extent = {.offsets.leader_epoch = partition_leader_epoch(replica)};
+    if (!partition_has_log(replica)) {
+        extent.state = EXTENT_UNUSED;
+        return extent;
+    }
+    if ((extent.error = partition_log(replica, &log)) != ERROR_NONE ||
+        (extent.error = partition_offsets(replica, &extent.offsets)) != ERROR_NONE)
+        return extent;
+    extent.state = EXTENT_KNOWN;
+    extent.text_start = log_view_start(log, tree_view(source->tree)) - (uint64_t)source->shift;
+    extent.text_end = log_view_end(log, tree_view(source->tree)) - (uint64_t)source->shift;
+    extent.end_offset = tree_end_offset(source->tree, extent.offsets.high_watermark,
+                                        extent.offsets.last_stable_offset);
+    extent.is_compacted = partition_config(replica)->compacted;
+    extent.is_tiered = partition_config(replica)->log.remote_enabled;
+    extent.may_lag = !partition_is_settled(replica);
+    return extent;
+}
+
+static int64_t local_figure(const struct source *source, enum source_figure figure)
+{
+    struct partition_offsets offsets;
+    if (figure == FIGURE_END_OFFSET && partition_has_log(source->replica) &&
+        partition_offsets(source->replica, &offsets) == ERROR_NONE)
+        return tree_end_offset(source->tree, offsets.high_watermark, offsets.last_stable_offset);
+    struct log *log = local_log(source);
+    if (log == NULL || figure == FIGURE_END_OFFSET)
+        return -1;
+    if (figure == FIGURE_DISK_BYTES)
+        return log_local_bytes(log);
+    if (figure == FIGURE_DISK_START_OFFSET)
+        return log_local_start(log);
+    return figure == FIGURE_LARGEST_TIME ? log_largest_timestamp(log) : log_newest_timestamp(log);
+}
+
+static bool local_is_settled(const struct source *source)
+{
+    return partition_await_stored(source->replica, NULL) != ERROR_PENDING &&
+           (partition_is_settled(source->replica) || sources_are_past_settling(source->tree));
+}
+
+/* ---- finding ---- */
+
+/* A place, inside what is there. It becomes an offset at once: the end moves on between attempts.
+ */
+static enum error place_find(struct tree *tree, struct log *log, struct source_place *place,
+                             struct log_lookup *lookup)
+{
+    int64_t end = tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log));
+    if (place->kind == SOURCE_TIME) {
+        struct log_found found;
+        enum error error = log_find_timestamp(log, place->value, lookup, &found);
+        if (error != ERROR_NONE)
+            return error;
+        place->value = found.offset >= 0 ? found.offset : end;
+    } else if (place->kind == SOURCE_BEFORE_END) {
+        struct log_last last;
+        if (place->offset == 0 || place->offset > end)
+            place->offset = end; /* Later attempts count from the same end. */
+        enum error error =
+            log_view_last(log, tree_view(tree), place->offset, place->value, lookup, &last);
+        if (error != ERROR_NONE)
+            return error;
+        place->value = last.offset;
+    }
+    place->kind = SOURCE_OFFSET;
+    if (place->value >= end) {
+        place->offset = end;
+        place->text = log_view_end(log, tree_view(tree));
+        return ERROR_NONE;
+    }
+    place->offset = place->value < log_start_offset(log) ? log_start_offset(log) : place->value;
+    return log_view_of_offset(log, tree_view(tree), place->offset, lookup, &place->text);
+}
+
+/* A log that starts inside a piece knows its exact size only with that piece. Without it the file
+ * can still be opened and appended to. */
+static bool start_is_awaited(struct source_find *find, struct log *log, bool is_overdue)
+{
+    const struct broker *broker = find->source->tree->broker;
+    struct piece_watch watch = piece_watch_begin(broker->partitions, &find->lookup);
+    bool is_failing = broker->backup != NULL &&
+                      broker->backup->status.troubles[BACKUP_JOB_READS].code != ERROR_NONE;
+    return log_start_find(log, &find->lookup) == ERROR_PENDING &&
+           !((is_failing || is_overdue) && piece_watch_leave(&watch, NULL));
+}
+
+static enum error places_find(struct source_find *find)
+{
+    struct tree *tree = find->source->tree;
+    struct log *log = local_log(find->source);
+    bool is_overdue = sources_now_ms(tree) >= find->deadline_ms;
+    if (log == NULL) /* In a partition that was never used all places are at 0. */
+        return find->place_count == 0 ? ERROR_NONE : local_extent(find->source).error;
+    if (start_is_awaited(find, log, is_overdue))
+        return ERROR_PENDING;
+    struct piece_watch watch = piece_watch_begin(tree->broker->partitions, &find->lookup);
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; error == ERROR_NONE && i < find->place_count; i++) {
+        error = place_find(tree, log, &find->places[i], &find->lookup);
+        find->places[i].text -= (uint64_t)find->source->shift;
+    }
+    const struct failure *miss = piece_watch_miss(&watch);
+    if (error == ERROR_NONE || miss == NULL || (error == ERROR_PENDING && !is_overdue))
+        return error;
+    (void)piece_watch_leave(&watch, NULL);
+    find->miss = *miss;
+    return ERROR_STORAGE;
+}
+
+static void find_resumed(struct log_lookup *lookup)
+{
+    source_find_attempt(container_of(lookup, struct source_find, lookup));
+}
+
+static void local_find(struct source_find *find)
+{
+    struct partition *replica = find->source->replica;
+    enum error error = find->makes_log ? partition_await(replica, &find->lookup)
+                                       : partition_await_stored(replica, &find->lookup);
+    if (error == ERROR_NONE && !find->only_opens) {
+        if (!source_find_settle(find))
+            return;
+        error = places_find(find);
+    }
+    if (!log_lookup_wait(&find->lookup, tree_executor(find->source->tree), find_resumed))
+        source_find_finish(find, error);
+}
+
+/* ---- reading ---- */
+
+/* Where in the text a reader is that compaction may have moved. */
+static uint64_t anchor_text(struct tree *tree, struct log *log, const struct text_anchor *anchor,
+                            uint64_t text, struct log_lookup *lookup)
+{
+    uint64_t moved;
+    if (anchor->offset >= 0 && anchor->moves != log_text_moves(log)) {
+        enum error error = log_view_of_offset(log, tree_view(tree), anchor->offset, lookup, &moved);
+        if (error == ERROR_NONE)
+            text = moved + anchor->line_bytes;
+        else if (anchor->offset < log_start_offset(log))
+            text = log_view_start(log, tree_view(tree));
+    }
+
+    return text;
+}
+
+static enum error batches_locate(struct source_cursor *cursor, const struct source_point *at,
+                                 struct log_lookup *lookup, struct source_batches *ret_batches)
+{
+    struct log *log;
+    struct log_text_location location = {0};
+    struct tree *tree = cursor->source->tree;
+    enum error error = partition_log(cursor->source->replica, &log);
+    if (error != ERROR_NONE)
+        return error;
+    uint64_t shift = (uint64_t)cursor->source->shift;
+    uint64_t start = log_view_start(log, tree_view(tree));
+    uint64_t wanted = anchor_text(tree, log, &at->anchor, at->text + shift, lookup);
+    if (text_is_before(wanted, start))
+        wanted = start;
+    error = log_lookup_is_pending(lookup)
+                ? ERROR_PENDING
+                : log_view_locate(log, tree_view(tree), wanted, lookup, &location);
+    if (error == ERROR_NONE)
+        error = log_view_extend(log, tree_view(tree), SIZE_MAX, &location);
+    if (error != ERROR_NONE)
+        return error;
+    *ret_batches = (struct source_batches){
+        .window = batch_window_of_log(&location),
+        .first_text = location.text_position - shift,
+        .text = wanted - shift,
+        .below_start = wanted == start && at->text + shift != start,
+        .moves = log_text_moves(log),
+        .end_offset = tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log)),
+        .end_text = log_view_end(log, tree_view(tree)) - shift,
+    };
+    source_cursor_rely(cursor, ret_batches->end_offset, log_epoch_latest(log));
+    return ERROR_NONE;
+}
+
+static enum error direct_attempt(struct source_cursor *cursor, const struct source_point *at,
+                                 struct log_lookup *lookup, struct source_batches *ret_batches)
+{
+    struct source *source = cursor->source;
+    if (!inode_alive(source->tree, source->inode))
+        return ERROR_STALE;
+    (void)source_choose(source);
+    if (source->replica == NULL || source_cursor_is_due(cursor))
+        return ERROR_PENDING;
+    struct piece_watch watch = piece_watch_begin(source->tree->broker->partitions, lookup);
+    enum error error = batches_locate(cursor, at, lookup, ret_batches);
+    if (error == ERROR_NONE || piece_watch_miss(&watch) == NULL)
+        return error;
+    /* No thread waits for the bucket: the read becomes an op, which can be interrupted. */
+    log_lookup_end(lookup);
+    return ERROR_PENDING;
+}
+
+/* The only part of a read that enters the monitor. This thread reads the index, as it reads the
+ * records afterwards. */
+static enum error local_read_direct(struct source_cursor *cursor, const struct source_point *at,
+                                    struct source_batches *ret_batches)
+{
+    struct log_lookup lookup = {0};
+    for (;;) {
+        monitor_enter(cursor->source->tree->monitor);
+        enum error error = direct_attempt(cursor, at, &lookup, ret_batches);
+        bool needs_index = error == ERROR_PENDING && log_lookup_is_pending(&lookup);
+        monitor_leave(cursor->source->tree->monitor);
+        if (!needs_index) {
+            log_lookup_end(&lookup);
+            return error;
+        }
+        log_lookup_answer(&lookup);
+    }
+}
+
+static void read_resumed(struct log_lookup *lookup)
+{
+    source_read_attempt(container_of(lookup, struct source_read, lookup));
+}
+
+static void local_read(struct source_read *read)
+{
+    struct tree *tree = read->tree;
+    enum error error = partition_await(read->cursor->source->replica, &read->lookup);
+    if (error == ERROR_NONE) {
+        struct piece_watch watch = piece_watch_begin(tree->broker->partitions, &read->lookup);
+        error = batches_locate(read->cursor, &read->at, &read->lookup, &read->batches);
+        if (error != ERROR_NONE && piece_watch_miss(&watch) != NULL)
+            read->miss = *piece_watch_miss(&watch);
+    }
+    bool is_overdue = read->miss.code == ERROR_PENDING && sources_now_ms(tree) >= read->deadline_ms;
+    if (error == ERROR_NONE || is_overdue ||
+        !log_lookup_wait(&read->lookup, tree_executor(tree), read_resumed))
+        source_read_finish(read, error);
+}
+
+static void local_suspect(struct source_cursor *cursor, uint64_t text)
+{
+    struct source_batches batches = {0};
+    const struct source *source = cursor->source;
+    const struct source_point at = {text, {.offset = -1}};
+    if (local_read_direct(cursor, &at, &batches) != ERROR_NONE)
+        return;
+    monitor_enter(source->tree->monitor);
+    if (batches.window.slice.size > 0 && source->replica != NULL)
+        partition_suspect(source->replica, batches.window.slice.base_offset, SUSPECT_BYTES);
+    monitor_leave(source->tree->monitor);
+    batch_window_close(&batches.window);
+}
+
+/* ---- waiting ---- */
+
+static void has_grown(struct task *task)
+{
+    struct source_wait *wait = container_of(task, struct source_wait, growth.task);
+    wait->growth.posted = false;
+    source_wait_finish(wait, -1);
+}
+
+static void wait_stop(struct source_wait *wait)
+{
+    partition_wait_remove(&wait->growth);
+    partition_unref(wait->replica);
+}
+
+static void local_wait(struct source_wait *wait, struct source *source, int64_t offset)
+{
+    (void)offset;
+    list_init(&wait->growth.link);
+    list_init(&wait->growth.task.link);
+    wait->growth.task.run = has_grown;
+    wait->stop = wait_stop;
+    wait->replica = partition_ref(source->replica);
+    partition_wait_add(wait->replica, &wait->growth);
+}
+
+const struct source_ops local_source = {
+    .has_live_extent = true,
+    .extent = local_extent,
+    .figure = local_figure,
+    .is_settled = local_is_settled,
+    .find = local_find,
+    .read = local_read,
+    .wait = local_wait,
+    .read_direct = local_read_direct,
+    .suspect = local_suspect,
+    .log = local_log,
+};

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Replicas come and go under an open file, whose positions stay. */
+#include "fs/sources/rows.h"
+
+#include "base/memory.h"
+#include "catalog/restoring.h"
+
+#include <semaphore.h>
+
+/* A replica that is being added or restored is incomplete, so the file asks the leader. */
+static bool is_incomplete(const struct source *source)
+{
+    struct catalog_partition partition = {0};
+    const struct broker *broker = source->tree->broker;
+    (void)source_assignment(source, &partition);
+    for (uint32_t i = 0; i < partition.adding_count; i++)
+        if (partition.adding[i] == broker->node_id)
+            return true;
+    return catalog_is_restoring(broker->catalog, &source->topic_id, source->index);
+}
+
+/* The replica went: what it said last is where the file goes on from elsewhere. Without memory the
+ * file begins where the leader's does. */
+static void replica_leave(struct tree *tree, struct source *source)
+{
+    struct remote_partition *known = remote_find(tree, &source->topic_id, source->index);
+    if (known != NULL && known->replica == source->replica) {
+        partition_unref(known->replica);
+        known->replica = NULL;
+        if (source->inode->open_files > 0)
+            known->epoch = -1; /* A leader's answer is older than the replica. */
+    }
+    if (source->has_anchor && (known == NULL || source->inode->open_files > 0))
+        (void)remote_seed(tree, &source->topic_id, source->index, source->anchor_offset,
+                          source->anchor_text);
+    partition_unref(source->replica);
+    source->replica = NULL;
+    source->shift = 0;
+}
+
+static bool replica_is_gone(const struct source *source)
+{
+    return source->replica != NULL && partition_deleted(source->replica);
+}
+
+void tree_leave_replicas(struct tree *tree)
+{
+    list_for_each(link, &tree->sources->cursors)
+    {
+        struct source *source = container_of(link, struct source_cursor, link)->source;
+        if (replica_is_gone(source))
+            replica_leave(tree, source);
+    }
+}
+
+/* How the replica's text positions differ from those the file had while it was read elsewhere.
+ * False: the replica does not reach so far yet. */
+static bool shift_find(struct tree *tree, const struct remote_partition *known,
+                       struct partition *partition, struct log_lookup *lookup, int64_t *ret_shift)
+{
+    struct log *log;
+    uint64_t text;
+    struct partition_offsets offsets;
+    if (partition_await(partition, lookup) != ERROR_NONE ||
+        partition_log(partition, &log) != ERROR_NONE ||
+        partition_offsets(partition, &offsets) != ERROR_NONE ||
+        tree_end_offset(tree, offsets.high_watermark, offsets.last_stable_offset) <
+            known->anchor_offset)
+        return false;
+    enum log_view view = tree_view(tree);
+    if (known->anchor_offset < offsets.log_start_offset)
+        text = log_view_start(log, view);
+    else if (log_view_of_offset(log, view, known->anchor_offset, lookup, &text) != ERROR_NONE)
+        return false;
+    *ret_shift = (int64_t)(text - known->anchor_text);
+    return true;
+}
+
+struct measuring {
+    struct log_lookup lookup;
+    struct source *source;
+};
+
+static void measuring_end(struct source *source)
+{
+    if (source->measuring != NULL)
+        log_lookup_end(&source->measuring->lookup);
+    memory_free(source->measuring);
+    source->measuring = NULL;
+}
+
+static void measuring_resumed(struct log_lookup *lookup)
+{
+    struct measuring *measuring = container_of(lookup, struct measuring, lookup);
+    struct source *source = measuring->source;
+    (void)source_choose(source);
+    if (source->measuring != NULL && !log_lookup_is_waiting(lookup))
+        measuring_end(source);
+}
+
+/* Sets shift. False also while the disk is asked for it. */
+static bool replica_measure(struct tree *tree, struct source *source, struct partition *partition)
+{
+    struct remote_partition *known = remote_find(tree, &source->topic_id, source->index);
+    if (known == NULL)
+        return true;
+    if (known->replica == partition) {
+        source->shift = known->replica_shift;
+        return true;
+    }
+    tree_leave_replicas(tree);
+    known = remote_find(tree, &source->topic_id, source->index); /* It may have moved. */
+    if (source->measuring == NULL)
+        source->measuring = memory_allocate(sizeof *source->measuring);
+    struct measuring *measuring = source->measuring;
+    if (measuring == NULL || log_lookup_is_waiting(&measuring->lookup))
+        return false;
+    measuring->source = source;
+    bool found = shift_find(tree, known, partition, &measuring->lookup, &source->shift);
+    if (found) {
+        partition_unref(known->replica);
+        known->replica = partition_ref(partition);
+        known->replica_shift = source->shift;
+    }
+    if (!log_lookup_wait(&measuring->lookup, tree_executor(tree), measuring_resumed))
+        measuring_end(source);
+    return found;
+}
+
+void replica_attach(struct source *source)
+{
+    struct tree *tree = source->tree;
+    if (replica_is_gone(source))
+        tree_leave_replicas(tree); /* Open files first: their positions have to stay. */
+    if (replica_is_gone(source))
+        replica_leave(tree, source);
+    if (source->replica == NULL && !is_incomplete(source)) {
+        struct partition *partition =
+            partition_table_find_id(tree->broker->partitions, &source->topic_id, source->index);
+        if (partition != NULL && replica_measure(tree, source, partition))
+            source->replica = partition_ref(partition);
+    }
+}
+
+void source_close(struct source *source)
+{
+    measuring_end(source);
+    partition_unref(source->replica);
+    source->replica = NULL;
+}
+
+bool source_anchor_note(struct source *source, const struct source_extent *extent)
+{
+    if (!source->ops->has_live_extent ||
+        (source->has_anchor && extent->end_offset == source->anchor_offset))
+        return false;
+    source->has_anchor = true;
+    source->anchor_offset = extent->end_offset;
+    source->anchor_text = extent->text_end;
+    return true;
+}
+
+void sources_anchor_resume(struct tree *tree, const struct uuid *topic_id, int32_t index,
+                           int64_t offset, uint64_t text)
+{
+    struct log *log;
+    tree_block_for_log(tree, topic_id, index);
+    struct partition *replica = partition_table_find_id(tree->broker->partitions, topic_id, index);
+    if (replica == NULL ||
+        (partition_log(replica, &log) == ERROR_NONE && log_end_offset(log) >= offset))
+        (void)remote_seed(tree, topic_id, index, offset, text);
+}
+
+/* ---- logs that are not open ---- */
+
+bool topic_logs_await(struct tree *tree, const struct catalog_topic *topic,
+                      struct log_lookup *lookup)
+{
+    bool are_here = true;
+    for (int32_t i = 0; topic != NULL && i < (int32_t)topic->partition_count; i++) {
+        struct partition *replica =
+            partition_table_find_id(tree->broker->partitions, &topic->id, i);
+        if (replica != NULL && partition_await_stored(replica, lookup) == ERROR_PENDING)
+            are_here = false;
+    }
+    return are_here;
+}
+
+struct blocked_thread {
+    struct log_lookup lookup;
+    sem_t resumed;
+};
+
+static void thread_resume(struct log_lookup *lookup)
+{
+    (void)sem_post(&container_of(lookup, struct blocked_thread, lookup)->resumed);
+}
+
+void tree_block_for_log(struct tree *tree, const struct uuid *topic_id, int32_t index)
+{
+    struct blocked_thread blocked = {0};
+    struct partition *replica;
+    (void)sem_init(&blocked.resumed, 0, 0);
+    while ((replica = partition_table_find_id(tree->broker->partitions, topic_id, index)) != NULL &&
+           partition_await_stored(replica, &blocked.lookup) == ERROR_PENDING) {
+        (void)log_lookup_wait(&blocked.lookup, tree_executor(tree), thread_resume);
+        monitor_leave(tree->monitor);
+        while (sem_wait(&blocked.resumed) != 0)
+            continue; /* A signal. */
+        monitor_enter(tree->monitor);
+    }
+    (void)sem_destroy(&blocked.resumed);
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the rows of the table of sources share. Private to fs/sources. Inside the monitor. */
+#ifndef FS_ROWS_H
+#define FS_ROWS_H
+
+#include "fs/sources/source.h"
+#include "handle/broker.h"
+
+/* tree->sources. */
+struct sources {
+    struct list cursors;
+    struct remotes remotes;
+    /* See pacing.c. */
+    struct list asking; /* struct source_read.turn_link: these have their turn. */
+    uint32_t asking_count;
+    struct list queued;
+    uint32_t streaming_count;
+    uint32_t ahead_count;
+};
+
+static inline int64_t sources_now_ms(struct tree *tree)
+{
+    return executor_monotonic_ms(tree_executor(tree));
+}
+
+const struct source_ops *source_choose(struct source *source);
+
+/* False: the topic is deleted. */
+bool source_assignment(const struct source *source, struct catalog_partition *ret_partition);
+
+/* Whether a node that is cut off from the others has waited long enough to show what it knows. */
+bool sources_are_past_settling(struct tree *tree);
+
+/* A row that has waited calls these, so that the row is chosen again. */
+void source_find_attempt(struct source_find *find);
+void source_read_attempt(struct source_read *read);
+
+/* False: the source is not settled, and the find has ended or gets another attempt. */
+bool source_find_settle(struct source_find *find);
+
+/* A row ends an operation with these. */
+void source_find_finish(struct source_find *find, enum error error);
+void source_read_finish(struct source_read *read, enum error error);
+void source_wait_finish(struct source_wait *wait, int64_t end_offset);
+
+/* Whether the reader's place has to be checked with the leader before it reads on. */
+bool source_cursor_is_due(const struct source_cursor *cursor);
+
+/* ---- replica.c ---- */
+
+/* Brings source.replica up to date. */
+void replica_attach(struct source *source);
+
+/* Readers whose replica was removed hand in their anchors. Before an anchor is used. */
+void tree_leave_replicas(struct tree *tree);
+
+#endif

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Chooses the row, and does the part of each operation that is the same for all rows. */
+#include "fs/sources/source.h"
+
+#include "base/memory.h"
+#include "fs/sources/leader.h"
+
+enum { SETTLING_RETRY_MS = 2 };
+
+/* No other file names a row. */
+extern const struct source_ops local_source, node_source, kafka_source;
+
+static const struct source_ops *row_of(const struct source *source)
+{
+    if (source->replica != NULL)
+        return &local_source;
+    return tree_can(source->tree)->has_text_positions ? &node_source : &kafka_source;
+}
+
+const struct source_ops *source_choose(struct source *source)
+{
+    if (tree_can(source->tree)->has_replicas)
+        replica_attach(source);
+    const struct source_ops *ops = row_of(source);
+    atomic_store_explicit(&source->ops, ops, memory_order_relaxed);
+    return ops;
+}
+
+struct source *source_bind(struct source *source, struct tree *tree, struct inode *inode,
+                           int32_t index)
+{
+    if (source->tree == NULL) { /* Other threads read these afterwards. */
+        source->tree = tree;
+        source->inode = inode;
+        source->topic_id = inode->topic_id;
+        source->index = index;
+    }
+    (void)source_choose(source);
+    return source;
+}
+
+void source_glance(struct source *ret_source, struct tree *tree, const struct uuid *topic_id,
+                   int32_t index)
+{
+    *ret_source = (struct source){.tree = tree, .topic_id = *topic_id, .index = index};
+    ret_source->replica = partition_table_find_id(tree->broker->partitions, topic_id, index);
+    atomic_init(&ret_source->ops, row_of(ret_source));
+}
+
+bool source_assignment(const struct source *source, struct catalog_partition *ret_partition)
+{
+    const struct catalog_topic *topic = inode_topic(source->tree, source->inode);
+    return topic != NULL && catalog_partition_find(source->tree->broker->catalog, topic,
+                                                   source->index, ret_partition);
+}
+
+int32_t source_setback_epoch(const struct source *source)
+{
+    struct catalog_partition partition;
+    const struct catalog *catalog = source->tree->broker->catalog;
+    const struct catalog_topic *topic = catalog_topic_find_id(catalog, &source->topic_id);
+    return topic != NULL && catalog_partition_find(catalog, topic, source->index, &partition)
+               ? partition.setback_epoch
+               : 0;
+}
+
+/* ---- finding ---- */
+
+bool sources_are_past_settling(struct tree *tree)
+{
+    int64_t age_ms = executor_wall_clock_ms(tree_executor(tree)) - tree->started_ms;
+    return catalog_node_count(tree->broker->catalog) > 1 && age_ms > PARTITION_STAT_WAIT_MS;
+}
+
+void source_find_attempt(struct source_find *find)
+{
+    source_choose(find->source)->find(find);
+}
+
+static void find_due(struct timer *timer)
+{
+    source_find_attempt(container_of(timer, struct source_find, timer));
+}
+
+void source_find_start(struct source_find *find)
+{
+    find->error = find->miss.code = ERROR_NONE;
+    find->deadline_ms = sources_now_ms(find->source->tree) + find->timeout_ms;
+    find->timer.fire = find_due;
+    source_find_attempt(find);
+}
+
+bool source_find_settle(struct source_find *find)
+{
+    struct tree *tree = find->source->tree;
+    if (source_is_settled(find->source))
+        return true;
+    if (sources_now_ms(tree) < find->deadline_ms)
+        executor_timer_start(tree_executor(tree), &find->timer, SETTLING_RETRY_MS);
+    else
+        source_find_finish(find, ERROR_REQUEST_TIMED_OUT);
+    return false;
+}
+
+void source_find_finish(struct source_find *find, enum error error)
+{
+    log_lookup_end(&find->lookup);
+    if (error != ERROR_NONE)
+        find->error = error;
+    find->done(find);
+}
+
+void source_find_stop(struct source_find *find)
+{
+    if (timer_running(&find->timer))
+        executor_timer_stop(tree_executor(find->source->tree), &find->timer);
+    remote_look_stop(&find->look);
+    log_lookup_end(&find->lookup);
+}
+
+/* ---- waiting ---- */
+
+void source_wait_start(struct source_wait *wait, struct source *source, int64_t offset)
+{
+    source_wait_stop(wait);
+    wait->tree = source->tree;
+    wait->is_waiting = true;
+    source_choose(source)->wait(wait, source, offset);
+}
+
+void source_wait_finish(struct source_wait *wait, int64_t end_offset)
+{
+    source_wait_stop(wait);
+    wait->end_offset = end_offset;
+    wait->woken(wait);
+}
+
+void source_wait_stop(struct source_wait *wait)
+{
+    if (wait->is_waiting)
+        wait->stop(wait);
+    wait->is_waiting = false;
+}
+
+/* ---- cursors ---- */
+
+void source_cursor_open(struct source_cursor *cursor, struct source *source, bool is_alone)
+{
+    *cursor = (struct source_cursor){.source = source};
+    cursor->place = is_alone ? &source->place : &cursor->own_place;
+    list_push(&source->tree->sources->cursors, &cursor->link);
+}
+
+void source_cursor_close(struct source_cursor *cursor)
+{
+    if (cursor->source == NULL)
+        return;
+    source_cursor_rest(cursor, false);
+    list_remove(&cursor->link);
+}
+
+void source_cursor_rely(struct source_cursor *cursor, int64_t offset, int32_t epoch)
+{
+    struct client_place *place = cursor->place;
+    if (!tree_can(cursor->source->tree)->tells_setbacks || offset <= place->offset || epoch < 0)
+        return;
+    if (place->offset == 0)
+        place->leader_epoch = source_setback_epoch(cursor->source);
+    place->offset = offset;
+    place->epoch = epoch;
+}
+
+bool source_cursor_is_due(const struct source_cursor *cursor)
+{
+    const struct client_place *place = cursor->place;
+    if (tree_can(cursor->source->tree)->tells_setbacks)
+        return place->offset > 0 && source_setback_epoch(cursor->source) > place->leader_epoch;
+    return client_place_is_due(place, source_extent(cursor->source).offsets.leader_epoch);
+}
+
+/* ---- reading ---- */
+
+struct source_point source_point_at(const struct source *source, int64_t offset)
+{
+    bool has_text = tree_can(source->tree)->has_text_positions;
+    return (struct source_point){has_text ? source_extent(source).text_start : (uint64_t)offset,
+                                 {.offset = offset, .moves = UINT32_MAX}};
+}
+
+void source_read_attempt(struct source_read *read)
+{
+    struct catalog_partition partition;
+    const struct source_ops *ops = source_choose(read->cursor->source);
+    if (!source_assignment(read->cursor->source, &partition))
+        source_read_finish(read, ERROR_STALE);
+    else if (source_cursor_is_due(read->cursor))
+        leader_place_check(read);
+    else
+        ops->read(read);
+}
+
+void source_read_start(struct source_read *read)
+{
+    read->tree = read->cursor->source->tree;
+    read->deadline_ms = sources_now_ms(read->tree) + read->tree->options.write_timeout_ms;
+    read->batches = (struct source_batches){0};
+    read->has_skipped = false;
+    read->cut_offset = -1;
+    read->miss.code = ERROR_NONE;
+    read->asked_bytes = 0;
+    source_read_attempt(read);
+}
+
+void source_read_finish(struct source_read *read, enum error error)
+{
+    log_lookup_end(&read->lookup);
+    read->error = error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error;
+    if (error == ERROR_NONE)
+        read->miss.code = ERROR_NONE;
+    else
+        source_read_end(read);
+    read->done(read);
+}
+
+void source_read_end(struct source_read *read)
+{
+    log_lookup_end(&read->lookup);
+    leader_read_stop(read);
+}
+
+void source_read_blame(struct source_read *read, int64_t offset)
+{
+    const struct source *source = read->cursor->source;
+    struct catalog_partition partition = {.leader = source->tree->broker->node_id};
+    if (source->replica == NULL)
+        (void)source_assignment(source, &partition);
+    /* The batch may be from the replica here, or from the fetch of an earlier read. */
+    if (source->replica != NULL || read->damage.kind == CLIENT_DAMAGE_NONE)
+        read->damage =
+            (struct client_damage){CLIENT_DAMAGE_RECEIVED, partition.leader, source->index, -1};
+    if (offset > read->damage.offset)
+        read->damage.offset = offset;
+}
+
+/* ---- life ---- */
+
+enum error sources_init(struct tree *tree)
+{
+    struct sources *sources = tree->sources = memory_allocate(sizeof *sources);
+    if (sources == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    list_init(&sources->cursors);
+    list_init(&sources->asking);
+    list_init(&sources->queued);
+    remotes_init(tree);
+    return ERROR_NONE;
+}
+
+void sources_done(struct tree *tree)
+{
+    remotes_done(tree);
+    memory_free(tree->sources);
+}
