@@ -155,7 +155,6 @@ TESTED_ELSEWHERE = {
     "broker/tools/admin.c": TOOLS,
     "broker/tools/cluster.c": TOOLS,
     "broker/tools/configs.c": TOOLS,
-    "broker/tools/connection.c": TOOLS,
     "broker/tools/console.c": TOOLS,
     "broker/tools/console_consumer.c": TOOLS,
     "broker/tools/console_producer.c": TOOLS,

@@ -1,13 +1,74 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps two connections: one to a bootstrap broker, and one to the broker that was named last. */
+/* Sends one request at a time through the transport, and waits for its response. */
 #include "tools/admin.h"
 
 #include "base/clock.h"
+#include "login/conversation.h"
 #include "wire/api_list_offsets.h"
 
+#include <errno.h>
 #include <poll.h>
 
-enum { RETRY_PAUSE_MS = 100 };
+enum {
+    RETRY_PAUSE_MS = 100,
+    GRACE_MS = 100 /* A call outlasts its greeting, which knows better what it has waited for. */
+};
+
+/* It is kept until admin_close, because the response points into its frame. */
+struct admin_exchange {
+    struct admin_exchange *next;
+    struct admin *admin;
+    struct call call;
+};
+
+/* ---- on the transport's threads ---- */
+
+static bool is_last(const struct admin *admin, const char *host, uint16_t port)
+{
+    return admin->last->port == port && strcmp(admin->last->host, host) == 0;
+}
+
+static enum error greet(void *context, struct greeting *greeting)
+{
+    struct admin *admin = context;
+    /* The transport also renews a login between two attempts. */
+    if (!greeting->is_again)
+        greeting->timeout_ms = admin->deadline_ms - clock_now_ms();
+    enum error error = login_greet(admin->login, greeting);
+    monitor_enter(admin->monitor);
+    if (error != ERROR_NONE && !error_is_retriable(error) && !greeting->is_again &&
+        is_last(admin, greeting->host, greeting->port))
+        admin->refusal = greeting->failure;
+    monitor_leave(admin->monitor);
+    return error;
+}
+
+static void reported(void *context, int32_t node_id, const char *host, uint16_t port,
+                     const char *reason)
+{
+    struct admin *admin = context;
+    (void)node_id;
+    if (is_last(admin, host, port))
+        (void)snprintf(admin->reason, sizeof admin->reason, "%s", reason == NULL ? "" : reason);
+}
+
+static void wake(void *context)
+{
+    (void)sem_post(&((struct admin *)context)->woken);
+}
+
+static void exchange_ended(struct call *call)
+{
+    wake(container_of(call, struct admin_exchange, call)->admin);
+}
+
+/* ---- one attempt ---- */
+
+static void wake_await(struct admin *admin)
+{
+    while (sem_wait(&admin->woken) != 0 && errno == EINTR)
+        continue;
+}
 
 void admin_open(struct admin *admin, struct tool *tool)
 {
@@ -17,17 +78,29 @@ void admin_open(struct admin *admin, struct tool *tool)
     admin->login = properties_login(&properties);
     admin->timeout_ms = properties_take_ms(&properties, "default.api.timeout.ms", 60000);
     admin->request_timeout_ms = properties_take_ms(&properties, "request.timeout.ms", 30000);
-    admin->bootstrap = admin->other = (struct connection){
-        .tool = tool,
-        .login = admin->login,
-        .client_id = properties_take(&properties, "client.id", tool->name),
-    };
+    if (sem_init(&admin->woken, 0, 0) != 0 ||
+        monitor_new(1, NULL, NULL, &admin->monitor) != ERROR_NONE)
+        tool_fail(tool, "out of memory or threads");
+    const struct peers_options options = {
+        .monitor = admin->monitor,
+        .context = admin,
+        .client = {.greet = greet,
+                   .reported = reported,
+                   .id = properties_take(&properties, "client.id", tool->name)}};
+    struct failure failure = {0};
+    if (peers_open(&options, &admin->peers, &failure) != ERROR_NONE)
+        tool_fail(tool, "%s: %s", failure.where, error_text(failure.code));
 }
 
 void admin_close(struct admin *admin)
 {
-    connection_disconnect(&admin->bootstrap);
-    connection_disconnect(&admin->other);
+    peers_close(admin->peers, wake, admin);
+    wake_await(admin);
+    peers_free(admin->peers);
+    monitor_free(admin->monitor);
+    (void)sem_destroy(&admin->woken);
+    for (struct admin_exchange *each = admin->exchanges; each != NULL; each = each->next)
+        buffer_unref(each->call.frame);
     login_free(admin->login);
 }
 
@@ -36,25 +109,125 @@ void admin_pause(void)
     (void)poll(NULL, 0, RETRY_PAUSE_MS);
 }
 
+static struct admin_broker *broker_at(struct admin *admin, const char *address)
+{
+    for (struct admin_broker *each = admin->asked; each != NULL; each = each->next) {
+        if (strcmp(each->address, address) == 0)
+            return each;
+    }
+    const char *colon = strrchr(address, ':');
+    int brackets = address[0] == '[' && colon - address >= 2;
+    int size = (int)(colon - address) - 2 * brackets;
+    struct admin_broker *broker = tool_allocate(admin->tool, 1, sizeof *broker);
+    *broker = (struct admin_broker){
+        .next = admin->asked,
+        .address = address,
+        .host =
+            size == 0 ? "localhost" : tool_format(admin->tool, "%.*s", size, address + brackets),
+        .port = (uint16_t)tool_parse_number(admin->tool, "the port of a broker", colon + 1,
+                                            UINT16_MAX)};
+    admin->asked = broker;
+    return broker;
+}
+
+/* Ends the process unless another attempt may succeed. */
+static const char *problem_of(struct admin *admin, const struct call *call)
+{
+    const char *address = admin->last->address;
+    const char *reason =
+        error_is_retriable(call->error) ? "it does not answer" : error_text(call->error);
+    if (call->error == ERROR_MALFORMED)
+        tool_fail(admin->tool, "%s: its answer to %s cannot be read", address, call->api->name);
+    monitor_enter(admin->monitor);
+    if (admin->refusal.code != ERROR_NONE)
+        tool_fail(admin->tool, "%s: %s", address, admin->refusal.where);
+    const char *problem = tool_format(admin->tool, "%s: %s", address,
+                                      admin->reason[0] != '\0' ? admin->reason : reason);
+    monitor_leave(admin->monitor);
+    if (!error_is_retriable(call->error))
+        tool_fail(admin->tool, "%s", problem);
+    return problem;
+}
+
+/* NULL: it has failed. */
+static void *exchange_run(struct admin *admin, enum api_key key, int16_t version,
+                          const void *request, const char **ret_problem)
+{
+    struct admin_exchange *exchange = tool_allocate(admin->tool, 1, sizeof *exchange);
+    struct call *call = &exchange->call;
+    *exchange = (struct admin_exchange){.next = admin->exchanges, .admin = admin};
+    admin->exchanges = exchange;
+    call_init(call, peers_caller(admin->peers), api_find((int16_t)key), -1, CALL_CONTROL,
+              admin->deadline_ms - clock_now_ms() + GRACE_MS);
+    if (version < 0)
+        tool_fail(admin->tool, "%s does not support %s", admin->last->address, call->api->name);
+    call->host = admin->last->host;
+    call->port = admin->last->port;
+    call->lane = admin->last->lane;
+    call->version = version;
+    call->body = request;
+    call->done = exchange_ended;
+    call->arena = admin->tool->arena; /* It is lent to the call while this thread waits. */
+    monitor_enter(admin->monitor);
+    admin->reason[0] = '\0';
+    admin->refusal.code = ERROR_NONE;
+    call_start(monitor_executor(admin->monitor), call);
+    monitor_leave(admin->monitor);
+    wake_await(admin);
+    admin->tool->arena = call->arena;
+    if (call->error != ERROR_NONE)
+        *ret_problem = problem_of(admin, call);
+    return call->response;
+}
+
+/* A new lane is dialled without the transport's back-off, so a command sees a started broker soon.
+ */
+static bool versions_learn(struct admin *admin, const char **ret_problem)
+{
+    struct admin_broker *broker = admin->last;
+    const struct api_versions_request request = {0};
+    broker->lane = ++admin->last_lane;
+    broker->versions = exchange_run(admin, API_API_VERSIONS, 0, &request, ret_problem);
+    if (broker->versions == NULL || broker->versions->error_code == 0)
+        return broker->versions != NULL;
+    *ret_problem = tool_format(admin->tool, "%s: it refuses ApiVersions: %s", broker->address,
+                               error_text(error_from_kafka(broker->versions->error_code)));
+    return false;
+}
+
+int16_t admin_version(const struct admin *admin, enum api_key key)
+{
+    if ((int)key >= API_KEY_OWN_MIN) /* A node does not advertise the requests of topicfs. */
+        return api_find((int16_t)key)->version_max;
+    /* Version 10 of OffsetFetch has ids in place of the names of topics. */
+    return conversation_version(admin->last->versions, key,
+                                key == API_OFFSET_FETCH ? 9 : INT16_MAX);
+}
+
 void *admin_try(struct admin *admin, const char *address, enum api_key key, const void *request,
                 const char **ret_problem)
 {
-    struct connection *connection = address == NULL ? &admin->bootstrap : &admin->other;
-    if (address != NULL && connection->is_open && strcmp(address, connection->address) != 0)
-        connection_disconnect(connection);
-    if (!connection->is_open)
-        connection->address =
-            address != NULL ? address : admin->brokers[admin->attempt++ % admin->broker_count];
-    connection->deadline_ms =
+    if (address == NULL && admin->bootstrap == NULL)
+        admin->bootstrap = broker_at(admin, admin->brokers[admin->attempt++ % admin->broker_count]);
+    struct admin_broker *broker = address == NULL ? admin->bootstrap : broker_at(admin, address);
+    monitor_enter(admin->monitor);
+    admin->last = broker;
+    monitor_leave(admin->monitor);
+    admin->deadline_ms =
         clock_now_ms() + (admin->request_timeout_ms < admin->timeout_ms ? admin->request_timeout_ms
                                                                         : admin->timeout_ms);
-    void *response = connection->is_open || connection_connect(connection)
-                         ? connection_call(connection, key, request)
+    void *response = broker->versions != NULL || versions_learn(admin, ret_problem)
+                         ? exchange_run(admin, key, admin_version(admin, key), request, ret_problem)
                          : NULL;
-    if (response == NULL)
-        *ret_problem = tool_format(admin->tool, "%s: %s", connection->address, connection->problem);
-    return response;
+    if (response != NULL)
+        return response;
+    broker->versions = NULL;
+    if (admin->bootstrap == broker)
+        admin->bootstrap = NULL;
+    return NULL;
 }
+
+/* ---- retries, and requests that several commands need ---- */
 
 void *admin_call(struct admin *admin, const char *address, enum api_key key, const void *request)
 {

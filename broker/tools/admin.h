@@ -4,9 +4,13 @@
 #ifndef BROKER_TOOLS_ADMIN_H
 #define BROKER_TOOLS_ADMIN_H
 
-#include "tools/connection.h"
+#include "tools/properties.h"
+#include "transport/peer.h"
+#include "wire/api_api_versions.h"
 #include "wire/api_describe_configs.h"
 #include "wire/api_metadata.h"
+
+#include <semaphore.h>
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
 enum {
@@ -17,6 +21,15 @@ enum {
     SOURCE_GROUP = 8
 };
 
+/* An address that was asked. */
+struct admin_broker {
+    struct admin_broker *next;
+    const char *address, *host;
+    uint16_t port;
+    uint32_t lane;                                /* Of its connection. */
+    const struct api_versions_response *versions; /* NULL: the last attempt has failed. */
+};
+
 struct admin {
     struct tool *tool;
     struct login *login;
@@ -24,19 +37,36 @@ struct admin {
     uint32_t broker_count, attempt;
     int64_t timeout_ms, request_timeout_ms;
     int64_t retry_deadline_ms; /* 0: admin_retries has not begun to count. */
-    struct connection bootstrap, other;
+    struct admin_broker *asked;
+    struct admin_broker *bootstrap; /* NULL: the next of `brokers` is tried. */
+    struct admin_broker *last;      /* Of the last attempt. */
+    struct admin_exchange *exchanges;
+    uint32_t last_lane;
+
+    struct monitor *monitor;
+    struct peers *peers;
+    sem_t woken;
+    _Atomic int64_t deadline_ms; /* Of the attempt. */
+    /* Inside the monitor, about the broker `last`. */
+    char reason[PEER_REASON_BYTES];
+    struct failure refusal; /* Of a greeting that no further attempt can mend. */
 };
 
 /* Reads --bootstrap-server and --command-config. Connects at the first request. */
 void admin_open(struct admin *admin, struct tool *tool);
+/* The strings of all responses are freed too. */
 void admin_close(struct admin *admin);
 
 /* Sends to `address`, or with NULL to a bootstrap broker. Never returns NULL. */
 void *admin_call(struct admin *admin, const char *address, enum api_key key, const void *request);
 
-/* One attempt. NULL: it failed, and `*ret_problem` says where and why. */
+/* One attempt. NULL: it failed, and `*ret_problem` says where and why. A refused
+ * certificate or login ends the process. */
 void *admin_try(struct admin *admin, const char *address, enum api_key key, const void *request,
                 const char **ret_problem);
+
+/* The newest version that the broker of the last response shares; -1 if there is none. */
+int16_t admin_version(const struct admin *admin, enum api_key key);
 
 /* The element of an array in the response to a request for one item. */
 #define ADMIN_ONLY(admin, array) ((__typeof__(array))admin_only(admin, array, array##_count))

@@ -97,7 +97,7 @@ void api_versions_run(struct admin *admin)
         tool_print("%s (id: %d rack: %.*s isFenced: false) -> ", address, broker->node_id,
                    SLICE_PRINT(rack));
         if (answers)
-            versions_print(admin->other.versions);
+            versions_print(admin->last->versions);
         else
             tool_print("ERROR: %s\n", problem);
     }

@@ -330,7 +330,7 @@ static void consumers_describe(struct admin *admin, struct group *group)
     const struct consumer_group_describe_request request = {.group_ids = &group->name,
                                                             .group_ids_count = 1};
     const struct consumer_group_describe_response_described_group *told;
-    if (connection_version(&admin->other, API_CONSUMER_GROUP_DESCRIBE) < 0)
+    if (admin_version(admin, API_CONSUMER_GROUP_DESCRIBE) < 0)
         return;
     do {
         const struct consumer_group_describe_response *response =

@@ -1,6 +1,6 @@
 # `topicfs backup` talks to a cluster through these too.
-admin_needs = [login_dep]
-admin_library = static_library('admin', files('admin.c', 'connection.c', 'properties.c', 'tool.c'),
+admin_needs = [login_dep, transport_dep]
+admin_library = static_library('admin', files('admin.c', 'properties.c', 'tool.c'),
     include_directories: root_include, dependencies: admin_needs)
 admin_dep = declare_dependency(link_with: admin_library, include_directories: root_include, dependencies: admin_needs)
 

@@ -72,7 +72,7 @@ attempt(struct session *session, const struct backup_request *request, const cha
     struct admin *admin = &session->admin;
     int64_t timeout_ms = admin->timeout_ms, request_timeout_ms = admin->request_timeout_ms;
     if ((request->action == BACKUP_RESTORE || request->action == BACKUP_REFILL) &&
-        admin->bootstrap.is_open)
+        admin->bootstrap != NULL)
         admin->timeout_ms = admin->request_timeout_ms = ORDER_MS;
     const struct backup_response *response =
         admin_try(admin, NULL, API_BACKUP, request, ret_problem);
@@ -93,7 +93,7 @@ attempt(struct session *session, const struct backup_request *request, const cha
         tool_fail(session->tool, "%s", *ret_problem);
     }
     if (admin->broker_count > 1)
-        connection_disconnect(&admin->bootstrap); /* Another node may have the majority. */
+        admin->bootstrap = NULL; /* Another node may have the majority. */
     return NULL;
 }
 
@@ -107,11 +107,10 @@ static const struct backup_response *ask(struct session *session,
     uint32_t closed_times = 0;
     for (bool has_warned = false;; admin_pause()) {
         const char *problem = NULL, *unused;
-        admin->bootstrap.problem = NULL;
         const struct backup_response *response = attempt(session, request, &problem);
         if (response != NULL)
             return response;
-        bool is_lost = admin->bootstrap.problem != NULL;
+        bool is_lost = admin->last->versions == NULL;
         int64_t waited_ms = clock_now_ms() - began_ms;
         progress_clear(&session->progress);
         if (waited_ms >= admin->timeout_ms)
@@ -121,7 +120,7 @@ static const struct backup_response *ask(struct session *session,
         closed_times = serves ? closed_times + 1 : 0;
         if (closed_times == CLOSED_TIMES_MAX)
             tool_fail(session->tool, "%s is not topicfs, or a release without backups",
-                      admin->bootstrap.address);
+                      admin->last->address);
         if (!has_warned && waited_ms >= PATIENT_MS)
             tool_warn(session->tool, "waiting for the cluster: %s", problem);
         has_warned = has_warned || waited_ms >= PATIENT_MS;
